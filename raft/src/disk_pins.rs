@@ -16,6 +16,7 @@ use tokio::sync::Mutex;
 
 use crate::disk::Disk;
 use crate::fatal::FatalReporter;
+use crate::manifest;
 
 const DIR: &str = "peers";
 
@@ -91,7 +92,7 @@ impl DiskPins {
         }
     }
 
-    /// The disk in a pin that was begun and not awaited: whoever says hello may have no time left for our disk.
+    /// The disk id in a pin whose write was interrupted by a handshake timeout.
     async fn begun(&self, peer: u64) -> io::Result<Option<u128>> {
         let names = self.disk.list(DIR).await?;
         let mut pins = names.iter().filter_map(|name| parse(name));
@@ -107,6 +108,16 @@ impl DiskPins {
         self.disk.sync_dir(DIR).await
     }
 
+    /// Adds a peer's pin to the manifest, from which it is restored if it gets lost.
+    pub(crate) async fn protect(&self, peer: u64) {
+        let known = self.known.lock().await;
+        if let Some(peer_disk) = known.get(&peer)
+            && let Err(error) = manifest::require_file(&*self.disk, &path(peer, *peer_disk), 0).await
+        {
+            self.faults.disk(&error);
+        }
+    }
+
     /// Forgets a peer that is no member any more.
     ///
     /// # Errors
@@ -114,6 +125,7 @@ impl DiskPins {
     pub(crate) async fn forget(&self, peer: u64) -> io::Result<()> {
         let mut known = self.known.lock().await;
         if let Some(peer_disk) = known.remove(&peer) {
+            manifest::release_file(&*self.disk, &path(peer, peer_disk), 0).await?;
             self.disk.remove(&path(peer, peer_disk)).await?;
             self.disk.sync_dir(DIR).await?;
         }
@@ -148,7 +160,7 @@ mod tests {
         DiskPins::open(Arc::new(disk.clone()), FatalReporter::new()).await
     }
 
-    /// Whoever says hello has a deadline, and our disk may be slow.
+    /// A handshake may time out while a slow disk writes the pin.
     #[tokio::test]
     async fn a_peer_that_was_being_pinned_when_its_time_was_up_has_one_disk_all_the_same() {
         for polls in 0..20 {

@@ -8,6 +8,8 @@ use rustix::net::sockopt;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 
+use crate::resolver;
+
 /// A connection: ordered bytes both ways, until it breaks.
 pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static {}
 
@@ -43,11 +45,10 @@ pub trait Listener: Send + 'static {
     fn local_addr(&self) -> String;
 }
 
-/// Silence after which a connection's other end is asked whether it is still there.
+/// The idle time before TCP keepalive probes start.
 const KEEPALIVE: Duration = Duration::from_secs(60);
 
-/// Nothing is held back; and an end that is gone without a word (a power cut, a vanished laptop) is noticed within some minutes
-/// even by those who only listen, or its connection would stay for good.
+/// Disables Nagle's algorithm and enables keepalive, so that a connection to a vanished peer closes within minutes.
 fn prepare(stream: &TcpStream) -> io::Result<()> {
     stream.set_nodelay(true)?;
     sockopt::set_socket_keepalive(stream, true)?;
@@ -56,14 +57,14 @@ fn prepare(stream: &TcpStream) -> io::Result<()> {
     Ok(())
 }
 
-/// TCP, with `TCP_NODELAY` and keepalives.
+/// TCP, with `TCP_NODELAY`, keepalives and cached name lookups.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct TcpNetwork;
 
 impl Network for TcpNetwork {
     fn dial<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<BoxStream>> {
         Box::pin(async move {
-            let stream = TcpStream::connect(addr).await?;
+            let stream = TcpStream::connect(&resolver::SYSTEM.resolve(addr).await?[..]).await?;
             prepare(&stream)?;
             Ok(Box::new(stream) as BoxStream)
         })

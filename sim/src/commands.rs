@@ -104,7 +104,7 @@ pub struct DisasterArgs {
 pub struct ReplayArgs {
     /// The case file.
     pub file: PathBuf,
-    /// Enables the named planted bug. Needs the build that `sim mutants` makes.
+    /// Enables the named planted bug and continues after the first violation. Needs the build that `sim mutants` makes.
     #[arg(long)]
     pub plant: Option<String>,
     /// Writes an HTML report with a timeline to this file.
@@ -194,7 +194,7 @@ pub fn disaster(args: &DisasterArgs) -> io::Result<bool> {
     Ok(print(&args.output.run(args.seed, run)?, args.output.json))
 }
 
-/// `sim mutants`: its verdicts are told as they come, which may take an hour.
+/// `sim mutants`: prints each verdict as soon as it is known.
 pub fn mutants(args: &mutants::Options) -> io::Result<bool> {
     let outcome = mutants::run(args, |verdict| match args.json {
         true => eprintln!("{verdict}"),
@@ -240,7 +240,7 @@ pub fn explore(args: &ExploreArgs) -> io::Result<bool> {
     Ok(found.ok)
 }
 
-/// `sim shrink`: fails if it does what it is for, as the promise is still broken.
+/// `sim shrink`: fails if it does what it is for, as the result still fails.
 pub fn shrink(args: &ShrinkArgs) -> io::Result<bool> {
     if args.file.as_deref().is_some_and(community::is_scenario) {
         let what =
@@ -248,7 +248,7 @@ pub fn shrink(args: &ShrinkArgs) -> io::Result<bool> {
         return Err(io::Error::other(what));
     }
     let Some((small, out)) = args.run()? else {
-        outln!("all checks passed: nothing to shrink (a scenario's expectations are ignored)");
+        outln!("all checks passed: nothing to shrink");
         return Ok(true);
     };
     let report = OutputArgs::default().run(small.seed, || small.run())?;
@@ -259,7 +259,7 @@ pub fn shrink(args: &ShrinkArgs) -> io::Result<bool> {
         program::name(),
         program::quoted(&out.display().to_string())
     );
-    Ok(report.ok)
+    Ok(report.ok && small.unmet(&report).is_empty())
 }
 
 /// `sim replay`.
@@ -274,8 +274,8 @@ pub fn replay(args: &ReplayArgs) -> io::Result<bool> {
         return community::execute(&args.file, &args.community, &output);
     }
     let case = load(&args.file, &args.community)?;
-    plant(args.plant.as_ref())?;
-    let report = run_case(&case, &[], &args.output, args.html.as_deref())?;
+    let awaited = plant(args.plant.as_ref())?;
+    let report = run_case(&case, awaited, &args.output, args.html.as_deref())?;
     let unmet = case.unmet(&report);
     let ok = report.ok && unmet.is_empty();
     if args.output.json {

@@ -40,7 +40,7 @@ pub(crate) struct LogStore {
     chunk_bytes: usize,
 }
 
-/// What is told of a disk that failed.
+/// The callback for a disk failure.
 pub(crate) type OnPoison = Box<dyn Fn(&io::Error) + Send>;
 
 impl LogStore {
@@ -56,7 +56,7 @@ impl LogStore {
         policy: &LogPolicy,
         on_poison: OnPoison,
     ) -> io::Result<LogStore> {
-        let mut recovered = wal::recover(&disk, &cluster, node).await?;
+        let mut recovered = wal::recover(&disk, &cluster, node, wal::Purpose::Run).await?;
         let identity = recovered.identity.unwrap_or(Identity {
             cluster,
             node,
@@ -82,7 +82,7 @@ impl LogStore {
         })
     }
 
-    /// The last entry that may go if about `bytes` are to stay up to `last`; none, if there are no more.
+    /// The last index to purge so that about `bytes` remain up to `last`; `None` if the log is within that size.
     pub(crate) fn beyond(&self, last: u64, bytes: usize) -> Option<u64> {
         self.index.lock().beyond(last, bytes)
     }
@@ -98,13 +98,26 @@ impl LogStore {
         self.index.lock().last_log_id().is_none()
     }
 
+    /// Refuses a log that doesn't connect to the newest snapshot, which covers entries up to `covered`.
+    pub(crate) fn check_snapshot(&self, covered: Option<LogId>) -> io::Result<()> {
+        match self.index.lock().purged().map(|purged| purged.index()) {
+            Some(purged) if Some(purged) > covered.map(|last| last.index()) => Err(io::Error::new(
+                io::ErrorKind::InvalidData,
+                format!(
+                    "the snapshot that covers entry {purged} is missing from snapshot/: put it back, or replace this node"
+                ),
+            )),
+            _ => Ok(()),
+        }
+    }
+
     /// The durable vote, and the last entry known to be committed.
     pub(crate) fn vote_and_committed(&self) -> (Option<Vote>, Option<LogId>) {
         let index = self.index.lock();
         (index.vote, index.committed)
     }
 
-    /// Whose log it is.
+    /// The cluster, node and disk that the log belongs to.
     pub(crate) fn identity(&self) -> &Identity {
         &self.identity
     }

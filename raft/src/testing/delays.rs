@@ -33,7 +33,7 @@ async fn alone_on(
     replica
 }
 
-/// The one voter of a group, node1, and a learner, node2, whose ways are these.
+/// A single voter, node1, and a learner, node2, connected by `links`.
 async fn with_learner(links: &Links, config: Config) -> (Replica, Replica) {
     let (network, disk) = (Arc::new(links.of("node1")), MemoryDisk::default());
     let leader = alone_on(network, config, &disk, &Journal::default()).await;
@@ -223,7 +223,7 @@ async fn whoever_orders_a_snapshot_gets_one_that_covers_what_was_applied() {
     assert!(covered >= Some(last), "{covered:?} of {last}");
 }
 
-/// Not that it has the first entry: whoever has nearly all of a short log may be given a vote.
+/// Reporting index 0 instead could get it promoted while the log is short.
 #[tokio::test(start_paused = true)]
 async fn a_member_that_never_answered_is_shown_with_nothing() {
     let replica = alone(config(1), &MemoryDisk::default(), &Journal::default()).await;
@@ -272,7 +272,7 @@ async fn one_snapshot_by_size_is_no_reason_for_the_next() {
     assert_eq!(replica.status().snapshot, first);
 }
 
-/// A journal that has no room for more as long as it is told so.
+/// A journal whose backpressure the test controls.
 #[derive(Clone)]
 struct Full {
     journal: Journal,
@@ -300,7 +300,7 @@ impl StateMachine for Full {
     }
 }
 
-/// Whoever stopped answering the others then would be missed, and with one more away the group would stand still.
+/// If it stopped responding, one more failure would cost the group its quorum.
 #[tokio::test(start_paused = true)]
 async fn a_member_whose_machine_has_no_room_takes_part_all_the_same() {
     let machine = Full {
@@ -420,7 +420,7 @@ async fn log_does_not_stay_for_a_member_that_falls_ever_further_behind() {
     assert!(purged > Some(last - 100), "{purged:?} of {last}");
 }
 
-/// Whoever gave up in the middle would begin anew, and never come to the end.
+/// A timeout during transmission would restart the append forever.
 #[tokio::test(start_paused = true)]
 async fn an_append_may_take_many_times_as_long_as_its_answer() {
     let links = Links::slow(Duration::from_millis(5));
@@ -499,4 +499,28 @@ async fn each_question_gets_its_own_answer_whichever_comes_first() {
     assert_eq!(<[_; 3]>::from(answers), expected);
     // Whoever takes long says that he is there.
     assert_eq!(ask(0, "30000").await, Ok(Bytes::from("30000")));
+}
+
+#[tokio::test(start_paused = true)]
+async fn deadlines_derived_from_the_heartbeat_suit_a_round_trip_of_300_ms() {
+    let ms = Duration::from_millis;
+    let links = Links::slow(ms(150));
+    let mut replicas = Vec::new();
+    for id in 1..=3 {
+        let mut config = config(id);
+        config.timing = crate::Timing::new(ms(800), ms(2_000), ms(2_500));
+        let network = Arc::new(links.of(&format!("node{id}")));
+        let replica = start_with(config, &MemoryDisk::default(), network, &Journal::default()).await;
+        replicas.push(replica.expect("an empty disk"));
+    }
+    let leader = &replicas[0];
+    leader.initialize(members(1..=3)).await.expect("a member");
+    leads(leader).await;
+    let term = leader.status().term;
+    // The first call expires while it connects, which must not cost the connection.
+    assert!(leader.call(2, Bytes::new(), ms(590)).await.is_err());
+    leader.call(2, Bytes::new(), ms(590)).await.expect("connected");
+    sleep(Duration::from_secs(60)).await;
+    leader.read_barrier().await.expect("it still leads");
+    assert_eq!(leader.status().term, term);
 }

@@ -15,7 +15,7 @@ use super::dial::dial;
 use super::hello::Lane;
 use crate::status::Status;
 
-/// Until those who could not be reached are tried again.
+/// The delay before unreachable members are tried again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Exchanges a hello with a peer.
@@ -38,6 +38,7 @@ pub(crate) async fn run(context: Arc<Context>, mut status: watch::Receiver<Statu
             if !met.contains(peer)
                 && (context.pins.knows(*peer).await || greet(&context, *peer, &addr.0).await.is_ok())
             {
+                context.pins.protect(*peer).await;
                 met.insert(*peer);
             }
         }

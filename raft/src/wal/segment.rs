@@ -15,6 +15,9 @@ const MAGIC: &[u8; 8] = b"GRIDWAL\x01";
 /// Bytes of a segment's head.
 pub(crate) const HEAD_BYTES: usize = 8 + 32 + 8 + 16 + 8 + 8 + 4;
 
+/// An upper bound for the head and the checkpoint, with which every segment starts.
+pub(crate) const UNUSED_BYTES: u64 = HEAD_BYTES as u64 + 128;
+
 /// Whose log it is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Identity {
@@ -25,8 +28,7 @@ pub(crate) struct Identity {
 }
 
 impl Identity {
-    /// What the crcs of a segment's frames begin with, so that no bytes that merely pass through this log,
-    /// such as another node's frames in a payload, can pass for its own.
+    /// The CRC seed of a segment's frames, so that foreign frames inside a payload can't be mistaken for this log's.
     pub(crate) fn salt(&self, segment: u64) -> u32 {
         crc32c_append(crc32c(&self.disk.to_be_bytes()), &segment.to_be_bytes())
     }

@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::task::JoinHandle;
 
+use super::extent::Extent;
 use super::frame::{self, FRAME_OVERHEAD};
 use super::record::{Checkpoint, Record};
 use super::recovery::LiveSegment;
@@ -23,17 +24,17 @@ use crate::types::{Entry, LogId, TypeConfig, Vote};
 /// Bytes gathered for one batch before it is written; more is left for the next.
 const BATCH_BYTES: usize = 8 << 20;
 
-/// Bytes of entries that may wait for the disk. A leader needs no disk of its own to go on, as the others are a majority: one that
-/// is slower than the others' would fill its memory. Held up here, it sends no heartbeats either, and another one is elected.
+/// The maximum bytes of entries waiting to be written. Followers can commit without the leader's disk, so a slow leader would run
+/// out of memory. Blocked here, it stops sending heartbeats and is replaced.
 const UNWRITTEN_BYTES: u32 = 64 << 20;
 
 /// Zeros written and synced at once when a segment is prepared.
 const PREPARE_BYTES: u64 = 1 << 20;
 
-/// How long a commit mark may wait for a batch to ride on, about.
+/// Roughly how long a commit mark waits for a batch before it is written alone.
 const COMMIT_LINGER: Duration = Duration::from_millis(100);
 
-/// One change to make durable, and whom to tell.
+/// A request to the writer.
 pub(crate) enum Op {
     Vote(Vote, oneshot::Sender<io::Result<()>>),
     /// Entries, and the room that they take until they are written.
@@ -42,9 +43,9 @@ pub(crate) enum Op {
         IOFlushed<TypeConfig>,
         #[expect(dead_code, reason = "it is given back when it is dropped")] OwnedSemaphorePermit,
     ),
-    /// The last entry that stays.
+    /// Removes the entries after this one.
     Truncate(Option<LogId>),
-    /// The last entry that goes.
+    /// Removes the entries up to and including this one.
     Purge(LogId),
     /// Answers when all before it is durable.
     Flush(oneshot::Sender<io::Result<()>>),
@@ -52,10 +53,10 @@ pub(crate) enum Op {
     Close(oneshot::Sender<io::Result<()>>),
 }
 
-/// What the log is told when entries have been written, so that they need not stay in memory.
+/// The callback for written entries, which may then be evicted from the cache.
 pub(crate) type OnWritten = Box<dyn Fn(Vec<(LogId, FrameLocation)>) + Send>;
 
-/// What the owner is told when the disk has failed.
+/// The callback for a disk failure.
 pub(crate) type OnPoison = Box<dyn Fn(&io::Error) + Send>;
 
 /// The writing end of the log.
@@ -74,6 +75,8 @@ pub(crate) struct Writer {
     last_written: Option<u64>,
     /// Oldest first; the last one is written to.
     segments: VecDeque<LiveSegment>,
+    /// What the manifest says of them.
+    extent: Option<Extent>,
     offset: u64,
     next_segment: u64,
     next_seq: u64,
@@ -88,9 +91,9 @@ struct Spare {
     file: Arc<dyn DiskFile>,
 }
 
-/// Why there is no such file.
+/// Why a spare segment could not be prepared.
 enum Unprepared {
-    /// There was no room, say, or no descriptor. There may be when the segment is needed.
+    /// A possibly temporary failure, such as a lack of space or file descriptors.
     Refused(io::Error),
     /// A sync failed: the disk is not to be trusted any more.
     Unsynced(io::Error),
@@ -103,8 +106,8 @@ impl From<Unprepared> for io::Error {
     }
 }
 
-/// The newest commit mark, beside the queue: it rides on the next batch and must wake nobody. It stands behind all
-/// changes that were queued before it, for a mark must not be on disk before what it marks.
+/// The newest commit mark, kept outside the queue so that it doesn't wake the writer. It is ordered after the changes queued
+/// before it, so that it never reaches the disk before its entries.
 type Marks = Arc<Mutex<Mark>>;
 
 #[derive(Default)]
@@ -115,12 +118,12 @@ struct Mark {
     committed: Option<(u64, LogId)>,
 }
 
-/// The queue to the writer, which ends with the last of them, or when it is told to close.
+/// A handle to the writer's queue. The writer stops when it is closed or the last handle is dropped.
 #[derive(Clone)]
 pub(crate) struct WriterHandle {
     queue: mpsc::UnboundedSender<Op>,
     marks: Marks,
-    /// What may be queued of entries still, in bytes.
+    /// The remaining queue capacity for entries, in bytes.
     room: Arc<Semaphore>,
 }
 
@@ -142,7 +145,7 @@ impl WriterHandle {
             .map_err(|_| io::Error::other("the log's writer has stopped"))
     }
 
-    /// Says what is committed; only the newest counts.
+    /// Sets the commit mark, replacing the previous one.
     pub(crate) fn committed(&self, log_id: LogId) -> io::Result<()> {
         let mut marks = self.marks.lock();
         marks.committed = Some((marks.sent, log_id));
@@ -173,6 +176,7 @@ impl Writer {
             unsaved_commit: false,
             last_written: None,
             segments: std::mem::take(&mut recovered.segments),
+            extent: recovered.extent.take().and_then(|check| check.recorded),
             offset: 0,
             next_segment: recovered.next_segment,
             next_seq: recovered.next_seq,
@@ -250,7 +254,7 @@ impl Writer {
         }
     }
 
-    /// Writes one batch, syncs it, and tells.
+    /// Writes and syncs one batch, then notifies the waiters.
     async fn write(&mut self, ops: Vec<Op>) -> io::Result<()> {
         let result = self
             .write_records(&ops)
@@ -273,7 +277,7 @@ impl Writer {
 
     async fn write_records(&mut self, ops: &[Op]) -> io::Result<Vec<(LogId, FrameLocation)>> {
         let bytes = ops.iter().map(op_bytes).sum::<usize>() + 128;
-        let used = self.offset > (segment::HEAD_BYTES + 128) as u64;
+        let used = self.offset > segment::UNUSED_BYTES;
         if used && self.offset + bytes as u64 > self.segment_bytes {
             self.rotate().await?;
         }
@@ -331,7 +335,21 @@ impl Writer {
             let kept = self.current();
             kept.last_index = kept.last_index.max(Some(log_id.index()));
         }
+        // Only a batch larger than a whole segment makes the file grow.
+        if self.offset > self.segment_bytes {
+            self.record_extent(0).await?;
+        }
         Ok(written)
+    }
+
+    /// Records the segments in the manifest, except for the `obsolete` oldest ones.
+    async fn record_extent(&mut self, obsolete: usize) -> io::Result<()> {
+        let extent = Extent {
+            oldest: self.segments[obsolete].segment.id,
+            newest: self.next_segment - 1,
+            bytes: self.offset.max(self.segment_bytes),
+        };
+        extent.write(&*self.disk, &mut self.extent).await
     }
 
     fn current(&mut self) -> &mut LiveSegment {
@@ -379,6 +397,7 @@ impl Writer {
         self.next_segment = id + 1;
         self.next_seq += 1;
         self.unsaved_commit = false;
+        self.record_extent(0).await?;
         self.spare = Some(tokio::spawn(prepare(
             Arc::clone(&self.disk),
             id + 1,
@@ -391,12 +410,12 @@ impl Writer {
     /// before the next, for a crash must not bring one back without its successor.
     async fn unlink(&mut self) -> io::Result<()> {
         let purged = self.state.purged.map(|purged| purged.index());
-        while self.segments.len() > 1
-            && self
-                .segments
-                .front()
-                .is_some_and(|kept| kept.last_index <= purged)
-        {
+        let older = self.segments.range(..self.segments.len() - 1);
+        let obsolete = older.take_while(|kept| kept.last_index <= purged).count();
+        if obsolete > 0 {
+            self.record_extent(obsolete).await?;
+        }
+        for _ in 0..obsolete {
             let Some(kept) = self.segments.front() else { break };
             let path = kept.segment.path();
             // It is only space: left behind it is found again at the next start, and tried at the next purge.
@@ -414,7 +433,7 @@ impl Writer {
 /// A batch in the making.
 struct Batch {
     buffer: BytesMut,
-    /// Where it will begin.
+    /// The batch's offset in the segment.
     base: u64,
     seq: u64,
     segment: Arc<Segment>,
@@ -449,7 +468,7 @@ async fn prepare(disk: Arc<dyn Disk>, id: u64, bytes: u64) -> Result<Spare, Unpr
     Ok(Spare { path, file })
 }
 
-/// What is queued already, up to a batch, or up to a wish to close, which ends the queue.
+/// Drains the queue, up to a full batch or a close request.
 fn gather(
     first: Op,
     queue: &mut mpsc::UnboundedReceiver<Op>,

@@ -29,6 +29,7 @@ impl Ledger {
             });
         }
         self.assets.get_mut(handle).asset.audit = rule.clone();
+        self.seal_progress.terms_index = work.index;
         work.event(Event::AuditRuleSet {
             asset: asset.clone(),
             rule,
@@ -36,7 +37,7 @@ impl Ledger {
         Ok(Outcome::AuditRule { index: work.index })
     }
 
-    /// Takes down that `auditor` approves the next seal of `(asset, epoch)`.
+    /// Records that `auditor` approves the next seal of `(asset, epoch)`.
     pub(crate) fn approve(
         &mut self,
         work: &mut ApplyContext,

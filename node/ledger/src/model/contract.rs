@@ -12,6 +12,7 @@ use crate::model::asset::{AssetId, Handle};
 use crate::model::booked::Booked;
 use crate::model::by_epoch::ByEpoch;
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 name!(
     /// The name of a contract: 1–128 characters, no control characters.
@@ -45,10 +46,10 @@ pub enum Delivery {
 }
 
 impl Delivery {
-    /// Those of rules 1.
+    /// The delivery modes of rules 1.
     pub const ALL: &'static [Delivery] = &[Delivery::AsAvailable, Delivery::Matched, Delivery::Firm];
 
-    /// How it is spelled.
+    /// The mode's name.
     pub const fn as_str(self) -> &'static str {
         match self {
             Delivery::AsAvailable => "as_available",
@@ -58,7 +59,7 @@ impl Delivery {
         }
     }
 
-    /// What this spells, if anything; a share isn't part of the word.
+    /// Parses a mode's name, which doesn't include a share.
     pub fn parse(word: &str) -> Option<Delivery> {
         let all = Delivery::ALL.iter().copied();
         all.chain([Delivery::Shared { share: None }])
@@ -78,7 +79,7 @@ impl serde::Serialize for Delivery {
     }
 }
 
-/// Its word; behind `shared` the share, optional.
+/// Encoded as the name, followed for `shared` by the optional share.
 impl Canonical for Delivery {
     fn encode(&self, out: &mut Encoder) {
         out.text(self.as_str());
@@ -98,11 +99,11 @@ impl Canonical for Delivery {
 }
 
 string_enum!(
-    /// Where a contract stands.
+    /// A contract's status.
     Status: "status" {
         /// Awaits the partner's confirmation.
         Proposed = "proposed",
-        /// Is served.
+        /// The contract takes part in allocation.
         Active = "active",
         /// Is not served for now.
         Suspended = "suspended",
@@ -126,7 +127,7 @@ pub struct Terms {
     pub asset: AssetId,
     /// The other party.
     pub partner: AssetId,
-    /// Who sells.
+    /// Whether the owner sells or buys.
     pub direction: Direction,
     /// How the quantity is found.
     pub delivery: Delivery,
@@ -142,7 +143,7 @@ pub struct Terms {
     pub valid_from: Option<Epoch>,
     /// The last epoch it is valid in; for ever if missing.
     pub valid_until: Option<Epoch>,
-    /// Of one kilowatt-hour, in millionths of the currency.
+    /// The price per kilowatt-hour, in millionths of the currency.
     pub price: MicroCurrency,
 }
 
@@ -166,6 +167,11 @@ impl Terms {
     pub fn valid_in(&self, epoch: Epoch) -> bool {
         self.valid_from.is_none_or(|first| first <= epoch)
             && self.valid_until.is_none_or(|last| epoch <= last)
+    }
+
+    /// The epochs of `valid_from..=valid_until`.
+    pub(crate) fn validity(&self) -> Range<u64> {
+        self.valid_from.unwrap_or_default().get()..self.valid_until.map_or(EPOCHS, |last| last.get() + 1)
     }
 
     /// What a confirmation names: the digest of these terms and their notice period in epochs.
@@ -196,13 +202,13 @@ impl Terms {
 /// A contract as it stands.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Contract {
-    /// What was agreed.
+    /// The agreed terms.
     pub terms: Terms,
-    /// Where it stands.
+    /// The contract's status.
     pub status: Status,
     /// Its place in the merit order of its owner: the lowest is served first.
     pub priority: i64,
-    /// What it has booked in its life, in watt-hours.
+    /// The energy booked over all epochs, in watt-hours.
     pub balanced: i128,
 }
 
@@ -235,7 +241,7 @@ string_enum!(
 );
 
 impl Change {
-    /// The status this leads to from `status`; `None` where it is refused. Asking for what already is, is fine.
+    /// The status after this change, or `None` if it isn't allowed from `status`. Repeating a change is allowed.
     pub fn from(self, status: Status) -> Option<Status> {
         match (self, status) {
             (Change::Confirm, Status::Proposed | Status::Active) => Some(Status::Active),
@@ -266,11 +272,11 @@ impl AsRef<Contract> for Record {
     }
 }
 
-/// What differs between epochs of a contract.
+/// The parts of a contract that vary by epoch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct TermsHistory {
     pub(crate) status: ByEpoch<Status>,
-    /// From here on it is cancelled. Only another cancellation moves that.
+    /// The first epoch in which the contract is cancelled. Only another cancellation changes it.
     pub(crate) end: Option<Epoch>,
     pub(crate) priority: ByEpoch<i64>,
 }
@@ -299,7 +305,7 @@ impl Record {
         }
     }
 
-    /// Where it stands in its owner's merit order in an epoch, under rules 1.
+    /// The sort key in the owner's merit order of an epoch, under rules 1.
     pub(crate) fn rank_in(&self, epoch: Epoch) -> (i64, &ContractId) {
         (self.priority_in(epoch), &self.contract.terms.id)
     }
@@ -317,31 +323,34 @@ impl Record {
 
     /// Whether it is served in this epoch or any later one.
     pub(crate) fn served_since(&self, epoch: Epoch) -> bool {
-        self.end_of_service(epoch, EPOCHS).is_some()
+        self.served_within(epoch.get()..EPOCHS).next().is_some()
     }
 
-    fn end_of_service(&self, epoch: Epoch, before: u64) -> Option<u64> {
-        let terms = &self.contract.terms;
-        let first = epoch.max(terms.valid_from.unwrap_or_default()).get();
-        let end = terms
-            .valid_until
-            .map_or(before, |last| before.min(last.get() + 1));
-        match &self.history {
-            None => (first < end && self.contract.status == Status::Active).then_some(end),
-            Some(history) => {
-                let end = history.end.map_or(end, |cancelled| end.min(cancelled.get()));
-                let statuses = history.status.within((first, end));
-                statuses
-                    .filter(|(status, _)| **status == Status::Active)
-                    .map(|(_, (_, end))| end)
-                    .max()
-            }
-        }
+    /// The parts of a range of epochs in which it is served.
+    pub(crate) fn served_within(&self, epochs: Range<u64>) -> impl Iterator<Item = Range<u64>> {
+        let valid = self.contract.terms.validity();
+        let (first, end) = (epochs.start.max(valid.start), epochs.end.min(valid.end));
+        let constant =
+            (self.history.is_none() && first < end).then_some((&self.contract.status, (first, end)));
+        let dated = self.history.iter().flat_map(move |history| {
+            let end = history.end.map_or(end, |cancelled| end.min(cancelled.get()));
+            history.status.within((first, end))
+        });
+        let active = dated
+            .chain(constant)
+            .filter(|(status, _)| **status == Status::Active);
+        active.map(|(_, (first, end))| first..end)
+    }
+
+    /// The epochs of its validity that a change from this epoch on, or for all epochs, applies to.
+    pub(crate) fn valid_since(&self, epoch: Option<Epoch>) -> Range<u64> {
+        let valid = self.contract.terms.validity();
+        valid.start.max(epoch.unwrap_or_default().get())..valid.end
     }
 
     /// The epoch after the last one of `from..before` in which it is served.
     pub(crate) fn served_until(&self, from: Epoch, before: Epoch) -> Option<Epoch> {
-        Epoch::new(self.end_of_service(from, before.get())?).ok()
+        Epoch::new(self.served_within(from.get()..before.get()).last()?.end).ok()
     }
 
     /// Its end, if a cancellation from this epoch would move that to later, and so put it in force again.

@@ -17,7 +17,7 @@ use std::ops::Bound;
 pub struct JournalView {
     /// Its statements, in booking order: all, or a page of them.
     pub statements: Vec<Statement>,
-    /// How many of all the newest seal covers; 0 if there is none.
+    /// The number of statements that the newest seal covers; 0 without a seal.
     pub watermark: usize,
     /// The newest seal's version, if there is one.
     pub version: Option<u32>,
@@ -28,9 +28,9 @@ pub struct JournalView {
 pub struct BalanceView {
     /// Up to the watermark.
     pub sealed: Balance,
-    /// Past it.
+    /// The balance after the watermark.
     pub open: Balance,
-    /// Both.
+    /// The balance of the whole journal.
     pub all: Balance,
     /// Whether there is a seal.
     pub is_sealed: bool,
@@ -171,7 +171,7 @@ impl Ledger {
         self.journal_page(asset, epoch, 0, usize::MAX)
     }
 
-    /// A journal with at most `limit` of its statements, from `offset` on. Whoever reads holds the ledger: no others are made.
+    /// A journal with at most `limit` statements from `offset`. Only those are built, since the reader holds the ledger's lock.
     pub fn journal_page(
         &self,
         asset: &AssetId,
@@ -240,7 +240,7 @@ impl Ledger {
         all.into_iter()
     }
 
-    /// Those of them that lie in memory.
+    /// The epochs with statements that are in memory.
     pub fn resident_epochs(&self) -> impl DoubleEndedIterator<Item = Epoch> {
         self.epochs
             .iter()

@@ -10,6 +10,8 @@
 //! except Merkle frontiers, which would require hashing every sealed statement. Archived epochs ([`crate::state::archive`]) are
 //! referred to by their files. Compression and encryption are left to the storage layer.
 //!
+//! With rules 3 in force, the ranges of completely sealed epochs follow the data of rules 2. Older builds refuse those rules first.
+//!
 //! | version | difference |
 //! | --- | --- |
 //! | 2 | read only; one label table for all epochs, before the rosters |
@@ -61,13 +63,13 @@ pub(crate) const OLDEST: u8 = 2;
 /// Why bytes are no snapshot.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SnapshotError {
-    /// Of another version.
+    /// The format version is not supported.
     #[error("the snapshot has version {found}; this program reads versions {OLDEST} to {VERSION}")]
     Version {
-        /// Which.
+        /// The snapshot's version.
         found: u8,
     },
-    /// Damaged.
+    /// The checksum doesn't match.
     #[error("the snapshot is corrupt: checksum mismatch")]
     Checksum,
     /// The checksum fits, but the fields don't decode.
@@ -76,7 +78,7 @@ pub enum SnapshotError {
     /// The fields contradict each other.
     #[error("the snapshot is inconsistent: {what}")]
     Inconsistent {
-        /// Where.
+        /// The inconsistent part.
         what: &'static str,
     },
 }

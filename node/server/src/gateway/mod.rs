@@ -14,19 +14,20 @@ mod archive_budget;
 mod backend_impl;
 mod batcher;
 mod billing;
+mod cadence;
 mod coalescer;
 mod delivery;
-mod entry_builder;
 mod freshness;
+mod inbound_monitor;
 mod majority_monitor;
 mod membership_check;
 mod offer;
 mod peer_prober;
-mod peer_protocol;
+pub(crate) mod peer_protocol;
 mod peer_service;
 mod read_barrier;
+mod resealer;
 mod seal_pacing;
-mod signature_buffer;
 mod timestamp;
 mod visible_index;
 
@@ -59,15 +60,19 @@ pub(crate) use read_barrier::start_barrier;
 
 use crate::archive::Archive;
 use crate::backend::waiters::{Slot, Waiters};
+use crate::base::config::Timing;
 use crate::base::seams::Entropy;
 use crate::fault_injection::ParentChannel;
 use crate::keys::last_signed::SignedRange;
 use crate::runtime::alarm::Alarms;
 use crate::runtime::events::Events;
 use crate::runtime::feed::Backlog;
+use crate::runtime::held::HeldSummary;
+use crate::runtime::host::HostStatus;
 use crate::runtime::notices::Notices;
 use crate::runtime::status::{self, StatusCell};
 use crate::runtime::supervisor::Supervisor;
+use crate::runtime::unendorsed::Unendorsed;
 
 #[doc(hidden)]
 pub use crate::compat::backend_names::*;
@@ -96,7 +101,7 @@ pub struct Gateway {
     inner: Arc<Inner>,
 }
 
-/// What a gateway is made of.
+/// The gateway's shared state.
 pub(crate) struct Inner {
     pub(crate) replica: Replica,
     pub(crate) ledger: Arc<RwLock<Ledger>>,
@@ -130,10 +135,13 @@ pub(crate) struct Inner {
     pub(crate) offers: mpsc::Sender<Offer>,
     pub(crate) readers: mpsc::Sender<read_barrier::Reader>,
     pub(crate) entropy: Arc<dyn Entropy>,
-    /// Asked only for what it counts.
+    /// Used only for its I/O counters.
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) alarms: Alarms,
     pub(crate) notices: Notices,
+    pub(crate) timing: Timing,
+    pub(crate) host: Mutex<HostStatus>,
+    pub(crate) unendorsed: Unendorsed,
     pub(crate) lineage: Lineage,
     /// The blocks that this node computed and signed.
     pub(crate) signed: watch::Receiver<Option<SignedRange>>,
@@ -143,7 +151,7 @@ pub(crate) struct Inner {
     pub(crate) ready_at: watch::Sender<Option<u64>>,
     /// Admin commands that this process has received.
     pub(crate) seen_commands: SeenCommands,
-    /// How long a client waits.
+    /// The request timeout.
     pub(crate) patience: Duration,
 }
 
@@ -161,8 +169,25 @@ impl Gateway {
         let _ = self.inner.parent.set(parent);
     }
 
+    /// Sets what the status, its notices and the metrics say about this node's machine, whose clock shows `now`.
+    pub fn report_host(&self, host: HostStatus, now: ledger::Timestamp) {
+        let (node, notices) = (self.inner.replica.status().id, &self.inner.notices);
+        notices.set("disk space", host.disk_notice(node));
+        notices.set("certificate", host.certificate_notice(node, now));
+        *self.inner.host.lock() = host;
+    }
+
     pub(crate) async fn read_ledger(&self) -> RwLockReadGuard<'_, Ledger> {
         status::read_async(&self.inner.ledger).await
+    }
+
+    /// Sets or clears the notice about held assets, unless the ledger is busy.
+    fn update_held_notice(&self) {
+        if let Some(ledger) = self.inner.ledger.try_read() {
+            self.inner
+                .notices
+                .set("held", HeldSummary::of(&ledger).notice(self.inner.is_private));
+        }
     }
 
     /// A removed node gets no more entries: it would show old data, and never learn the outcome of a write.
@@ -177,7 +202,7 @@ impl Gateway {
         &self.inner.peers.prober
     }
 
-    /// A place among the requests under way, and when the client's patience ends.
+    /// Reserves a request slot and computes the request's deadlines.
     fn begin(&self) -> Result<(Slot, Deadlines), RequestError> {
         self.check_member()?;
         let place = self.inner.waiters.place().ok_or(RequestError::Busy {

@@ -1,4 +1,4 @@
-//! Probes every other member once a second for its clock, its entry version, and whether this node was removed.
+//! Probes every other member regularly for its clock, its entry version, and whether this node was removed.
 //!
 //! The leader stamps entries by these clocks ([`super::timestamp`]). Followers probe too, to report lag and skew and to know the
 //! time as soon as they lead.
@@ -17,14 +17,16 @@ use raft::{CallError, Disk, Rejection, Replica, Status};
 use tokio::sync::Notify;
 use tokio::time::{Instant, MissedTickBehavior};
 
+use super::cadence;
 use super::peer_protocol::{self, Report, Request, Response};
 use super::timestamp::{Clocks, TimePolicy, majority_time, millis};
 use crate::backend::{Health, Registry, RequestError};
 use crate::base::config::Sealing;
 use crate::base::seams::Clock;
+use crate::runtime::link_stats::LinkStats;
 use crate::runtime::status::{CachedCount, StatusCell};
 
-/// How often a member is probed.
+/// How often a member is probed that didn't answer; for the others see [`cadence::probe`].
 const EVERY: Duration = Duration::from_secs(1);
 /// How long it may take to answer.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -62,6 +64,7 @@ struct State {
     answers: BTreeMap<NodeId, Answer>,
     /// Why the last probe failed, if it did.
     unreachable: BTreeMap<NodeId, String>,
+    links: LinkStats,
     /// See [`UPGRADED`].
     upgraded: bool,
     /// Whether the cluster was founded jointly.
@@ -175,11 +178,15 @@ impl PeerProber {
                 asked.remove(&node);
                 self.note(node, answer);
             } else {
+                let rest = match is_news(&status.borrow()) {
+                    true => Duration::ZERO,
+                    false => cadence::probe(replica.timing()).saturating_sub(EVERY),
+                };
                 seen = status.borrow().clone();
                 self.set_members(&seen);
                 for &node in seen.addrs.keys() {
-                    if node != self.node && asked.insert(node) {
-                        probes.push(async move { (node, probe(replica, node).await) });
+                    if node != self.node && !self.answered_within(node, rest) && asked.insert(node) {
+                        probes.push(async move { (node, self.timed_probe(replica, node).await) });
                     }
                 }
             }
@@ -199,8 +206,24 @@ impl PeerProber {
         }
     }
 
+    fn answered_within(&self, node: NodeId, time: Duration) -> bool {
+        let state = self.state.lock();
+        state
+            .answers
+            .get(&node)
+            .is_some_and(|answer| answer.received.elapsed() < time)
+    }
+
+    async fn timed_probe(&self, replica: &Replica, node: NodeId) -> Result<Option<Report>, CallError> {
+        let sent = Instant::now();
+        let report = probe(replica, node).await?;
+        self.state.lock().links.probed(node, sent.elapsed());
+        Ok(report)
+    }
+
     fn set_members(&self, status: &Status) {
         let mut state = self.state.lock();
+        state.links.observe(status);
         state.configs.clone_from(&status.voters);
         state.members = status.addrs.keys().copied().collect();
         state.answers.retain(|node, _| status.addrs.contains_key(node));
@@ -370,6 +393,8 @@ impl PeerProber {
             removed: state.removed,
             registry,
             unreachable: state.unreachable.clone(),
+            round_trips: state.links.round_trips(),
+            recent_elections: state.links.recent_elections(),
             sealing,
             lag_ms: clocks
                 .majority

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::backend::ChangeRefusal;
-use crate::bill::Query;
+use crate::bill::{Caveats, Query};
 
 /// A request to the leader. First byte: the version of this enum.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,6 +27,8 @@ pub(crate) enum Request {
     ConfirmBill(Query),
     /// Asks any member for its [`Progress`]. Older builds answer `Malformed`.
     Progress,
+    /// [`Request::ConfirmBill`] for a bill with caveats. Older builds answer `Malformed`.
+    ConfirmBillWith(Query, Caveats),
 }
 
 impl Request {
@@ -65,13 +67,13 @@ pub(crate) struct Progress {
 /// The answer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Response {
-    /// Committed, and applied on the leader, but for what it would not let in.
+    /// Committed and applied on the leader, except for items that it did not admit.
     Proposed,
     /// The read point.
     ReadPoint(u64),
     /// Certainly not proposed: ask someone else.
     NotLeader,
-    /// Certainly not proposed: too much is under way, or this node would not let any of it in as things stand here.
+    /// Not proposed: the node is overloaded, or would currently admit none of the items.
     Busy,
     /// Certainly not proposed: more bytes than an entry may have.
     TooLarge,

@@ -7,6 +7,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use axum::Router;
+use futures::FutureExt as _;
 use hyper::Request;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
@@ -21,8 +22,8 @@ use tokio::time::{Sleep, sleep};
 use super::https;
 use crate::keys::https::HttpsIdentity;
 
-/// Connections at once; the next one waits in the backlog until one ends, without a word. As many as requests may
-/// wait by default: a thousand clients of one node leave room for those who ask how it is.
+/// The maximum number of open connections; further ones wait in the listen backlog. Equal to the default limit of waiting
+/// requests.
 const CONNECTIONS: usize = 4096;
 
 /// How long a client may take to send a request's head or a stream's next request. Longer than clients usually keep idle connections.
@@ -47,7 +48,12 @@ pub(crate) async fn serve(mut listener: HttpListener, app: Router, mut stopping:
         let (service, from) = (TowerToHyperService::new(app.clone()), connection.from.clone());
         let service = service_fn(move |mut request: Request<Incoming>| {
             request.extensions_mut().insert(from.clone());
-            service.call(request)
+            service
+                .call(request)
+                .map(|Ok(response)| match response.extensions().get() {
+                    Some(DropConnection) => Err(io::Error::other("an injected fault dropped the response")),
+                    None => Ok(response),
+                })
         });
         let (http, identity) = (http.clone(), listener.https.clone());
         let (mut stopping, open) = (stopping.clone(), connections.subscribe());
@@ -87,11 +93,15 @@ pub(crate) async fn serve(mut listener: HttpListener, app: Router, mut stopping:
     connections.closed().await;
 }
 
+/// In a response's extensions: closes the connection instead of sending it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct DropConnection;
+
 /// The client's address, stored in each request's extensions.
 #[derive(Clone, Debug)]
 pub(crate) struct ClientAddr(pub(crate) Arc<str>);
 
-/// Where clients come in.
+/// The listener for client connections.
 pub(crate) struct HttpListener {
     inner: Box<dyn raft::Listener>,
     places: Arc<Semaphore>,
@@ -137,7 +147,7 @@ impl HttpListener {
     }
 }
 
-/// A connection that gives its place back when it ends, and ends if nobody takes what it writes.
+/// A connection that releases its slot when it closes, and fails if the client stops reading.
 pub(crate) struct Connection {
     stream: BoxStream,
     from: ClientAddr,
@@ -207,7 +217,7 @@ mod tests {
         }
     }
 
-    /// Connects to a server that answers `GET /` after a second; whoever stops it waits until it has ended.
+    /// Connects to a server that responds to `GET /` after a second. The returned closure stops it and waits for its end.
     async fn connect() -> (DuplexStream, impl AsyncFnOnce()) {
         connect_to(None).await
     }
@@ -249,7 +259,7 @@ mod tests {
             .with_safe_default_protocol_versions()
             .expect("TLS 1.3")
             .with_no_client_auth();
-        let identity = HttpsIdentity(Arc::new(config.with_cert_resolver(certificates)));
+        let identity = HttpsIdentity::new(config.with_cert_resolver(certificates), None);
         for begun in [&b""[..], b"\x16\x03\x01\x02\x00\x01"] {
             let (mut client, _stop) = connect_to(Some(identity.clone())).await;
             client.write_all(begun).await.expect("it reads");

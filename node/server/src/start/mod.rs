@@ -51,12 +51,12 @@ use crate::runtime::supervisor::Supervisor;
 use crate::state_machine::Machine;
 use crate::{actors, api};
 
-/// Offers that wait for the batcher; beyond, whoever offers waits.
+/// The capacity of the batcher's queue; senders wait when it is full.
 const OFFERS: usize = 4096;
-/// How long a node that is to stop still answers.
+/// The grace period for open requests at shutdown.
 const LAST_ANSWERS: Duration = Duration::from_secs(2);
 
-/// What one node is told.
+/// A node's configuration.
 #[derive(Clone, Debug)]
 pub struct NodeConfig {
     /// Its id.
@@ -69,9 +69,9 @@ pub struct NodeConfig {
     pub node_key: SigningKey,
     /// Signs what this node proposes by itself, and in a development cluster unsigned requests.
     pub gateway_key: Option<SigningKey>,
-    /// Whoever doesn't know it is no peer.
+    /// The shared secret that authenticates peers.
     pub peers_secret: raft::Secret,
-    /// For demonstrations: in what this node is wrong.
+    /// For demonstrations: how this node misbehaves.
     pub falsify: Option<ByzantineConfig>,
 }
 
@@ -300,6 +300,12 @@ pub fn start_encrypted(
             );
             supervisor.spawn_once("copy monitor", watching);
         }
+        if replica.data_loss().is_some() {
+            supervisor.spawn_once(
+                "data loss monitor",
+                restored::report_loss(replica.clone(), notices.clone()),
+            );
+        }
         let started = finish(
             Starting {
                 supervisor: supervisor.clone(),
@@ -406,7 +412,9 @@ async fn finish(
         https,
     } = begun;
     let cluster_id = genesis.cluster();
-    let record = LastSigned::open(&*seams.disk).await.map_err(StartError::Record)?;
+    let record = LastSigned::open(Arc::clone(&seams.disk))
+        .await
+        .map_err(StartError::Record)?;
     // Checked by the caller.
     let bind_api = cluster
         .node(id)
@@ -442,7 +450,7 @@ async fn finish(
         );
     }
     let (signed, signed_seen) = watch::channel(None);
-    let majority = gateway::MajorityMonitor::new();
+    let majority = gateway::MajorityMonitor::new(replica.timing());
     let prober = Arc::clone(&peers.prober);
     let gateway = Gateway::new(Inner {
         replica: replica.clone(),
@@ -479,6 +487,9 @@ async fn finish(
         alarms: alarms.clone(),
         notices,
         lineage,
+        timing: cluster.timing,
+        host: Default::default(),
+        unendorsed: Default::default(),
         signed: signed_seen,
         backlog: Arc::clone(&backlog),
         ready_at,
@@ -501,6 +512,7 @@ async fn finish(
         alarmed: alarms.watch(),
     };
     supervisor.spawn("batcher", batcher.run());
+    supervisor.spawn("inbound monitor", gateway.clone().resign_when_undiallable());
     supervisor.spawn("membership", membership::run(gateway.clone()));
     supervisor.spawn_once("endorser", crate::cluster::endorser::run(gateway.clone()));
     supervisor.spawn_once("rules announcer", rules_announcer::run(gateway.clone()));
@@ -544,7 +556,7 @@ async fn finish(
 }
 
 impl Node {
-    /// What its HTTP edge asks, for whoever runs it in the same process.
+    /// The gateway behind the HTTP API, for in-process callers.
     pub fn gateway(&self) -> &Gateway {
         &self.gateway
     }
@@ -615,7 +627,7 @@ fn is_founder(id: NodeId, genesis: &Genesis, lineage: &Lineage) -> bool {
     lineage.0.is_empty() && genesis.nodes.iter().any(|(founder, _)| *founder == id)
 }
 
-/// Where the founders are. The cluster file has the last word on that: who has moved changes it there, on every node.
+/// The founders' peer addresses. The cluster file takes precedence, so a move must be entered there on every node.
 fn founders(cluster: &Cluster, genesis: &Genesis) -> BTreeMap<u64, PeerAddr> {
     let ids: BTreeSet<NodeId> = genesis.nodes.iter().map(|(id, _)| *id).collect();
     let founders = cluster.nodes.iter().filter(|member| ids.contains(&member.id));
@@ -632,9 +644,11 @@ fn raft_config(
     seed: u64,
 ) -> raft::Config {
     let mut config = raft::Config::new(id, cluster_id, listen, seed);
-    config.timing.heartbeat = Duration::from_millis(cluster.timing.heartbeat_ms);
-    config.timing.election_min = Duration::from_millis(cluster.timing.election_min_ms);
-    config.timing.election_max = Duration::from_millis(cluster.timing.election_max_ms);
+    config.timing = raft::Timing::new(
+        Duration::from_millis(cluster.timing.heartbeat_ms),
+        Duration::from_millis(cluster.timing.election_min_ms),
+        Duration::from_millis(cluster.timing.election_max_ms),
+    );
     config.snapshots.every_entries = cluster.log.snapshot_after_entries;
     config.snapshots.every_bytes = cluster.log.snapshot_after_bytes;
     config.snapshots.keep_entries = cluster.log.keep_entries;

@@ -226,6 +226,53 @@ async fn a_restart_and_a_fresh_member_have_all_that_snapshots_refer_to() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_entry_is_not_reported_applied_while_its_file_is_loading() {
+    let (disk, network) = (MemoryDisk::default(), MemoryNetwork::default());
+    let machine = Mover::new(&disk);
+    let replica = leader(&disk, &network, &machine).await;
+    write(&replica, 0..10).await;
+    let last = replica.propose(vec![payload(10)]).await.expect("it leads")[0];
+    replica.wait_applied(last, PATIENCE).await.expect("alive");
+    disk.hold(Some("archive"));
+    machine.needs.store(true, Ordering::Relaxed);
+    let proposer = replica.clone();
+    tokio::spawn(async move { write(&proposer, 11..12).await });
+    assert_eq!(
+        replica.wait_applied(last + 1, PATIENCE).await,
+        Err(crate::WaitError::Deadline)
+    );
+    assert!(!machine.needs.load(Ordering::Relaxed), "loading has begun");
+    disk.hold(None);
+    replica.wait_applied(last + 1, PATIENCE).await.expect("alive");
+    assert_eq!(machine.state.lock().open.last(), Some(&payload(11)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn any_disk_error_while_a_file_is_written_stops_the_replica() {
+    for operation in 1.. {
+        let (disk, network) = (MemoryDisk::default(), MemoryNetwork::default());
+        let machine = Mover::new(&disk);
+        let replica = leader(&disk, &network, &machine).await;
+        // Once the log is idle, the error can only hit the file.
+        tokio::time::sleep(PATIENCE).await;
+        let at = disk.operations() + operation;
+        disk.fail_at(at, Failure::Error);
+        let file = Attachment::of("one.payloads".into(), &payload(1));
+        let written = machine.attachments.write(&file, payload(1)).await;
+        if disk.operations() < at {
+            assert!(written.is_ok() && operation > 4, "operation {operation}");
+            break;
+        }
+        let kind = replica.fault().borrow().as_ref().map(|fault| fault.kind);
+        assert_eq!(
+            (written.is_err(), kind),
+            (true, Some(FatalErrorKind::Disk)),
+            "operation {operation}"
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn files_go_once_neither_the_state_nor_the_newest_snapshot_names_them() {
     let (disk, network) = (MemoryDisk::default(), MemoryNetwork::default());
     let machine = Mover::new(&disk);
@@ -277,7 +324,7 @@ async fn a_file_stays_until_the_last_who_holds_it_lets_go() {
     }
 }
 
-/// Whoever lets go of a file refers to it by then, which a sweep that is under way may have missed.
+/// A running sweep may miss the reference that replaces a dropped guard.
 #[tokio::test]
 async fn a_file_that_is_let_go_of_during_a_sweep_stays() {
     let disk = MemoryDisk::default();
@@ -466,7 +513,7 @@ async fn a_disk_that_fails_while_a_snapshot_is_received_stops_the_replica() {
     assert!(hit > 3, "{hit} failures hit a draft");
 }
 
-/// Whoever has said that it has a snapshot has it: the leader sends what follows from then on, and would never send it again.
+/// The leader never resends an acknowledged snapshot, so it must be durable by then.
 #[tokio::test(start_paused = true)]
 async fn a_member_that_crashes_while_it_takes_a_snapshot_gets_it_again() {
     let (disk, _) = saved(7).await;

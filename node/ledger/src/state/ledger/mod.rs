@@ -59,6 +59,7 @@ use crate::state::journal::Book;
 use crate::state::nonce::NonceTable;
 use crate::state::rules_version::InForce;
 use crate::state::safeguards::Safeguards;
+use crate::state::seal_progress::SealProgress;
 use sha2::{Digest as _, Sha256};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -88,13 +89,14 @@ pub struct Ledger {
     pub(crate) readings: Shared<BTreeMap<Handle, Reading>>,
     /// What contracts deliver, worked out last: it follows from the rest.
     pub(crate) allocations: AllocationCache,
+    pub(crate) seal_progress: SealProgress,
     /// Of the epoch that is being closed.
     pub(crate) leaves: LeafHashCache,
     /// Work done ahead for the next epoch to be sealed.
     pub(crate) prepared: Prepared,
 }
 
-/// What an entry did.
+/// The result of applying an entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Applied {
     /// Its log index.
@@ -115,27 +117,27 @@ pub struct Applied {
     pub certified: Vec<u64>,
 }
 
-/// What an envelope got.
+/// The result of one envelope.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EnvelopeResult {
-    /// Which envelope.
+    /// The envelope's id.
     pub envelope: EnvelopeRef,
-    /// The digest of what it asked for.
+    /// The digest of its action.
     pub action: Digest,
-    /// Whether it was let in: if not, the refusal is this very envelope's and says nothing of another with the same name.
+    /// Whether the envelope was admitted. If not, the refusal doesn't apply to other envelopes with the same id.
     pub let_in: bool,
-    /// What it got.
+    /// The outcome, which may be a refusal.
     pub outcome: Outcome,
     /// Whether it is a retry that did nothing and got the first one's outcome.
     pub duplicate: bool,
 }
 
-/// What an attestation got.
+/// The result of one attestation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AttestationResult {
-    /// Who signed.
+    /// The signing node.
     pub node: NodeId,
-    /// Which block.
+    /// The block's index.
     pub index: u64,
     /// Whether the signature was kept.
     pub result: Result<(), Refusal>,
@@ -170,6 +172,7 @@ impl Ledger {
             in_force: InForce::default(),
             readings: Shared::default(),
             allocations: AllocationCache::default(),
+            seal_progress: SealProgress::default(),
             leaves: LeafHashCache::default(),
             prepared: Prepared::default(),
         }
@@ -215,7 +218,7 @@ impl Ledger {
         self.membership.keys()
     }
 
-    /// Keys that were taken away from nodes. They are nobody's any more.
+    /// The revoked node keys.
     pub fn revoked_keys(&self) -> &BTreeSet<PublicKey> {
         self.membership.revoked()
     }
@@ -306,7 +309,7 @@ impl ApplyContext {
         id
     }
 
-    /// Makes room for so many changes.
+    /// Reserves capacity for `events` events.
     pub(crate) fn make_room(&mut self, events: usize) {
         self.applied.events.reserve(events);
     }

@@ -25,9 +25,9 @@ use crate::start::{Node, NodeConfig, start};
 
 /// Connections are pairs of pipes; an address is a name.
 #[derive(Clone, Default)]
-struct ShadowLedger {
+struct MemoryNetwork {
     listening: Arc<Mutex<BTreeMap<String, mpsc::UnboundedSender<BoxStream>>>>,
-    /// Addresses that nobody reaches.
+    /// Addresses that refuse connections.
     hidden: Arc<Mutex<BTreeSet<String>>>,
 }
 
@@ -36,7 +36,7 @@ struct Accepting {
     streams: mpsc::UnboundedReceiver<BoxStream>,
 }
 
-impl Network for ShadowLedger {
+impl Network for MemoryNetwork {
     fn dial<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<BoxStream>> {
         Box::pin(async move {
             let (near, far) = tokio::io::duplex(1 << 20);
@@ -79,7 +79,7 @@ impl Listener for Accepting {
     }
 }
 
-/// The machine's clock, so many milliseconds ahead.
+/// The system clock plus an offset in milliseconds.
 #[derive(Default)]
 struct Shifted(AtomicI64);
 
@@ -93,7 +93,7 @@ impl Clock for Shifted {
 /// Three nodes, and what they need to start again.
 pub(super) struct Three {
     dir: tempfile::TempDir,
-    network: ShadowLedger,
+    network: MemoryNetwork,
     config: Cluster,
     clocks: [Arc<Shifted>; 3],
     pub(super) genesis: Genesis,
@@ -117,7 +117,7 @@ impl Three {
         let text = format!("epoch_ms = 900000\ndevelopment = true\n{nodes}{more}");
         Three {
             dir: tempfile::tempdir().expect("a directory"),
-            network: ShadowLedger::default(),
+            network: MemoryNetwork::default(),
             config: Cluster::parse("test", &text).expect("a cluster file"),
             clocks: Default::default(),
             genesis: Genesis {
@@ -168,6 +168,20 @@ impl Three {
     /// The others reach it again.
     pub(super) fn show(&self, id: u8) {
         self.network.hidden.lock().remove(&format!("127.0.0.1:100{id}"));
+    }
+
+    /// Starts a bare replica in the place of a node.
+    pub(super) async fn start_replica(
+        &self,
+        id: u64,
+        machine: Box<dyn raft::StateMachine>,
+        service: Arc<dyn raft::Service>,
+    ) -> raft::Replica {
+        let mut config = raft::Config::new(id, self.genesis.cluster().0, format!("127.0.0.1:100{id}"), id);
+        config.secret = raft::Secret([7; 32]);
+        let disk = Arc::new(FileDisk::new(self.dir.path().join(format!("node-{id}"))));
+        let started = raft::Replica::start(config, disk, Arc::new(self.network.clone()), machine, service);
+        started.await.expect("the replica starts")
     }
 
     pub(super) async fn start(&self, id: u8, falsify: Option<ByzantineConfig>) -> Node {
@@ -277,7 +291,7 @@ pub(super) async fn within<T>(what: &str, future: impl Future<Output = T>) -> T 
     }
 }
 
-/// Polls what nothing tells of.
+/// Polls a condition that has no notification.
 pub(super) async fn reached(what: &str, condition: impl Fn() -> bool) {
     let polling = async {
         while !condition() {
@@ -300,7 +314,7 @@ pub(super) async fn act(node: &Node, action: Action) -> Receipt {
     receipt
 }
 
-/// What a node serves over HTTP.
+/// A node's HTTP router.
 pub(super) fn edge(node: &Node) -> axum::Router {
     crate::api::router(Arc::new(node.gateway().clone()), &Cluster::shipped())
 }
@@ -321,7 +335,7 @@ pub(super) async fn asked(edge: &axum::Router, path: &str) -> (u16, String) {
     )
 }
 
-/// A ledger that another thread holds, as it does who seals a large epoch, until this is dropped or somebody has waited for long.
+/// Holds the ledger's lock on another thread, as sealing a large epoch does, until dropped or timed out.
 pub(super) struct Held {
     over: Option<std::sync::mpsc::Sender<()>>,
     holder: Option<std::thread::JoinHandle<()>>,

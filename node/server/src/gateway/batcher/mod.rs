@@ -1,0 +1,373 @@
+//! Group commit: offers that arrive while batches are in flight form the next batch.
+//!
+//! On the leader a batch becomes one timestamped log entry of envelopes (and one of attestations); on a follower it is one
+//! request to the leader. There is no timer: an idle batcher sends a single envelope at once. Only signatures are held back
+//! ([`Signatures`]).
+//!
+//! The batcher never retries; the caller decides that ([`super::delivery`]).
+
+mod duplicates;
+mod entry_builder;
+mod signature_buffer;
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::stream::{FuturesUnordered, StreamExt};
+use ledger::{Body, Entry, Genesis, Ledger};
+use parking_lot::RwLock;
+use raft::{BoxFuture, CallError, ProposeError, Replica, Role};
+use tokio::sync::{mpsc, watch};
+use tokio::time::{Instant, MissedTickBehavior};
+
+use self::duplicates::Duplicates;
+use self::entry_builder::{self, BodyKind};
+use self::signature_buffer::Signatures;
+use super::offer::{Answers, NotProposed, Offer};
+use super::peer_prober::PeerProber;
+use super::peer_protocol::{self, Request, Response};
+use super::timestamp::{Stamper, TimePolicy};
+use crate::runtime::status;
+
+/// The maximum number of batches in flight, so that disk and network work overlap.
+const IN_FLIGHT: usize = 3;
+/// Bytes of one batch, unless a single offer has more.
+const BATCH_BYTES: usize = 1 << 20;
+/// An idle leader moves the ledger's time on at least this often, so that a client which reads `now` can
+/// choose a `not_after` that holds.
+const TICK: Duration = Duration::from_secs(20);
+/// An idle leader looks at the clocks at least this often ([`super::timestamp`]).
+const LOOK: Duration = Duration::from_secs(1);
+/// A leader that could not propose the genesis or a jump yet tries again after this.
+const AGAIN: Duration = Duration::from_millis(50);
+
+/// What the batcher works with.
+pub(crate) struct Batcher {
+    pub(crate) replica: Replica,
+    pub(crate) ledger: Arc<RwLock<Ledger>>,
+    pub(crate) prober: Arc<PeerProber>,
+    /// Proposed by the first leader.
+    pub(crate) genesis: Genesis,
+    pub(crate) offers: mpsc::Receiver<Offer>,
+    /// With an alarm this node proposes nothing.
+    pub(crate) alarmed: watch::Receiver<bool>,
+}
+
+/// A batch in flight, which resolves to its waiters and its result.
+type Flight = BoxFuture<'static, (Answers, Result<(), NotProposed>)>;
+
+/// BodyKind of one batch.
+#[derive(Default)]
+struct Batch {
+    envelopes: Vec<Bytes>,
+    attestations: Vec<Bytes>,
+    answers: Answers,
+}
+
+impl Batch {
+    fn add(&mut self, mut offer: Offer) {
+        self.envelopes.append(&mut offer.envelopes);
+        self.attestations.append(&mut offer.attestations);
+        self.answers.push(offer.answer);
+    }
+}
+
+impl Batcher {
+    /// Runs until no one can offer any more, or the replica is gone.
+    pub(crate) async fn run(mut self) {
+        let id = self.replica.status().id;
+        let mut status = self.replica.watch_status();
+        let mut flights: FuturesUnordered<Flight> = FuturesUnordered::new();
+        let mut queue: VecDeque<Offer> = VecDeque::new();
+        // Signatures may wait at the leader, and must not hold up what clients wait for.
+        let mut signing: FuturesUnordered<Flight> = FuturesUnordered::new();
+        let mut signatures = Signatures::default();
+        let mut duplicates = Duplicates::default();
+        let mut leading: Option<Stamper> = None;
+        // When [`Batcher::begin`] was last tried.
+        let mut began = Instant::now();
+        let mut look = tokio::time::interval(LOOK);
+        look.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            duplicates.forget_answered();
+            let mut ticked = false;
+            tokio::select! {
+                biased;
+                Some((answers, result)) = flights.next() => tell(answers, result),
+                Some((answers, result)) = signing.next() => tell(answers, result),
+                changed = status.changed() => {
+                    if changed.is_err() { return; }
+                }
+                offer = self.offers.recv(), if flights.len() < IN_FLIGHT => {
+                    let Some(offer) = offer else { return };
+                    self.gather(offer, &mut queue, &mut signatures, &mut duplicates);
+                }
+                () = tokio::time::sleep_until(signatures.wait_until()), if leading.is_some() && !signatures.is_empty() => {}
+                _ = look.tick() => ticked = true,
+                () = tokio::time::sleep_until(began + AGAIN), if flights.is_empty() && leading.is_some_and(|stamper| !self.serves(&stamper)) => {}
+            }
+            let (role, leader) = {
+                let status = status.borrow_and_update();
+                (status.role, status.leader)
+            };
+            let leads = role == Role::Leader && leader == Some(id) && !*self.alarmed.borrow();
+            if let Some(stamper) = &mut leading {
+                let now = status::read(&self.ledger).now();
+                stamper.look(self.prober.policy(now), now, Instant::now());
+            }
+            match &leading {
+                Some(_) if !leads => leading = None,
+                None if leads => {
+                    let now = status::read(&self.ledger).now();
+                    let stamper = Stamper::new(self.prober.policy(now), now, Instant::now());
+                    flights.extend(self.begin(&stamper));
+                    leading = Some(stamper);
+                    began = Instant::now();
+                }
+                Some(stamper) if flights.is_empty() && !self.serves(stamper) && began.elapsed() >= AGAIN => {
+                    flights.extend(self.begin(stamper));
+                    began = Instant::now();
+                }
+                Some(stamper) if ticked && flights.is_empty() => flights.extend(self.tick(stamper)),
+                _ => {}
+            }
+            // Nothing goes before the genesis: the ledger would refuse it.
+            let open = leading.is_none() || self.begun();
+            // Nor is anything booked at a time long past. Those who offered it try again.
+            if open && leading.is_some_and(|stamper| !stamper.policy().serves()) {
+                let answers = queue.drain(..).map(|offer| offer.answer).collect();
+                tell(answers, Err(NotProposed::NoLeader));
+            }
+            while open && !queue.is_empty() && flights.len() < IN_FLIGHT {
+                let offers = take(&mut queue);
+                flights.extend(match &leading {
+                    Some(stamper) => Some(self.propose(stamper, offers)),
+                    None => self.forward(leader.filter(|leader| *leader != id), offers),
+                });
+            }
+            // Where there are signatures, there is a genesis.
+            match &leading {
+                _ if signatures.is_empty() => {}
+                Some(stamper) => {
+                    let (needless, due) = signatures.sort_out(&status::read(&self.ledger));
+                    tell(needless, Ok(()));
+                    signing.extend(due.map(|offers| self.propose(stamper, offers)));
+                }
+                None => {
+                    let leader = leader.filter(|leader| *leader != id);
+                    signing.extend(self.forward(leader, signatures.take()));
+                }
+            }
+        }
+    }
+
+    /// Takes what else is waiting, as much as fits into one batch.
+    fn gather(
+        &mut self,
+        first: Offer,
+        queue: &mut VecDeque<Offer>,
+        signatures: &mut Signatures,
+        duplicates: &mut Duplicates,
+    ) {
+        let mut bytes = 0;
+        let mut next = Some(first);
+        while let Some(offer) = next {
+            bytes += offer.bytes();
+            match offer.envelopes.is_empty() {
+                true => signatures.add(offer),
+                false => queue.extend(duplicates.admit(offer)),
+            }
+            next = match bytes < BATCH_BYTES {
+                true => self.offers.try_recv().ok(),
+                false => None,
+            };
+        }
+    }
+
+    fn begun(&self) -> bool {
+        status::read(&self.ledger).genesis().is_some()
+    }
+
+    fn serves(&self, stamper: &Stamper) -> bool {
+        stamper.policy().serves() && self.begun()
+    }
+
+    /// What a leader proposes before it serves: the genesis, if the log has none yet, else the time. `None` while it knows too little.
+    fn begin(&self, stamper: &Stamper) -> Option<Flight> {
+        let status = self.replica.status();
+        let (at, body) = match stamper.policy() {
+            // A second genesis would be refused, but its stamp would expire all nonces.
+            _ if !self.begun() && status.applied < status.last_log => return None,
+            // `created` in the genesis is one machine's clock, perhaps days ago: the ledger's time doesn't begin there.
+            policy if !self.begun() => (policy.target()?, Body::founding(self.genesis.clone())),
+            TimePolicy::Jump(at) => {
+                tracing::info!(from = %stamper.stamp(), to = %at, "advancing the ledger's time to the majority's clocks");
+                (at, Body::Jump {})
+            }
+            TimePolicy::Follow(_) | TimePolicy::Creep(_) => (stamper.stamp(), Body::Tick {}),
+            TimePolicy::Wait => return None,
+        };
+        Some(self.entries(vec![Entry { at, body }.encode().into()], Vec::new()))
+    }
+
+    /// Moves time on if the ledger's lags behind by a tick.
+    fn tick(&self, stamper: &Stamper) -> Option<Flight> {
+        let at = stamper.stamp();
+        let lag = Duration::from_millis(at.get().saturating_sub(status::read(&self.ledger).now().get()));
+        (lag >= TICK).then(|| {
+            self.entries(
+                vec![
+                    Entry {
+                        at,
+                        body: Body::Tick {},
+                    }
+                    .encode()
+                    .into(),
+                ],
+                Vec::new(),
+            )
+        })
+    }
+
+    fn propose(&self, stamper: &Stamper, offers: Vec<Offer>) -> Flight {
+        let at = stamper.stamp();
+        let mut batch = Batch::default();
+        offers.into_iter().for_each(|offer| batch.add(offer));
+        let mut entries = Vec::new();
+        for envelopes in entry_builder::split(&batch.envelopes) {
+            entries.push(entry_builder::entry(at, BodyKind::Envelopes, envelopes));
+        }
+        if !batch.attestations.is_empty() {
+            entries.push(entry_builder::entry(
+                at,
+                BodyKind::Attestations,
+                &batch.attestations,
+            ));
+        }
+        self.entries(entries, batch.answers)
+    }
+
+    fn entries(&self, entries: Vec<Bytes>, answers: Answers) -> Flight {
+        let replica = self.replica.clone();
+        Box::pin(async move {
+            let result = match replica.propose(entries).await {
+                Ok(_) => Ok(()),
+                Err(ProposeError::NotLeader { .. }) => Err(NotProposed::NoLeader),
+                Err(ProposeError::TooLarge { .. }) => Err(NotProposed::TooLarge),
+                // What was under way when the replica stopped may be in the log.
+                Err(ProposeError::Unknown(_) | ProposeError::Stopped) => Err(NotProposed::Unknown),
+            };
+            (answers, result)
+        })
+    }
+
+    fn forward(&self, leader: Option<u64>, offers: Vec<Offer>) -> Option<Flight> {
+        let mut batch = Batch::default();
+        for offer in offers {
+            if offer.forwarded || leader.is_none() {
+                tell(vec![offer.answer], Err(NotProposed::NoLeader));
+            } else {
+                batch.add(offer);
+            }
+        }
+        let leader = leader.filter(|_| !batch.answers.is_empty())?;
+        let Batch {
+            envelopes,
+            attestations,
+            answers,
+        } = batch;
+        let request = peer_protocol::encode(&Request::Propose {
+            envelopes,
+            attestations,
+        });
+        let replica = self.replica.clone();
+        Some(Box::pin(async move {
+            (
+                answers,
+                propose_result(call_leader(&replica, leader, request).await),
+            )
+        }))
+    }
+}
+
+/// Forwards a proposal, which travels to the leader and from there to the followers.
+pub(super) async fn call_leader(replica: &Replica, leader: u64, request: Bytes) -> Result<Bytes, CallError> {
+    let within = replica.timing().propose + 2 * replica.timing().transfer(request.len());
+    call_while_leader(replica, leader, request, within).await
+}
+
+/// Calls the leader, and gives up when it leads no more: a dead leader must not hold a request until the deadline.
+pub(super) async fn call_while_leader(
+    replica: &Replica,
+    leader: u64,
+    request: Bytes,
+    within: Duration,
+) -> Result<Bytes, CallError> {
+    let mut status = replica.watch_status();
+    tokio::select! {
+        called = replica.call(leader, request, within) => called,
+        _ = status.wait_for(|status| status.leader != Some(leader)) => Err(CallError::Deadline(leader)),
+    }
+}
+
+pub(super) fn propose_result(called: Result<Bytes, CallError>) -> Result<(), NotProposed> {
+    match called {
+        Ok(bytes) => match peer_protocol::decode(&bytes) {
+            Some(Response::Proposed) => Ok(()),
+            Some(Response::NotLeader) => Err(NotProposed::NoLeader),
+            Some(Response::Busy) => Err(NotProposed::Busy),
+            Some(Response::TooLarge) => Err(NotProposed::TooLarge),
+            Some(Response::ChangeRefused(refusal)) => Err(NotProposed::Refused(refusal)),
+            _ => Err(NotProposed::Unknown),
+        },
+        Err(CallError::UnknownPeer(_)) => Err(NotProposed::NoLeader),
+        Err(CallError::TooLarge(_)) => Err(NotProposed::TooLarge),
+        // The leader may have it, whoever of the two stopped before the answer.
+        Err(CallError::Unreachable { .. } | CallError::Deadline(_) | CallError::Stopped) => {
+            Err(NotProposed::Unknown)
+        }
+    }
+}
+
+/// Takes offers up to the size of one batch, at least one.
+fn take(queue: &mut VecDeque<Offer>) -> Vec<Offer> {
+    let mut taken = Vec::new();
+    let mut bytes = 0;
+    while let Some(offer) = queue.front() {
+        bytes += offer.bytes();
+        if !taken.is_empty() && bytes > BATCH_BYTES {
+            break;
+        }
+        taken.extend(queue.pop_front());
+    }
+    taken
+}
+
+fn tell(answers: Answers, result: Result<(), NotProposed>) {
+    for answer in answers {
+        // Whoever offered may have given up; the outcome reaches the ledger all the same.
+        let _ = answer.send(result.clone());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_was_sent_to_the_leader_and_not_answered_may_have_an_effect() {
+        let unreachable = CallError::Unreachable {
+            peer: 2,
+            message: "the connection broke".into(),
+        };
+        for error in [unreachable, CallError::Deadline(2), CallError::Stopped] {
+            assert_eq!(propose_result(Err(error)), Err(NotProposed::Unknown));
+        }
+        assert_eq!(
+            propose_result(Err(CallError::UnknownPeer(2))),
+            Err(NotProposed::NoLeader)
+        );
+    }
+}
