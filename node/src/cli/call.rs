@@ -94,6 +94,9 @@ impl Call {
         if let Some(waiting) = answer.pending() {
             text::note(&as_called(&format!("{}: {waiting}", ask.action)));
         }
+        if ask.action == "asset.upsert" && answer.pending().is_some() && answer.body["valid_from"].is_u64() {
+            text::note("If a meter was installed or has moved, its metering party's approval is enough.");
+        }
         if ask.action == "access.revoke" && answer.body["valid_from"].is_u64() {
             text::note("The role is revoked already. Only the removal of its assets from the group waits.");
         }

@@ -89,6 +89,12 @@ impl Ledger {
 
     /// Takes a signature off a pending action, which ends with its last one.
     pub(crate) fn withdraw(&mut self, signer: &PublicKey, action: &Digest) -> Result<(), Refusal> {
+        if let (Some(valid_from), Some(pending)) =
+            (self.deferred_until(action), self.access.pending(action, self.now))
+            && self.check_role(signer, pending.action()).is_ok()
+        {
+            return Err(Refusal::AlreadyDeferred { valid_from });
+        }
         let now = self.now;
         let pending = self
             .access

@@ -304,6 +304,16 @@ pub enum Refusal {
     /// An exchange is dated before the last reading, or in the future.
     #[error("the `time` of an exchange must be between the last reading's, {earliest}, and a day from now")]
     ExchangeTime { earliest: Timestamp },
+    /// Withdrawing the author's signature would not undo a deferred change.
+    #[error(
+        "this change applies from epoch {valid_from} on, whoever signs; to undo it, set the old terms again or cancel the new contract"
+    )]
+    AlreadyDeferred { valid_from: Epoch },
+    /// A seller tried to confirm a buyer's proposal, which disclosed nothing of the seller's supply.
+    #[error(
+        "your supply for `{contract}` includes firm purchases from your own assets, which no meter needs to back; propose the contract yourself, so that the buyer is told"
+    )]
+    UndisclosedSupply { contract: ContractId },
 }
 
 canonical_enum!(Refusal {
@@ -372,6 +382,8 @@ canonical_enum!(Refusal {
     62 => ContractTooLarge { contract },
     63 => NoReading { meter },
     64 => ExchangeTime { earliest },
+    65 => AlreadyDeferred { valid_from },
+    66 => UndisclosedSupply { contract },
 });
 
 impl Refusal {
@@ -442,6 +454,8 @@ impl Refusal {
             Refusal::ProposalLapsed { .. } => "proposal_lapsed",
             Refusal::ForeignId { .. } => "foreign_id",
             Refusal::NoReading { .. } => "no_reading",
+            Refusal::AlreadyDeferred { .. } => "already_deferred",
+            Refusal::UndisclosedSupply { .. } => "undisclosed_supply",
         }
     }
 

@@ -354,6 +354,66 @@ fn no_party_blocks_another() {
     assert_eq!(by_admins(cluster, &replace(SELLER, BUYER)), "key_taken");
 }
 
+#[test]
+fn a_members_contracts_with_itself_neither_drain_nor_bind_its_group() {
+    let (cluster, grant) = (&mut parties(3), grant(THIRD, Role::Member, "a/group"));
+    agree(
+        cluster,
+        [SELLER, BUYER],
+        &sale("ppa", "a/group", "b/flat", Delivery::Shared { share: None }),
+        1,
+    );
+    act(cluster, SELLER, &Action::Grant { grant: grant.clone() });
+    act(cluster, THIRD, &add(sale("x", "c/x", "c/y", Delivery::Firm), 1));
+    assert!(act(cluster, THIRD, &rule("c/x", Some("a/group"), None)).starts_with("from 10097"));
+    agree(
+        cluster,
+        [THIRD, THIRD],
+        &sale("own", "c/z", "c/shop", Delivery::Matched),
+        1,
+    );
+    assert_eq!(
+        act(cluster, THIRD, &rule("c/shop", Some("a/group"), None)),
+        "from 10001"
+    );
+    let revoke = Action::Revoke { grant };
+    assert_eq!(act(cluster, SELLER, &revoke), DEFERRED);
+    assert_eq!(
+        act(
+            cluster,
+            SELLER,
+            &Action::Withdraw {
+                action: revoke.digest()
+            }
+        ),
+        "already_deferred"
+    );
+}
+
+#[test]
+fn a_seller_with_unmetered_supply_must_propose_and_so_disclose_it() {
+    let cluster = &mut parties(3);
+    act(
+        cluster,
+        SELLER,
+        &add(sale("x", "a/nothing", "a/roof", Delivery::Firm), 1),
+    );
+    for (name, order, expected) in [
+        ("bid", [BUYER, SELLER], "undisclosed_supply"),
+        ("offer", [SELLER, BUYER], "from 10001"),
+    ] {
+        assert_eq!(
+            agree(
+                cluster,
+                order,
+                &sale(name, "a/group", "b/flat", Delivery::Matched),
+                1
+            ),
+            expected
+        );
+    }
+}
+
 fn replace(old: u8, new: u8) -> Action {
     Action::ReplaceKey {
         old: public(&key(old)),

@@ -132,7 +132,12 @@ fn is_changed(rules: u32, seed: u64) -> bool {
         Vec::from_iter(meters.map(|(meter, sign)| (meter, sign * (rng.below(2000).cast_signed() - 200))));
     let deliveries =
         |cluster: &Cluster| [1, NOTICE].map(|later| delivered(cluster, "ppa", NOW + later, &values));
-    let (before, party) = (deliveries(cluster), rng.pick(&PARTIES));
+    // The third party could join a pool's group, and newcomers may dilute a pool.
+    let callers = match ppa.delivery {
+        Delivery::Shared { .. } => &PARTIES[..2],
+        _ => &PARTIES[..],
+    };
+    let (before, party) = (deliveries(cluster), rng.pick(callers));
     calls(cluster, rng, party, 25);
     deliveries(cluster) != before
 }

@@ -340,6 +340,9 @@ impl Book {
         if answer.code().is_none() {
             self.parties
                 .follow(&envelope.action, &lapsing, self.oracle.in_force > rules, self.now);
+            if let Action::Confirm { contract, .. } = &envelope.action {
+                self.parties.confirmed(contract, allowed.author);
+            }
             match allowed.deferral.clone() {
                 Some((parties, from)) if self.parties.sign(envelope, action, self.now).is_ok() => {
                     self.parties

@@ -191,6 +191,14 @@ impl Ledger {
         if touched.is_empty() {
             return touched;
         }
+        let reach = self.reach(impact.start.clone(), since, |assets| {
+            self.one_operates(&impact.authors, assets)
+        });
+        // A newcomer's firm contracts would draw on the group without a meter.
+        let is_brought = |record: &Record| {
+            let is_own = |side: &Handle| reach.contains(side) && self.one_operates(&impact.authors, &[*side]);
+            record.is_firm() && record.served_since(since) && record.sides().iter().any(is_own)
+        };
         match impact.kind {
             Kind::Trade(new) if !new.is_firm() => {
                 let ((best, _), joins) = (
@@ -206,18 +214,17 @@ impl Ledger {
                     !std::ptr::eq(*old, new) && best <= old.priorities_since(impact.from).1 && !is_pooled
                 });
             }
-            Kind::Joining(group) => touched.retain(|old| {
-                let is_party = old
-                    .sides()
-                    .iter()
-                    .any(|side| self.one_operates(&impact.authors, &[*side]));
-                is_party || old.owner != group || !old.is_shared()
-            }),
-            Kind::Trade(_) | Kind::Other => {}
+            Kind::Joining(group) if !self.contracts.records().iter().any(is_brought) => {
+                touched.retain(|old| {
+                    let is_party = old
+                        .sides()
+                        .iter()
+                        .any(|side| self.one_operates(&impact.authors, &[*side]));
+                    is_party || old.owner != group || !old.is_shared()
+                })
+            }
+            Kind::Trade(_) | Kind::Joining(_) | Kind::Other => {}
         }
-        let reach = self.reach(impact.start.clone(), since, |assets| {
-            self.one_operates(&impact.authors, assets)
-        });
         touched.retain(|old| old.sides().iter().any(|side| reach.contains(side)));
         touched
     }

@@ -50,6 +50,11 @@ impl Ledger {
             }
             Action::ConfirmContract { contract, .. } => {
                 let record = self.contracts.get(self.contracts.known(contract)?);
+                if self.has_undisclosed_supply(author, record) {
+                    return Err(Refusal::UndisclosedSupply {
+                        contract: contract.clone(),
+                    });
+                }
                 self.check_size(author, &[&record.contract.terms])
             }
             Action::ChangeContractFrom {

@@ -110,7 +110,7 @@ impl Ledger {
             return match (is_admin, self.missing_admins(&signers)) {
                 (false, _) => Err(refusal),
                 (true, 0) => Ok(alone),
-                (true, _) if self.is_in_force(action) => Ok(alone),
+                (true, _) if self.is_in_force(action) && self.deferred_until(digest).is_none() => Ok(alone),
                 (true, admins) => Ok(Decision::Wait(Missing {
                     parties: Vec::new(),
                     admins,

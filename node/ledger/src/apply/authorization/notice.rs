@@ -47,7 +47,7 @@ impl Ledger {
                 .filter(|(_, agreement)| agreement.notice > 0);
             let running = agreed
                 .filter_map(|(id, _)| self.contracts.named(id))
-                .filter(|record| end(record).is_some());
+                .filter(|record| end(record).is_some() && self.is_between_parties(record));
             for record in self.touched(&impact, next, running) {
                 for side in record.sides() {
                     if self.one_operates(signers.iter().chain(&impact.authors), &[side]) {
@@ -64,6 +64,16 @@ impl Ledger {
             }
         }
         protected
+    }
+
+    /// Whether two parties signed a contract. One's contract with itself must not bind those around it.
+    fn is_between_parties(&self, record: &Record) -> bool {
+        let agreement = self.access.agreement(&record.contract.terms.id);
+        let keys = agreement
+            .and_then(|agreement| Some([agreement.proposal.signer, agreement.confirmation.as_ref()?.signer]));
+        keys.is_some_and(|keys| {
+            keys[0] != keys[1] && !keys.iter().all(|key| self.one_operates([key], &record.sides()))
+        })
     }
 
     /// Whether the action sets rules only of assets that the key meters and doesn't operate. Its signature then says that these

@@ -2,6 +2,7 @@
 
 use super::reach::around;
 use crate::base::units::{EPOCHS, Epoch, MAX_FIGURE};
+use crate::crypto::key::PublicKey;
 use crate::log::action::Action;
 use crate::model::contract::{ContractId, Direction, LAST_PRIORITY, Record, Status, Terms};
 use crate::model::merit_order::cap;
@@ -84,6 +85,26 @@ impl Ledger {
             }
         }
         Some(disclosure)
+    }
+
+    /// Whether the key operates only the seller of a contract that isn't firm, and supplies it through firm contracts with itself.
+    pub(super) fn has_undisclosed_supply(&self, key: &PublicKey, record: &Record) -> bool {
+        let [seller, buyer] = roles(record);
+        if record.is_firm() || self.one_operates([key], &[buyer]) {
+            return false;
+        }
+        let since = record.contract.terms.valid_from.unwrap_or_default();
+        let reach = self.reach(around([seller]).collect(), since, |assets| {
+            self.one_operates([key], assets)
+        });
+        self.contracts.records().iter().any(|other| {
+            let [from, to] = roles(other);
+            other.is_firm()
+                && other.served_since(since)
+                && from != seller
+                && reach.contains(&to)
+                && self.one_operates([key], &[from, to])
+        })
     }
 
     /// The action with a number for each [`LAST_PRIORITY`], if it has any: behind all contracts and proposals of the assets that rules

@@ -11,7 +11,7 @@ use crate::state::ledger::Ledger;
 
 impl Ledger {
     /// Whether the key's own roles allow the action. Being an admin is no role.
-    pub(super) fn check_role(&self, key: &PublicKey, action: &Action) -> Result<(), Refusal> {
+    pub(crate) fn check_role(&self, key: &PublicKey, action: &Action) -> Result<(), Refusal> {
         let operates = |asset| self.require(key, Role::Operator, asset);
         let meters = |asset| self.require(key, Role::Metering, asset);
         match action {

@@ -205,6 +205,7 @@ pub(crate) const ROUTES: &[Route] = &[
             "rules_too_old",
             "terms_differ",
             "proposal_lapsed",
+            "undisclosed_supply",
             "member_too_old",
             "member_version_unknown",
         ],

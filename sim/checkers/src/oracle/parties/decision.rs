@@ -40,6 +40,13 @@ impl View<'_> {
         digest: &Hash,
     ) -> Result<Decision, Refused> {
         let parties = self.parties;
+        if let Action::Access(AccessChange::Withdraw(withdrawn)) = action
+            && let Some(change) = parties.waiting(withdrawn, self.oracle.clock.0)
+            && parties.is_deferred(change, self.oracle.clock.0)
+            && self.may(signer, change).is_ok()
+        {
+            return Err("already_deferred".into());
+        }
         let is_admin = parties.admins.contains(signer);
         let earlier = parties.signers(digest, self.oracle.clock.0);
         let signers: BTreeSet<Key> = earlier.iter().chain([signer]).copied().collect();
@@ -76,7 +83,7 @@ impl View<'_> {
                 _ => false,
             };
             return match admins {
-                1.. if changes_nothing => execute(signer, action.clone(), None),
+                1.. if changes_nothing && !advances => execute(signer, action.clone(), None),
                 0 => execute(signer, action.clone(), Some("an action of the admins' majority")),
                 _ => Ok(Decision::Wait(Vec::new(), admins)),
             };

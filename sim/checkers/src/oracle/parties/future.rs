@@ -46,7 +46,7 @@ pub(super) fn priorities(contract: &Contract, since: u64) -> (i64, i64) {
 }
 
 impl<'a> View<'a> {
-    fn one_has(&self, keys: &[Key], assets: &[&String]) -> bool {
+    pub(super) fn one_has(&self, keys: &[Key], assets: &[&String]) -> bool {
         keys.iter()
             .any(|key| assets.iter().all(|asset| self.parties.operates(key, asset)))
     }
@@ -196,6 +196,18 @@ impl<'a> View<'a> {
         }
     }
 
+    fn has_two_parties(&self, contract: &Contract) -> bool {
+        let has_both = |key: Key| self.one_has(&[key], &sides(contract));
+        self.parties
+            .proposals
+            .get(&contract.terms.id)
+            .is_some_and(|proposal| {
+                proposal.confirmed_by.is_some_and(|other| {
+                    other != proposal.key && !(has_both(other) && has_both(proposal.key))
+                })
+            })
+    }
+
     fn earliest_end(&self, contract: &Contract) -> u64 {
         (current_epoch(self.oracle) + 1 + self.notice(contract)).min(EPOCHS - 1)
     }
@@ -289,12 +301,20 @@ impl<'a> View<'a> {
     fn touches(&self, change: &Change<'_>, since: u64) -> Vec<&'a Contract> {
         let start = [&change.assets | &change.upstreams, change.assets.clone()];
         let reach = self.reach(start, since, |assets| self.one_has(&change.authors, assets));
+        let brings_firm = change.joins
+            && self.oracle.contracts.values().any(|own| {
+                own.terms.delivery == "firm"
+                    && own.is_valid_since(since)
+                    && sides(own)
+                        .iter()
+                        .any(|side| reach.contains(*side) && self.one_has(&change.authors, &[*side]))
+            });
         let near = self
             .oracle
             .contracts
             .values()
             .filter(|old| sides(old).iter().any(|side| reach.contains(*side)));
-        near.filter(|old| old.terms.delivery != "firm" && !self.is_ordinary(change, old))
+        near.filter(|old| old.terms.delivery != "firm" && (brings_firm || !self.is_ordinary(change, old)))
             .collect()
     }
 
@@ -321,7 +341,11 @@ impl<'a> View<'a> {
                 change.from.max(next),
                 Vec::from_iter(signers.iter().chain(&change.authors).copied()),
             );
-            for old in self.touches(&change, next) {
+            for old in self
+                .touches(&change, next)
+                .into_iter()
+                .filter(|old| self.has_two_parties(old))
+            {
                 let last = old
                     .last_valid_before(self.earliest_end(old))
                     .filter(|last| from <= change.until.min(*last));

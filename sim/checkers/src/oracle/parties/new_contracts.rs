@@ -9,7 +9,17 @@ use crate::oracle::allocation::round_div;
 use crate::oracle::digest::Key;
 use crate::oracle::entry::Action;
 use crate::oracle::grant::Scope;
-use crate::oracle::model::{LIMIT, Refused, Rules, Terms};
+use crate::oracle::model::{Contract, LIMIT, Refused, Rules, Terms};
+
+/// The seller and the buyer.
+fn flow(contract: &Contract) -> [&String; 2] {
+    let [owner, partner] = sides(contract);
+    if contract.sells() {
+        [owner, partner]
+    } else {
+        [partner, owner]
+    }
+}
 
 fn energy(terms: &Terms) -> i128 {
     let caps = [terms.load_max, terms.energy_total].into_iter().flatten();
@@ -36,6 +46,9 @@ impl View<'_> {
                         (false, _) => new.push(terms),
                     }
                 }
+                Action::Confirm { contract, .. } if self.hides_supply(author, self.contract(contract)?) => {
+                    return Err("undisclosed_supply".into());
+                }
                 Action::Confirm { contract, .. } => new.push(&self.contract(contract)?.terms),
                 Action::ChangeContract {
                     contract,
@@ -59,6 +72,25 @@ impl View<'_> {
         }
     }
 
+    fn hides_supply(&self, author: &Key, sale: &Contract) -> bool {
+        let (since, [seller, buyer]) = (sale.terms.valid_from.unwrap_or(0), flow(sale));
+        let start = BTreeSet::from([seller.clone()]);
+        let reach = self.reach([start.clone(), start], since, |assets| {
+            self.one_has(&[*author], assets)
+        });
+        let supplies = |own: &Contract| {
+            let [from, to] = flow(own);
+            own.terms.delivery == "firm"
+                && own.is_valid_since(since)
+                && from != seller
+                && reach.contains(to)
+                && self.one_has(&[*author], &[from, to])
+        };
+        sale.terms.delivery != "firm"
+            && !self.parties.operates(author, buyer)
+            && self.oracle.contracts.values().any(supplies)
+    }
+
     fn is_foreign(&self, author: &Key, terms: &Terms) -> bool {
         self.parties.grants.iter().any(|grant| match &grant.scope {
             Scope::Prefix(prefix) if grant.role == "operator" && terms.id.starts_with(prefix) => {
@@ -72,7 +104,7 @@ impl View<'_> {
     }
 
     fn is_too_large(&self, author: &Key, new: &[&Terms]) -> bool {
-        let is_concurrent = |old: &&crate::oracle::model::Contract| {
+        let is_concurrent = |old: &&Contract| {
             new.iter().all(|terms| terms.id != old.terms.id)
                 && new
                     .iter()

@@ -42,6 +42,7 @@ pub(super) struct Proposal {
     /// Whether it named a `valid_from`.
     pub(super) dated: bool,
     pub(super) key: Key,
+    pub(super) confirmed_by: Option<Key>,
     pub(super) offered_by: String,
     /// Under rules 3: the last moment at which it can be confirmed, unless it has lapsed.
     pub(super) open_until: Option<u64>,
@@ -183,6 +184,13 @@ impl Parties {
     /// An action was executed, so its signatures are used up.
     pub(in crate::oracle) fn forget(&mut self, action: &Hash) {
         self.pending.remove(action);
+    }
+
+    /// Records who confirmed a proposal.
+    pub(in crate::oracle) fn confirmed(&mut self, contract: &str, key: Key) {
+        if let Some(proposal) = self.proposals.get_mut(contract) {
+            proposal.confirmed_by = Some(key);
+        }
     }
 
     /// The pending action with this digest.
@@ -329,6 +337,7 @@ impl Parties {
             notice,
             offered_to: offered_to.clone(),
             key: *signer,
+            confirmed_by: None,
             offered_by: offered_by.clone(),
             open_until: Some(oracle.clock.0 + 30 * DAY_MS),
             dated: terms.valid_from.is_some(),

@@ -133,6 +133,7 @@ pub(crate) const ROUTES: &[Route] = &[
         params: &[required("digest", schema::DIGEST, "the pending action")],
         refusals: &[
             "unknown_pending",
+            "already_deferred",
             "rules_too_old",
             "member_too_old",
             "member_version_unknown",
