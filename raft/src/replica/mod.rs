@@ -94,9 +94,9 @@ struct Inner {
     status: watch::Receiver<Status>,
     faults: FatalReporter,
     applied: watch::Receiver<Option<u64>>,
-    /// A wish to stop; the supervisor hears it.
+    /// Asks the supervisor to shut down.
     stop: mpsc::Sender<()>,
-    /// Whether the supervisor is through.
+    /// Whether the shutdown is complete.
     stopped: watch::Receiver<bool>,
     listen: String,
     started_empty: bool,
@@ -374,7 +374,7 @@ impl Replica {
         })
     }
 
-    /// Has openraft append payloads; who has the next turn may do so once it has them. `None` if it takes none for now.
+    /// Submits payloads to openraft, then admits the next proposal. `None` if openraft currently accepts none.
     async fn write(
         &self,
         payloads: &[Bytes],
@@ -451,8 +451,8 @@ impl Replica {
         self.0.caller.call(peer, &addr.0, request, deadline).await
     }
 
-    /// Tells where members are now, in place of the addresses under which they were added. An address in [`Config::addresses`] is tried
-    /// as well. Replaces what the last call told; open connections stay.
+    /// Sets the members' current addresses, overriding those they were added with and those of the last call. An address in
+    /// [`Config::addresses`] is tried as well. Open connections are kept.
     pub fn register_addresses(&self, addresses: BTreeMap<u64, String>) {
         self.0.context.registered.set(addresses);
     }
@@ -463,7 +463,7 @@ impl Replica {
         self.0.context.withheld.send_replace(true);
     }
 
-    /// Whether it was told to, as it changes.
+    /// Watches whether snapshots are withheld.
     pub fn watch_withheld(&self) -> watch::Receiver<bool> {
         self.0.context.withheld.subscribe()
     }
@@ -631,8 +631,7 @@ impl Replica {
         supervisor::to_status(&metrics, *self.0.applied.borrow())
     }
 
-    /// Every change of the status, the newest only: of leader and members at once, of progress within some
-    /// hundredths of a second.
+    /// Watches the status. Leader and membership changes appear immediately, progress within tens of milliseconds.
     pub fn watch_status(&self) -> watch::Receiver<Status> {
         self.0.status.clone()
     }
@@ -647,8 +646,7 @@ impl Replica {
         self.0.faults.watch()
     }
 
-    /// Stops the replica as if its log had failed: for whoever keeps something else on the same disk that a node can't
-    /// do without.
+    /// Stops the replica as if its log had failed. For callers that keep other essential data on the same disk.
     pub fn disk_failed(&self, error: &io::Error) {
         self.0.faults.disk(error);
     }
@@ -705,7 +703,7 @@ type MembershipResult = Result<
     RaftError<TypeConfig, ClientWriteError<TypeConfig>>,
 >;
 
-/// What openraft stopped for, in our words.
+/// Converts openraft's fatal error.
 fn fault_of(fatal: &Fatal<TypeConfig>) -> FatalError {
     let kind = if matches!(fatal, Fatal::StorageError(_)) {
         FatalErrorKind::Disk

@@ -17,8 +17,6 @@ mod billing;
 mod cadence;
 mod coalescer;
 mod delivery;
-mod duplicates;
-mod entry_builder;
 mod freshness;
 mod inbound_monitor;
 mod majority_monitor;
@@ -30,7 +28,6 @@ mod peer_service;
 mod read_barrier;
 mod resealer;
 mod seal_pacing;
-mod signature_buffer;
 mod timestamp;
 mod visible_index;
 
@@ -104,7 +101,7 @@ pub struct Gateway {
     inner: Arc<Inner>,
 }
 
-/// What a gateway is made of.
+/// The gateway's shared state.
 pub(crate) struct Inner {
     pub(crate) replica: Replica,
     pub(crate) ledger: Arc<RwLock<Ledger>>,
@@ -138,7 +135,7 @@ pub(crate) struct Inner {
     pub(crate) offers: mpsc::Sender<Offer>,
     pub(crate) readers: mpsc::Sender<read_barrier::Reader>,
     pub(crate) entropy: Arc<dyn Entropy>,
-    /// Asked only for what it counts.
+    /// Used only for its I/O counters.
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) alarms: Alarms,
     pub(crate) notices: Notices,
@@ -154,7 +151,7 @@ pub(crate) struct Inner {
     pub(crate) ready_at: watch::Sender<Option<u64>>,
     /// Admin commands that this process has received.
     pub(crate) seen_commands: SeenCommands,
-    /// How long a client waits.
+    /// The request timeout.
     pub(crate) patience: Duration,
 }
 
@@ -205,7 +202,7 @@ impl Gateway {
         &self.inner.peers.prober
     }
 
-    /// A place among the requests under way, and when the client's patience ends.
+    /// Reserves a request slot and computes the request's deadlines.
     fn begin(&self) -> Result<(Slot, Deadlines), RequestError> {
         self.check_member()?;
         let place = self.inner.waiters.place().ok_or(RequestError::Busy {

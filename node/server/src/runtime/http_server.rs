@@ -22,8 +22,8 @@ use tokio::time::{Sleep, sleep};
 use super::https;
 use crate::keys::https::HttpsIdentity;
 
-/// Connections at once; the next one waits in the backlog until one ends, without a word. As many as requests may
-/// wait by default: a thousand clients of one node leave room for those who ask how it is.
+/// The maximum number of open connections; further ones wait in the listen backlog. Equal to the default limit of waiting
+/// requests.
 const CONNECTIONS: usize = 4096;
 
 /// How long a client may take to send a request's head or a stream's next request. Longer than clients usually keep idle connections.
@@ -101,7 +101,7 @@ pub(crate) struct DropConnection;
 #[derive(Clone, Debug)]
 pub(crate) struct ClientAddr(pub(crate) Arc<str>);
 
-/// Where clients come in.
+/// The listener for client connections.
 pub(crate) struct HttpListener {
     inner: Box<dyn raft::Listener>,
     places: Arc<Semaphore>,
@@ -147,7 +147,7 @@ impl HttpListener {
     }
 }
 
-/// A connection that gives its place back when it ends, and ends if nobody takes what it writes.
+/// A connection that releases its slot when it closes, and fails if the client stops reading.
 pub(crate) struct Connection {
     stream: BoxStream,
     from: ClientAddr,
@@ -217,7 +217,7 @@ mod tests {
         }
     }
 
-    /// Connects to a server that answers `GET /` after a second; whoever stops it waits until it has ended.
+    /// Connects to a server that responds to `GET /` after a second. The returned closure stops it and waits for its end.
     async fn connect() -> (DuplexStream, impl AsyncFnOnce()) {
         connect_to(None).await
     }

@@ -6,6 +6,10 @@
 //!
 //! The batcher never retries; the caller decides that ([`super::delivery`]).
 
+mod duplicates;
+mod entry_builder;
+mod signature_buffer;
+
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,16 +22,16 @@ use raft::{BoxFuture, CallError, ProposeError, Replica, Role};
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, MissedTickBehavior};
 
-use super::duplicates::Duplicates;
-use super::entry_builder::{self, BodyKind};
+use self::duplicates::Duplicates;
+use self::entry_builder::{self, BodyKind};
+use self::signature_buffer::Signatures;
 use super::offer::{Answers, NotProposed, Offer};
 use super::peer_prober::PeerProber;
 use super::peer_protocol::{self, Request, Response};
-use super::signature_buffer::Signatures;
 use super::timestamp::{Stamper, TimePolicy};
 use crate::runtime::status;
 
-/// Batches under way at once. Two keep disk and network busy in turn; more only queue.
+/// The maximum number of batches in flight, so that disk and network work overlap.
 const IN_FLIGHT: usize = 3;
 /// Bytes of one batch, unless a single offer has more.
 const BATCH_BYTES: usize = 1 << 20;
@@ -51,7 +55,7 @@ pub(crate) struct Batcher {
     pub(crate) alarmed: watch::Receiver<bool>,
 }
 
-/// A batch under way: who waits for it, and what became of it.
+/// A batch in flight, which resolves to its waiters and its result.
 type Flight = BoxFuture<'static, (Answers, Result<(), NotProposed>)>;
 
 /// BodyKind of one batch.
