@@ -23,7 +23,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, MissedTickBehavior};
 
 use self::duplicates::Duplicates;
-use self::entry_builder::{self, BodyKind};
+use self::entry_builder::BodyKind;
 use self::signature_buffer::Signatures;
 use super::offer::{Answers, NotProposed, Offer};
 use super::peer_prober::PeerProber;
