@@ -523,7 +523,7 @@ fn trades_that_differ_from_the_seals_are_noticed() {
     let text = community(&NAMES, "buy = '30 ct'") + "[trades]\nfile = 'trades.csv'";
     let [(study, folder), (other, _)] = [1, 2].map(|seed| run(&text, &draw(&mut Rng(seed), 4).1));
     let out = folder.path().join("results");
-    let seals = certify(&study, study.values.epochs(), &out).expect("certified");
+    let seals = certify([3, 3], &study, study.values.epochs(), &out).expect("certified");
     assert_eq!(verify(&out, &seals), Ok(8));
     other.write(&out.join("other")).expect("written");
     std::fs::copy(
@@ -554,8 +554,13 @@ fn results_of_format_1_verify() {
         &format!("time_zone = 'UTC'\n{}", terms.replace("sharing = {}", "")),
         &[("m.csv", values)],
     );
-    let mut seals =
-        certify(&study, study.values.epochs(), &folder.path().join("results")).expect("certified");
+    let mut seals = certify(
+        [2, 2],
+        &study,
+        study.values.epochs(),
+        &folder.path().join("results"),
+    )
+    .expect("certified");
     let (results, first) = (
         Results::open(&old).expect("a manifest"),
         seals.get_mut(&FIRST).expect("sealed"),
