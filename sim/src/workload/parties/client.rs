@@ -227,11 +227,12 @@ impl Client {
 
     fn record(&self, mut operation: Operation, is_pending: bool) {
         let mut history = self.history.lock();
-        // Values belong to the operation that first named them; later ones only consent.
+        // A pending signature books nothing. Any later one may complete the action, and enough further ones execute it again.
         let is_first = |value: &Reported| value.label == operation.key;
-        operation.settles.retain(is_first);
-        if is_pending && !operation.settles.is_empty() {
-            // They are booked if somebody completes the action.
+        let consents = !operation.settles.iter().all(is_first);
+        if is_pending || (consents && matches!(operation.outcome, Outcome::Refused(..))) {
+            operation.settles.clear();
+        } else if consents {
             history.operations.push(Operation {
                 settles: std::mem::take(&mut operation.settles),
                 asked: operation.asked,
