@@ -168,6 +168,7 @@ mod tests {
             "one history",
             "conservation",
             "contract caps",
+            "laws",
             "upstream",
         ];
         for checker in CHECKERS {

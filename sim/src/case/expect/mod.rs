@@ -31,6 +31,7 @@ pub(crate) const CHECKERS: &[&str] = &[
     "honest answers",
     "immutability",
     "isolation",
+    "laws",
     "leader completeness",
     "linearizable reads",
     "liveness",
