@@ -23,7 +23,7 @@ pub(super) fn build() -> io::Result<PathBuf> {
     fs::create_dir_all(&copy)?;
     write(&root, &copy, &changed)?;
     // The selection is the tests' on purpose, a test included: crates of the registry then have the features that they have
-    // for the tests, and whoever has built those can copy them here instead of building them again (as `.ci/run` does).
+    // for the tests, and whoever has built those can copy them here instead of building them again (as `.ci/release` does).
     let manifest = copy.join("Cargo.toml").to_string_lossy().into_owned();
     let mut selection = vec!["--manifest-path", &manifest];
     selection.extend("--quiet --config checked.toml --workspace --bin sim --test fits".split(' '));
