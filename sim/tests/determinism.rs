@@ -51,7 +51,7 @@ fn one_seed_is_one_run_in_two_processes_and_two_seeds_are_two() {
 #[test]
 #[ignore = "needs the simulator that `.ci/release sim` builds"]
 fn the_optimised_simulator_runs_as_this_one_and_repeats_many_seeds() {
-    let optimised = concat!(env!("CARGO_MANIFEST_DIR"), "/../target/checked/debug/sim");
+    let optimised = &*std::env::var("GRIDSEAL_SIM").expect("GRIDSEAL_SIM names the optimised simulator");
     compare([SIM, optimised], 1, 1);
     compare([optimised, optimised], 24, 12);
 }
