@@ -334,7 +334,10 @@ impl Client {
 
     /// Makes the node work by the newest rules.
     fn adopt(&self) {
-        let rules = ledger::state::rules_version::NEWEST;
+        self.adopt_rules(ledger::state::rules_version::NEWEST);
+    }
+
+    fn adopt_rules(&self, rules: u32) {
         for (signer, action) in [
             (key(1), Action::KnowRules { node: NODE, rules }),
             (key(2), Action::AdoptRules { rules }),

@@ -85,10 +85,10 @@ fn all_vectors_through_http() {
     assert!(paths.len() >= 10);
     for path in paths {
         let vector: Value = serde_json::from_slice(&std::fs::read(&path).expect("readable")).expect("JSON");
-        let client = match vector["rules"].as_u64() {
-            None => Client::new(),
-            Some(_) => Client::newest(),
-        };
+        let client = Client::new();
+        if let Some(rules) = vector["rules"].as_u64() {
+            client.adopt_rules(rules.try_into().expect("a version"));
+        }
         for (number, each) in vector["steps"].as_array().expect("steps").iter().enumerate() {
             step(&client, each, &format!("{} step {number}", path.display()));
         }
