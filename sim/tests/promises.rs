@@ -6,10 +6,10 @@ use sim::faults::Plan;
 use sim::harness::raft_only;
 use sim::harness::run::OutputArgs;
 
-fn replicas(seed: u64, lying_disks: bool) -> Report {
+fn replicas(seed: u64, duration_ms: u64, lying_disks: bool) -> Report {
     let case = Case {
         lying_disks,
-        ..Case::of_seed(seed, 5, 15_000)
+        ..Case::of_seed(seed, 5, duration_ms)
     };
     let _alone = crate::SIMULATING.lock();
     let run = OutputArgs::default().run(seed, || raft_only::run(&case));
@@ -44,7 +44,7 @@ fn noticed_by(report: &Report) -> Vec<&'static str> {
 #[ignore = "slow: run by `.ci/release sim`"]
 fn replicas_keep_their_promises() {
     for seed in 1..=4 {
-        let report = replicas(seed, false);
+        let report = replicas(seed, 20_000, false);
         assert!(report.ok, "{}", report.to_text());
         assert!(report.counts["acknowledged"] > 500, "{:?}", report.counts);
     }
@@ -54,7 +54,7 @@ fn replicas_keep_their_promises() {
 #[ignore = "slow: run by `.ci/release sim`"]
 fn replicas_on_lying_disks_are_noticed() {
     for seed in 1..=4 {
-        let report = replicas(seed, true);
+        let report = replicas(seed, 15_000, true);
         let by = noticed_by(&report);
         assert!(
             by.contains(&"durability") || by.contains(&"agreement"),
