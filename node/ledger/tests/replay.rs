@@ -398,14 +398,14 @@ impl Memory {
                 }
             }
             // These histories have no rosters.
-            Event::RosterAdded { .. } | Event::RosterBooked { .. } => {}
+            Event::RosterAdded { .. } | Event::RosterBooked { .. } | Event::RosterChecksum(_) => {}
             Event::AuditRuleSet { .. }
             | Event::Approved { .. }
             // These histories follow rules 1.
             | Event::RuleSetFrom { .. }
             | Event::ContractSetFrom { .. }
             | Event::CourseRestored { .. }
-| Event::EpochRulesRestored { .. }
+            | Event::EpochRulesRestored { .. }
             | Event::Read { .. }
             | Event::DirectionSet { .. }
             | Event::Exchanged { .. }

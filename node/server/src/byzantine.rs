@@ -89,9 +89,8 @@ pub(crate) fn entry(ledger: &Ledger, entry: &Entry, key: &SigningKey, cluster: C
                     }
                 }
                 Action::SettleRoster { batch } => {
-                    // Away from zero: actors compare a batch's absolute sum, in which opposite errors would cancel until it is sealed.
                     let rows = batch.rows.iter().map(|row| Row {
-                        consumption: row.consumption + if row.consumption < 0 { -1 } else { 1 },
+                        consumption: row.consumption.saturating_add(1),
                         ..row
                     });
                     batch.rows = rows.collect();

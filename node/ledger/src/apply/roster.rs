@@ -5,7 +5,7 @@ use crate::log::event::Event;
 use crate::log::outcome::Outcome;
 use crate::log::refusal::Refusal;
 use crate::model::asset::{AssetId, ROOT};
-use crate::model::roster::{Roster, RosterBatch, UNNAMED, roster_id};
+use crate::model::roster::{BatchChecksum, Roster, RosterBatch, UNNAMED, roster_id};
 use crate::model::settlement::beyond;
 use crate::state::ledger::{ApplyContext, Ledger};
 use crate::state::stored::{Stored, Tag};
@@ -70,7 +70,7 @@ impl Ledger {
                     .iter()
                     .map(|row| (&meters[row.place as usize], batch.epoch)),
             );
-            let sums = self.book_rows(work, batch);
+            let (sums, checksum) = self.book_rows(work, batch);
             work.event(Event::RosterBooked {
                 epoch: batch.epoch,
                 index: work.index,
@@ -78,6 +78,7 @@ impl Ledger {
                 count,
                 sums,
             });
+            work.event(Event::RosterChecksum(checksum));
         }
         Ok(Outcome::Settled {
             index: work.index,
@@ -112,10 +113,10 @@ impl Ledger {
         }
     }
 
-    fn book_rows(&mut self, work: &mut ApplyContext, batch: &RosterBatch) -> (i128, i128) {
-        let mut sums = (0, 0);
+    fn book_rows(&mut self, work: &mut ApplyContext, batch: &RosterBatch) -> ((i128, i128), BatchChecksum) {
+        let (mut sums, mut checksum) = ((0, 0), BatchChecksum::default());
         let Some(roster) = self.rosters.get(&batch.roster) else {
-            return sums;
+            return (sums, checksum);
         };
         self.archive.assert_live(batch.epoch);
         let rules = self.rules_of(batch.epoch);
@@ -149,6 +150,7 @@ impl Ledger {
             );
             sums.0 += i128::from(stored.energy);
             sums.1 += i128::from(stored.co2);
+            checksum.add(row.place, side, stored.energy, stored.co2);
             self.assets.booked(from, work.index);
             self.assets.booked(to, work.index);
             transcript.extend_from_slice(&from.to_be_bytes());
@@ -162,6 +164,6 @@ impl Ledger {
             out.count(batch.rows.len());
             out.raw(&transcript);
         });
-        sums
+        (sums, checksum)
     }
 }

@@ -12,7 +12,7 @@ use crate::model::balancing_rule::Rule;
 use crate::model::by_epoch::ByEpoch;
 use crate::model::contract::{Contract, ContractId, Status};
 use crate::model::reading::{MeterDirection, Reading};
-use crate::model::roster::RosterId;
+use crate::model::roster::{BatchChecksum, RosterId};
 use crate::model::seal::{Seal, Turn};
 use crate::model::statement::{Statement, StatementId};
 use std::sync::Arc;
@@ -145,6 +145,8 @@ pub enum Event {
         upstream: AssetId,
         valid_from: Epoch,
     },
+    /// Follows [`Event::RosterBooked`], in whose sums opposite errors cancel out.
+    RosterChecksum(BatchChecksum),
 }
 
 impl Event {

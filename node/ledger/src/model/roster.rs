@@ -14,7 +14,7 @@ use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical
 use crate::base::units::Epoch;
 use crate::crypto::digest::{Digest, digest};
 use crate::model::asset::{AssetId, Handle, ROOT_HANDLE};
-use crate::model::statement::Label;
+use crate::model::statement::{Label, MeterSide};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -58,6 +58,24 @@ pub struct Row {
     pub consumption: i64,
     /// The CO2 in grams. At most 2^40 in magnitude.
     pub co2eq: i64,
+}
+
+/// An order-dependent checksum of the statements booked for a batch. It detects accidental differences between two computations on
+/// one node; it is neither cryptographic nor stored.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct BatchChecksum(u64);
+
+impl BatchChecksum {
+    /// Adds a statement: its meter's index in the roster and side, its energy in watt-hours, and its CO2 in grams.
+    #[inline]
+    pub fn add(&mut self, place: u32, side: MeterSide, energy: i64, co2: i64) {
+        // Odd, so that each step is a bijection and one wrong word always changes the result.
+        const MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
+        let meter = (u64::from(place) << 1) | u64::from(side == MeterSide::From);
+        for word in [meter, energy.cast_unsigned(), co2.cast_unsigned()] {
+            self.0 = (self.0 ^ word).wrapping_mul(MULTIPLIER).rotate_left(29);
+        }
+    }
 }
 
 /// The size of a row, in bytes.

@@ -392,7 +392,7 @@ impl ApplyContext {
             }),
             Event::RosterAdded { roster, .. } => self.record(10, |out| roster.encode(out)),
             // Recorded row by row where it is booked.
-            Event::RosterBooked { .. } => {}
+            Event::RosterBooked { .. } | Event::RosterChecksum(_) => {}
             // Made by exports only, never while applying.
             Event::CourseRestored { .. }
             | Event::ContractRestored { .. }

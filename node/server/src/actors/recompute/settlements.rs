@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use ledger::model::roster::BatchChecksum;
 use ledger::model::statement::{MeterSide, Metered};
 use ledger::{Epoch, Event, RosterBatch, Settlement};
 
@@ -60,12 +61,21 @@ impl ShadowLedger {
             return Ok(());
         }
         let meters = self.meters(batch)?;
-        let wanted = (cursor.next().position, batch.rows.len(), sums_of(batch));
+        let wanted = (
+            batch.epoch,
+            cursor.next().position,
+            batch.rows.len(),
+            sums_of(batch),
+        );
         match cursor.claimed.next() {
             // Checked now, because a difference between the journals would otherwise appear only when they are sealed.
             Some(Event::RosterBooked {
-                first, count, sums, ..
-            }) if (*first, *count as usize, *sums) == wanted => {}
+                epoch,
+                first,
+                count,
+                sums,
+                ..
+            }) if (*epoch, *first, *count as usize, *sums) == wanted => {}
             other => {
                 return Err(format!(
                     "the log has a batch of settlements {wanted:?}, but the ledger emitted {other:?}"
@@ -74,11 +84,13 @@ impl ShadowLedger {
         }
         let (epoch, rules) = (batch.epoch, self.touch(batch.epoch)?);
         let label = self.book_of(epoch).label(&batch.label);
+        let mut checksum = BatchChecksum::default();
         for row in batch.rows.iter() {
             let meter = *meters
                 .get(row.place as usize)
                 .ok_or_else(|| nowhere(batch, row.place))?;
             let (meter_side, other) = self.side(rules, meter, epoch, row.consumption);
+            checksum.add(row.place, meter_side, row.consumption.abs(), row.co2eq);
             let [from, to] = sides(meter_side, meter, other);
             let row = Row {
                 id: cursor.take_next(),
@@ -90,6 +102,12 @@ impl ShadowLedger {
                 label,
             };
             self.settle(&row, epoch, [true; 2]);
+        }
+        if cursor.claimed.next() != Some(&Event::RosterChecksum(checksum)) {
+            return Err(format!(
+                "the ledger booked other values than the log's batch for roster {} in epoch {epoch}",
+                batch.roster
+            ));
         }
         Ok(())
     }

@@ -138,12 +138,13 @@ impl ShadowLedger {
             }
             Event::JournalRestored(image) => self.restore(*image),
             Event::OpenRestored { statement, open } => self.enter(&statement, open),
-            // The first says nothing here, the others no export has, nor anybody agrees on.
+            // Assets are numbered on first use, and no export contains the other events.
             Event::AssetAdded { .. }
             | Event::ContractSetFrom { .. }
             | Event::Booked { .. }
             | Event::Read { .. }
             | Event::RosterBooked { .. }
+            | Event::RosterChecksum(_)
             | Event::Sealed(_) => {}
         }
         Ok(())

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use ledger::model::balancing_rule::Rule;
+use ledger::model::roster::{RosterBatch, Row, roster_id};
 use ledger::{Action, Applied, Body, Entry, Epoch, Event, GramsCo2, Outcome, Refusal, Timestamp};
 
-use super::{Both, action, asset, epoch, founded, seal_epoch, settle, settlement, trading};
+use super::{Both, action, asset, epoch, founded, meters, seal_epoch, settle, settlement, trading};
 use crate::testing;
 
 fn entry(body: Body) -> Entry {
@@ -149,5 +150,42 @@ fn assets_that_are_held_for_each_reason_are_no_alarm() {
             both.memory.entry(&entry, &applied).map(|seals| seals.len()),
             Ok(1)
         );
+    }
+}
+
+#[test]
+fn errors_that_cancel_out_in_a_batch_are_an_alarm() {
+    let batch = |of, rows: [(u32, i64, i64); 2]| Action::SettleRoster {
+        batch: RosterBatch {
+            roster: roster_id(&meters()),
+            epoch: epoch(of),
+            label: "day".try_into().expect("a label"),
+            rows: rows
+                .into_iter()
+                .map(|(place, consumption, co2eq)| Row {
+                    place,
+                    consumption,
+                    co2eq,
+                })
+                .collect(),
+        },
+    };
+    let logged = [(0, 171, 5), (1, -219, 7)];
+    for rules in [1, 2, 3] {
+        for (fault, booked) in [
+            ("energy", batch(0, [(0, 172, 5), (1, -218, 7)])),
+            ("CO2", batch(0, [(0, 171, 6), (1, -219, 6)])),
+            ("direction", batch(0, [(0, 171, 5), (1, 219, 7)])),
+            ("meter", batch(0, [(1, 171, 5), (0, -219, 7)])),
+            ("order", batch(0, [(1, -219, 7), (0, 171, 5)])),
+            ("epoch", batch(1, logged)),
+        ] {
+            let (mut both, mut signed) = founded(rules);
+            for action in [Action::AddRoster { meters: meters() }, batch(0, logged)] {
+                both.apply(signed(action)).expect("no alarm");
+            }
+            let alarm = alarm(&mut both, signed(batch(0, logged)), signed(booked), |_| {});
+            assert!(alarm.contains("batch"), "rules {rules}, wrong {fault}: {alarm}");
+        }
     }
 }
