@@ -7,6 +7,7 @@
 //! - `parties.tar.gz`: a jointly founded cluster with grants, a pending action, grouped archives, a kept log and a recovery; its backup;
 //!   and a cluster with the defaults of `keys init`. Made by `parties.sh`.
 //! - `documents.tar.gz`: their cards, genesis, proofs, bills and certified study results. Made by the same run.
+//! - `community.tar.gz`: a node with two billing runs, their invoices, and the community file. Made by `community.sh`.
 //! - `client.txt`: a recorded client. [`recording`] describes the format.
 //! - `differences.txt`: intended differences from the recorded responses, with reasons.
 //! - `paths.rs`: the public Rust items of its libraries, which must still compile. Made by `paths.py`.
@@ -16,6 +17,7 @@
 //! ```sh
 //! KEEP=NAME cargo test compat::keep_ -- --ignored
 //! tests/compat/parties.sh target/debug/gridseal tests/compat/NAME
+//! tests/compat/community.sh target/debug/gridseal tests/compat/NAME
 //! ```
 //!
 //! If there is a `client.txt`, its requests are recorded again: add new ones without responses. GRIDSEAL_BINARY selects the
@@ -24,6 +26,7 @@
 //! The simulator's flags and scenario words are in `sim/tests/compat`, and the Python calls in `node/python/tests/test_compat.py`.
 
 mod adopted;
+mod community;
 mod differences;
 mod documents;
 mod generate;

@@ -17,7 +17,7 @@ use crate::common::parties::{NAMES, Parties, Party};
 const FIRST: u64 = 1_908_040;
 
 /// Replaces the addresses in the parties' cluster files with free ones.
-fn relocate(parties: &[Party]) {
+pub(super) fn relocate(parties: &[Party]) {
     let mut text = fs::read_to_string(parties[0].dir.join("cluster.toml")).expect("the cluster file");
     for Party { id, api, .. } in parties {
         text = text.replace(&format!("127.0.86.{id}:23000"), api).replace(
@@ -40,7 +40,7 @@ fn unpack(archive: &Path) -> Parties {
 }
 
 /// Starts the nodes, and waits until the ledger's time has jumped from the fixture's to the present.
-fn start(parties: &mut [Party]) {
+pub(super) fn start(parties: &mut [Party]) {
     parties.iter_mut().for_each(Party::spawn);
     parties.iter_mut().for_each(Party::wait_ready);
     for party in parties {
@@ -52,12 +52,12 @@ fn start(parties: &mut [Party]) {
 }
 
 #[track_caller]
-fn run(party: &Party, line: &str) -> String {
+pub(super) fn run(party: &Party, line: &str) -> String {
     party.ok(&line.split(' ').collect::<Vec<_>>())
 }
 
 #[track_caller]
-fn run_json(party: &Party, line: &str) -> Value {
+pub(super) fn run_json(party: &Party, line: &str) -> Value {
     serde_json::from_str(&run(party, line)).expect("JSON")
 }
 
