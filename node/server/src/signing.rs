@@ -24,9 +24,9 @@ use crate::client::{ApiRequest, Client, Error, RawResponse};
 use crate::keys::identity::{os_entropy, public, sign_envelope};
 use crate::keys::reader_token;
 
-/// An envelope's lifetime. It allows for a clock that is as far ahead of the ledger's time as behind it.
+/// An envelope's lifetime, in milliseconds. It tolerates equal clock skew ahead of and behind the ledger's time.
 const ENVELOPE_MS: u64 = LIFETIME_MS / 2;
-/// A token expires at the second next multiple of this, so that many requests carry the same one and nodes verify it once.
+/// The granularity of token expiry, in milliseconds. Requests within one step share a token, so nodes verify it only once.
 const TOKEN_STEP_MS: u64 = 5 * 60 * 1000;
 /// After so long without a response, the ledger's time is fetched again.
 const STALE: Duration = Duration::from_secs(30);
@@ -46,7 +46,7 @@ impl Client {
         self.with_credentials(Credentials::Key(Box::new(KeySigner { key, known })))
     }
 
-    /// The public key with which it signs, if it has one.
+    /// The public key of the client's signing key, if it has one.
     #[must_use]
     pub fn signer(&self) -> Option<PublicKey> {
         match self.credentials() {
@@ -92,9 +92,9 @@ struct KeySigner {
 struct Known {
     /// The cluster's id and epoch length.
     cluster: Option<(ClusterId, u64)>,
-    /// The addresses that are known to belong to it.
+    /// The node addresses that are known to belong to the cluster.
     checked: BTreeSet<String>,
-    /// The ledger's time, and when a response last told it.
+    /// The ledger's time in the last response, and when that response arrived.
     time: Option<(Timestamp, Instant)>,
 }
 

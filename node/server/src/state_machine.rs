@@ -34,9 +34,9 @@ const CONTRADICTED: usize = 1024;
 /// statement that sealing books counts the same.
 const SEAL_BYTES: u64 = 200;
 
-/// The total size of the preparation steps after which the next batch of entries goes first,
+/// The total size of preparation steps after which preparation yields to the next batch of entries.
 const PREPARED_PER_BATCH: usize = 16_384;
-/// and the size of a step that would delay other tasks.
+/// The size from which a preparation step runs off the async executor, because it would delay other tasks.
 const LARGE_STEP: usize = 1024;
 
 /// The state machine of one node.

@@ -11,7 +11,7 @@ use super::attestor::{Attestor, Contradiction, Recomputed};
 use super::hasher::{self, Distribution, Gone, Hasher, Team};
 use super::recompute::{Hashed, PendingSeals, ShadowLedger};
 
-/// Something to recompute or to remember, in log order. Await the answer before sending more.
+/// A message to the balancing actor, sent in log order. Await the response before sending the next one.
 #[derive(Message)]
 #[rtype(result = "Result<(), Gone>")]
 pub(crate) enum Work {
@@ -37,7 +37,7 @@ pub(crate) struct Balancing {
 }
 
 impl Balancing {
-    /// An actor that remembers nothing yet. The rest of the team starts now and ends with it.
+    /// Creates the actor with an empty shadow ledger, and starts the other balancing actors, which stop with it.
     pub(crate) fn new(cluster: ClusterId, attestor: Addr<Attestor>, team: Team) -> Self {
         Balancing {
             shadow: ShadowLedger::new(cluster),

@@ -8,7 +8,7 @@ use tokio::sync::oneshot;
 use super::recompute::{Batch, Hashed};
 use crate::runtime::arbiter::Placement;
 
-/// Unfinished batches per actor. If all have this many, the first actor hashes the next batch itself.
+/// The maximum number of unfinished batches per actor. If all have this many, the first actor hashes the next batch itself.
 const QUEUED: usize = 4;
 /// A node uses one actor per core by default, but no more than this: the first actor can't keep more of them busy.
 const MOST_BY_DEFAULT: usize = 4;
@@ -36,7 +36,7 @@ impl Team {
         Team { actors, placement }
     }
 
-    /// The least number of statements that is worth a message. On a single thread it is low, so that the simulator's small epochs
+    /// The minimum number of statements in a batch. On a single thread it is low, so that the simulator's small epochs
     /// are distributed too.
     pub(super) fn smallest_batch(self) -> usize {
         match self.placement {
@@ -57,7 +57,7 @@ type BatchResult = Result<Vec<Hashed>, String>;
 #[rtype(result = "()")]
 struct Hash(Batch, oneshot::Sender<BatchResult>);
 
-/// The actor. It keeps no state.
+/// A stateless actor that hashes batches of seals.
 pub(super) struct Hasher;
 
 impl Actor for Hasher {

@@ -29,7 +29,7 @@ const LONGEST_PAUSE: u32 = 450;
 pub(crate) struct Scheduler {
     gateway: Gateway,
     settings: Sealing,
-    /// Whether automatic sealing was on at the last look.
+    /// Whether automatic sealing was enabled at the last check.
     auto: bool,
     /// The epochs that were proposed and still have open assets.
     tried: BTreeMap<Epoch, Tried>,

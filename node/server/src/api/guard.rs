@@ -18,7 +18,7 @@ use crate::api::reader::{self, Part, Reader};
 use crate::backend::{Backend, Receipt, RequestError};
 use crate::keys::reader_token::{self, TokenError};
 
-/// How long a node's own token lasts, in milliseconds. The node that gets it may be well ahead of this one.
+/// The lifetime of a node's own token, in milliseconds. It is long because the receiver's ledger time may be well ahead.
 const NODE_TOKEN_MS: u64 = 60 * 60 * 1000;
 
 /// A request's token, not yet verified. It has no `Debug`, which keeps it out of logs.
@@ -67,7 +67,7 @@ fn bearer(headers: &HeaderMap) -> Result<Token, Denial> {
 }
 
 impl Token {
-    /// Verifies it at the ledger's time. Valid signatures are cached (see [`PublicKey::verify`]), so a repeated token costs one hash.
+    /// Verifies the token at the ledger's time. Valid signatures are cached (see [`PublicKey::verify`]), so a repeated token costs one hash.
     pub(crate) fn verify(&self, backend: &dyn Backend) -> Result<Session, ApiError> {
         let ledger = backend.glance();
         if !ledger.begun {
@@ -104,7 +104,7 @@ pub(crate) fn authorize(request: &ApiRequest, scope: ReadScope, token: &Token) -
     Ok(reader)
 }
 
-/// Rights go by name, so a refusal is the same whether or not the asset or contract exists.
+/// Checks the reader's rights by id, so a refusal doesn't reveal whether the asset or contract exists.
 fn check_scope(ledger: &Ledger, reader: Reader, scope: ReadScope, params: &Params) -> Result<(), ApiError> {
     match scope {
         ReadScope::Public | ReadScope::KnownKey | ReadScope::Filtered => Ok(()),

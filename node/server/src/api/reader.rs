@@ -92,7 +92,7 @@ impl Reader {
     /// Whether an asset's epoch is withheld from its customer, because a backdated move gave values in it to somebody else. A journal
     /// forgets nothing, so a former tenant would read the next one's consumption. An epoch that isn't loaded counts as withheld.
     pub(crate) fn is_withheld(self, ledger: &Ledger, asset: &AssetId, epoch: Epoch) -> bool {
-        /// Statements that are built at once.
+        /// The number of statements read at once.
         const PAGE: usize = 1_000;
         if !self.is_customer_of(ledger, asset) {
             return false;

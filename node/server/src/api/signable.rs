@@ -21,7 +21,7 @@ pub(crate) type SentId = (&'static str, &'static str, String);
 /// The signable form of a write.
 #[derive(Debug)]
 pub(crate) struct Signable {
-    /// One, except for `balancing.sealEpochs`.
+    /// The actions with their nonces. Only `balancing.sealEpochs` has more than one.
     pub(crate) actions: Vec<(Nonce, Action)>,
     /// The query with which `envelope.submit` responds as the route does.
     pub(crate) query: &'static str,

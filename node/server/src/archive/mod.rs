@@ -55,7 +55,7 @@ pub(crate) struct Archive {
     applying: AtomicBool,
     /// Notified when an epoch may have become evictable.
     due: Notify,
-    /// The entries at hand made something due.
+    /// Set if the current batch of entries planned new archiving work.
     planned: AtomicBool,
     /// Set if epochs were loaded for the current entries, which may leave them unchanged.
     loaded: AtomicBool,
@@ -82,7 +82,7 @@ const REMEMBERED: usize = 10_000;
 struct PendingEviction {
     epochs: Arc<[ArchivedEpoch]>,
     files: Vec<ArchiveFile>,
-    /// Receives how many were evicted.
+    /// Receives the number of evicted epochs.
     told: oneshot::Sender<usize>,
 }
 
@@ -93,7 +93,7 @@ pub struct ArchiveStatus {
     pub epochs: u64,
     /// The total size of the files, in bytes.
     pub bytes: u64,
-    /// Epochs that were read from files, by readers or for an entry, since the start.
+    /// The number of epochs read from files since startup, for readers or for an entry.
     pub loads: u64,
     /// The number of epochs moved back into memory since startup.
     pub thaws: u64,
@@ -168,7 +168,7 @@ impl Archive {
         self.applying.store(true, Ordering::Release);
     }
 
-    /// Plans what an entry has made due. Batches differ between nodes, so this must follow every single entry.
+    /// Plans the archiving that an entry has made due. Call it after every entry, because batches differ between nodes.
     pub(crate) fn plan(&self, ledger: &mut Ledger) {
         if ledger.plan_archive(&self.limits.policy()) {
             self.planned.store(true, Ordering::Release);
@@ -399,7 +399,7 @@ fn stops(why: AttachmentError) -> io::Error {
     }
 }
 
-/// How the ledger names an attachment.
+/// Converts a Raft attachment to the ledger's description of an archive file.
 fn file(attachment: &Attachment) -> ArchiveFile {
     ArchiveFile {
         name: attachment.name.clone(),

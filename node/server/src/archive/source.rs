@@ -10,7 +10,7 @@ use raft::{Attachment, AttachmentError, AttachmentReader, Attachments};
 /// The location of one table of an archived epoch.
 pub(super) struct Source {
     pub(super) file: ArchiveFile,
-    /// `None` for the whole file.
+    /// The table's slice of a group's file; `None` if it is the whole file.
     slice: Option<Slice>,
 }
 

@@ -17,12 +17,12 @@ use super::record::{self, CHUNK_BYTES, Record};
 /// The first byte of a snapshot with a kept log. A ledger's snapshot begins with its version, which is far lower.
 const MARKER: u8 = 0xa0;
 
-/// Every record since the genesis.
+/// The contents of a kept log: every record since the genesis.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Contents {
     /// The full chunks, oldest first.
     pub chunks: Vec<Attachment>,
-    /// The encoded records after them.
+    /// The encoded records after the last full chunk.
     tail: VecDeque<Bytes>,
     tail_bytes: usize,
 }
@@ -54,7 +54,7 @@ impl Contents {
         Ok((Some(contents), &rest[rest.len() - from.remaining()..]))
     }
 
-    /// Adds itself to the capture of a ledger.
+    /// Adds the kept log and its chunk files to a ledger's snapshot.
     pub(crate) fn add_to(self, ledger: Capture) -> Capture {
         let Capture {
             encode,
@@ -97,7 +97,7 @@ impl Contents {
     /// The records after the full chunks, as one more chunk.
     ///
     /// # Errors
-    /// The compressor's.
+    /// Compression failed.
     pub fn pack_tail(&self) -> io::Result<Bytes> {
         record::pack(&Vec::from_iter(self.tail.iter().cloned()))
     }
@@ -134,7 +134,7 @@ impl Contents {
 /// One part of the log, for an auditor.
 #[derive(Clone, Debug)]
 pub struct Part {
-    /// A chunk.
+    /// The chunk's records, compressed with gzip.
     pub content: Bytes,
     /// Whether the chunk holds the newest records.
     pub last: bool,

@@ -14,13 +14,13 @@ use ledger::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use ledger::log::generation::{Cosignatures, Recovery};
 use raft::Payload;
 
-/// A chunk ends with the first record that brings it to this size, before compression. So all nodes write the same chunks.
+/// The uncompressed size in bytes at which a chunk ends, after the record that reaches it. All nodes thus write the same chunks.
 pub(super) const CHUNK_BYTES: usize = 1 << 20;
-/// No chunk is larger: that size and one entry, or the few entries that a node has applied since it wrote a chunk.
+/// The maximum uncompressed size of a chunk, in bytes. It allows for the few entries by which a chunk exceeds `CHUNK_BYTES`.
 const MOST_BYTES: u64 = 32 << 20;
-/// A record has at least its index and its kind.
+/// The minimum size of a record in bytes: its index and its tag.
 pub(super) const LEAST_BYTES: usize = 9;
-/// Twice as many as the smallest records that fill a chunk.
+/// The maximum number of records in a chunk: about twice the number of minimal records that fill one.
 const MOST_RECORDS: usize = 250_000;
 
 /// The change of the ledger at one log index.
@@ -77,10 +77,10 @@ impl Record {
     }
 }
 
-/// The chunk of these encoded records.
+/// Compresses encoded records into a chunk.
 ///
 /// # Errors
-/// The compressor's.
+/// Compression failed.
 pub fn pack(records: &[Bytes]) -> io::Result<Bytes> {
     let mut out = GzEncoder::new(Vec::new(), Compression::new(3));
     records.iter().try_for_each(|record| out.write_all(record))?;

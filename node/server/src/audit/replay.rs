@@ -34,9 +34,9 @@ pub struct Report {
     pub entries: u64,
     /// The last log index.
     pub index: u64,
-    /// Signed actions that were accepted, without retries.
+    /// The number of signed actions that were accepted, excluding retries.
     pub actions: u64,
-    /// Signed actions that were refused.
+    /// The number of signed actions that were refused.
     pub refused: u64,
     /// The number of seals.
     pub seals: u64,
@@ -46,7 +46,7 @@ pub struct Report {
     pub certified: u64,
     /// The index and digest of the newest certified block.
     pub newest: Option<(u64, Digest)>,
-    /// The voters at the end.
+    /// The voters at the end of the log.
     pub voters: BTreeSet<NodeId>,
     /// The number of recoveries.
     pub recoveries: u32,
@@ -67,7 +67,7 @@ pub struct Replay {
 }
 
 impl Replay {
-    /// Epochs that `policy` selects move from memory to `scratch`, an empty file.
+    /// Starts an audit at the genesis. Epochs that `policy` selects are evicted to `scratch`, which must be an empty file.
     pub fn new(genesis: Genesis, scratch: File, policy: EvictionPolicy) -> Replay {
         Replay {
             established: genesis.nodes.iter().map(|(node, _)| *node).collect(),
@@ -239,7 +239,7 @@ impl Replay {
         Ok(())
     }
 
-    /// Raft's membership entries are unsigned. Unchecked, a forged one would let a single node certify blocks.
+    /// Checks a change of voters. Raft's membership entries are unsigned, so a forged one could let a single node certify blocks.
     fn check_voters(&mut self, index: u64, configs: &[BTreeSet<NodeId>]) -> Result<(), AuditError> {
         let members = self.ledger.members();
         let is_removed = |node: &NodeId| members.removed.contains(node);

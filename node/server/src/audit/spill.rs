@@ -62,7 +62,7 @@ impl Spill {
         list(&mut Decoder::new(&bytes), decode_row).map_err(io::Error::other)
     }
 
-    /// Brings an evicted epoch back.
+    /// Loads an evicted epoch back into the ledger.
     pub(super) fn load(&mut self, ledger: &mut Ledger, epoch: Epoch) -> io::Result<()> {
         let missing = || io::Error::other(format!("epoch {epoch} is not in the scratch file"));
         let (offset, length) = self.places.remove(&epoch).ok_or_else(missing)?;

@@ -53,7 +53,7 @@ pub trait Backend: Send + Sync + 'static {
     /// The ledger. Take short read guards, and never hold one across an await.
     fn ledger(&self) -> &Arc<RwLock<Ledger>>;
 
-    /// [`Backend::barrier`] for [`Backend::query`]. A node may pass committed entries that no client can have seen yet.
+    /// [`Backend::barrier`] for [`Backend::query`]. A node need not wait for committed entries that no client can have seen yet.
     fn query_barrier(&self) -> BoxFuture<'_, Result<(), RequestError>> {
         self.barrier()
     }
@@ -173,7 +173,7 @@ pub trait Backend: Send + Sync + 'static {
     /// The key with which this node signs.
     fn node_key(&self) -> PublicKey;
 
-    /// This node's signature: of its own reader tokens, and of a seal's token once [`Backend::signed`] said yes.
+    /// Signs a message with the node's key: its own reader token, or a seal's token once [`Backend::signed`] has returned `true`.
     fn sign(&self, message: &[u8]) -> Signature;
 
     /// 128 random bits, for ids that the HTTP layer generates.
@@ -254,15 +254,15 @@ pub enum RequestError {
     /// The node is shutting down. The request had no effect.
     #[error("the node is shutting down")]
     Stopping,
-    /// Certainly without effect: this node is no member any more.
+    /// This node was removed from the cluster. The request had no effect.
     #[error(
         "this node was removed from the cluster: use another node, stop this one and delete it from the cluster files"
     )]
     Removed,
-    /// Certainly without effect: the leader doesn't propose this membership change.
+    /// The leader refused to propose this membership change. The request had no effect.
     #[error(transparent)]
     ChangeRefused(ChangeRefusal),
-    /// Certainly without effect: members run a build that can't read the action's log entry.
+    /// Some members run a build that can't read the action's log entry. The request had no effect.
     #[error(
         "nodes {nodes:?} run an older build that can't read this action; upgrade them. Roles and proposals need that; a batch \
          can be sent one by one with asset.upsert and contract.add"
@@ -271,7 +271,7 @@ pub enum RequestError {
         /// The ids of the affected members.
         nodes: Vec<NodeId>,
     },
-    /// Certainly without effect: members that may run an older build don't respond. Another node may know their build.
+    /// Members that may run an older build don't respond; another node may know their build. The request had no effect.
     #[error(
         "nodes {nodes:?} don't respond and may run an older build that can't read this action; start or remove them. Roles and \
          proposals need that; a batch can be sent one by one with asset.upsert and contract.add"
@@ -285,7 +285,7 @@ pub enum RequestError {
 /// Why a membership change is not proposed. Nodes send this to each other: add variants at the end only.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum ChangeRefusal {
-    /// The cluster would stop.
+    /// The change would leave the cluster without a responding majority.
     #[error(
         "this change would stop the cluster: the voters would be {voters:?}, and without {silent:?} they have no responding majority; \
          check the id, and first start or remove the nodes that don't respond"
@@ -302,7 +302,7 @@ pub enum ChangeRefusal {
          `gridseal member key`"
     )]
     NodeExists {
-        /// The member.
+        /// The id of the existing member.
         node: NodeId,
     },
     /// There is no such member.
@@ -310,13 +310,13 @@ pub enum ChangeRefusal {
         "there is no node {node}; `gridseal member list` shows the members, and `gridseal member add` adds one"
     )]
     UnknownNode {
-        /// The id that was named.
+        /// The unknown node id.
         node: NodeId,
     },
     /// The address can't be dialled.
     #[error("the address of node {node} is not of the form host:port")]
     BadAddress {
-        /// The node that was to have it.
+        /// The id of the node with the invalid address.
         node: NodeId,
     },
 }
@@ -333,9 +333,9 @@ pub struct Health {
     pub registry: Arc<Registry>,
     /// The members that this node can't reach, and why.
     pub unreachable: BTreeMap<NodeId, String>,
-    /// The round trip to each member, when it last answered.
+    /// The round-trip time to each member, as of its last response.
     pub round_trips: BTreeMap<NodeId, Duration>,
-    /// The elections that this node saw in the last ten minutes.
+    /// The number of elections that this node saw in the last ten minutes.
     pub recent_elections: usize,
     /// The `[timing]` settings that this node runs with.
     pub timing: Timing,
@@ -345,9 +345,9 @@ pub struct Health {
     pub unendorsed: usize,
     /// The `[seal]` settings that this node runs with.
     pub sealing: Sealing,
-    /// The time that a majority's clocks have reached, minus the ledger's time; `None` while too few clocks are known.
+    /// The time that a majority's clocks have reached minus the ledger's time, in milliseconds; `None` while too few are known.
     pub lag_ms: Option<i64>,
-    /// This node's clock, minus the time that a majority's clocks have reached.
+    /// This node's clock minus the time that a majority's clocks have reached, in milliseconds.
     pub skew_ms: Option<i64>,
     /// The members that keep the ledger's time from jumping: they run an older build, or were never seen to run a newer one.
     pub jump_blocked_by: Vec<NodeId>,

@@ -1,4 +1,4 @@
-//! Shows ids that another party chose so that they can't pass for the sentence around them, or for another id.
+//! Quotes ids that another party chose, so that they can't be mistaken for the surrounding text or for another id.
 
 use std::fmt::{Display, Write as _};
 

@@ -95,7 +95,7 @@ pub enum FrameError {
 /// only, never for an announced length.
 ///
 /// # Errors
-/// [`FrameError`], as soon as the length is there.
+/// [`FrameError`], as soon as the length prefix has arrived.
 pub fn take(inbox: &mut BytesMut, limit: usize) -> Result<Option<Frame>, FrameError> {
     let Some(length) = inbox.first_chunk::<LENGTH>() else {
         return Ok(None);

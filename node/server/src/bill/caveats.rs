@@ -26,7 +26,7 @@ pub(crate) enum Reason {
     Unchecked = 4,
 }
 
-/// Part of a proof, and of a request to confirm it.
+/// The caveats of a bill. They are part of its proof and of the request to confirm it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Caveats {
@@ -108,7 +108,7 @@ impl Caveats {
         *self == Caveats::default()
     }
 
-    /// Whether they conceal nothing that a voter has `found`. They may have more, since epochs are sealed meanwhile.
+    /// Whether these caveats include all that a voter has `found`. They may include more, since epochs are sealed meanwhile.
     pub(crate) fn cover(&self, found: &Caveats) -> bool {
         self.study == found.study && found.epochs.keys().all(|epoch| self.epochs.contains_key(epoch))
     }

@@ -25,7 +25,7 @@ const CACHED_LEAVES: usize = 100_000;
 /// Up to this many unneeded headers are cheaper than another certificate.
 const BRIDGED_HEADERS: usize = 2;
 
-/// The bill would take too much of a node.
+/// The error for a bill that exceeds a node's resource limits.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a shorter period: {0}; make several bills")]
 pub struct TooLarge(pub(crate) String);
@@ -35,9 +35,9 @@ pub struct TooLarge(pub(crate) String);
 pub(crate) struct Query {
     pub(crate) asset: AssetId,
     pub(crate) period: Period,
-    /// The last log entry that counts.
+    /// The index of the last log entry that the bill takes into account.
     pub(crate) entry: u64,
-    /// The newest block that was certified then; 0 if there was none.
+    /// The index of the newest block that was certified at that entry; 0 if there was none.
     pub(crate) block: u64,
 }
 
@@ -74,7 +74,7 @@ pub(crate) struct Journal {
     pub(crate) leaves: Vec<Digest>,
 }
 
-/// A proof in the making.
+/// A proof under construction.
 #[derive(Debug)]
 pub(crate) struct Draft {
     pub(crate) query: Query,

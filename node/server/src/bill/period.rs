@@ -21,11 +21,11 @@ pub struct Period {
     pub zone: String,
 }
 
-/// A parameter that describes no period.
+/// An invalid or missing parameter of a billing period.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{field}: expected {expected}")]
 pub struct PeriodError {
-    /// `month`, `from`, `to` or `zone`.
+    /// The parameter's name: `month`, `from`, `to` or `zone`.
     pub field: &'static str,
     /// A description of the expected value.
     pub expected: String,

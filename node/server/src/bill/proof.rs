@@ -27,13 +27,13 @@ const FORMAT_WITH_CAVEATS: &str = "gridseal-bill/2";
 #[serde(deny_unknown_fields)]
 pub struct Proof {
     pub(super) format: String,
-    /// A verifier compares it with its own.
+    /// The cluster's genesis, which a verifier compares with its own copy.
     pub genesis: Genesis,
     /// The billed asset.
     pub asset: AssetId,
     /// The billing period.
     pub period: Period,
-    /// The newest certified block; 0 if there is none.
+    /// The index of the newest certified block; 0 if there is none.
     pub as_of: u64,
     /// The epochs in which the asset has statements, ascending.
     pub(super) epochs: Vec<EpochProof>,
@@ -58,7 +58,7 @@ pub struct Proof {
 pub struct Since {
     /// The proof of the earlier bill.
     pub earlier: Proof,
-    /// A new proof of its period, unless that is also the new bill's.
+    /// A new proof of the earlier bill's period; `None` if the new bill has the same period.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub current: Option<Proof>,
 }
@@ -159,7 +159,7 @@ impl Proof {
         serde_json::from_str(json)
     }
 
-    /// The proof file.
+    /// Serializes the proof as the JSON text of a proof file.
     pub fn to_json(&self) -> String {
         // No part of it can fail to serialize.
         serde_json::to_string(self).unwrap_or_default()

@@ -28,7 +28,7 @@ pub struct Bill {
     /// The period's amount plus corrections; if the earlier bill has the same period, the corrections alone. Missing for a study's asset.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(super) due: String,
-    /// The same, rounded to two decimals.
+    /// The amount due, rounded to two decimals.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(super) due_rounded: String,
     /// Whether no epoch awaits a seal or a certificate. The remarks name those that do.
@@ -47,7 +47,7 @@ pub struct Bill {
     /// A block whose signers can't be linked to the genesis. Such a bill doesn't verify.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) unlinked_block: Option<u64>,
-    /// Who signed each contract.
+    /// The signers of each contract.
     pub(super) signatures: Vec<ContractSigners>,
 }
 
@@ -60,9 +60,9 @@ pub(super) struct Part {
     pub(super) to: String,
     pub(super) zone: String,
     pub(super) epochs: u64,
-    /// The epochs with a certified seal and nothing pending.
+    /// The number of epochs with a certified seal and nothing pending.
     pub(super) covered: usize,
-    /// The seals are the newest as of this block.
+    /// The index of the block as of which the seals are the newest.
     pub(super) as_of_block: u64,
     /// The digest that the voters confirm.
     pub(super) reference: String,
@@ -109,7 +109,7 @@ pub(super) struct Traded {
     pub(super) amount: String,
 }
 
-/// Both keys are missing if one key made the contract.
+/// The keys that proposed and confirmed a contract. Both are absent if a single key created it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(inline)]
@@ -207,7 +207,7 @@ impl Bill {
         self.unfinished().is_empty()
     }
 
-    /// Why it isn't final.
+    /// The reason why the bill is not final; `None` if it is.
     pub fn why_not_final(&self) -> Option<String> {
         let reason = |(remark, count): (Remark, u64)| {
             let plural = if count == 1 { "" } else { "s" };
@@ -252,7 +252,7 @@ impl Bill {
         counts
     }
 
-    /// Why it has no amount due.
+    /// The reason why the bill has no amount due; `None` if it has one.
     pub fn why_no_amount(&self) -> Option<&'static str> {
         if self.study && is_of_community(&self.asset_id) {
             return Some(
@@ -403,7 +403,7 @@ impl ContractSigners {
     }
 }
 
-/// A number of 10^-places, as a decimal.
+/// Formats `units` × 10^-`places` as a decimal.
 pub(super) fn decimal(units: i128, places: u32) -> String {
     let (sign, one, width) = (
         if units < 0 { "-" } else { "" },

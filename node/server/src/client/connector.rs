@@ -23,7 +23,7 @@ use tokio_rustls::client::TlsStream;
 use crate::base::config::split_scheme;
 use crate::base::https::{certificates, provider};
 
-/// How long a connection may take to open, and its TLS handshake again.
+/// The timeout for opening a connection, and separately for its TLS handshake.
 pub(super) const CONNECT: Duration = Duration::from_secs(5);
 
 /// The certificates that this process trusts besides the system's, and the configuration once it was needed.
@@ -84,7 +84,7 @@ async fn secure(stream: TcpStream, host: &str) -> io::Result<TlsStream<TcpStream
     handshake.map_err(silent)?.map_err(explain)
 }
 
-/// Adds the remedy to the usual mistakes.
+/// Adds a hint to the errors that common misconfigurations cause.
 fn explain(error: io::Error) -> io::Error {
     use rustls::Error::{InvalidCertificate, InvalidMessage};
     let why = match error.get_ref().and_then(|inner| inner.downcast_ref()) {

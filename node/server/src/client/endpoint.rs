@@ -17,9 +17,9 @@ use super::connector::{CONNECT, Connector};
 use super::response::RawResponse;
 use crate::base::config::{api_url, split_scheme};
 
-/// How long a silent node is asked last.
+/// How long an unresponsive node is tried last.
 const AVOID: Duration = Duration::from_secs(60);
-/// The JSON values of a limited response. Parsed, one can take a hundred times its bytes.
+/// The maximum number of JSON values in a size-limited response. A parsed value can take a hundred times its encoded size.
 const MAX_VALUES: usize = 100_000;
 
 pub(super) enum SendError {
@@ -42,7 +42,7 @@ pub(super) struct Endpoint {
     pool: Client<Connector, Full<Bytes>>,
     /// The maximum size of a response, in bytes.
     pub(super) limit: Option<usize>,
-    /// When it was found silent, unless it has responded since.
+    /// The time at which the node was found unresponsive; `None` if it has responded since.
     silent_at: Mutex<Option<Instant>>,
 }
 

@@ -9,7 +9,7 @@ use super::{ApiRequest, ApiResponse, Client, Error};
 
 /// How often a node is checked while a request waits for it.
 const CHECK_EVERY: Duration = Duration::from_millis(250);
-/// How much longer than another node it may take to answer that check.
+/// The time that a node has left to answer a health check once another node has reported ready.
 const GRACE: Duration = Duration::from_millis(450);
 /// The longest wait of [`Client::request_all`].
 const ALL_TIMEOUT: Duration = Duration::from_secs(3);
@@ -104,7 +104,7 @@ impl Client {
     }
 }
 
-/// According to a response of `cluster.status`; zero for any other.
+/// The longest round-trip time in a response of `cluster.status`; zero for any other response.
 fn longest_round_trip(answer: &ApiResponse) -> Duration {
     let members = answer.body["members"].as_array().into_iter().flatten();
     let longest = members

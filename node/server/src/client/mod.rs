@@ -62,7 +62,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// A call that takes longer reports its progress.
 const LONG: Duration = Duration::from_secs(5);
 
-/// A client of one cluster. Calls may run at once; each takes a connection of its own from those that are idle.
+/// A client of one cluster. Calls may run concurrently; each uses its own connection from a pool.
 #[derive(Debug)]
 pub struct Client {
     nodes: Vec<Endpoint>,
@@ -107,7 +107,7 @@ impl Client {
         self.with_credentials(Credentials::Token(token.into()))
     }
 
-    /// For nodes that aren't trusted: a response with more bytes, or with over 100 000 JSON values, is [`Error::Impossible`].
+    /// Limits responses from untrusted nodes: one with more than `bytes` bytes or 100 000 JSON values is [`Error::Impossible`].
     #[must_use]
     pub fn with_response_limit(mut self, bytes: usize) -> Self {
         for node in &mut self.nodes {

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::Error;
 
-/// One request, for any node.
+/// An API request, which can be sent to any node.
 #[derive(Debug, Clone)]
 pub struct ApiRequest {
     /// `service.action`, or an absolute path that begins with `/`.

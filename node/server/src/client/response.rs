@@ -70,7 +70,7 @@ impl ApiResponse {
         self.body["error"]["code"].as_str().unwrap_or_default()
     }
 
-    /// If the write was recorded but waits for more signatures: whose, in words.
+    /// Describes the missing signatures if the write is pending; `None` otherwise.
     #[must_use]
     pub fn pending(&self) -> Option<String> {
         let digest = self.body["pending"].as_str()?;
@@ -87,7 +87,7 @@ impl ApiResponse {
         })
     }
 
-    /// The body of a write that has taken effect; else the refusal, or what it waits for, in words.
+    /// Returns the body of a write that has taken effect, or else an error that describes the refusal or the missing signatures.
     pub fn done(self, what: &str) -> Result<Value, Error> {
         match self.pending() {
             Some(waiting) => Err(Error::Refused(format!("{what}: {waiting}"))),

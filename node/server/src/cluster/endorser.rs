@@ -10,10 +10,10 @@ use ledger::{Action, Genesis, Ledger, PublicKey};
 
 use crate::gateway::{Backend as _, Gateway};
 
-/// How often the sets are compared. One that is in force for less may be left to the admins.
+/// The interval between checks for unlinked sets. A set that is in force for less time may need the admins' endorsement.
 const EVERY: Duration = Duration::from_millis(200);
 
-/// Ends with the node.
+/// Submits endorsements as needed until the node stops.
 pub(crate) async fn run(gateway: Gateway) {
     if gateway.wait_ready().await.is_err() {
         return;

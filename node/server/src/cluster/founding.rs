@@ -23,7 +23,7 @@ use crate::runtime::notices::Notices;
 const DIR: &str = "has-run";
 /// How long a founder tries to reach all the others before it goes ahead without them.
 const WAIT_FOR_ALL: Duration = Duration::from_secs(3);
-/// Between two attempts to reach a founder.
+/// The delay between two attempts to reach a founder.
 const RETRY: Duration = Duration::from_millis(20);
 
 /// The recovery instructions for a node that has lost its disk.
@@ -134,7 +134,7 @@ impl FoundingGuard {
         }
     }
 
-    /// Returns the reason to stop, if these rejections are one.
+    /// Returns the reason why the node must stop, if these rejections require it.
     async fn judge(&self, rejections: &BTreeMap<NodeId, Rejection>) -> Option<String> {
         let me = self.replica.status().id;
         let mut notice = None;

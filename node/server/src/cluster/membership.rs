@@ -88,7 +88,7 @@ async fn can_commit(replica: &Replica, voters: &BTreeSet<NodeId>) -> bool {
     roll_call(replica, enough).await.as_ref().is_some_and(enough)
 }
 
-/// Takes the group where the ledger wants it, whenever this node leads, and tells Raft where members have moved. Ends with the node.
+/// Reconciles Raft's membership with the ledger's while this node leads, and updates members' addresses. Runs until the node stops.
 pub(crate) async fn run(gateway: Gateway) {
     let replica = gateway.replica().clone();
     let mut tick = tokio::time::interval(EVERY);

@@ -27,7 +27,7 @@ pub enum RecoveryError {
     /// The source belongs to another cluster.
     #[error("it belongs to another cluster than genesis.json")]
     OtherCluster,
-    /// The source has not even the genesis.
+    /// The source doesn't contain the genesis.
     #[error("it holds no ledger: the cluster had not started when this was written")]
     Empty,
     /// The ledger refuses the recovery.
@@ -35,7 +35,7 @@ pub enum RecoveryError {
     Refused(Refusal),
 }
 
-/// The Raft group of a generation.
+/// The Raft group id of a generation.
 pub fn group_id(genesis: &Genesis, lineage: &Lineage) -> [u8; 32] {
     raft::group_id(genesis.cluster().0, lineage.number(), lineage.id().0)
 }
@@ -44,7 +44,7 @@ pub fn group_id(genesis: &Genesis, lineage: &Lineage) -> [u8; 32] {
 pub struct Source {
     image: Image,
     ledger: Ledger,
-    /// The log up to where the ledger stands, if the cluster keeps it.
+    /// The log up to the ledger's last applied entry, if the cluster keeps it.
     kept: Option<Contents>,
     cut: u64,
     /// The entries after the cut that are applied in the new generation.
@@ -121,7 +121,7 @@ impl Source {
         self.kept.as_ref()
     }
 
-    /// The disk that it was read from.
+    /// The disk image from which the ledger was read.
     pub fn image(&self) -> &Image {
         &self.image
     }

@@ -17,10 +17,10 @@ use crate::runtime::notices::Notices;
 const DIR: &str = "copy";
 /// The start of the name of a second empty file, which ends with the index that [`shared_up_to`] returns.
 const SHARED: &str = "shared-up-to-";
-/// How often the mark is looked at while there is one.
+/// The interval between checks of the mark, while it exists.
 const EVERY: Duration = Duration::from_millis(500);
 
-/// How far a copy has come.
+/// The progress of a node that was started from a copy of its disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum State {
     /// The node must not vote yet.

@@ -16,7 +16,7 @@ const EVERY: Duration = Duration::from_millis(500);
 /// The announcer's next step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Next {
-    /// Announce what this build knows.
+    /// Announce the newest rules that this build supports.
     Announce,
     /// This node's key isn't registered yet, or another voter hasn't announced its version.
     Wait,

@@ -10,7 +10,7 @@ pub enum LiveCommand {
     Show,
     /// Start live trading.
     Start,
-    /// Switch it off.
+    /// Stop live trading.
     Stop,
 }
 
@@ -20,7 +20,7 @@ pub enum LiveCommand {
 pub enum LiveState {
     /// The nodes are starting, or the demonstration is running.
     Preparing,
-    /// This cluster can't have it.
+    /// Live trading is not available in this cluster.
     Unavailable,
     /// Live trading is off and can be started.
     Off,
@@ -39,7 +39,7 @@ pub struct LiveStatus {
     pub state: LiveState,
     /// The state as a sentence, with the reason.
     pub message: String,
-    /// The first epoch that it trades.
+    /// The first epoch of live trading.
     pub first: u64,
     /// The number of epochs sealed, in this run and earlier ones.
     pub traded: u64,

@@ -12,7 +12,7 @@ pub(crate) async fn watch<T>(handler: impl Future<Output = T>) -> (T, bool) {
     COMMITTED.scope(Cell::new(false), watched).await
 }
 
-/// Does nothing outside [`watch`].
+/// Records that the current request committed something new. Does nothing outside [`watch`].
 pub(crate) fn note_commit() {
     let _ = COMMITTED.try_with(|committed| committed.set(true));
 }

@@ -36,7 +36,7 @@ pub enum ParentMessage {
     Suffer(FaultState),
     /// The answer to a request about live trading.
     Live(Result<LiveStatus, String>),
-    /// The delays from now on.
+    /// Sets the link delays.
     Delays(Delays),
 }
 

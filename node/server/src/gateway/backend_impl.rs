@@ -42,7 +42,7 @@ impl Gateway {
         })
     }
 
-    /// The first outcome in place of `expired`, for a retry of an envelope whose nonce has outlived it through a jump.
+    /// Replaces an `expired` refusal with the original outcome, if a time jump expired the envelope but its nonce is still stored.
     async fn recall_expired(&self, envelope: &Envelope, receipt: Receipt) -> Receipt {
         if !matches!(receipt.outcome.refusal(), Some(Refusal::Expired { .. })) {
             return receipt;

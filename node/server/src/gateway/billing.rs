@@ -23,7 +23,7 @@ use super::peer_protocol::{self, Request, Response};
 use crate::backend::{Backend as _, RequestError};
 use crate::bill::{Caveats, Period, Proof, Query, Reason, Signed, TooLarge, confirmation_bytes};
 
-/// How long a voter works on a confirmation at most.
+/// The maximum time that a voter spends on a confirmation.
 const PATIENCE: Duration = Duration::from_secs(30);
 
 /// A voter is awaited for twice the time that the bill took here, and this much more.

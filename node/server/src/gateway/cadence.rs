@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use raft::Timing;
 
-/// Between two checks that a majority answers.
+/// The interval between checks that a majority responds.
 pub(super) fn majority_check(timing: &Timing) -> Duration {
     (5 * timing.heartbeat).clamp(Duration::from_secs(1), Duration::from_secs(4))
 }
 
-/// Between two probes of a member that answers. Its last report must not expire meanwhile.
+/// The interval between probes of a responding member. Its last report must not expire meanwhile.
 pub(super) fn probe(timing: &Timing) -> Duration {
     majority_check(timing).min(Duration::from_secs(3))
 }

@@ -21,7 +21,7 @@ use crate::keys::identity::sign_envelope;
 /// The number of entries by which the actors may lag before the node stops accepting writes.
 const BACKLOG_LIMIT: u64 = 4_096;
 
-/// How much of its lifetime an idempotency key may lose between signing and applying.
+/// The lifetime in milliseconds that an idempotency key may lose between signing and applying before it is renewed.
 const SHORTENED_MS: u64 = 120_000;
 
 impl Gateway {
@@ -198,7 +198,7 @@ impl Gateway {
         outcome.await.unwrap_or(Err(NotProposed::Unknown))
     }
 
-    /// Offers an envelope, whose canonical bytes these are, once.
+    /// Offers an envelope once. `bytes` is its canonical encoding.
     async fn send(&self, envelope: &Envelope, bytes: Bytes) -> Result<(), NotProposed> {
         match membership_check::is_change(&envelope.action) {
             // Boxed, so that the futures of ordinary writes stay small.

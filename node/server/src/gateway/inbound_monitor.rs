@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep};
 use super::peer_prober::probe;
 use super::{Gateway, cadence};
 
-/// Between two checks, and the delay that a probe may have.
+/// The interval between checks, which is also the tolerated delay of a probe.
 const INTERVAL: Duration = Duration::from_millis(500);
 
 /// When each peer last called this node.
@@ -44,7 +44,7 @@ fn is_majority(status: &Status, peers: &BTreeSet<NodeId>) -> bool {
 }
 
 impl Gateway {
-    /// Runs until it is dropped.
+    /// Transfers leadership whenever a majority can't dial this leader. Runs until it is dropped.
     pub(crate) async fn resign_when_undiallable(self) {
         let window = cadence::probe(self.replica().timing()) + INTERVAL;
         loop {

@@ -20,7 +20,7 @@ use crate::runtime::status;
 /// How long members have to acknowledge an entry that a majority has.
 const ROLL_CALL: Duration = Duration::from_secs(2);
 
-/// How long a change waits for its outcome at least, however short `request_ms` is: a refusal takes a whole roll call.
+/// The minimum timeout of a membership change, regardless of `request_ms`, because a refusal takes a whole roll call.
 pub(super) const PATIENCE: Duration = Duration::from_secs(5);
 
 /// Whether an action changes members or their keys.
@@ -92,7 +92,7 @@ pub(super) async fn check_as_follower(
     check(&status::read(ledger), envelope, &responding).map_err(NotProposed::Refused)
 }
 
-/// Passes everything that the ledger itself refuses or answers as a retry.
+/// Checks that a change is safe with these responding members. Retries and unauthorized envelopes are left to the ledger.
 fn check(ledger: &Ledger, envelope: &Envelope, responding: &BTreeSet<NodeId>) -> Result<(), ChangeRefusal> {
     if !ledger.is_new_and_authorized(envelope) {
         return Ok(());

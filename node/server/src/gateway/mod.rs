@@ -81,7 +81,7 @@ pub use crate::compat::backend_names::*;
 /// The deadlines of the requests in one envelope.
 #[derive(Clone, Copy, Debug)]
 struct Deadlines {
-    /// The earliest. Delivery fails then if it has certainly had no effect.
+    /// The earliest deadline. Delivery fails then if it has certainly had no effect.
     first: Instant,
     /// The latest deadline.
     last: Instant,
@@ -170,7 +170,7 @@ impl Gateway {
         let _ = self.inner.parent.set(parent);
     }
 
-    /// Sets what the status, its notices and the metrics say about this node's machine, whose clock shows `now`.
+    /// Updates the host status shown in the node's status, notices and metrics. `now` is the host's wall-clock time.
     pub fn report_host(&self, host: HostStatus, now: ledger::Timestamp) {
         let (node, notices) = (self.inner.replica.status().id, &self.inner.notices);
         notices.set("disk space", host.disk_notice(node));
@@ -191,7 +191,7 @@ impl Gateway {
         }
     }
 
-    /// A removed node gets no more entries: it would show old data, and never learn the outcome of a write.
+    /// Fails if this node was removed. It gets no more entries, so it would serve stale data and never learn a write's outcome.
     fn check_member(&self) -> Result<(), RequestError> {
         match self.prober().is_removed() {
             true => Err(RequestError::Removed),

@@ -26,11 +26,11 @@ use crate::base::seams::Clock;
 use crate::runtime::link_stats::LinkStats;
 use crate::runtime::status::{CachedCount, StatusCell};
 
-/// How often a member is probed that didn't answer; for the others see [`cadence::probe`].
+/// The interval between probes of an unresponsive member; for the others see [`cadence::probe`].
 const EVERY: Duration = Duration::from_secs(1);
-/// How long it may take to answer.
+/// The timeout of a probe.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// How long an answer counts.
+/// How long the response to a probe stays valid.
 const VALID: Duration = Duration::from_secs(5);
 
 // Jumps and batches share one record of the members' builds.
@@ -57,7 +57,7 @@ pub(crate) struct PeerProber {
 
 #[derive(Default)]
 struct State {
-    /// Raft's voters and all its members.
+    /// Raft's voter configurations: one, or two during a membership change.
     configs: Vec<BTreeSet<NodeId>>,
     members: BTreeSet<NodeId>,
     /// Each member's last answer.
@@ -69,13 +69,13 @@ struct State {
     upgraded: bool,
     /// Whether the cluster was founded jointly.
     joint: bool,
-    /// Once true it stays so: an id is never used again.
+    /// Whether this node was removed. It is never reset, because node ids are not reused.
     removed: bool,
 }
 
 struct Answer {
     received: Instant,
-    /// `None` from a build without reports.
+    /// The member's report; `None` if its build sends none.
     report: Option<Report>,
 }
 
@@ -251,8 +251,8 @@ impl PeerProber {
         all_read && !std::mem::replace(&mut state.upgraded, true)
     }
 
-    /// A node that was away during its removal never gets that entry, so it takes the word of most of the members that answer.
-    /// With TLS they say it in the handshake: `refusals` of them did.
+    /// Detects this node's removal from the reports of most responding members, since a node that was offline never receives that entry.
+    /// With TLS, members report it in the handshake; `refusals` counts those.
     fn notice_removal(&self, refusals: usize) {
         let in_ledger = self.registry().removed.contains(&self.node);
         let mut state = self.state.lock();
@@ -317,7 +317,7 @@ impl PeerProber {
         }
     }
 
-    /// The same, but first waits for the members' first answers, as is necessary just after a start.
+    /// Like [`Self::check_readable`], but first waits for the members' first responses, as is necessary just after startup.
     pub(super) async fn await_readable(
         &self,
         action: &Action,
@@ -366,7 +366,7 @@ impl PeerProber {
         }
     }
 
-    /// How this node, as the leader, would move on the time of a ledger that stands at `now`.
+    /// How this node, as the leader, would advance the ledger's time from `now`.
     pub(super) fn policy(&self, now: Timestamp) -> TimePolicy {
         self.clocks().policy(now)
     }
@@ -386,7 +386,7 @@ impl PeerProber {
         self.registry.count(&self.ledger, copy)
     }
 
-    /// The sealing policy in the log, likewise.
+    /// The sealing policy in the log, or the last known one if the ledger is busy.
     fn sealing_policy(&self) -> Option<SealPolicy> {
         self.policy
             .count(&self.ledger, |ledger, _| ledger.access().policy())

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::backend::ChangeRefusal;
 use crate::bill::{Caveats, Query};
 
-/// A request to the leader. The first encoded byte is the version of this enum.
+/// A request to another node, usually the leader. The first encoded byte is the version of this enum.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Request {
     /// Proposes envelopes and attestations, given as canonical bytes.
@@ -66,7 +66,7 @@ pub(crate) struct Progress {
     pub(crate) applied: u64,
 }
 
-/// The leader's response to a request.
+/// A node's response to a request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Response {
     /// Committed and applied on the leader, except for items that it did not admit.
@@ -85,7 +85,7 @@ pub(crate) enum Response {
     Malformed,
     /// The answer to a probe.
     Report(Report),
-    /// Certainly not proposed. Only in answer to [`Request::ChangeMembers`].
+    /// The membership change was not proposed. Sent only in response to [`Request::ChangeMembers`].
     ChangeRefused(ChangeRefusal),
     /// The answer to [`Request::ConfirmBill`] and [`Request::ConfirmRun`]; a node that doesn't sign answers `Busy`.
     BillConfirmed(ledger::Signature),

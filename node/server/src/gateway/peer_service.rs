@@ -35,7 +35,7 @@ pub(crate) struct PeerService {
     pub(super) gateway: OnceLock<Weak<Inner>>,
     /// Limits the bills that are assembled for peers at once.
     pub(super) confirming: Semaphore,
-    /// Limits those for clients. It is separate, or two nodes could wait for each other.
+    /// Limits the bills that are assembled for clients at once. With a shared limit, two nodes could wait for each other.
     pub(super) billing: Semaphore,
     pub(super) runs: Runs,
 }
@@ -46,7 +46,7 @@ enum Intake {
     /// A membership change, from a build that forwards those like anything else.
     Check(Box<Envelope>),
     LeaveOut,
-    /// A member may be unable to decode it. The asking node knows otherwise, and one of the two will soon know better.
+    /// Respond with `Busy`, because a member may be unable to decode the envelope. The sender's view or this node's is outdated.
     Defer,
 }
 
@@ -72,7 +72,7 @@ impl PeerService {
         }
     }
 
-    /// `None` if no node sends such an envelope.
+    /// Decides how to handle a forwarded envelope; `None` if no correct node would send it.
     async fn intake(&self, bytes: &[u8]) -> Option<Intake> {
         let envelope = Envelope::from_bytes(bytes).ok()?;
         // A peer's calls share one task, and its reads must not wait behind this.

@@ -16,7 +16,7 @@ use crate::runtime::status;
 
 /// The pause when there is nothing to do.
 const IDLE: Duration = Duration::from_secs(2);
-/// After this many epochs it looks for more urgent ones.
+/// The number of epochs to process before checking for more urgent ones.
 const BATCH: usize = 64;
 /// Resealing pauses while this many seals lack certificates, because their epochs can't return to the archive.
 const MOST_UNCERTIFIED: u64 = 20_000;
@@ -64,7 +64,7 @@ impl Gateway {
         may_seal.then(|| ledger.epoch_now().get().saturating_sub(grace_epochs))
     }
 
-    /// Returns whether more epochs may be waiting.
+    /// Reseals one batch of epochs. Returns whether more may be waiting.
     async fn reseal_batch(&self, settings: Sealing, stuck: &mut Stuck) -> Result<bool, RequestError> {
         let Some(end) = self.due_before(settings) else {
             return Ok(false);

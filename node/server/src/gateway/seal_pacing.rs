@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use super::{Deadlines, Gateway};
 use crate::runtime::status;
 
-/// Uncertified seals at which the next epoch waits.
+/// The number of uncertified seals at which sealing the next epoch waits.
 const MOST_UNCERTIFIED: u64 = 50_000;
 /// The longest wait. A cluster that can't certify, for lack of signers, must still be able to seal.
 const PATIENCE: Duration = Duration::from_secs(5);

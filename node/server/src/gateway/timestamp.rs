@@ -52,7 +52,7 @@ pub(super) enum TimePolicy {
 }
 
 impl Clocks {
-    /// The course for a ledger whose time is `now`.
+    /// The time policy for a ledger whose time is `now`.
     pub(super) fn policy(self, now: Timestamp) -> TimePolicy {
         let is_near = |time| time <= now.plus(STEP_MS);
         match self.majority {
@@ -91,7 +91,7 @@ pub(super) struct Stamper {
 }
 
 impl Stamper {
-    /// A leadership begins at `moment`, when the ledger's time is `now`.
+    /// Creates the stamper for a leadership that begins at `moment`, when the ledger's time is `now`.
     pub(super) fn new(policy: TimePolicy, now: Timestamp, moment: Instant) -> Self {
         let mut stamper = Stamper {
             policy,
@@ -102,7 +102,7 @@ impl Stamper {
         stamper
     }
 
-    /// Takes the course at `moment`, when the ledger's time is `now`.
+    /// Updates the policy and the timestamp at `moment`, when the ledger's time is `now`.
     pub(super) fn look(&mut self, policy: TimePolicy, now: Timestamp, moment: Instant) {
         // What is left of a millisecond counts at the next look: they may come faster than that.
         let passed = millis(moment.saturating_duration_since(self.looked));
@@ -124,7 +124,7 @@ impl Stamper {
         self.reached
     }
 
-    /// The course at the last look.
+    /// The time policy as of the last update.
     pub(super) fn policy(&self) -> TimePolicy {
         self.policy
     }

@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep};
 use super::Gateway;
 use super::peer_protocol::{self, Progress, Request, Response};
 
-/// Most entries are applied sooner than this, and cause no request.
+/// The polling interval, and the delay before members are queried. Most entries are applied sooner and cause no request.
 const POLL: Duration = Duration::from_millis(10);
 /// How long a member may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(1);
@@ -79,7 +79,7 @@ impl Gateway {
     }
 }
 
-/// `None` unless all members are in this term and membership.
+/// The highest index that any member has applied; `None` unless all are in this term and membership.
 fn highest_applied(term: u64, membership_at: Option<u64>, members: &[Progress]) -> Option<u64> {
     members.iter().try_fold(0, |highest, member| {
         (member.term == term && member.membership_at == membership_at).then_some(member.applied.max(highest))

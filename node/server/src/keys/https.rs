@@ -78,7 +78,7 @@ impl HttpsIdentity {
     }
 }
 
-/// rustls reveals a certificate's expiry only in the error of verifying it at a later time.
+/// The certificate's expiry time. rustls reveals it only in the error from verifying the certificate at a later time.
 fn expiry(certificate: &CertificateDer<'_>) -> Option<Timestamp> {
     let (parsed, never) = (
         certificate.try_into().ok()?,

@@ -12,9 +12,9 @@ use super::identity::{key_x, parse_key_x, public};
 
 /// How far a token's expiry may be ahead of the ledger's time, in milliseconds.
 pub const LONGEST_MS: u64 = 24 * 60 * 60 * 1000;
-/// The leeway for `nbf`: an idle ledger's time is behind the clocks, and libraries set it to the present.
+/// The leeway for `nbf`, in milliseconds. Libraries set it to the present, and an idle ledger's time lags behind the clocks.
 const LEEWAY_MS: u64 = 60_000;
-/// No token of ours is nearly this long.
+/// The maximum length of a token, in bytes.
 const MOST_BYTES: usize = 1024;
 const TYPE: &str = "gridseal-read+jwt";
 
@@ -60,7 +60,7 @@ struct Claims {
     sub: String,
     /// The expiry time, in Unix seconds.
     exp: Number,
-    /// Not valid before this time.
+    /// The start of the token's validity, in Unix seconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     nbf: Option<Number>,
 }

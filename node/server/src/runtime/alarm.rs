@@ -36,7 +36,7 @@ impl Default for Alarms {
 }
 
 impl Alarms {
-    /// An alarm may quote statements, and anybody can ask a node for its alarms. So if reads are private, only the log has the text.
+    /// Creates an empty set of alarms. With private reads their text is only logged: it may quote statements, and alarms are public.
     pub(crate) fn new(is_private: bool) -> Alarms {
         Alarms {
             list: Arc::default(),

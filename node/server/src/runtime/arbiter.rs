@@ -5,7 +5,7 @@ use std::io;
 use actix::{Actor, Addr, Context};
 use tokio::runtime::{Builder, Handle, RuntimeFlavor};
 
-/// Messages that may wait for an actor before `send` waits; actix's default.
+/// The capacity of an actor's mailbox, in messages; actix's default.
 const MAILBOX: usize = 16;
 
 /// The placement of actors on threads.

@@ -38,7 +38,7 @@ pub(crate) enum ApplyEvent {
     /// Makes an actor fail, for tests.
     #[cfg(test)]
     Death,
-    /// The actors that hash fail.
+    /// Makes the hashing actors fail, for tests.
     #[cfg(test)]
     HasherDeath,
 }
@@ -123,7 +123,7 @@ impl Backlog {
         self.less.notify_waiters();
     }
 
-    /// Holds the actors back until [`Self::resume`], or until there is no room. A starting node thus has the cores for its log.
+    /// Pauses the actors until [`Self::resume`] or until the backlog is full, so that a starting node can replay its log first.
     pub(crate) fn pause(&self) {
         self.paused.send_replace(true);
     }

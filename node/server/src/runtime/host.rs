@@ -4,7 +4,7 @@ use ledger::Timestamp;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// The log alone may grow by this much between two snapshots.
+/// The free disk space in bytes that counts as low. The log alone may grow by this much between two snapshots.
 const LOW_DISK_BYTES: u64 = 500_000_000;
 const RENEW_WITHIN_MS: u64 = 14 * 86_400_000;
 
@@ -13,11 +13,11 @@ const RENEW_WITHIN_MS: u64 = 14 * 86_400_000;
 #[schemars(inline)]
 #[non_exhaustive]
 pub struct HostStatus {
-    /// The space that the node can still use in its data directory.
+    /// The disk space available to the node in its data directory, in bytes.
     pub disk_free_bytes: Option<u64>,
-    /// When its HTTPS certificate expires, in milliseconds since 1970.
+    /// The expiry time of the node's HTTPS certificate, in Unix milliseconds.
     pub certificate_expires: Option<u64>,
-    /// Log lines that were dropped because standard error was blocked.
+    /// The number of log lines that were dropped because standard error was blocked.
     pub dropped_log_lines: u64,
 }
 

@@ -13,7 +13,7 @@ use crate::keys::https::HttpsIdentity;
 pub(super) const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The first byte of a TLS connection.
 const HANDSHAKE_RECORD: u8 = 0x16;
-/// One TLS record.
+/// The read buffer's size in bytes, which fits one TLS record.
 const READ_BYTES: usize = 17 << 10;
 
 /// The body of the response to plain HTTP, in the form of the API's errors.

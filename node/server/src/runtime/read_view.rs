@@ -17,13 +17,13 @@ const READ_ATTEMPT: Duration = Duration::from_millis(10);
 /// A writer checks less often, because new readers overtake it each time.
 const WRITE_ATTEMPT: Duration = Duration::from_millis(250);
 
-/// Clones share the ledger and the copy.
+/// A handle for reading the ledger or its copy. Clones share both.
 #[derive(Clone)]
 pub(crate) struct ReadView {
     ledger: Arc<RwLock<Ledger>>,
-    /// An empty ledger between long steps.
+    /// The copy that readers use during a long step; otherwise an empty ledger.
     copy: Arc<RwLock<Ledger>>,
-    /// Changes only while `copy` is locked for writing.
+    /// Whether a copy is available. Changes only while `copy` is locked for writing.
     has_copy: watch::Sender<bool>,
 }
 
@@ -61,7 +61,7 @@ impl ReadView {
         self.lock(READ_ATTEMPT, RwLock::try_read_for)
     }
 
-    /// The same, for caching an archived epoch. What is cached in the copy is dropped with it.
+    /// Like [`Self::read`], but locks for writing, to cache an archived epoch. What is cached in the copy is dropped with it.
     pub(crate) fn write_cache(&self) -> RwLockWriteGuard<'_, Ledger> {
         self.lock(WRITE_ATTEMPT, RwLock::try_write_for)
     }

@@ -9,7 +9,7 @@ use parking_lot::RwLock;
 
 use super::status::CachedCount;
 
-/// A copy of what decides it, so that signatures can be checked without the ledger's lock.
+/// A copy of the ledger's endorsement state, so that signatures can be checked without the ledger's lock.
 pub(crate) struct Endorsements {
     genesis: Genesis,
     links: Links,
@@ -19,7 +19,7 @@ pub(crate) struct Endorsements {
 }
 
 impl Endorsements {
-    /// `None` before the genesis.
+    /// Copies the state from the ledger; `None` before the genesis.
     pub(crate) fn of(ledger: &Ledger) -> Option<Endorsements> {
         let sets: BTreeSet<&[Voter]> = ledger.voter_sets().collect();
         Some(Endorsements {

@@ -20,7 +20,7 @@ const REVIEW: Duration = Duration::from_secs(1);
 /// A node's encryption. The default is none, except between the peers of a jointly founded cluster.
 #[derive(Clone, Debug, Default)]
 pub struct Encryption {
-    /// Ignored in a jointly founded cluster, which always requires TLS.
+    /// Whether peer connections use TLS. Ignored in a jointly founded cluster, which always requires TLS.
     pub peers: PeerTlsMode,
     /// Node keys that are accepted unless the ledger has revoked them.
     pub pinned: BTreeMap<NodeId, PublicKey>,

@@ -24,7 +24,7 @@ pub enum StartError {
     MissingFounder {
         /// The cluster file.
         file: String,
-        /// The founder that it lacks.
+        /// The id of the missing founder.
         id: NodeId,
     },
     /// The replica failed to start because of its log, its disk or the peer port.

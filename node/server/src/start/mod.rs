@@ -78,7 +78,7 @@ pub struct NodeConfig {
 /// The state that a node keeps next to its key, outside its disk.
 #[derive(Clone, Default)]
 pub struct Home {
-    /// The generation that it belongs to.
+    /// The generation of the cluster that the node belongs to.
     pub lineage: Lineage,
     /// The directory in which the node records that it has run. Without it, only its peers notice that it has lost its disk.
     pub directory: Option<Arc<dyn Disk>>,
@@ -101,7 +101,7 @@ pub fn start(config: NodeConfig, seams: Seams) -> LocalBoxFuture<'static, Result
     start_at(Home::default(), config, seams)
 }
 
-/// [`start_with`] the default number of balancing actors.
+/// Like [`start_with`], with the default number of balancing actors.
 ///
 /// # Errors
 /// See [`StartError`]. Nothing is left running after an error.
@@ -566,7 +566,7 @@ impl Node {
         &self.api_addr
     }
 
-    /// Waits until the node can't go on, and says why: its disk failed or was lost, its log is another cluster's, or its
+    /// Waits until the node fails, and returns the reason: its disk failed or was lost, its log is another cluster's, or its
     /// generation was superseded.
     pub async fn stopped(&self) -> String {
         let mut fault = self.gateway.replica().fault();

@@ -19,7 +19,7 @@ pub(crate) struct Allocation {
     /// The contracts' ages (creation-order numbers), ascending.
     ages: Vec<u32>,
     parts: IncrementalAllocation,
-    /// The places in the columns of all assets that have a contract, an upstream or a downstream.
+    /// The column index of each asset that has a contract, an upstream or a downstream.
     places: RadixMap<u32>,
 }
 

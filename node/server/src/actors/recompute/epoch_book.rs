@@ -60,7 +60,7 @@ struct Tally {
 /// Open parts of at least this length are hashed as they grow. Shorter ones wait for the seal, which hashes a statement once for
 /// both of its journals.
 const HASH_AHEAD_FROM: usize = 1024;
-/// Statements that are hashed ahead for each new settlement, until all are.
+/// The number of statements hashed for each new settlement, until hashing has caught up.
 const HASHED_AT_ONCE: usize = 3;
 
 impl OpenPart {
@@ -120,11 +120,11 @@ pub(crate) struct EpochBook {
     open: usize,
     /// The number of journals with a sealed part.
     sealed: usize,
-    /// The rules of its first seal.
+    /// The rules version of the epoch's first seal.
     pub(crate) rules: Option<Rules>,
     /// The approvals for each asset's next seal.
     approvals: BTreeMap<AssetNum, BTreeSet<PublicKey>>,
-    /// Under rules 2, from the first total, seal or preparation on.
+    /// The accounts under rules 2, created by the first total, seal or preparation.
     pub(crate) accounts: Option<Accounts>,
     /// The sealed parts and accounts, while they are packed.
     pub(super) packed: Option<Box<[u8]>>,
@@ -195,7 +195,7 @@ impl EpochBook {
         }
     }
 
-    /// The same, to be changed.
+    /// The mutable summary of an asset's sealed part, if it has one.
     pub(crate) fn past_mut(&mut self, asset: AssetNum) -> Option<&mut SealedPart> {
         self.journals.full_mut(asset)?.past.as_deref_mut()
     }
@@ -316,8 +316,8 @@ mod tests {
         }
     }
 
-    /// Hashing as statements come changes nothing: however long the journal, and whenever the hashes of its last seal arrive, its
-    /// frontier is that over the digests, its balance the sum.
+    /// Incremental hashing gives the same frontier and balance as hashing at once, for any journal length and whenever the hashes of the
+    /// last seal arrive.
     #[test]
     fn a_journal_is_hashed_as_it_grows_like_all_at_once() {
         let mut names = AssetNumbers::default();

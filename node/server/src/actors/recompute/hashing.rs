@@ -25,7 +25,7 @@ const SEALS_PER_BATCHED_STATEMENT: usize = 16;
 const SEAL_WEIGHT: usize = 2;
 /// Leaf hashes are cached if the epoch has at most this many statements for each seal of the entry.
 const CACHED_PER_SEAL: usize = 64;
-/// Leaf hashes in one page of the cache.
+/// The number of leaf hashes in one page of the cache.
 const PAGE: usize = 128;
 
 /// A seal whose figures are computed, without `watermark`, `previous` and `root`.

@@ -11,7 +11,7 @@ use super::asset_numbers::AssetNum;
 use super::epoch_book::{EpochBook, Hashes, SealedPart};
 use super::rules_version::Rules;
 
-/// The approximate bytes of an asset with a meter and a contract.
+/// The approximate packed size of an asset with a meter and a contract, in bytes.
 const RECORD_BYTES: usize = 224;
 
 /// Energy and CO2.

@@ -7,7 +7,7 @@ use super::shadow_ledger::ShadowLedger;
 const NEXT_EPOCH_SHARE: usize = 4;
 
 impl ShadowLedger {
-    /// Does what can be done ahead. Call it between entries; it changes no result.
+    /// Precomputes the next epoch's allocation as far as possible. Call it between entries; it changes no result.
     pub(crate) fn prepare(&mut self) {
         let contracts = self.terms.contract_count();
         if self.in_force < Rules::Two || contracts == 0 {

@@ -13,7 +13,7 @@ impl ShadowLedger {
         self.directions.get(&meter).copied().unwrap_or(by_rule)
     }
 
-    /// Checks and records the directions that the next values fix.
+    /// Checks and records the meter directions that the ledger's next events derive from balancing rules.
     pub(super) fn fix_directions(&mut self, cursor: &mut EntryCursor<'_>) -> Result<(), String> {
         while let Some(Event::DirectionSet {
             meter,

@@ -57,7 +57,7 @@ pub(super) struct EntryCursor<'a> {
     pub(super) claimed: Peekable<std::vec::IntoIter<&'a Event>>,
     /// The seals so far.
     pub(super) seals: PendingSeals,
-    /// Takes a batch of them for hashing.
+    /// The callback that dispatches a batch of seals for hashing.
     pub(super) hand_out: &'a mut dyn FnMut(Batch),
 }
 

@@ -78,7 +78,7 @@ pub(crate) struct Statements {
     kept: Chunks<StoredStatement>,
     /// The number of each entry's first statement, and the entry's index.
     entries: Chunks<(u32, u64)>,
-    /// The kinds of those that are no settlements, and whether they are reversals.
+    /// The kind of each statement that is not a settlement, and whether it is a reversal.
     kinds: Chunks<(Kind, bool)>,
     pub(super) labels: Chunks<Label>,
 }

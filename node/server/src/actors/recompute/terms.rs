@@ -39,7 +39,7 @@ pub(crate) struct Terms {
 /// The assets that a `sealEpoch` covers: all, or one and everything downstream of it.
 pub(crate) struct Scope {
     epoch: Epoch,
-    /// The answers so far; `None` if all assets are covered.
+    /// The cached result for each asset; `None` if all assets are covered.
     known: Option<RadixMap<bool>>,
 }
 
@@ -170,7 +170,7 @@ impl Terms {
         }
     }
 
-    /// Puts the root in the place of an upstream, from an epoch on.
+    /// Replaces an upstream with the root, from an epoch on.
     pub(crate) fn unlink(&mut self, asset: AssetNum, upstream: AssetNum, valid_from: Epoch) {
         let changes = self
             .dated
@@ -193,7 +193,7 @@ impl Terms {
         }
     }
 
-    /// Lets a deferred contract begin earlier.
+    /// Moves the first epoch of a deferred contract to `valid_from`, if that is earlier.
     pub(crate) fn advance(&mut self, id: &ContractId, valid_from: Epoch) {
         if let Some(known) = self.known(id) {
             let first = &mut known.contract.terms.valid_from;

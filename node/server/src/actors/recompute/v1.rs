@@ -22,9 +22,9 @@ use crate::actors::mismatch;
 
 /// A seal's figures and statements, before anything is booked or hashed.
 pub(super) struct Draft {
-    /// Without `watermark`, `previous` and `root`.
+    /// The seal, without `watermark`, `previous` and `root`.
     seal: Seal,
-    /// The balance that it covers.
+    /// The balance that the seal covers.
     sealed: Balance,
     residual: Option<Statement>,
     turns: Vec<Turn>,

@@ -27,9 +27,9 @@ use crate::actors::mismatch;
 /// A seal's figures and adjustments, before anything is booked or hashed.
 pub(super) struct Draft {
     made: Vec<Adjustment>,
-    /// Without `watermark`, `previous` and `root`.
+    /// The seal, without `watermark`, `previous` and `root`.
     seal: Seal,
-    /// The balance that it covers.
+    /// The balance that the seal covers.
     sealed: Balance,
 }
 

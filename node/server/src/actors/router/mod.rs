@@ -20,7 +20,7 @@ use super::balancing::{Balancing, Work};
 use super::hasher::{Gone, Team};
 use crate::runtime::feed::{ApplyEvent, Backlog, RestorePoint};
 
-/// The events per chunk of an export; a few megabytes.
+/// The number of events per chunk of an export, which amounts to a few megabytes.
 const RESTORED_AT_ONCE: usize = 8192;
 
 /// The maximum number of restarts after the actor fails.

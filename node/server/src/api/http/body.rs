@@ -22,7 +22,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 /// Bytes that are read and discarded after an oversized body. Most clients send everything before they read the response, and would
 /// see a connection reset instead of the error.
 const DISCARDED_BYTES: usize = 64 << 20;
-/// Larger compressed bodies are decompressed off the async executor.
+/// The size in bytes above which a compressed body is decompressed off the async executor.
 const LARGE: usize = 16 << 10;
 
 /// The media type of a packed batch: the canonical bytes of a [`ledger::RosterBatch`].
@@ -57,7 +57,7 @@ pub(crate) async fn read(body: HttpBody, limit: usize, headers: &HeaderMap) -> R
     }
 }
 
-/// Stops after `limit` bytes of output.
+/// Decompresses a gzip body, stopping after `limit` bytes of output.
 fn decompress(bytes: &[u8], limit: usize) -> Result<Bytes, ApiError> {
     let mut decompressed = Vec::new();
     let most = limit as u64 + 1;

@@ -54,7 +54,7 @@ pub(crate) fn may_write_unsigned(
     is_allowed.then_some(()).ok_or(ApiError::ForeignPage)
 }
 
-/// Whether no stranger can point this name at the node.
+/// Whether this host name is safe from DNS rebinding.
 fn is_own_name(name: &str, names: &[String]) -> bool {
     name.parse::<IpAddr>().is_ok()
         || name.rsplit('.').next() == Some("localhost")

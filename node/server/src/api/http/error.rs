@@ -89,7 +89,7 @@ pub(crate) enum ApiError {
     },
     #[error("{field} is not a parameter of this action; {}", parameter_hint(.field, .known))]
     Unknown { field: String, known: Vec<&'static str> },
-    /// `code` is `unknown_…`.
+    /// The requested object doesn't exist. `code` is `unknown_…`.
     #[error("{message}")]
     NotFound {
         code: &'static str,

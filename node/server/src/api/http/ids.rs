@@ -123,7 +123,7 @@ pub(crate) async fn normalize_params(
     Ok(())
 }
 
-/// What is wrong with the first id of another form out of which an action would make something new. `item` is its position in a batch.
+/// Returns the error for the first unnormalized id that an action would create. `item` is the action's position in a batch.
 fn first_unnormalized(
     action: &Action,
     item: Option<usize>,

@@ -47,7 +47,7 @@ impl MemoryBudget {
         Permit(Arc::clone(&self.shares).acquire_many_owned(shares).await.ok())
     }
 
-    /// The same, but fails with `Busy` after [`TIMEOUT`].
+    /// Like [`Self::acquire`], but fails with `Busy` after [`TIMEOUT`].
     pub(crate) async fn acquire_timeout(&self, bytes: usize) -> Result<Permit, RequestError> {
         let permit = tokio::time::timeout(TIMEOUT, self.acquire(bytes)).await;
         permit.map_err(|_| RequestError::Busy { retry_after: TIMEOUT })

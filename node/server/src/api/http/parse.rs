@@ -224,7 +224,7 @@ pub(crate) fn share(json: &Json) -> Result<u32, ParseError> {
     }
 }
 
-/// Agreed watt-hours, not negative. A client that sends 0.2 means kWh or MWh, and must not get a contract that delivers nothing.
+/// Parses non-negative watt-hours. A client that sends 0.2 means kWh or MWh, and must not get a contract that delivers nothing.
 pub(crate) fn energy(json: &Json) -> Result<Wh, ParseError> {
     match rounded(0, MAX_FIGURE)(json)? {
         0 if number(json).is_some_and(is_fraction) => {
@@ -234,7 +234,7 @@ pub(crate) fn energy(json: &Json) -> Result<Wh, ParseError> {
     }
 }
 
-/// Millionths of the currency, signed. A client that sends 0.12 or 5e-05 means whole units, and must not get a price of 0.
+/// Parses signed millionths of the currency. A client that sends 0.12 or 5e-05 means whole units, and must not get a price of 0.
 pub(crate) fn money(json: &Json) -> Result<MicroCurrency, ParseError> {
     if number(json).is_some_and(is_fraction) {
         return expected("whole millionths of the currency: 0.12 are 120000");

@@ -216,7 +216,7 @@ impl ApiRequest {
         ledger_at(&*self.backend, epoch).await
     }
 
-    /// The ledger, for a short look. Of epochs in the archive it shows nothing: see [`ApiRequest::ledger_at`].
+    /// Locks the ledger for a short read. For an epoch that may be archived, use [`ApiRequest::ledger_at`].
     pub(crate) fn ledger(&self) -> RwLockReadGuard<'_, Ledger> {
         self.backend.query()
     }
@@ -230,7 +230,7 @@ pub(crate) async fn admit(backend: &dyn Backend, limits: Limits, action: &Action
     ids::check(backend, action).await
 }
 
-/// Names the voters that stand against rules 3, for which the ledger itself can only answer `out_of_range`.
+/// Refuses to adopt rules 3 and names the voters that lack support for them. The ledger itself would only answer `out_of_range`.
 async fn check_adoption(backend: &dyn Backend, action: &Action) -> Result<(), ApiError> {
     let Action::AdoptRules { rules: rules @ 3 } = *action else {
         return Ok(());

@@ -56,7 +56,7 @@ pub(crate) struct ClusterNodes {
     /// The host names of their APIs, in a development cluster.
     pub(crate) development_hosts: Option<Vec<String>>,
     pub(crate) client: Client,
-    /// [`Self::TIMEOUT`], or longer where the timing is that of distant nodes.
+    /// The timeout for another node's status: [`Self::TIMEOUT`], or longer if the timing is configured for distant nodes.
     pub(crate) timeout: Duration,
     /// The cached response of `cluster.nodes`, and when it was requested.
     pub(crate) cache: Mutex<Option<(Instant, Value)>>,

@@ -21,7 +21,7 @@ use crate::api::reader::Part;
 use crate::api::routes::asset_filter::pattern;
 use crate::api::wire::{self, outcome};
 
-/// Assets per response.
+/// The maximum number of assets per response.
 const LIMIT: usize = 10_000;
 /// The number of assets above which a scan would block other requests for too long.
 const MANY: usize = 1_000;

@@ -84,9 +84,9 @@ struct Approval {
 
 #[derive(Serialize, JsonSchema)]
 struct LogChunk {
-    /// The records in gzip, in base64url.
+    /// The chunk's records, compressed with gzip and encoded in base64url.
     content: String,
-    /// Whether it holds the newest records. Such a chunk still grows.
+    /// Whether this is the last chunk, which holds the newest records and still grows.
     last: bool,
     /// The index and digest of the newest certified block. The last chunk includes its signatures.
     certified: Option<(u64, String)>,
@@ -167,7 +167,7 @@ async fn set_rule(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     outcome::submit(&request, rule(&request, default)?).await
 }
 
-/// Without `default` auditors, the parameter is required.
+/// Builds the action that sets an audit rule. The request must name the auditors unless there is a `default`.
 fn rule(input: &Input, default: Option<Vec<PublicKey>>) -> Result<Action, ApiError> {
     let keys = list(AUDITORS, public_key);
     let auditors = match input.params.optional("auditors", &keys)?.or(default) {

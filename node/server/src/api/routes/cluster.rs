@@ -21,7 +21,7 @@ use crate::runtime::admin_command::{self, AdminOutcome};
 use crate::runtime::host::HostStatus;
 use crate::runtime::status::BlockSummary;
 
-/// Blocks per response.
+/// The maximum number of blocks per response.
 const BLOCKS: usize = 1000;
 
 pub(crate) const ROUTES: &[Route] = &[
@@ -145,11 +145,11 @@ pub(super) struct Status<'a> {
     former_members: Vec<NodeId>,
     seal: SealSettings,
     time: TimeStatus<'a>,
-    /// The elections that this node saw in the last ten minutes, including transfers of leadership.
+    /// The number of elections that this node saw in the last ten minutes, including transfers of leadership.
     recent_elections: usize,
     timing: TimingSettings,
     host: HostStatus,
-    /// How many sets of voters or admins lack an endorsement; `cluster.unlinked` lists them.
+    /// The number of voter or admin sets that lack an endorsement; `cluster.unlinked` lists them.
     unendorsed: usize,
 }
 
@@ -161,7 +161,7 @@ struct TimingSettings {
     election_max_ms: u64,
 }
 
-/// Its number is 0 until the cluster is recovered.
+/// The cluster's generation. Its number is 0 until the first disaster recovery.
 #[derive(Serialize, JsonSchema)]
 #[schemars(inline)]
 struct Generation {
@@ -191,7 +191,7 @@ struct Member<'a> {
     key: String,
     peer: Option<&'a String>,
     unreachable: Option<&'a String>,
-    /// From this node, when the member last answered; rounded up.
+    /// The round-trip time from this node as of the member's last response, in milliseconds, rounded up.
     round_trip_ms: Option<u64>,
 }
 
@@ -227,7 +227,7 @@ struct VoterKey {
     node: NodeId,
 }
 
-/// The result of an order: the new leader, or the last log index that the snapshot covers.
+/// The result of an admin command: the new leader, or the last log index that the snapshot covers.
 #[derive(Serialize, JsonSchema)]
 struct Obeyed {
     #[serde(skip_serializing_if = "Option::is_none")]

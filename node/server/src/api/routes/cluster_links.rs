@@ -23,7 +23,7 @@ pub(crate) const ROUTES: &[Route] = &[Route {
 
 #[derive(Serialize, JsonSchema)]
 struct Unlinked {
-    /// Each set is a list of `{node, key}`.
+    /// The voter sets that lack an endorsement, each as a list of `{node, key}`.
     #[schemars(with = "Vec<Vec<Object>>")]
     voters: BTreeSet<Vec<Voter>>,
     /// The admins in force, whom every endorsement names.

@@ -137,7 +137,7 @@ impl ClusterNodes {
     }
 }
 
-/// Which nodes have the same seals as most others, up to `block`.
+/// The nodes whose seals up to `block` match those of most nodes, and the nodes whose seals differ.
 #[derive(Serialize, JsonSchema)]
 #[schemars(inline)]
 struct Agreed {

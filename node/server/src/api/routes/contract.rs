@@ -22,7 +22,7 @@ use crate::api::reader::Part;
 use crate::api::wire::{self, outcome};
 use crate::backend::Receipt;
 
-/// Contracts per response.
+/// The maximum number of contracts per response.
 const LIMIT: usize = 10_000;
 const DIRECTION: &str = r#"{"type":"string","enum":["to","from"]}"#;
 const STATUS: &str = r#"{"type":"string","enum":["proposed","active","suspended","cancelled"]}"#;
@@ -233,7 +233,7 @@ pub(crate) const ROUTES: &[Route] = &[
     ),
 ];
 
-/// `id_seed` is called if the contract needs a generated id.
+/// Parses a contract. `id_seed` is called if it needs a generated id.
 fn read_contract(params: &Params, id_seed: impl FnOnce() -> Vec<u8>) -> Result<NewContract, ApiError> {
     let words = word(Status::ALL, Status::as_str);
     let (valid_from, valid_until) = (params.valid_from()?, params.valid_until()?);
@@ -386,7 +386,7 @@ fn delivery(params: &Params) -> Result<Delivery, ApiError> {
     }
 }
 
-/// 16 url-safe characters.
+/// Generates a contract id of 16 URL-safe characters.
 fn generate_id(params: &Params, seed: &[u8]) -> Result<ContractId, ApiError> {
     let id = base64url(&half(&digest("contract-id", seed))[..12]);
     ContractId::try_from(id.as_str()).map_err(|what| params.invalid("contractId", what))

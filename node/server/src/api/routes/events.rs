@@ -291,7 +291,7 @@ impl EventWriter {
         }
     }
 
-    /// A client may know more than this node does. If it knows more than the cluster has committed, its history was rolled back.
+    /// Checks the position from which a client resumes. If it is beyond the cluster's commit index, the history was rolled back.
     async fn check_position(&mut self, listener: &mut Subscription) -> Result<(), Disconnected> {
         let position = listener.position();
         while position > self.backend.glance().applied {

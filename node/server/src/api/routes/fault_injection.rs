@@ -139,7 +139,7 @@ fn parent<'a>(state: &'a AppState, request: &Parts) -> Result<&'a ParentChannel,
     })
 }
 
-/// Before version 1.29.7, an unconfigured nginx adds no header, but forwards with HTTP/1.0.
+/// Whether a proxy forwarded the request. Before version 1.29.7, an unconfigured nginx adds no header, but uses HTTP/1.0.
 fn is_forwarded(request: &Parts) -> bool {
     let mut names = request.headers.keys().map(|name| name.as_str());
     request.version < Version::HTTP_11

@@ -14,7 +14,7 @@ use crate::api::reader::Part;
 use crate::api::wire::{self, outcome};
 use crate::backend::RequestError;
 
-/// Meters per response.
+/// The maximum number of meters per response.
 const NEWEST: usize = 50;
 
 pub(crate) const ROUTES: &[Route] = &[

@@ -30,13 +30,13 @@ use crate::backend::Receipt;
 use crate::base::stream_protocol::{self, Frame, PROTOCOL, StreamRequest, StreamResponse};
 use crate::runtime::listen::SILENCE;
 
-/// Requests of one connection that may be open at once.
+/// The maximum number of in-flight requests per connection.
 const WINDOW: usize = 4_096;
-/// Responses that may wait for a client to read them, in bytes; beyond, none of its requests is taken.
+/// The maximum size of a client's unread responses, in bytes. Above it, no further requests are read.
 const UNREAD: usize = 1 << 20;
-/// Buffer space for one read.
+/// The buffer size for one read, in bytes.
 const READ: usize = 64 << 10;
-/// A connection without open requests is idle if it transfers less than this within [`SILENCE`].
+/// A connection without open requests is idle if it transfers fewer bytes than this within [`SILENCE`].
 const SLOWEST: usize = 64 << 10;
 
 pub(crate) async fn open(State(state): State<AppState>, mut request: Request) -> Response {
@@ -82,7 +82,7 @@ struct Connection<S> {
     last: bool,
     /// Bytes transferred since the idle timer was reset.
     moved: usize,
-    /// Over when no request has been open for too long.
+    /// The idle timer, which fires when no request has been open for too long.
     silence: Pin<Box<Sleep>>,
 }
 

@@ -23,7 +23,7 @@ pub(crate) struct OpenBalance<'a> {
     epoch: u64,
     r#in: Sum,
     out: Sum,
-    /// Energy from the upstream minus energy to it once sealed; an open balance ignores contracts. In unsealedBalance: `out` minus `in`.
+    /// Net Wh from the upstream once sealed; an open balance ignores contracts. In unsealedBalance: `out` minus `in`.
     pub(crate) energy: Sum,
     upstream: &'a str,
     upstream_from: &'a str,
@@ -40,7 +40,7 @@ pub(crate) struct OpenBalance<'a> {
     transactions: (),
     #[schemars(with = "Peers")]
     peers: (),
-    /// In latestBalances: when the epoch begins, in milliseconds since 1970.
+    /// The start of the epoch, in Unix milliseconds. Present in latestBalances.
     #[serde(skip_serializing_if = "Option::is_none")]
     time: Option<u64>,
     /// The number of statements left out of `transactions` and `peers`, which are then empty.

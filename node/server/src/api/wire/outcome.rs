@@ -49,7 +49,7 @@ pub(crate) struct Pending<'a> {
 pub(crate) struct Missing<'a> {
     /// The assets whose operators have yet to sign; at most 16 are listed.
     parties: Vec<&'a str>,
-    /// This many more admins would suffice instead; 0 if admins can't complete the action.
+    /// The number of further admin signatures that would complete the action instead; 0 if admins can't complete it.
     admins: u32,
 }
 
@@ -133,7 +133,7 @@ pub(crate) struct SetMany {
     index: u64,
     accepted: usize,
     booked: u32,
-    /// How many of `booked` replaced an earlier value.
+    /// The number of values in `booked` that replaced an earlier value.
     corrected: usize,
     unchanged: usize,
     late: u32,

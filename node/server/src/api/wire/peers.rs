@@ -29,7 +29,7 @@ const MOST_PAIRS: usize = 10_000;
 #[schemars(inline)]
 struct Peer<'a> {
     energy: Sum,
-    /// Its share for each peer on the other side; empty if there are more than 10 000 pairs.
+    /// The peer's energy in Wh, split among the peers on the other side; empty if there are more than 10 000 pairs.
     tx: BTreeMap<&'a str, Sum>,
 }
 

@@ -16,7 +16,7 @@ use crate::runtime::status::BlockSummary;
 
 pub(crate) type Object = Map<String, Value>;
 
-/// Sums are wider than any single figure; JSON readers are exact up to 2^53 and approximate beyond.
+/// Converts a sum, which may exceed 64 bits, to JSON. JSON readers are exact up to 2^53 and approximate beyond.
 pub(crate) fn sum(figure: i128) -> Value {
     i64::try_from(figure).map_or_else(|_| Value::from(figure as f64), Value::from)
 }
@@ -92,7 +92,7 @@ pub(crate) struct ContractFields<'a> {
     valid_until: Option<u64>,
     price: i64,
     balanced: Sum,
-    /// Only for the delivery `shared`; null shares by need.
+    /// The contract's share, or null to share by need. Present only for the delivery `shared`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("nullable" = true))]
     share: Option<Option<f64>>,
@@ -102,14 +102,14 @@ pub(crate) struct ContractFields<'a> {
 pub(crate) struct Contract<'a> {
     #[serde(flatten)]
     fields: ContractFields<'a>,
-    /// Its number in the order in which contracts were added, from 0. Sellers with the same claim take turns by it.
+    /// The contract's zero-based number in creation order. Sellers with the same claim take turns in this order.
     #[serde(skip_serializing_if = "Option::is_none")]
     age: Option<u32>,
     #[serde(flatten)]
     offer: Option<Offer>,
 }
 
-/// What a contract has besides if it was made with `contract.propose`.
+/// The additional fields of a contract that was created with `contract.propose`.
 #[derive(Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Offer {
@@ -117,25 +117,25 @@ pub(crate) struct Offer {
     notice: u64,
     /// The digest of the terms and the notice period, which a confirmation names.
     terms: Hex,
-    /// The side that confirms.
+    /// The asset whose side must confirm the proposal.
     offered_to: String,
-    /// Whether it has. `status` stays `proposed` until the contract's first epoch.
+    /// Whether the proposal was confirmed. `status` stays `proposed` until the contract's first epoch.
     confirmed: bool,
-    /// True if it can no longer be confirmed.
+    /// Whether the proposal has lapsed and can no longer be confirmed.
     #[serde(skip_serializing_if = "Not::not")]
     lapsed: bool,
-    /// For an open proposal, in contract.get and access.pending.
+    /// The proposer's existing commitments. Present for an open proposal in contract.get and access.pending.
     #[serde(skip_serializing_if = "Option::is_none")]
     disclosure: Option<Disclosure>,
 }
 
-/// What exists on the proposer's side. Energies are the most Wh per epoch.
+/// The proposer's existing commitments. Energies are upper bounds, in Wh per epoch.
 #[derive(Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 struct Disclosure {
-    /// In competing contracts that are firm, or have the same priority or a better one.
+    /// The energy of competing contracts that are firm, or have the same or a better priority.
     ahead: Sum,
-    /// If the proposer sells: in firm purchases, which no meter needs to back.
+    /// If the proposer sells: the energy of its firm purchases, which need not be backed by a meter.
     firm_supply: Sum,
     /// The first later epoch for which another balancing rule is set already.
     rules_change: Option<u64>,
@@ -244,7 +244,7 @@ pub(crate) struct Booking<'a> {
     /// In a list of late statements: the asset for which it is late.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) asset_id: Option<&'a str>,
-    /// True if it reverses an excess of another statement, and so runs in the opposite direction.
+    /// Whether the statement reverses an excess of another one, and so runs in the opposite direction.
     #[serde(skip_serializing_if = "Not::not")]
     back: bool,
     co2eq: i64,
@@ -254,7 +254,7 @@ pub(crate) struct Booking<'a> {
     energy: i64,
     epoch: u64,
     from: &'a str,
-    /// The log index of the entry that booked it, and its position in that entry.
+    /// The log index of the entry that booked the statement, and its position in that entry.
     #[serde(serialize_with = "as_text")]
     #[schemars(with = "String")]
     id: StatementId,
@@ -266,10 +266,10 @@ pub(crate) struct Booking<'a> {
     label: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
     meter: Option<&'a str>,
-    /// Whether a seal covers it.
+    /// Whether a seal covers the statement.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) sealed: Option<bool>,
-    /// When its epoch begins, in milliseconds since 1970.
+    /// The start of the statement's epoch, in Unix milliseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) time: Option<u64>,
     to: &'a str,
@@ -308,13 +308,13 @@ pub(crate) struct CounterReading<'a> {
     meter: &'a str,
     time: u64,
     reading: i64,
-    /// Total consumption since the first reading.
+    /// The total consumption since the first reading, in Wh.
     virtual_0: Sum,
-    /// The daytime part of `virtual_0`.
+    /// The daytime part of `virtual_0`, in Wh.
     virtual_1: i64,
-    /// The night-time part of `virtual_0`.
+    /// The night-time part of `virtual_0`, in Wh.
     virtual_2: i64,
-    /// Consumption since the previous reading.
+    /// The consumption since the previous reading, in Wh.
     consumption: i64,
     co2eq: i64,
     processed: bool,

@@ -40,7 +40,7 @@ pub(crate) struct Sealed<'a> {
     /// The log index of the seal's block.
     block: u64,
     index: u64,
-    /// What the asset has to sell (negative: must buy) over the whole journal; only where epochs are allocated as a whole.
+    /// The asset's surplus (negative: deficit) over the whole journal, in Wh. Present only where epochs are allocated as a whole.
     #[serde(skip_serializing_if = "Option::is_none")]
     standing: Option<i64>,
 }
@@ -50,9 +50,9 @@ pub(crate) struct Sealed<'a> {
 #[serde(rename_all = "camelCase")]
 struct Served<'a> {
     contract_id: &'a str,
-    /// Booked since the previous version; negative if reversed.
+    /// The energy booked since the seal's previous version, in Wh; negative if reversed.
     energy: i64,
-    /// Delivered in the epoch.
+    /// The total energy delivered in the epoch, in Wh.
     #[serde(skip_serializing_if = "Option::is_none")]
     total: Option<i64>,
     /// Why the energy is 0.

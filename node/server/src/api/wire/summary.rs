@@ -11,7 +11,7 @@ use ledger::{Action, AssetId, Epoch, PublicKey, ROOT, RosterBatch, Settlement};
 
 use crate::base::id_text::quoted_id;
 
-/// A sentence names this many items of a list.
+/// The maximum number of list items that a summary names.
 const NAMED: usize = 8;
 
 /// One sentence that says what an action does. Of long lists it names only the first items; [`details`] has them all.

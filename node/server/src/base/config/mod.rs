@@ -74,7 +74,7 @@ pub struct Timing {
     pub heartbeat_ms: u64,
     /// The minimum time without a heartbeat before a follower starts an election, in milliseconds.
     pub election_min_ms: u64,
-    /// The maximum election timeout.
+    /// The maximum election timeout, in milliseconds.
     pub election_max_ms: u64,
     /// The request timeout in milliseconds, after which the outcome is reported as "unknown" (504).
     pub request_ms: u64,
@@ -126,7 +126,7 @@ pub struct Sealing {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Actors {
-    /// Balancing actors per node; 0 means one per core, at most four.
+    /// The number of balancing actors per node; 0 means one per core, at most four.
     pub balancing: usize,
 }
 
@@ -163,7 +163,7 @@ fn read_text(path: &Path) -> Result<String, ConfigError> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Archiving {
-    /// Sealed epochs older than this many are archived.
+    /// The age, in epochs, after which a sealed epoch is archived.
     pub after_epochs: u64,
     /// The oldest epochs are also archived while more than this many seals are in memory, or will be once a large epoch is
     /// sealed.

@@ -22,7 +22,7 @@ pub enum PeerTlsMode {
 /// The `[tls]` table and the related options of each `[[node]]`. Read apart from [`super::Cluster`], whose fields are fixed.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Tls {
-    /// Ignored in a jointly founded cluster, which always requires TLS.
+    /// Whether peer connections use TLS. Ignored in a jointly founded cluster, which always requires TLS.
     pub peers: PeerTlsMode,
     /// A PEM file of certificates that clients trust besides the system's.
     pub ca: Option<PathBuf>,
@@ -35,14 +35,14 @@ pub struct Tls {
 /// The PEM files of a node that serves HTTPS.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HttpsFiles {
-    /// The certificate, followed by any intermediate ones.
+    /// The path of the certificate chain: the node's certificate, followed by any intermediate ones.
     pub cert: PathBuf,
     /// The path of the certificate's private key.
     pub key: PathBuf,
 }
 
 impl Tls {
-    /// Makes the paths relative to the cluster file's directory.
+    /// Resolves relative paths against the cluster file's directory.
     pub(super) fn beside(mut self, file: &Path) -> Tls {
         let https = self
             .https

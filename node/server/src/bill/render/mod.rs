@@ -7,7 +7,7 @@ pub(super) mod text;
 
 use super::summary::Bill;
 
-/// The forms of a bill.
+/// The output format of a bill.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Format {
     /// Tables for a terminal.
@@ -16,7 +16,7 @@ pub enum Format {
     Csv,
     /// A printable page that needs no other file.
     Html,
-    /// For programs.
+    /// JSON, for other programs.
     Json,
 }
 
@@ -26,7 +26,7 @@ impl Format {
 }
 
 impl Bill {
-    /// The bill in this form, with a final line break.
+    /// Renders the bill in this format, with a final line break.
     pub fn render(&self, format: Format) -> String {
         match format {
             Format::Text => text::write(&layout::blocks(self)),

@@ -9,7 +9,7 @@ use tokio::sync::oneshot;
 
 use crate::gateway::offer::{NotProposed, Offer};
 
-/// Smaller offers are cheap to repeat.
+/// The size in bytes from which offers are deduplicated. Smaller ones are cheap to repeat.
 const LARGE_BYTES: usize = 32 << 10;
 
 type Outcome = Shared<oneshot::Receiver<Result<(), NotProposed>>>;

@@ -37,9 +37,9 @@ const IN_FLIGHT: usize = 3;
 const BATCH_BYTES: usize = 1 << 20;
 /// An idle leader advances the ledger's time at least this often, so that a client can derive a valid `not_after` from `now`.
 const TICK: Duration = Duration::from_secs(20);
-/// An idle leader looks at the clocks at least this often ([`super::timestamp`]).
+/// An idle leader checks the clocks at least this often ([`super::timestamp`]).
 const LOOK: Duration = Duration::from_secs(1);
-/// A leader that could not propose the genesis or a jump yet tries again after this.
+/// The delay before a leader retries proposing the genesis or a time jump.
 const AGAIN: Duration = Duration::from_millis(50);
 
 /// The state of the task that batches offers into log entries.
@@ -57,7 +57,7 @@ pub(crate) struct Batcher {
 /// A batch in flight, which resolves to its waiters and its result.
 type Flight = BoxFuture<'static, (Answers, Result<(), NotProposed>)>;
 
-/// BodyKind of one batch.
+/// The envelopes, attestations and result channels of one batch.
 #[derive(Default)]
 struct Batch {
     envelopes: Vec<Bytes>,
@@ -193,7 +193,7 @@ impl Batcher {
         stamper.policy().serves() && self.begun()
     }
 
-    /// What a leader proposes before it serves: the genesis, if the log has none yet, else the time. `None` while it knows too little.
+    /// Proposes a new leader's first entry: the genesis if the log has none, else a tick or a jump. `None` if it must wait.
     fn begin(&self, stamper: &Stamper) -> Option<Flight> {
         let status = self.replica.status();
         let (at, body) = match stamper.policy() {
@@ -297,7 +297,7 @@ pub(super) async fn call_leader(replica: &Replica, leader: u64, request: Bytes) 
     call_while_leader(replica, leader, request, within).await
 }
 
-/// Calls the leader, and gives up when it leads no more: a dead leader must not hold a request until the deadline.
+/// Calls the leader, and gives up when it loses leadership: a dead leader must not hold a request until the deadline.
 pub(super) async fn call_while_leader(
     replica: &Replica,
     leader: u64,

@@ -26,7 +26,7 @@ pub struct Card {
     pub peer: String,
     /// When the card was made.
     pub created: Timestamp,
-    /// Signs its node's block headers, and identifies the node to its peers.
+    /// The key that signs the node's block headers and identifies the node to its peers.
     pub node_key: PublicKey,
     /// The key with which the party votes as an admin.
     pub admin_key: PublicKey,
@@ -52,7 +52,7 @@ impl Card {
     /// [`Card::issue_with_rules`] for rules 2.
     ///
     /// # Errors
-    /// The name isn't usable.
+    /// The name is invalid.
     pub fn issue(
         name: &str,
         addresses: (&str, &str),
@@ -62,10 +62,10 @@ impl Card {
         Card::issue_with_rules(name, addresses, created, keys, UNNAMED_RULES)
     }
 
-    /// The text of the card of whoever holds these keys and wants to found a cluster with these rules.
+    /// Signs a card for founding a cluster with these keys and this rules version, and returns its text.
     ///
     /// # Errors
-    /// The name isn't usable.
+    /// The name is invalid.
     pub fn issue_with_rules(
         name: &str,
         (api, peer): (&str, &str),
@@ -106,7 +106,7 @@ impl Card {
         Card::parse_with_rules(text).map(|(card, _)| card)
     }
 
-    /// The same, with the card's rules.
+    /// Like [`Card::parse`], but also returns the card's rules version.
     ///
     /// # Errors
     /// Returns a description of the error in the card.
@@ -184,7 +184,7 @@ fn check_name(name: &str) -> Result<(), String> {
 pub struct Founders(Vec<Card>);
 
 impl Founders {
-    /// Takes the cards in any order.
+    /// Creates the list of founders from their cards, given in any order.
     ///
     /// # Errors
     /// Two of them share a name, a key or an address.

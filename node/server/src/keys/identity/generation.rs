@@ -24,7 +24,7 @@ struct GenerationJson {
 }
 
 impl GenerationJson {
-    /// The admins may have changed since the genesis, so it is the ledger that checks the recovery's signers.
+    /// Checks the file's format, cluster and lineage. The ledger checks the signers' rights, because the admins may have changed.
     fn check(self, genesis: &Genesis) -> Result<Self, &'static str> {
         let mut parent = self.lineage.clone();
         if self.format != FORMAT {

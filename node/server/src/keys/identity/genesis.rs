@@ -39,7 +39,7 @@ struct KeyJson {
     kid: String,
 }
 
-/// Older builds would take a jointly founded cluster, or one that keeps its log, for an ordinary one. They refuse version 2.
+/// The file's format. Joint founding and a kept log need version 2, so that older builds refuse the file instead of misreading it.
 fn format_of(genesis: &Genesis) -> &'static str {
     FORMATS[usize::from(genesis.is_joint() || genesis.keeps_log())]
 }

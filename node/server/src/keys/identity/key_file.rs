@@ -143,7 +143,7 @@ pub fn parse_key_x(x: &str) -> Result<PublicKey, String> {
 /// Creates a directory and its missing parents, accessible to their owner only. Existing ones keep their mode.
 ///
 /// # Errors
-/// The file system's.
+/// Returns any I/O error from the file system.
 pub fn create_private_dir(path: &Path) -> io::Result<()> {
     use std::os::unix::fs::DirBuilderExt as _;
     fs::DirBuilder::new().recursive(true).mode(0o700).create(path)

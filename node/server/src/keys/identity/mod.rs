@@ -336,7 +336,7 @@ pub fn backup_manifest_path(dir: &Path) -> PathBuf {
     dir.join("backup.json")
 }
 
-/// A node is never started from a backup: that would continue the old generation from an earlier state.
+/// Refuses a backup directory. Starting a node from it would continue the old generation from an earlier state.
 fn refuse_backup(dir: &Path) -> Result<(), IdentityError> {
     match backup_manifest_path(dir).exists() {
         true => Err(IdentityError::file(

@@ -33,7 +33,7 @@ impl fmt::Display for EventId {
     }
 }
 
-/// The checks of the entries whose events are buffered, in log order.
+/// The checksums of the entries whose events are buffered, in log order.
 #[derive(Debug, Default)]
 pub(super) struct Checks(VecDeque<(u64, u32)>);
 
@@ -48,7 +48,7 @@ impl Checks {
         self.0.drain(..older);
     }
 
-    /// The check at an index. Raft's own entries have the check of the entry before them.
+    /// The checksum at an index. Raft's own entries have the checksum of the preceding entry.
     pub(super) fn at(&self, index: u64) -> Option<u32> {
         let after = self.0.partition_point(|(at, _)| *at <= index);
         Some(self.0[after.checked_sub(1)?].1)

@@ -136,7 +136,7 @@ impl Events {
         self.put(NodeEvent::Applied(applied));
     }
 
-    /// Sets the index after which this node's history may have been rolled back. While there is one, ids carry a check.
+    /// Sets the index after which this node's history may have been rolled back. While there is one, ids carry a checksum.
     pub(crate) fn set_rollback(&self, after: Option<u64>) {
         self.0.buffer.lock().rollback = after;
     }
@@ -180,7 +180,7 @@ impl Events {
         }
     }
 
-    /// Listens for what happened after an event. The listener gets a gap if that event may belong to a history that was rolled back.
+    /// Subscribes to the events after `after`. The subscriber gets a gap if that event may belong to a rolled-back history.
     pub(crate) fn resume(&self, after: EventId) -> Subscription {
         let mut listener = self.listen(Some(after.index));
         listener.unverified = after.check;
@@ -242,7 +242,7 @@ pub struct Subscription {
     /// The sequence number of the next event.
     next: u64,
     position: u64,
-    /// The check of the id that it resumed from, until this node has reached that entry.
+    /// The checksum of the id from which the subscription resumed, until this node has reached that entry.
     unverified: Option<u32>,
     changed: watch::Receiver<u64>,
 }
@@ -268,7 +268,7 @@ impl Subscription {
         }
     }
 
-    /// Makes a gap the next thing that it hears.
+    /// Makes the subscription yield a gap next.
     pub(crate) fn skip(&mut self) {
         self.next = u64::MAX;
     }

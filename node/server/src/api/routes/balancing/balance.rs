@@ -20,7 +20,7 @@ use crate::api::wire::journal_reader::JournalPrefix;
 use crate::api::wire::sealed;
 use crate::backend::Backend;
 
-/// Balances per response.
+/// The maximum number of balances per response.
 const MOST: usize = 100;
 
 pub(crate) const ROUTES: &[Route] = &[

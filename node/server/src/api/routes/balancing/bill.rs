@@ -20,7 +20,7 @@ use crate::bill::{Bill, Format, Period, Proof};
 const EDGE: &str = r#"{"type":["string","integer"],"examples":["2026-11-01","2026-11-01T06:00",1992764]}"#;
 const FORMATS: &[&str] = &["json", "proof", "html", "csv", "text"];
 
-/// Estimated memory for one epoch of a proof, and for a whole proof at most.
+/// The estimated memory for one epoch of a proof, in bytes. The estimate for a whole proof is capped at `MOST_BYTES`.
 const EPOCH_BYTES: u64 = 16 << 10;
 const MOST_BYTES: u64 = 128 << 20;
 

@@ -14,11 +14,11 @@ use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
 use crate::api::reader::Part;
 use crate::api::wire::Sum;
 
-/// Epochs per response.
+/// The maximum number of epochs per response.
 const MOST: usize = 1000;
-/// Assets that are named in one response, and contracts.
+/// The maximum number of assets, and of contracts, listed in one response.
 const NAMED: usize = 100;
-/// Epochs that are read from the archive for one response.
+/// The maximum number of epochs read from the archive for one response.
 const READ: usize = 48;
 /// The maximum depth of nested groups to descend into.
 const DEEPEST: usize = 8;
@@ -76,15 +76,15 @@ pub(crate) const ROUTES: &[Route] = &[
 #[schemars(rename = "Epoch")]
 struct EpochSummary {
     epoch: u64,
-    /// When it begins, in milliseconds since 1970.
+    /// The start of the epoch, in Unix milliseconds.
     time: u64,
     archived: bool,
-    /// Whether all its seals are certified.
+    /// Whether all seals of the epoch are certified.
     certified: bool,
     /// Present in `balancing.epochs` if this node knows that sealing the epoch again would change nothing.
     #[serde(rename = "upToDate", skip_serializing_if = "Option::is_none")]
     up_to_date: Option<bool>,
-    /// For a reader who doesn't get the count `open`: set if it is 0.
+    /// Present if no asset is open, for a reader who may not see the count `open`.
     #[serde(rename = "allSealed", skip_serializing_if = "Option::is_none")]
     all_sealed: Option<bool>,
     #[serde(flatten)]
@@ -94,23 +94,23 @@ struct EpochSummary {
 #[derive(Serialize, JsonSchema)]
 struct EpochCounts {
     statements: usize,
-    /// Counts every version.
+    /// The number of seals, counting every version.
     seals: usize,
-    /// How many of the seals correct another one.
+    /// The number of seals that correct an earlier version.
     corrections: usize,
-    /// Assets with statements that no seal covers.
+    /// The number of assets with unsealed statements.
     open: usize,
 }
 
 #[derive(Serialize, JsonSchema)]
 struct Exchanged {
     epoch: u64,
-    /// When it begins, in milliseconds since 1970.
+    /// The start of the epoch, in Unix milliseconds.
     time: u64,
-    /// Watt-hours received from others.
+    /// The energy received from other assets, in Wh.
     #[serde(skip_serializing_if = "Option::is_none")]
     got: Option<Sum>,
-    /// Watt-hours delivered to others.
+    /// The energy delivered to other assets, in Wh.
     #[serde(skip_serializing_if = "Option::is_none")]
     gave: Option<Sum>,
 }
@@ -120,16 +120,16 @@ struct Exchanged {
 struct EpochFlows<'a> {
     #[serde(flatten)]
     summary: EpochSummary,
-    /// The group.
+    /// The id of the group whose flows are shown.
     asset_id: &'a str,
     /// The group that contains this one.
     upstream: Option<String>,
     parties: Vec<FlowParty<'a>>,
-    /// Energy delivered, minus what flowed back. `from` and `to` are indices into `parties`, from 0.
+    /// The net energy flows, in Wh. `from` and `to` are zero-based indices into `parties`.
     flows: Vec<Flow>,
-    /// What contracts delivered.
+    /// The deliveries under contracts.
     deliveries: Vec<Delivery<'a>>,
-    /// How many contracts delivered.
+    /// The number of contracts that delivered energy.
     contracts: usize,
     /// The assets that are still open.
     held: Vec<OpenAsset<'a>>,
@@ -139,7 +139,7 @@ struct EpochFlows<'a> {
 #[schemars(inline)]
 #[serde(untagged)]
 enum FlowParty<'a> {
-    /// `group` is true if the asset has others below it.
+    /// A single asset. `group` is true if it has downstream assets.
     #[serde(rename_all = "camelCase")]
     Asset { asset_id: &'a str, group: bool },
     /// The number of assets that moved less energy and are not named.
@@ -173,9 +173,9 @@ struct Delivery<'a> {
 #[serde(rename_all = "camelCase")]
 struct OpenAsset<'a> {
     asset_id: &'a str,
-    /// It has a seal, and statements came after it.
+    /// Whether statements were booked after the asset's last seal.
     late: bool,
-    /// Why it can't be sealed.
+    /// The reason why the asset can't be sealed.
     error: Option<ErrorDetail>,
 }
 

@@ -17,7 +17,7 @@ use crate::api::routes::asset::search_pattern;
 use crate::api::wire::journal_reader::JournalPrefix;
 use crate::api::wire::{self, Booking};
 
-/// Late statements per response.
+/// The maximum number of late statements per response.
 const LATE: usize = 10_000;
 /// EAF's page size for statements.
 const NEWEST: usize = 50;

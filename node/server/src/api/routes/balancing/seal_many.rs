@@ -12,11 +12,11 @@ use crate::api::http::spec::{required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Route, parse};
 use crate::backend::{Receipt, RequestError};
 
-/// Epochs that one request seals.
+/// The maximum number of epochs that one request seals.
 const MOST_EPOCHS: usize = 64;
-/// Statements in those epochs, unless the first has more. Other requests wait while they are sealed.
+/// The maximum number of statements sealed per request, unless the first epoch has more. Other requests wait meanwhile.
 const MOST_STATEMENTS: u64 = 20_000;
-/// About what a statement and its share of the seals take in the archive.
+/// The approximate archived size of a statement and its share of the seals, in bytes.
 const ARCHIVED_BYTES: u64 = 64;
 
 pub(crate) const ROUTES: &[Route] = &[Route {
@@ -36,9 +36,9 @@ pub(crate) const ROUTES: &[Route] = &[Route {
 #[derive(Serialize, JsonSchema)]
 struct EpochResult {
     epoch: u64,
-    /// The log entry; also the block, if there are seals.
+    /// The index of the log entry, which is also the block's index if seals were created.
     index: u64,
-    /// How many seals were created.
+    /// The number of seals created.
     seals: usize,
     /// The assets that are still open.
     held: Vec<HeldAsset>,

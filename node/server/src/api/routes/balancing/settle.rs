@@ -116,7 +116,7 @@ pub(crate) const ROUTES: &[Route] = &[
     },
 ];
 
-/// `energy` names the parameter that has the watt-hours.
+/// Parses a settlement. `energy` names the parameter that holds the watt-hours.
 fn settlement(params: &Params, energy: &'static str) -> Result<Settlement, ApiError> {
     Ok(Settlement {
         meter: params.required("meterId", parse::asset)?,

@@ -34,7 +34,7 @@ struct CommunityLayout {
     /// The keys that may change the community.
     #[schemars(with = "Vec<String>")]
     operators: BTreeSet<PublicKey>,
-    /// How many admins must sign a change of a billed month.
+    /// The number of admins that must sign a change to a billed month.
     admins: usize,
     /// Whether unsigned requests are accepted.
     development: bool,

@@ -81,12 +81,12 @@ struct Communities {
 #[schemars(inline)]
 struct ListedCommunity {
     community: String,
-    /// Whether the reader may read all of it.
+    /// Whether the reader may read the whole community.
     operator: bool,
     currency: String,
     /// The assets of the members that the reader may read.
     members: Vec<String>,
-    /// The months so far in which one of those was a member.
+    /// The months to date in which one of `members` belonged to the community.
     months: Vec<String>,
     runs: usize,
 }
@@ -104,11 +104,11 @@ struct ListedDocument {
     name: String,
     version: u32,
     valid_from: u64,
-    /// The log entry that added it.
+    /// The index of the log entry that added the document.
     index: u64,
     digest: Hex,
     bytes: usize,
-    /// In base64url.
+    /// The document's content, in base64url.
     #[serde(skip_serializing_if = "Option::is_none")]
     content: Option<String>,
 }
@@ -125,16 +125,16 @@ struct ListedRun {
     month: String,
     first: u64,
     last: u64,
-    /// The last log entry that it takes into account.
+    /// The index of the last log entry that the run takes into account.
     entry: u64,
-    /// The log entry that recorded it.
+    /// The index of the log entry that recorded the run.
     index: u64,
-    /// In milliseconds since 1970.
+    /// The time at which the run was recorded, in Unix milliseconds.
     recorded_at: u64,
     root: Hex,
-    /// Whether values were missing.
+    /// Whether meter values were missing.
     incomplete: bool,
-    /// With `member`: what it has to pay, in cents.
+    /// The amount that the member has to pay, in cents. Present if the request names a `member`.
     #[serde(skip_serializing_if = "Option::is_none")]
     total: Option<i64>,
 }

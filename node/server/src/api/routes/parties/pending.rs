@@ -19,7 +19,7 @@ use crate::api::wire::{self, Hex, outcome};
 use crate::base::id_text::quoted_id;
 use crate::keys::identity::key_x;
 
-/// A list includes the bytes of actions up to this size.
+/// The maximum size in bytes of an action whose encoding is included in a list.
 const LISTED_BYTES: usize = 4096;
 
 pub(crate) const ROUTES: &[Route] = &[Route {
@@ -64,21 +64,21 @@ struct Waiting<'a> {
 #[schemars(inline)]
 struct WaitingAction<'a> {
     digest: Hex,
-    /// Its canonical bytes in base64url; null if they exceed 4 KiB and `digest` was not given, or if they are `withheld`.
+    /// The action's canonical bytes in base64url; null if they exceed 4 KiB and `digest` was not given, or if they are `withheld`.
     action: Option<String>,
-    /// What it does, in one sentence.
+    /// A one-sentence description of the action.
     summary: String,
     signers: Vec<String>,
     missing: outcome::Missing<'a>,
-    /// In milliseconds since 1970.
+    /// The time at which the pending action expires, in Unix milliseconds.
     expires: u64,
-    /// True if it has values that the reader may not read. The action `Cosign` signs it by its digest.
+    /// Whether the action contains values that the reader may not read. It can be signed by its digest with `Cosign`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     withheld: bool,
-    /// With `digest`: its values' sums, for each meter that the reader may read.
+    /// The sums of the action's values for each meter that the reader may read. Present if the request gives `digest`.
     #[serde(skip_serializing_if = "Option::is_none")]
     values: Option<&'a [PendingValues]>,
-    /// The epoch from which it applies even without the missing signatures.
+    /// The epoch from which the action applies even without the missing signatures.
     #[serde(rename = "deferredUntil", skip_serializing_if = "Option::is_none")]
     deferred_until: Option<u64>,
     /// For a change of a contract: what a third party needs to know of that contract, which excludes its price.
@@ -94,7 +94,7 @@ struct WaitingSeal<'a> {
     epoch: u64,
 }
 
-/// Whether the key's signature would bring the action nearer to its effect.
+/// Whether the action still needs a signature that this key can give.
 fn awaits(ledger: &Ledger, key: &PublicKey, pending: &Pending, missing: &Missing) -> bool {
     let access = ledger.access();
     if pending.signers().any(|signer| signer == key) {
@@ -111,7 +111,7 @@ fn awaits(ledger: &Ledger, key: &PublicKey, pending: &Pending, missing: &Missing
             .any(|party| access.holds(key, Role::Operator, party))
 }
 
-/// A pending action may hold values or terms. It is shown to its signers, and to those who need its content to decide.
+/// Whether the reader may see a pending action, which may hold values or terms: its signers may, and those who must decide on it.
 fn may_see(ledger: &Ledger, reader: Reader, pending: &Pending, missing: &Missing) -> bool {
     let access = ledger.access();
     reader.passes(ledger, |key| {

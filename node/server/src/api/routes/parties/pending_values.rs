@@ -11,7 +11,7 @@ use serde::Serialize;
 use crate::api::http::{ApiError, ApiRequest};
 use crate::api::reader::{Part, Reader};
 
-/// What a pending action would change of one meter. Sums are in Wh.
+/// The change that a pending action would make to one meter's values. Sums are in Wh.
 #[derive(Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct PendingValues {
@@ -21,7 +21,7 @@ pub(super) struct PendingValues {
     count: u64,
     old: Flows,
     new: Flows,
-    /// Whether `old` is the metering party's statement, and not read from the ledger.
+    /// Whether `old` was declared by the metering party rather than read from the ledger.
     declared: bool,
 }
 

@@ -162,11 +162,11 @@ struct Rights {
     /// Whether several parties founded the cluster.
     joint: bool,
     admins: Vec<String>,
-    /// How many admins must sign an admin action.
+    /// The number of admins that must sign an admin action.
     threshold: usize,
     gateways: Vec<String>,
     grants: Vec<ListedGrant>,
-    /// Null until an admin sets one, unless the cluster was founded jointly.
+    /// The sealing policy; null until an admin sets one, unless the cluster was founded jointly.
     policy: Option<Policy>,
     /// The `offset` of the next page of grants; null on the last one.
     next: Option<usize>,
