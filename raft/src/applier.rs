@@ -51,7 +51,7 @@ struct Applied {
     membership: StoredMembership,
     /// Payload bytes since the last snapshot, plus the machine's extra work.
     bytes: u64,
-    /// The extra work alone.
+    /// The sum of [`StateMachine::take_extra_work`] since the last snapshot, in bytes of log.
     extra_work: u64,
     /// Whether a requested snapshot is waiting for the state machine to settle.
     awaited: bool,

@@ -48,7 +48,7 @@ pub struct Attachment {
 }
 
 impl Attachment {
-    /// Describes `content` under a name.
+    /// Creates the attachment for `content`, computing its length and digest.
     pub fn of(name: String, content: &[u8]) -> Attachment {
         Attachment {
             name,
@@ -162,7 +162,7 @@ impl Drop for AttachmentGuard {
 }
 
 impl Attachments {
-    /// The attachments on this disk. Nothing is read or written before the replica's start.
+    /// Creates the attachment store on `disk`. No I/O happens until the replica starts.
     pub fn new(disk: Arc<dyn Disk>) -> Attachments {
         Attachments(Arc::new(Inner {
             disk,
@@ -287,7 +287,7 @@ impl Attachments {
         content.map_err(|what| unreadable(attachment, what.to_owned()))
     }
 
-    /// A range of a file, or what is wrong with it.
+    /// Reads a range of the local file, or returns a description of its defect.
     async fn read_here(
         &self,
         attachment: &Attachment,

@@ -8,15 +8,15 @@ use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-/// Concurrent handshakes. Beyond this the oldest is dropped, so stalled ones can't keep a peer out.
+/// The maximum number of concurrent handshakes. Beyond this the oldest is dropped, so stalled ones can't keep a peer out.
 const HANDSHAKES: usize = 256;
-/// In each interval a reason is logged once, and at most `REASONS` different ones.
+/// The log rate limit's interval, in which up to `REASONS` distinct reasons are logged once each.
 const INTERVAL: Duration = Duration::from_secs(60);
 const REASONS: usize = 20;
 
 #[derive(Default)]
 pub(crate) struct PortGuard {
-    /// Dropping a sender ends its handshake.
+    /// The handshakes in progress. Dropping a sender aborts its handshake.
     handshakes: Mutex<VecDeque<oneshot::Sender<()>>>,
     log: Mutex<RefusalLog>,
 }
@@ -25,7 +25,7 @@ pub(crate) struct PortGuard {
 struct RefusalLog {
     since: Option<Instant>,
     reasons: BTreeSet<String>,
-    /// Refusals since the last line.
+    /// The number of refusals suppressed since the last log line.
     suppressed: u64,
 }
 
@@ -65,7 +65,7 @@ impl PortGuard {
 }
 
 impl RefusalLog {
-    /// If this refusal is to be logged, returns how many were not since the last one.
+    /// Records a refusal. If it should be logged, returns the number suppressed since the last log line.
     fn note(&mut self, reason: String) -> Option<u64> {
         if self.since.is_none_or(|since| since.elapsed() >= INTERVAL) {
             self.since = Some(Instant::now());

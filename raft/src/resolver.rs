@@ -14,7 +14,7 @@ use tokio::sync::watch;
 
 /// The pause between two lookups of one name.
 const PAUSE: Duration = Duration::from_secs(1);
-/// Far more names than a cluster has members.
+/// The maximum number of cached names, far more than a cluster has members.
 const CAPACITY: usize = 1024;
 
 pub(crate) static SYSTEM: Resolver =

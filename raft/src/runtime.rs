@@ -48,7 +48,7 @@ impl SeededSpawner {
         DeterministicRng::<TokioRuntime>::scope(self.draw(), future).await
     }
 
-    /// Spawns a task without which the replica can't go on: it stops if this one panics. It ends, at the latest, with [`SeededSpawner::stop`].
+    /// Spawns a critical task, whose panic stops the replica. The task is cancelled by [`SeededSpawner::stop`].
     pub(crate) fn spawn<F>(&self, future: F) -> JoinHandle<()>
     where
         F: Future<Output = ()> + Send + 'static,

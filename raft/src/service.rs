@@ -5,9 +5,8 @@ use futures::future::BoxFuture;
 
 /// Answers the [`crate::Replica::call`]s of peers.
 pub trait Service: Send + Sync + 'static {
-    /// Serves one request of node `from` (which without TLS has only shown the peers' secret: authenticate what
-    /// matters in the request itself). Runs in a task of its own that is dropped when the connection
-    /// breaks; many run at once.
+    /// Serves one request from node `from`. Without TLS the sender has only proved that it knows the peers' secret, so sensitive requests
+    /// need their own authentication. Requests run concurrently, and are cancelled if the connection breaks.
     fn serve(&self, from: u64, request: Bytes) -> BoxFuture<'_, Bytes>;
 }
 

@@ -38,7 +38,7 @@ const MAGIC: &[u8; 8] = b"GRIDSNP\x02";
 const HEAD_BYTES: usize = 8 + 32 + 8 + 4 + 8 + 4 + 4;
 /// Bytes per write and sync, limited so that the log's syncs aren't delayed for long.
 const PIECE: usize = 1 << 20;
-/// The maximum size of a snapshot's metadata. Each attachment takes about 100 bytes.
+/// The maximum size of a snapshot's metadata, in bytes. Each attachment takes about 100 bytes.
 const MAX_META_BYTES: usize = 256 << 20;
 
 /// A whole snapshot in a file.
@@ -327,7 +327,7 @@ impl SnapshotStore {
             .await
     }
 
-    /// Makes a draft durable under its final name. What it replaces stays, until it is known to hold ([`SnapshotStore::replace`]).
+    /// Makes a draft durable under its final name. Older snapshots are kept until [`SnapshotStore::replace`] is called.
     ///
     /// # Errors
     /// A disk error, or `InvalidData` if the bytes differ from those announced.

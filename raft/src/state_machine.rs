@@ -97,8 +97,7 @@ pub trait StateMachine: Send + 'static {
         true
     }
 
-    /// Captures the state after the last applied entry. Blocks apply for as long as it takes; the returned
-    /// closure, which encodes, doesn't.
+    /// Captures the state after the last applied entry. This call blocks `apply`; the returned encoder runs concurrently with it.
     fn snapshot(&mut self) -> Capture;
 
     /// Replaces the state by that of a snapshot, whose last applied entry has this index. The next entry

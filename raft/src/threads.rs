@@ -95,7 +95,7 @@ pub(crate) struct ChunkStream {
 }
 
 impl ChunkStream {
-    /// Computes as [`spawn_background`], and waits where pieces are not taken.
+    /// Runs `compute` like [`spawn_background`]. The producer blocks while the buffer is full.
     ///
     /// # Errors
     /// No thread can be started.

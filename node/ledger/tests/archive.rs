@@ -167,7 +167,7 @@ proptest! {
     }
 }
 
-/// The property above is about something: in a fixed history epochs are archived, loaded by late values, and archived again.
+/// Shows that the property above isn't vacuous: in a fixed history epochs are archived, loaded by late values, and archived again.
 #[test]
 fn epochs_are_evicted_loaded_and_evicted_again() {
     let mut evicted = 0;

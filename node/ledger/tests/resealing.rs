@@ -1,4 +1,4 @@
-//! The ledger's account of what awaits a seal, against what sealing then does.
+//! Compares the ledger's prediction of outstanding seals with the result of sealing.
 
 use crate::common::{Cluster, genesis, script};
 use ledger::state::rules_version::NEWEST;

@@ -23,7 +23,7 @@ use super::{Disk, DiskFile, DiskLock, DiskWork};
 
 /// The chunk size for writing zeros, in bytes.
 const ZEROS: usize = 1 << 20;
-/// A longer read checks the file's size before it allocates.
+/// The read size in bytes above which the file's length is checked before allocating.
 const LARGE_READ: usize = 8 << 20;
 /// The smallest unit that a device writes, in bytes.
 const BLOCK: u64 = 4096;

@@ -13,16 +13,16 @@ use super::{Image, write_file};
 use crate::disk::Disk;
 use crate::{attachments, snapshot, wal};
 
-/// Attempts before an error counts as damage.
+/// The number of attempts before an error is reported as corruption.
 const ATTEMPTS: u32 = 8;
-/// Bytes of a snapshot that are in memory at once.
+/// The chunk size for copying a snapshot, in bytes.
 const PIECE: usize = 4 << 20;
 
 /// Copies a replica's log, newest snapshot and attachments, and verifies the copy. `to` must be empty, or hold an earlier copy of the
 /// same disk.
 ///
 /// # Errors
-/// `InvalidData` with the file if the source is damaged, `NotFound` if it has no data, else the disks' errors.
+/// `InvalidData` with the file if the source is damaged, `NotFound` if it has no data, or an I/O error from either disk.
 pub async fn copy(from: Arc<dyn Disk>, to: Arc<dyn Disk>) -> io::Result<Image> {
     let from = ReadOnly(from);
     let mut attempts = 1..ATTEMPTS;

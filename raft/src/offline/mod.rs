@@ -35,10 +35,10 @@ pub struct Owner {
 }
 
 impl Owner {
-    /// Returns `None` for a disk without log and snapshot.
+    /// Reads a disk's owner. Returns `None` if it has neither a log nor a snapshot.
     ///
     /// # Errors
-    /// The disk's, or `InvalidData` if the header is cut short.
+    /// A disk error, or `InvalidData` if the header is truncated.
     pub async fn of(disk: Arc<dyn Disk>) -> io::Result<Option<Owner>> {
         let disk = ReadOnly(disk);
         for (dir, suffix) in [(wal::DIR, ".wal"), (snapshot::DIR, ".snap")] {
@@ -71,7 +71,7 @@ impl Image {
     /// Opens and verifies the log, and the header of the snapshot.
     ///
     /// # Errors
-    /// `NotFound` if the disk has no data, `InvalidData` with file and offset if it is damaged, else the disk's error.
+    /// `NotFound` if the disk has no data, `InvalidData` with file and offset if it is damaged, or another I/O error.
     pub async fn open(disk: Arc<dyn Disk>) -> io::Result<Image> {
         let owner = Owner::of(Arc::clone(&disk)).await?;
         let owner = owner.ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, "no log and no snapshot"))?;
@@ -134,7 +134,7 @@ impl Image {
     /// Reads an entry.
     ///
     /// # Errors
-    /// The disk's, or `InvalidData` if it is damaged or not among [`Image::indexes`].
+    /// A disk error, or `InvalidData` if the entry is damaged or not among [`Image::indexes`].
     pub async fn entry(&self, index: u64) -> io::Result<Payload> {
         let position = index.checked_sub(self.indexes().start);
         let entry = position.and_then(|position| self.entries.get(usize::try_from(position).ok()?));
@@ -156,7 +156,7 @@ impl Image {
     /// Reads the state machine's bytes from the snapshot, if there is one.
     ///
     /// # Errors
-    /// The disk's, or `InvalidData` if they are damaged.
+    /// A disk error, or `InvalidData` if the snapshot is damaged.
     pub async fn snapshot(&self) -> io::Result<Option<Bytes>> {
         match &self.snapshot {
             Some((_, file)) => file.load().await.map(Some),
@@ -172,7 +172,7 @@ impl Image {
     /// Reads an attachment.
     ///
     /// # Errors
-    /// The disk's, or `InvalidData` if it is damaged.
+    /// A disk error, or `InvalidData` if the file is damaged.
     pub async fn attachment(&self, attachment: &Attachment) -> io::Result<Bytes> {
         read_attachment(&*self.disk, attachment).await
     }
@@ -181,7 +181,7 @@ impl Image {
     /// image. The other voters start with empty disks, elect this node and receive the snapshot from it.
     ///
     /// # Errors
-    /// The disks', or `InvalidData` if an attachment is damaged.
+    /// An I/O error from either disk, or `InvalidData` if an attachment is damaged.
     pub async fn seed(
         &self,
         to: Arc<dyn Disk>,

@@ -27,7 +27,7 @@ impl Disk for ReadOnly<dyn Disk> {
         ignored()
     }
 
-    /// A directory that would have been created is empty.
+    /// Lists a directory, treating a missing one as empty.
     fn list<'a>(&'a self, dir: &'a str) -> BoxFuture<'a, io::Result<Vec<String>>> {
         Box::pin(async move {
             match self.0.list(dir).await {

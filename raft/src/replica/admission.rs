@@ -44,7 +44,7 @@ impl Replica {
     /// Exchanges a hello with a peer, which need not be a member yet.
     ///
     /// # Errors
-    /// `PermissionDenied` if either side refuses the other, else the network's error.
+    /// `PermissionDenied` if either side refuses the other, or a network error.
     pub fn greet<'a>(&'a self, peer: u64, addr: &'a str) -> BoxFuture<'a, io::Result<()>> {
         Box::pin(transport::greet(&self.0.context, peer, addr))
     }

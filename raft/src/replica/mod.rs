@@ -63,7 +63,7 @@ use crate::transport::{
 };
 use crate::types::{AppData, PeerAddr, TypeConfig};
 
-/// The longest that a shutdown waits for a successor. The other nodes may be shutting down too.
+/// The maximum time that a shutdown waits for a successor. The other nodes may be shutting down too.
 const SHUTDOWN_HANDOVER: Duration = Duration::from_secs(3);
 
 /// One member of a group. Cheap to clone; all clones are the same replica.
@@ -76,7 +76,7 @@ pub struct Replica(Arc<Inner>);
 /// Settings of a replica besides its [`Config`].
 #[derive(Default)]
 pub struct StartOptions {
-    /// See [`Replica::start_in`].
+    /// The initial quarantine, if the disk is a copy; see [`Replica::start_in`].
     pub quarantine: Option<Quarantine>,
     /// Encrypts the connections to peers, and authenticates them by their keys.
     pub tls: Option<PeerTls>,
@@ -527,7 +527,7 @@ impl Replica {
     /// one, proposals fail with `NotLeader`.
     ///
     /// # Errors
-    /// `Refused` if there is no such voter; `Unknown` if no other leader showed up in time.
+    /// `Refused` if there is no such voter; `Unknown` if no other leader was elected in time.
     pub fn transfer_leader(&self, to: Option<u64>) -> BoxFuture<'_, Result<u64, ChangeError>> {
         Box::pin(async move {
             let status = self.status();
@@ -564,8 +564,8 @@ impl Replica {
         })
     }
 
-    /// Takes a snapshot that covers what is applied now, as soon as the machine is settled ([`StateMachine::is_settled`]), and returns the
-    /// index that the newest one covers once it is durable; `None` if nothing was applied yet.
+    /// Takes a snapshot of everything applied so far, once [`StateMachine::is_settled`] allows it. Returns the last index of the newest
+    /// snapshot when it is durable, or `None` if nothing was applied yet.
     pub fn trigger_snapshot(&self, deadline: Duration) -> BoxFuture<'_, Result<Option<u64>, WaitError>> {
         Box::pin(async move {
             let Some(applied) = *self.0.applied.borrow() else {
@@ -601,7 +601,7 @@ impl Replica {
     /// Purges the log up to `index`, as far as a durable snapshot covers it. Returns immediately; see [`Status::purged`].
     ///
     /// # Errors
-    /// `Stopped` only.
+    /// `Stopped` if the replica has stopped.
     pub fn purge(&self, index: u64) -> BoxFuture<'_, Result<(), WaitError>> {
         Box::pin(async move {
             self.0
@@ -612,7 +612,7 @@ impl Replica {
         })
     }
 
-    /// The timing that it runs with.
+    /// The replica's heartbeat interval and timeouts.
     pub fn timing(&self) -> &Timing {
         &self.0.config.timing
     }

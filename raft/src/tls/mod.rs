@@ -51,7 +51,7 @@ struct Shared {
 struct State {
     spare_keys: Vec<OwnKey>,
     trust: Trust,
-    /// Closes the connections of a peer with a key.
+    /// The tokens that close open connections, by peer and key.
     open: BTreeMap<(u64, NodeKey), CancellationToken>,
     plain: BTreeSet<u64>,
 }
@@ -78,7 +78,7 @@ pub(crate) struct Connecting {
 }
 
 impl PeerTls {
-    /// TLS with the Ed25519 key of this seed. Unless it is `required`, peers without TLS connect in plain text, authenticated by
+    /// Creates TLS settings from an Ed25519 seed. Unless TLS is `required`, peers without TLS connect in plain text, authenticated by
     /// [`crate::Config::secret`]. No key is accepted before [`PeerTls::set_registry`] or [`PeerTls::pin`].
     ///
     /// # Errors
@@ -156,7 +156,7 @@ impl PeerTls {
         }
     }
 
-    /// Names the keys that are accepted for a peer.
+    /// The hints of the keys that are accepted for a peer.
     pub(crate) fn hints(&self, peer: u64) -> Vec<KeyHint> {
         let accepted = self.0.state.lock().trust.accepted(peer);
         let hints = accepted.iter().filter_map(|key| key.first_chunk().copied());

@@ -11,7 +11,7 @@ use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
 
 use crate::network::BoxStream;
 
-/// Bytes of one read from the network. rustls asks for 4 KiB at a time, which would each be a system call.
+/// The size of one network read, in bytes. rustls asks for 4 KiB at a time, which would each be a system call.
 const READ_BYTES: usize = 64 << 10;
 
 /// The connection below TLS, with a read buffer.
@@ -106,7 +106,7 @@ impl AsyncWrite for Revocable {
         self.poll_write_vectored(cx, &[IoSlice::new(buf)])
     }
 
-    /// The pieces share records.
+    /// Writes several buffers, coalescing them into shared TLS records.
     fn poll_write_vectored(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,

@@ -79,7 +79,7 @@ impl Trust {
         self.registry = registry;
     }
 
-    /// Records a peer's registry. It counts as long as that peer's key is accepted on this node's own knowledge.
+    /// Records a peer's registry. It counts as long as that peer's key is accepted without relying on other peers.
     pub(super) fn report(&mut self, peer: u64, peer_key: NodeKey, keys: BTreeMap<u64, NodeKey>) {
         self.reported.insert(peer, (peer_key, keys));
     }

@@ -35,9 +35,9 @@ const REVIEW: Duration = Duration::from_millis(250);
 
 /// The interval between keep-alives while a request is being received or handled.
 const KEEP_ALIVE: Duration = Duration::from_millis(500);
-/// After how long without a word a connection with open questions is given up, at the least.
+/// The minimum time without incoming data after which a connection with outstanding requests is closed.
 const SILENCE: Duration = Duration::from_secs(2);
-/// Larger requests use a second connection, so that they don't hold up probes and reads on a slow link.
+/// The size in bytes above which requests use a second connection, so that they don't delay probes and reads on a slow link.
 const BULK_BYTES: usize = 64 << 10;
 /// If the second connection couldn't be dialled, it is tried again after this long without a large request.
 const DIVERSION_IDLE: Duration = Duration::from_secs(10);

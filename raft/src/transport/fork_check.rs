@@ -48,7 +48,7 @@ pub(super) fn check(
     false
 }
 
-/// Whether no log can have both entries. Leaders never get older along a log.
+/// Whether no log can have both entries. Leader ids never decrease along a log.
 fn contradicts(id: &LogId, committed: &LogId) -> bool {
     match id.index().cmp(&committed.index()) {
         Ordering::Less => id.leader_id > committed.leader_id,

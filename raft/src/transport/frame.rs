@@ -27,7 +27,7 @@ pub(super) struct Frames<S = BoxStream> {
     outbox: VecDeque<Bytes>,
     /// The number of bytes written to the stream.
     written: u64,
-    /// Whether the stream may still hold back some of them, as TLS does while the network takes no more.
+    /// Whether the stream may still buffer written bytes, as TLS does under backpressure.
     unflushed: bool,
     max_frame: usize,
     /// The key that the peer authenticated with, if the connection is encrypted.

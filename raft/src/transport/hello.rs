@@ -20,9 +20,9 @@ use crate::wal::{Identity, hex};
 const MAGIC: &[u8; 6] = b"GSPEER";
 /// The protocol versions that this build supports. A connection uses the newest that both ends support.
 pub(super) const SUPPORTED: RangeInclusive<u16> = 4..=4;
-/// Stands for TLS, inside which the hello is repeated with the versions above.
+/// The protocol version that selects TLS, inside which the hello is repeated with the [`SUPPORTED`] versions.
 const TLS_VERSION: u16 = 5;
-/// The disk and the MAC, with which a hello ends.
+/// The size of the disk id and the MAC at the end of a hello, in bytes.
 const PROOF_BYTES: usize = 16 + 32;
 /// The first protocol version whose hello carries a range of versions.
 const FIRST_RANGE: u16 = 4;
@@ -125,7 +125,7 @@ pub(super) struct TlsOffer {
 }
 
 impl TlsOffer {
-    /// `None` if this is no hello that offers TLS.
+    /// Parses a hello. Returns `None` unless it offers TLS.
     pub(super) fn read(hello: Bytes) -> Option<TlsOffer> {
         let mut reader = Reader::new(hello);
         let magic = reader.take(MAGIC.len(), "magic").ok()?;

@@ -19,9 +19,9 @@ use crate::tls::PeerTls;
 
 /// The request of the control lane for a peer's registered keys.
 pub(super) const KEYS: u8 = 5;
-/// Between two lookups, which strangers can trigger.
+/// The minimum interval between lookups, which unauthenticated peers can trigger.
 const PAUSE: Duration = Duration::from_secs(1);
-/// The largest response that is kept: about a thousand keys.
+/// The maximum size of an accepted response in bytes: about a thousand keys.
 const RESPONSE_BYTES: usize = 32 << 10;
 /// How long a node still counts as a member after it has left: a leader that removes itself then hands over.
 const HANDOVER: Duration = Duration::from_secs(2);
@@ -70,7 +70,7 @@ async fn ask(context: &Context, tls: &PeerTls, peer: u64, addr: &str) -> io::Res
     Ok(())
 }
 
-/// Tells `tls` who is a member, until the status has no more changes.
+/// Updates the members in `tls` until the status channel closes.
 pub(crate) async fn follow_members(tls: PeerTls, mut status: watch::Receiver<Status>) {
     let mut recent = BTreeSet::new();
     loop {

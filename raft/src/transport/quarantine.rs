@@ -30,9 +30,9 @@ use crate::applier::Applier;
 use crate::status::Status;
 use crate::types::TypeConfig;
 
-/// The question of the control lane that a quarantined node asks.
+/// The control lane's request kind for a quarantined node's probe.
 pub(super) const PROBE: u8 = 4;
-/// Between two rounds of probes.
+/// The interval between rounds of probes.
 const PAUSE: Duration = Duration::from_millis(100);
 /// How long the copies leave the election to nodes with their original disks.
 const HEAD_START: Duration = Duration::from_secs(5);
@@ -51,7 +51,7 @@ pub enum Quarantine {
 pub(super) enum ProbeResponse {
     /// This node is a copy in quarantine.
     Copy,
-    /// This node leads, as a majority has just confirmed, and the asker needs the log up to this index.
+    /// A majority has just confirmed this node's leadership. The requester needs the log up to this index.
     Leader(u64),
     /// This node is neither a restored copy nor a confirmed leader.
     Other,

@@ -10,9 +10,9 @@ use crate::wal::hex;
 /// The reason why a peer permanently refuses this node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rejection {
-    /// The peer has met this node with another disk.
+    /// The peer has pinned a different disk id for this node.
     LostDisk {
-        /// The id of that disk.
+        /// The pinned disk id.
         known: u128,
     },
     /// The peer is in a later generation of the cluster.
@@ -48,19 +48,19 @@ pub(crate) struct Rejections {
 }
 
 impl Rejections {
-    /// A peer has accepted a hello.
+    /// Records that a peer has accepted a hello.
     pub(super) fn accepted(&self, peer: u64) {
         self.accepted.lock().insert(peer);
         self.current.send_if_modified(|all| all.remove(&peer).is_some());
     }
 
-    /// An authenticated peer has said that this node was removed.
+    /// Records that an authenticated peer reported this node's removal.
     pub(super) fn removed(&self, peer: u64) {
         self.current
             .send_if_modified(|all| all.insert(peer, Rejection::Removed) != Some(Rejection::Removed));
     }
 
-    /// A peer has refused a hello. `mac` is what it must show to supersede this node.
+    /// Records that a peer refused a hello. A claim that this node is superseded must carry `mac`.
     pub(super) fn refused(&self, peer: u64, reason: &str, mac: &[u8; 32]) {
         let rejection = match reason.split_once(MAC) {
             Some((_, shown)) => (shown == hex(mac)).then_some(Rejection::Superseded),
@@ -79,7 +79,7 @@ impl Rejections {
     }
 }
 
-/// The earlier disk in the reason that `DiskPins::check` gives.
+/// Parses the pinned disk id from a refusal of `DiskPins::check`.
 fn pinned_disk(reason: &str) -> Option<u128> {
     let (_, rest) = reason.split_once(", but had ")?;
     u128::from_str_radix(rest.get(..32)?, 16).ok()

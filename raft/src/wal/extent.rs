@@ -13,7 +13,7 @@ use crate::manifest;
 pub(crate) struct Extent {
     pub(super) newest: u64,
     pub(super) oldest: u64,
-    /// The minimum length of the newest.
+    /// The minimum length of the newest segment, in bytes.
     pub(super) bytes: u64,
 }
 
@@ -38,7 +38,7 @@ impl Extent {
         })
     }
 
-    /// `None` on a new disk, in a backup, and in the data of releases without a manifest.
+    /// Reads the record. Returns `None` on a new disk, in a backup, and in the data of releases without a manifest.
     async fn read(disk: &dyn Disk) -> io::Result<Option<Extent>> {
         disk.create_dir(manifest::DIR).await?;
         let names = disk.list(manifest::DIR).await?;
@@ -85,7 +85,7 @@ pub(crate) async fn lost_end(disk: &dyn Disk) -> io::Result<Option<String>> {
 pub(crate) struct ExtentCheck {
     pub(super) recorded: Option<Extent>,
     loss: Option<String>,
-    /// A newest segment of which too little is left to read it.
+    /// The id of the newest segment, if it is too short to read.
     stub: Option<u64>,
 }
 

@@ -15,7 +15,7 @@ const MAGIC: &[u8; 8] = b"GRIDWAL\x01";
 /// The size of a segment's head, in bytes.
 pub(crate) const HEAD_BYTES: usize = 8 + 32 + 8 + 16 + 8 + 8 + 4;
 
-/// An upper bound for the head and the checkpoint, with which every segment starts.
+/// The maximum size in bytes of the head and the checkpoint, with which every segment starts.
 pub(crate) const UNUSED_BYTES: u64 = HEAD_BYTES as u64 + 128;
 
 /// The identity of a log's owner.

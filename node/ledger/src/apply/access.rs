@@ -17,7 +17,7 @@ impl Ledger {
         Ok(())
     }
 
-    /// Takes back exactly this grant. A mistyped one is refused, so that it can't pass for a revocation.
+    /// Revokes exactly this grant. An unknown grant is refused, so that a typo isn't mistaken for a revocation.
     pub(crate) fn revoke(&mut self, grant: &Grant) -> Result<(), Refusal> {
         match self.access.grants.remove(grant) {
             true => Ok(()),
@@ -63,7 +63,7 @@ impl Ledger {
         links
     }
 
-    /// Puts the root in the place of those upstreams, from an epoch on.
+    /// Replaces the upstreams found by [`Ledger::links_granted_by`] with the root, from an epoch on.
     pub(crate) fn end_links(&mut self, work: &mut ApplyContext, grant: &Grant, valid_from: Epoch) {
         for (member, group) in self.links_granted_by(grant) {
             let replaced = |upstream| if upstream == group { ROOT_HANDLE } else { upstream };
@@ -89,8 +89,8 @@ impl Ledger {
         }
     }
 
-    /// Whether a key's grants keep it from succeeding another key or becoming a node's. Under rules 3 those of operators don't, or any
-    /// operator could block the admins.
+    /// Whether a key's grants prevent it from replacing another key or becoming a node key. Under rules 3, roles that operators can grant
+    /// are ignored; otherwise any operator could block the admins.
     pub(crate) fn is_taken_by_grants(&self, key: &PublicKey) -> bool {
         match self.has_safeguards() {
             true => self.access.is_appointed(key),
@@ -141,7 +141,7 @@ impl Ledger {
         Ok(())
     }
 
-    /// A revoked key gets no rights again, and a node's key gets none besides its own.
+    /// Refuses revoked keys and node keys, which can't be given rights.
     fn check_usable(&self, key: &PublicKey) -> Result<(), Refusal> {
         match self.access.revoked.contains(key) || self.membership.is_revoked(key) || self.is_node(key) {
             true => Err(Refusal::KeyTaken {}),

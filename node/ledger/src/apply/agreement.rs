@@ -84,14 +84,14 @@ impl Ledger {
             .find(|side| self.assets.id(*side) != offered_to)
     }
 
-    /// Gives the proposals from before rules 3 their 30 days.
+    /// Starts the 30-day confirmation period of the proposals made before rules 3.
     pub(crate) fn carry_over_proposals(&mut self) {
         let open = self.access.agreements.keys().filter(|id| self.is_proposal(id));
         self.safeguards.proposals = open.map(|id| (id.clone(), self.now.plus(PENDING_MS))).collect();
         self.lapse_orphaned_proposals();
     }
 
-    /// Lets the proposals lapse whose key could no longer make them.
+    /// Expires the proposals whose signer is no longer authorized to make them.
     pub(crate) fn lapse_orphaned_proposals(&mut self) {
         let is_backed = |id: &ContractId| {
             let key = &self.access.agreement(id)?.proposal.signer;

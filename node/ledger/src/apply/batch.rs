@@ -77,7 +77,7 @@ pub(super) fn accepted(work: &ApplyContext, items: usize) -> Outcome {
 /// The assets as the items checked so far would leave them.
 struct Draft<'a> {
     ledger: &'a Ledger,
-    /// If not, no item needs its own search for a cycle.
+    /// Whether the batch may form a cycle. If not, the per-item search is skipped.
     may_form_cycle: bool,
     /// The handles of new assets, which continue the ledger's.
     created: BTreeMap<&'a str, Handle>,

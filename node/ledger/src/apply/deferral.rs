@@ -88,7 +88,7 @@ impl Ledger {
         })
     }
 
-    /// After a change, earlier ones of the same subject can't be brought forward: that would undo it, or differ from what is signed.
+    /// Prevents earlier deferred changes of the same subject from advancing, which would undo this one or differ from what was signed.
     pub(crate) fn supersede_deferred(&mut self, action: &Action) {
         if self.safeguards.deferred.is_empty() {
             return;

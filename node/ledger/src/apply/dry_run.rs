@@ -41,17 +41,17 @@ impl Outstanding {
     }
 }
 
-/// Differs whenever a dry run of an epoch may give another result.
+/// A token that changes whenever a dry run of an epoch may give a different result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Revision {
     terms_index: u64,
     archived_bytes: Option<u64>,
-    /// Statements, seals and approvals in memory.
+    /// The numbers of statements, seals and approvals in memory.
     counts: Option<[usize; 3]>,
 }
 
 impl Ledger {
-    /// The present revision of an epoch.
+    /// The current revision of an epoch.
     pub fn revision(&self, epoch: Epoch) -> Revision {
         let counts = |book: &Arc<Book>| {
             let approvals = book.approvals.values().map(BTreeSet::len).sum();
@@ -106,14 +106,14 @@ impl Ledger {
 }
 
 impl DryRun {
-    /// Whether an entry after this one booked or sealed anything in the epoch.
+    /// Whether an entry after `index` booked or sealed anything in the epoch.
     pub fn changed_after(&self, index: u64) -> bool {
         self.copy.book(self.epoch).is_some_and(|book| {
             book.newest_block > index || book.statements.last().is_some_and(|last| last.id.index > index)
         })
     }
 
-    /// Whether an entry after this one booked anything to the asset in the epoch.
+    /// Whether an entry after `index` booked anything to the asset in the epoch.
     pub fn booked_after(&self, asset: &AssetId, index: u64) -> bool {
         let newest = || {
             let (book, journal) = self
@@ -143,7 +143,7 @@ impl DryRun {
         Ok(outstanding)
     }
 
-    /// A sealed epoch without two differences that are no reason to correct it; `None` if it has neither.
+    /// A copy of a sealed epoch that ignores two differences which don't justify a correction; `None` if neither applies.
     ///
     /// - With `restores_caps`: other epochs have used or returned some of a lifetime cap.
     /// - A firm contract without a start would deliver before its owner had any statement.

@@ -46,7 +46,7 @@ impl Ledger {
         self.knows(&envelope.signer, &envelope.action)
     }
 
-    /// Whether the envelope is no retry and its signer may sign its action, which may still lack other signatures. Its signature and
+    /// Whether the envelope is not a retry and its signer may sign its action, which may still lack other signatures. Its signature and
     /// time are not checked.
     pub fn is_new_and_authorized(&self, envelope: &Envelope) -> bool {
         let (signer, action) = (&envelope.signer, &envelope.action);

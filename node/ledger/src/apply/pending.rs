@@ -10,7 +10,7 @@ use crate::log::refusal::Refusal;
 use crate::state::access::Pending;
 use crate::state::ledger::Ledger;
 
-/// A key may start a pending action while it has signed fewer than this many.
+/// The number of signed pending actions at which a key can't start another.
 const MOST_ACTIONS: usize = 256;
 /// The maximum encoded size of a key's pending actions, including the new one, in bytes.
 const MOST_BYTES: u64 = 16 << 20;
@@ -87,7 +87,7 @@ impl Ledger {
         }
     }
 
-    /// Takes a signature off a pending action, which ends with its last one.
+    /// Removes a signature from a pending action, and drops the action if no signature remains.
     pub(crate) fn withdraw(&mut self, signer: &PublicKey, action: &Digest) -> Result<(), Refusal> {
         if let (Some(valid_from), Some(pending)) =
             (self.deferred_until(action), self.access.pending(action, self.now))

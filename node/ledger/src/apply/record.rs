@@ -33,7 +33,7 @@ impl Ledger {
         Ok(())
     }
 
-    /// Every signature must be a voter's, which also bounds the work.
+    /// Checks that a quorum signed the run. Every signature must be a voter's, which also bounds the work.
     fn check_quorum(&self, asset: &AssetId, run: &Run, signatures: &Signatures) -> Result<(), Refusal> {
         let (voters, message) = (self.voters(), run.header().signed_bytes(self.cluster, asset));
         let signers = signatures.iter().map(|(key, signature)| {

@@ -19,7 +19,7 @@ impl Ledger {
     /// [`Ledger::recover`] with the signatures of further admins.
     ///
     /// # Errors
-    /// The same; it needs as many of the admins in force as an admin action.
+    /// As for [`Ledger::recover`], or fewer current admins signed than an admin action requires.
     pub fn recover_jointly(
         &mut self,
         recovery: &Recovery,
@@ -59,7 +59,7 @@ impl Ledger {
         self.generations.lineage_at(u64::MAX)
     }
 
-    /// Shows the generation of the block at this log index; `None` in generation 0.
+    /// The generation proof of the block at this log index; `None` in generation 0.
     pub fn generation_proof(&self, block: u64) -> Option<GenerationProof> {
         self.generations.generation_proof(block)
     }

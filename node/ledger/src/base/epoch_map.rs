@@ -35,7 +35,7 @@ impl<T> EpochMap<T> {
         Some(&self.0[self.find(*epoch).ok()?].1)
     }
 
-    /// The epoch's value, for changing it.
+    /// A mutable reference to the epoch's value.
     pub fn get_mut(&mut self, epoch: &Epoch) -> Option<&mut T> {
         let position = self.find(*epoch).ok()?;
         Some(&mut self.0[position].1)

@@ -3,7 +3,7 @@
 
 use crate::base::radix_map::RadixMap;
 
-/// A list that is one number takes the number; another takes its place among the [`MultiMap::full`] ones, with this bit.
+/// The bit that marks a slot as an index into [`MultiMap::full`]. Without it, the slot is the list's only number.
 const FULL: u32 = 1 << 31;
 
 /// A map from handles to lists of type `T`.

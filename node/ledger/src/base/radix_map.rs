@@ -31,7 +31,7 @@ fn places(handle: u32) -> (usize, usize, usize) {
 }
 
 impl<T: Default> Page<T> {
-    /// Not inlined, because every caller would reserve and probe a page's worth of stack.
+    /// Allocates an empty page. Not inlined, because every caller would reserve and probe a page's worth of stack.
     #[inline(never)]
     fn empty() -> Box<Page<T>> {
         Box::new(Page {

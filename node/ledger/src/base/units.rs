@@ -155,7 +155,7 @@ impl fmt::Display for Epoch {
     }
 }
 
-/// Milliseconds since 1970, UTC, at most 2^53 − 1. Always the leader's stamp in an entry, never a clock read here.
+/// Milliseconds since 1970, UTC, at most 2^53 − 1. Timestamps come from log entries; this crate never reads a clock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "u64", into = "u64")]
 pub struct Timestamp(u64);

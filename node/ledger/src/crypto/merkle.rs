@@ -37,7 +37,7 @@ pub fn root(leaves: &[Digest]) -> Digest {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Frontier {
     len: u64,
-    /// Most journals have fewer than seven statements, and so at most two peaks.
+    /// The subtree roots. Most journals have fewer than seven statements, and so at most two peaks.
     peaks: SmallVec<[Digest; 2]>,
 }
 

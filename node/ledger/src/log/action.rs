@@ -97,7 +97,7 @@ pub enum Action {
     PromoteNode { node: NodeId },
     /// Permanently revokes a node's key, vote and membership, because an id belongs to one disk.
     RevokeNode { node: NodeId },
-    /// Under rules 2: [`Action::UpsertAsset`] whose rule holds from an epoch on.
+    /// Under rules 2: [`Action::UpsertAsset`] whose rule applies from `valid_from`.
     UpsertAssetFrom {
         asset: AssetId,
         /// The asset's type; `None` keeps the current one.
@@ -140,7 +140,7 @@ pub enum Action {
         meter: AssetId,
         /// The time of the reading. Defaults to the entry's timestamp.
         time: Option<Timestamp>,
-        /// The meter reading.
+        /// The meter reading, in watt-hours.
         reading: Wh,
         /// Whether this is an interpolated step towards a reading that spans too many epochs for one entry.
         stage: bool,
@@ -151,24 +151,24 @@ pub enum Action {
         /// The newest rules version that the node supports.
         rules: u32,
     },
-    /// From here on epochs are allocated and sealed by these rules, except those that have a seal.
+    /// Adopts a rules version for all epochs that have no seal yet.
     AdoptRules { rules: u32 },
-    /// Creates or updates assets in this order, all or none.
+    /// Atomically creates or updates assets, in order.
     UpsertAssets { assets: Vec<AssetUpsert> },
-    /// Creates contracts in this order, all or none.
+    /// Atomically creates contracts, in order.
     AddContracts { contracts: Vec<NewContract> },
     /// Creates a contract that awaits the other side's [`Action::ConfirmContract`].
     ProposeContract {
         terms: Terms,
         /// The contract's priority in the owner's merit order.
         priority: i64,
-        /// One side alone can suspend or cancel it only this many epochs after the next one.
+        /// The notice period in epochs, counted from the next epoch. It delays a one-sided suspension or cancellation.
         notice: u64,
     },
-    /// The other side accepts a proposed contract.
+    /// Accepts a contract that the other side proposed.
     ConfirmContract {
         contract: ContractId,
-        /// [`Terms::digest`] of what it accepts.
+        /// The [`Terms::digest`] of the accepted terms.
         terms: Digest,
     },
     /// Gives a key a role.
@@ -181,21 +181,21 @@ pub enum Action {
     ReplaceKey { old: PublicKey, new: Option<PublicKey> },
     /// Replaces the sealing policy.
     SetSealPolicy { policy: SealPolicy },
-    /// Takes the signer's signature off a pending action.
+    /// Withdraws the signer's signature from a pending action.
     Withdraw {
-        /// [`Action::digest`] of that action.
+        /// The [`Action::digest`] of the pending action.
         action: Digest,
     },
-    /// A node or an admin states that these sets are or were in force. Verifiers follow such statements from the genesis.
+    /// Endorses the current admins and a current or past set of voters, linking them to the genesis. Signed by a node or an admin.
     Endorse {
-        /// One whole configuration, sorted by node.
+        /// The voters of one configuration, sorted by node id.
         voters: Vec<Voter>,
         /// All admins.
         admins: BTreeSet<PublicKey>,
     },
-    /// Under rules 3: says whether a meter's later readings and positive added settlements are fed in or drawn.
+    /// Under rules 3: sets whether a meter's later readings and positive added settlements are fed in or drawn.
     SetMeterDirection { meter: AssetId, fed_in: bool },
-    /// Under rules 3: a meter's device was replaced, and later readings count from this one.
+    /// Under rules 3: records the replacement of a meter's device. Later readings count from its initial reading.
     ExchangeMeter {
         meter: AssetId,
         /// The time of the exchange. Defaults to the entry's timestamp.
@@ -203,11 +203,11 @@ pub enum Action {
         /// The initial reading of the new device, in watt-hours.
         reading: Wh,
     },
-    /// Under rules 3: lets totals within these bounds be set for 30 days, however old they are.
+    /// Under rules 3: permits totals of any age within these bounds for the next 30 days.
     AllowValues { allowances: Vec<Allowance> },
     /// Under rules 3: consents to a pending action with meter values, which the signer need not be able to read.
     Cosign {
-        /// [`Action::digest`] of that action.
+        /// The [`Action::digest`] of the pending action.
         action: Digest,
     },
     /// Under rules 3: adds terms, prices or a billing run to a community's asset.
@@ -217,7 +217,7 @@ pub enum Action {
 /// The entry version of asset and contract batches. A node must not propose one until all members read that version.
 pub const BATCH_VERSION: u8 = 3;
 
-/// The entry version of roles, proposals and jointly founded clusters, with the same condition.
+/// The entry version of roles, proposals and jointly founded clusters. All members must support it before it is proposed.
 pub const ACCESS_VERSION: u8 = 4;
 
 /// The entry version of the actions of rules 3. Every build that supports those rules reads it.
@@ -282,7 +282,7 @@ impl Action {
         }
     }
 
-    /// The digest of its canonical bytes. It identifies a pending action.
+    /// The digest of the action's canonical bytes, which identifies it while it is pending.
     pub fn digest(&self) -> Digest {
         digest("action", &self.to_bytes())
     }

@@ -7,7 +7,7 @@ use crate::model::contract::{Delivery, LAST_PRIORITY};
 struct Properties {
     /// The lowest version of a log entry that can hold the action.
     version: u8,
-    /// The oldest rules that accept it. The items of a batch may need newer ones.
+    /// The oldest rules that accept the action. The items of a batch may need newer ones.
     rules: u32,
     /// Whether the action books meter values.
     books_values: bool,
@@ -64,7 +64,7 @@ impl Action {
         }
     }
 
-    /// The lowest version of a log entry that can hold it.
+    /// The lowest version of a log entry that can hold the action.
     pub fn version(&self) -> u8 {
         self.properties().version
     }

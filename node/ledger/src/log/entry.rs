@@ -10,10 +10,10 @@ use crate::log::genesis::Genesis;
 
 /// The layout version, which is an entry's first byte. Only entries that older builds can't read use a higher one.
 pub const VERSION: u8 = 1;
-/// The highest version that this build knows. Version 2 came with rules 2; every node that speaks version 4 of the peers' protocol reads it,
-/// so it may be written at any time. A higher one may be written only to found a cluster, or once all members' builds read it.
+/// The newest entry version that this build supports. Version 2 may be written at any time, because every node with peer protocol 4 reads
+/// it. Later versions may be written only to found a cluster, or once all members support them.
 pub const NEWEST: u8 = 5;
-/// The version of [`Body::Jump`].
+/// The entry version of [`Body::Jump`].
 pub const JUMP_VERSION: u8 = 3;
 
 /// A log entry: the leader's timestamp and a body.
@@ -45,14 +45,14 @@ pub enum Body {
     },
     /// Advances the ledger's time.
     Tick {},
-    /// The cluster begins under later rules than the first; only as the first entry.
+    /// Founds the cluster with a rules version later than 1. Valid only as the first entry.
     GenesisWithRules {
-        /// The genesis.
+        /// The cluster's initial configuration.
         genesis: Genesis,
         /// The rules that are in force from this entry on.
         rules: u32,
     },
-    /// Time catches up after an outage. The skipped time doesn't count against remembered nonces.
+    /// Advances the ledger's time after an outage. The skipped time doesn't count towards the expiry of nonces.
     Jump {},
 }
 

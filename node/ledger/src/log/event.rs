@@ -107,7 +107,7 @@ pub enum Event {
         end: Option<Epoch>,
         priority: ByEpoch<i64>,
     },
-    /// Only from [`crate::Ledger::export`]: the rules of a sealed epoch, from rules 3 on. It follows the epoch's journal images.
+    /// Emitted only by [`crate::Ledger::export`]: the rules of a sealed epoch, from rules 3 on. It follows the epoch's journal images.
     EpochRulesRestored { epoch: Epoch, rules: u32 },
     /// Emitted only by [`crate::Ledger::export`]: a contract's bookings at the time of the export.
     ContractRestored {
@@ -130,13 +130,13 @@ pub enum Event {
     DirectionSet {
         meter: AssetId,
         direction: MeterDirection,
-        /// If its first value fixed it: the epoch whose rule decided.
+        /// The epoch whose rule determined the direction, if the meter's first value fixed it.
         by_rule_of: Option<Epoch>,
     },
     /// A meter's device was replaced.
     Exchanged {
         meter: AssetId,
-        /// The new baseline.
+        /// The initial reading of the new device.
         reading: Reading,
     },
     /// The role `member` was revoked: from an epoch on, an asset's rules name the root instead of this upstream.
@@ -145,7 +145,7 @@ pub enum Event {
         upstream: AssetId,
         valid_from: Epoch,
     },
-    /// Follows [`Event::RosterBooked`], in whose sums opposite errors cancel out.
+    /// The checksum of the preceding [`Event::RosterBooked`] batch. It detects errors that cancel out in the sums.
     RosterChecksum(BatchChecksum),
 }
 
@@ -160,7 +160,7 @@ impl Event {
     }
 }
 
-/// A sealing as the ledger claims it to have happened. [`crate::model::seal::close`] recomputes it.
+/// The result of a sealing, as reported by the ledger. Under rules 1, [`crate::model::seal::close`] recomputes it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Sealed {
     /// The seal's content.

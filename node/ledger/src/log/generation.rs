@@ -33,7 +33,7 @@ pub struct Recovery {
     pub cluster: ClusterId,
     /// The id of the generation that ends.
     pub parent: Digest,
-    /// Random, so that two recoveries of one backup are different generations.
+    /// A random value that makes two recoveries of one backup different generations.
     pub salt: Digest,
     /// The last log index that is kept.
     pub cut: u64,
@@ -45,7 +45,7 @@ pub struct Recovery {
     pub state: Digest,
     /// The voters of the new generation, in ascending order.
     pub members: Vec<Member>,
-    /// The admin.
+    /// The key of the signing admin.
     pub admin: PublicKey,
     /// The admin's signature over the bytes of [`Recovery::digest`].
     pub signature: Signature,
@@ -74,7 +74,7 @@ impl Recovery {
         digest("recovery", &unsigned.to_bytes())
     }
 
-    /// Whether the genesis alone shows that it is authorized: one of its admins signed it, and may act alone.
+    /// Whether the genesis alone authorizes the recovery: one of its admins signed it, and the cluster is not jointly founded.
     pub fn is_authorized(&self, genesis: &Genesis) -> bool {
         self.cluster == genesis.cluster()
             && !genesis.is_joint()
@@ -82,12 +82,12 @@ impl Recovery {
             && self.is_signed()
     }
 
-    /// Whether the key that it names signed it.
+    /// Whether `signature` is valid for the key `admin`.
     pub fn is_signed(&self) -> bool {
         self.admin.verify(&self.digest().0, &self.signature)
     }
 
-    /// The keys with a valid signature, of the one that it names and these others.
+    /// The keys among `admin` and `cosignatures` whose signatures are valid.
     pub fn signers(&self, cosignatures: &Cosignatures) -> BTreeSet<PublicKey> {
         let digest = self.digest();
         let all = cosignatures.iter().chain([(&self.admin, &self.signature)]);
@@ -105,7 +105,7 @@ impl Recovery {
     }
 }
 
-/// One recovery, as proofs show it.
+/// The summary of a recovery that proofs include.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Link {
@@ -113,7 +113,7 @@ pub struct Link {
     pub block: u64,
     /// The digest of that block's header.
     pub head: Digest,
-    /// [`Recovery::digest`].
+    /// The result of [`Recovery::digest`].
     pub recovery: Digest,
 }
 
@@ -149,7 +149,7 @@ impl Lineage {
     }
 }
 
-/// Shows which generation a block belongs to.
+/// A proof of the generation that a block belongs to.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct GenerationProof {
@@ -184,7 +184,7 @@ impl Generations {
         Lineage(before.map(Recovery::link).collect())
     }
 
-    /// Returns the `state` for the header of a new block, and remembers how to open it.
+    /// Returns the `state` for the header of a new block, and stores the running digest for its generation proof.
     pub(crate) fn commit(&mut self, index: u64, state: Digest) -> Digest {
         if !self.recoveries.is_empty() {
             self.states.insert(index, state);
@@ -192,7 +192,7 @@ impl Generations {
         self.lineage_at(index).commit(state)
     }
 
-    /// The opening of a block; `None` in generation 0.
+    /// The generation proof of a block; `None` in generation 0.
     pub(crate) fn generation_proof(&self, index: u64) -> Option<GenerationProof> {
         Some(GenerationProof {
             state: *self.states.get(&index)?,

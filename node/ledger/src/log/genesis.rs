@@ -9,21 +9,21 @@ use crate::crypto::digest::{ClusterId, digest};
 use crate::crypto::key::PublicKey;
 use serde::{Deserialize, Serialize};
 
-/// Begins a salt that names the cluster's first rules; their number follows in four bytes, big-endian.
+/// The prefix of a salt that encodes the initial rules version, which follows as a big-endian `u32`.
 const RULES_TAG: &[u8; 8] = b"gs:rules";
 
-/// Follows the rules in the salt of a jointly founded cluster.
+/// The tag after the rules version in the salt of a jointly founded cluster.
 const JOINT_TAG: &[u8; 8] = b"gs:joint";
 
-/// Follows that, if the cluster doesn't keep its log.
+/// The tag after [`JOINT_TAG`] if the cluster doesn't keep its log.
 const NO_LOG_TAG: &[u8; 4] = b"drop";
-/// Follows the rules in the salt of any other cluster that keeps its log.
+/// The tag after the rules version in the salt of a single-party cluster that keeps its log.
 const KEEP_LOG_TAG: &[u8; 8] = b"gs:audit";
 
 /// A cluster's initial configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Genesis {
-    /// Random, so that no two clusters have one id. Its first 12 bytes may name the first rules ([`Genesis::with_rules`]).
+    /// Random bytes that make the cluster's id unique. Up to 24 leading bytes encode settings; see [`Genesis::with_rules`].
     pub salt: [u8; 32],
     /// The time at which the genesis was created.
     pub created: Timestamp,
@@ -66,14 +66,14 @@ impl Genesis {
         self
     }
 
-    /// The rules under which the cluster is to be founded, if the genesis names any. What counts is the first log entry
-    /// ([`crate::Body::founding`]): a build that doesn't read this founds the cluster under rules 1.
+    /// The initial rules version, if the salt encodes one. The first log entry ([`crate::Body::founding`]) is authoritative: a build that
+    /// ignores the salt founds the cluster under rules 1.
     pub fn rules(&self) -> Option<u32> {
         let number = self.salt.strip_prefix(RULES_TAG)?.first_chunk()?;
         Some(u32::from_be_bytes(*number))
     }
 
-    /// Returns the genesis of a cluster that several parties found together under these rules. The last 12 bytes of the salt remain.
+    /// Marks the cluster as jointly founded under these rules. The last 12 bytes of the salt are unchanged.
     #[must_use]
     pub fn jointly(self, rules: u32) -> Genesis {
         let mut genesis = self.with_rules(rules);
@@ -87,7 +87,7 @@ impl Genesis {
         self.salt.starts_with(RULES_TAG) && self.salt[12..20] == *JOINT_TAG
     }
 
-    /// Returns the genesis of a cluster that keeps its whole log for audits, or doesn't. It must name its rules already.
+    /// Sets whether the cluster keeps its whole log for audits. Call it after [`Genesis::with_rules`] or [`Genesis::jointly`].
     #[must_use]
     pub fn keeping_log(mut self, keep: bool) -> Genesis {
         match (self.is_joint(), keep) {

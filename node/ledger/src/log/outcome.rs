@@ -60,7 +60,7 @@ pub enum Outcome {
         index: u64,
         seal: SealRef,
     },
-    /// An epoch was sealed as far as it could be.
+    /// An epoch was sealed, except for the assets in `held`.
     EpochSealed {
         /// The log index, which is also the block's index if any seal was made.
         index: u64,
@@ -229,7 +229,7 @@ impl From<Refusal> for Outcome {
 pub struct Missing {
     /// Assets whose operators have yet to sign, in id order; an outcome lists at most [`Missing::LISTED`].
     pub parties: Vec<AssetId>,
-    /// This many more admins would suffice instead; 0 if admins can't complete the action.
+    /// The number of further admin signatures that would suffice instead; 0 if admins can't complete the action.
     pub admins: u32,
 }
 

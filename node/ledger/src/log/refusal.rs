@@ -212,7 +212,7 @@ pub enum Refusal {
     /// The action requires a later rules version.
     #[error("this needs rules {needed}; an admin adopts them with `cluster.adoptRules`")]
     RulesTooOld { needed: u32 },
-    /// The allocation rejected the epoch's terms. No accepted action leads there, so the ledger is damaged and nodes raise an alarm.
+    /// The allocation rejected the epoch's terms. No valid action causes this, so the ledger is damaged and nodes raise an alarm.
     #[error("the allocation of epoch {epoch} failed, so nothing was sealed: {fault}")]
     DealFailed {
         epoch: Epoch,
@@ -235,7 +235,7 @@ pub enum Refusal {
         role.grantors()
     )]
     MissingRole { role: Role, scope: Scope },
-    /// The signer operates neither side of a contract. It doesn't name the sides, which are not the signer's business.
+    /// The signer operates neither side of a contract. The sides are not disclosed.
     #[error(
         "this needs the role `operator` on a party of contract `{contract}`; the admins can grant it with `access.grant`"
     )]
@@ -249,7 +249,7 @@ pub enum Refusal {
         /// The side that the signer doesn't operate.
         other: AssetId,
     },
-    /// A confirmation names other terms than the contract's.
+    /// The digest in a confirmation doesn't match the contract's terms.
     #[error("these are not the terms of contract `{contract}`; read them again with `contract.get`")]
     TermsDiffer { contract: ContractId },
     /// The signer's key was revoked.
@@ -280,7 +280,7 @@ pub enum Refusal {
         "a key may have 256 pending actions with 16 MiB in all; withdraw some, or wait for the other signatures"
     )]
     TooManyPending {},
-    /// An endorsement is not true.
+    /// The endorsed admins are not the current ones, or the voters are neither the current ones nor those of any block.
     #[error("these voters are not in force and never were at a block, or these are not the current admins")]
     NotInForce {},
     /// A proposal can no longer be confirmed.
@@ -298,7 +298,7 @@ pub enum Refusal {
         "contract `{contract}` is too large to seal; lower its `energy` or `price`. Per epoch, it may be worth 2^52 millionths; your firm contracts together may have that value and 2^40 Wh, and the as-available ones among your assets 2^50 Wh"
     )]
     ContractTooLarge { contract: ContractId },
-    /// There is no register to replace.
+    /// A meter's device can't be exchanged before its first reading.
     #[error("`{meter}` has no reading yet; send its first one with `metering.updateReading`")]
     NoReading { meter: AssetId },
     /// An exchange is dated before the last reading, or in the future.
@@ -483,7 +483,7 @@ impl Refusal {
         }
     }
 
-    /// The refusal of a batch whose item at this position was refused for this reason.
+    /// Wraps this refusal as that of the batch item at index `item`.
     pub(crate) fn of_item(self, item: u32) -> Refusal {
         let refusal = Arc::new(self);
         Refusal::InBatch { item, refusal }

@@ -85,7 +85,7 @@ pub fn quorum(n: usize) -> usize {
 /// ([`Voters`]).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Members {
-    /// Nodes that joined after the genesis, with the address at which their peers reach them.
+    /// The nodes that joined after the genesis, with the address at which their peers reach them.
     pub joined: BTreeMap<NodeId, String>,
     /// Nodes that should vote.
     pub voters: BTreeSet<NodeId>,
@@ -105,9 +105,9 @@ canonical_struct!(Members {
 pub struct Member {
     /// The node's id.
     pub node: NodeId,
-    /// The key it signs blocks with.
+    /// The node's block signing key.
     pub key: PublicKey,
-    /// The address at which its peers reach it.
+    /// The node's peer address.
     pub peer: String,
 }
 

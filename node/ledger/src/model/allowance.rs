@@ -39,11 +39,11 @@ impl Sums {
 pub struct Allowance {
     /// The meter.
     pub meter: AssetId,
-    /// The first epoch.
+    /// The first epoch covered.
     pub first: Epoch,
-    /// The last epoch.
+    /// The last epoch covered, inclusive.
     pub last: Epoch,
-    /// The number of totals.
+    /// The maximum number of totals.
     pub count: u64,
     /// The replaced sums, as stated by the metering party. The ledger doesn't check them, because the epochs may be archived.
     pub old: Sums,
@@ -61,7 +61,7 @@ canonical_struct!(Allowance {
 });
 
 impl Allowance {
-    /// An allowance for no totals yet.
+    /// Creates an allowance that covers no totals yet.
     pub fn empty(meter: AssetId, epoch: Epoch) -> Allowance {
         Allowance {
             meter,
@@ -73,7 +73,7 @@ impl Allowance {
         }
     }
 
-    /// Extends it by a total that changes from `old` to `new`. Negative ones are fed in.
+    /// Extends the allowance by a total that changes from `old` to `new` watt-hours. Negative values are feed-in.
     pub fn include(&mut self, epoch: Epoch, old: i64, new: i64) {
         (self.first, self.last) = (self.first.min(epoch), self.last.max(epoch));
         self.count += 1;
@@ -81,7 +81,7 @@ impl Allowance {
         self.new.include(new);
     }
 
-    /// Deducts a total; `None` if too little is left.
+    /// Deducts a total of `drawn` watt-hours. Returns `None` if it exceeds the remaining allowance.
     pub(crate) fn spend(&mut self, drawn: i64) -> Option<()> {
         self.count = self.count.checked_sub(1)?;
         let left = self.new.side(drawn);

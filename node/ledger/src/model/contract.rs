@@ -115,7 +115,7 @@ string_enum!(
 /// A share of 100%, in millionths.
 pub const WHOLE_SHARE: u32 = 1_000_000;
 
-/// Under rules 3, asks for the priority behind all contracts that a new one could compete with.
+/// Under rules 3: the sentinel priority that ranks a new contract after all contracts that it could compete with.
 pub const LAST_PRIORITY: i64 = i64::MAX;
 
 /// The agreed terms of a contract.
@@ -326,7 +326,7 @@ impl Record {
         self.served_within(epoch.get()..EPOCHS).next().is_some()
     }
 
-    /// The parts of a range of epochs in which it is served.
+    /// The parts of a range of epochs in which the contract is served.
     pub fn served_within(&self, epochs: Range<u64>) -> impl Iterator<Item = Range<u64>> {
         let valid = self.contract.terms.validity();
         let (first, end) = (epochs.start.max(valid.start), epochs.end.min(valid.end));
@@ -342,13 +342,13 @@ impl Record {
         active.map(|(_, (first, end))| first..end)
     }
 
-    /// The epochs of its validity that a change from this epoch on, or for all epochs, applies to.
+    /// The valid epochs from `epoch` on, or all valid epochs if it is `None`.
     pub(crate) fn valid_since(&self, epoch: Option<Epoch>) -> Range<u64> {
         let valid = self.contract.terms.validity();
         valid.start.max(epoch.unwrap_or_default().get())..valid.end
     }
 
-    /// The epoch after the last one of `from..before` in which it is served.
+    /// The epoch after the last one of `from..before` in which the contract is served.
     pub(crate) fn served_until(&self, from: Epoch, before: Epoch) -> Option<Epoch> {
         Epoch::new(self.served_within(from.get()..before.get()).last()?.end).ok()
     }

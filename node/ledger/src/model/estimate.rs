@@ -1,8 +1,8 @@
-//! Which of a meter's values are estimates. This is a convention among clients and has no effect on seals.
+//! Tracks which of a meter's values are estimates. This is a convention among clients and has no effect on seals.
 //!
-//! An estimate is booked under its usual label, so that any client can correct it. A *mark* follows it: a total of 0 labelled
-//! `estimated#1 LABEL`. The value is an estimate while it is what it was at that mark, and until a mark `measured#2 LABEL`. Marks are
-//! numbered because the ledger books a 0 only once per label.
+//! An estimate is booked under its usual label, so that any client can correct it. A *mark* follows it: a total of 0 labelled `estimated#1
+//! LABEL`. The value is an estimate while it is unchanged since that mark, and until a mark `measured#2 LABEL`. Marks are numbered because
+//! the ledger books a 0 only once per label.
 
 use crate::model::asset::AssetId;
 use crate::model::statement::Statement;
@@ -33,7 +33,7 @@ impl Estimates {
         estimates
     }
 
-    /// Takes the meter's next metered statement. `drawn` is negative if it leaves the meter.
+    /// Adds the meter's next metered statement. `drawn` is in watt-hours, negative for feed-in.
     pub fn add(&mut self, label: &str, drawn: i64) {
         if let Some((is_estimate, number, of)) = parse(label).filter(|_| drawn == 0) {
             self.last_number = self.last_number.max(number);
@@ -75,12 +75,12 @@ impl Estimates {
     }
 }
 
-/// Whether a statement with this label and energy is a mark, and so no value.
+/// Whether a statement with this label and energy is a mark rather than a value.
 pub fn is_mark(label: &str, energy: i64) -> bool {
     energy == 0 && parse(label).is_some()
 }
 
-/// Whether a mark says `estimated`, its number, and the label that it is about.
+/// Parses a mark into whether it is `estimated`, its number and its label.
 fn parse(mark: &str) -> Option<(bool, u32, &str)> {
     let estimated = mark.strip_prefix(ESTIMATED);
     let (number, label) = estimated

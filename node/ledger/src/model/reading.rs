@@ -32,7 +32,7 @@ impl MeterDirection {
         MeterDirection::of_rule([false, fed_in])
     }
 
-    /// That of a rule, by whether it has a `from` and a `to`.
+    /// The direction implied by a rule, given whether it has a `from` and a `to`.
     pub fn of_rule([from, to]: [bool; 2]) -> MeterDirection {
         MeterDirection {
             readings: to && !from,
@@ -40,7 +40,7 @@ impl MeterDirection {
         }
     }
 
-    /// A rule that has this direction, in the same form.
+    /// Whether a rule with this direction has a `from` and a `to`.
     pub fn as_rule(self) -> [bool; 2] {
         [!self.readings, self.positive_settlements]
     }
@@ -56,13 +56,13 @@ impl MeterDirection {
 pub struct Reading {
     /// The time of the reading.
     pub time: Timestamp,
-    /// The meter reading.
+    /// The meter reading, in watt-hours.
     pub reading: Wh,
-    /// The day-tariff energy since the first reading.
+    /// The day-tariff energy since the first reading, in watt-hours.
     pub by_day: Wh,
-    /// The night-tariff energy since the first reading.
+    /// The night-tariff energy since the first reading, in watt-hours.
     pub by_night: Wh,
-    /// The energy since the previous reading.
+    /// The energy since the previous reading, in watt-hours.
     pub consumption: Wh,
     /// The CO2 of `consumption`, in grams.
     pub co2eq: GramsCo2,

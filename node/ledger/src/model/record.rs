@@ -67,9 +67,9 @@ impl Canonical for Content {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Document {
-    /// 1 to 256 bytes.
+    /// The document's name, 1 to 256 bytes long.
     pub name: String,
-    /// Counts from 1 for each name.
+    /// The version, starting at 1 for each name.
     pub version: u32,
     /// This version replaces earlier versions in the billing periods that end with this epoch or later.
     pub valid_from: Epoch,
@@ -85,7 +85,7 @@ canonical_struct!(Document {
 });
 
 impl Document {
-    /// A document with these fields.
+    /// Creates a version of a document.
     pub fn new(name: &str, version: u32, valid_from: Epoch, content: Vec<u8>) -> Document {
         Document {
             name: name.to_owned(),
@@ -96,12 +96,12 @@ impl Document {
     }
 }
 
-/// A billing run. `C` is its content, or the digest of that.
+/// A billing run. `C` is its content or the content's digest.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Run<C = Content> {
-    /// Counts from 1.
+    /// The run's sequence number, starting at 1.
     pub number: u32,
     /// The [digest](Run::digest) of its predecessor; zeros for the first run.
     pub previous: Digest,
@@ -109,7 +109,7 @@ pub struct Run<C = Content> {
     pub first: Epoch,
     /// The last epoch of the billing period.
     pub last: Epoch,
-    /// The last log entry that it takes into account.
+    /// The index of the last log entry that the run takes into account.
     pub entry: u64,
     /// The Merkle root of its invoices.
     pub root: Digest,
@@ -140,7 +140,7 @@ canonical_struct!(RunHeader {
 });
 
 impl Run {
-    /// The run that follows `previous`, for the period from `first` to `last`.
+    /// Creates the run that follows `previous`, for the period from `first` to `last`.
     pub fn after(
         previous: Option<&Run>,
         (first, last): (Epoch, Epoch),
@@ -159,7 +159,7 @@ impl Run {
         }
     }
 
-    /// This run with only the digest of its content.
+    /// The run's header, in which the content is replaced by its digest.
     pub fn header(&self) -> RunHeader {
         Run {
             number: self.number,
@@ -172,7 +172,7 @@ impl Run {
         }
     }
 
-    /// The digest of its header.
+    /// The digest of the run's header.
     pub fn digest(&self) -> Digest {
         digest("run", &self.header().to_bytes())
     }

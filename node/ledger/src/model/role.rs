@@ -7,15 +7,15 @@ use crate::crypto::key::PublicKey;
 string_enum!(
     /// A set of rights on the assets of a [`Scope`].
     Role: "role" {
-        /// Creates assets, sets their rules and merit order, makes their contracts, seals their ended epochs and reads them.
+        /// May create and read assets, set their rules and merit order, make their contracts and seal their ended epochs.
         Operator = "operator",
-        /// Books their values and reads these.
+        /// May book and read the assets' meter values.
         Metering = "metering",
-        /// Names them as an upstream.
+        /// May use the assets as upstreams.
         Member = "member",
-        /// Reads them.
+        /// May read the assets.
         Reader = "reader",
-        /// Reads them to audit them.
+        /// May read the assets for auditing.
         Auditor = "auditor",
     }
 );
@@ -35,7 +35,7 @@ impl Role {
     }
 }
 
-/// The assets that a grant applies to. It goes by name, never by the hierarchy of upstreams, which operators can change.
+/// The assets that a grant applies to. It matches by id, never by the hierarchy of upstreams, which operators can change.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[allow(missing_docs, reason = "self-explanatory fields")]
 pub enum Scope {

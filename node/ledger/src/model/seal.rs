@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 pub struct Served {
     /// The contract's id.
     pub contract: ContractId,
-    /// The energy booked.
+    /// The energy booked, in watt-hours.
     pub energy: Wh,
     /// Under rules 2: the contract's total in the epoch, whereas `energy` is the amount booked since the previous version.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -62,9 +62,9 @@ pub struct Seal {
     /// Under rules 2: the position of all statements up to the watermark.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub standing: Option<Wh>,
-    /// The incoming energy up to the watermark, including own consumption.
+    /// The incoming energy in watt-hours up to the watermark, including own consumption.
     pub energy_in: Wh,
-    /// The outgoing energy up to the watermark, including own production.
+    /// The outgoing energy in watt-hours up to the watermark, including own production.
     pub energy_out: Wh,
     /// The incoming CO2, in grams.
     pub co2_in: GramsCo2,
@@ -202,7 +202,7 @@ pub struct Turn {
     pub contract: ContractId,
     /// The partner's state at this turn, including all earlier bookings.
     pub partner: PartnerView,
-    /// The energy allocated to the contract.
+    /// The energy allocated to the contract, in watt-hours.
     pub taken: Wh,
     /// The reason, if nothing was booked.
     pub reason: Option<Reason>,

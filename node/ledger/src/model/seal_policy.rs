@@ -5,14 +5,14 @@ use crate::base::units::Epoch;
 
 const HOUR_MS: u64 = 60 * 60 * 1000;
 
-/// A sealing policy, as it stands in the log.
+/// A sealing policy, as recorded in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SealPolicy {
     /// Whether nodes seal due epochs.
     pub auto: bool,
-    /// An epoch is due this many epochs after its end.
+    /// The number of epochs between an epoch's end and the time at which it is due for sealing.
     pub grace_epochs: u64,
-    /// Values older than this many epochs need the consent of the meter's counterparties.
+    /// The correction window, in epochs. Older values need the consent of the meter's counterparties.
     pub correction_epochs: u64,
 }
 

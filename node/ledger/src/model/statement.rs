@@ -15,7 +15,7 @@ name!(
 
 /// The label of a residual.
 pub const LABEL_RESIDUAL: &str = ".end";
-/// The label of a residual that undoes what the asset's own meter moved.
+/// The label of a residual that offsets the asset's own metered flow.
 pub const LABEL_NET: &str = ".net";
 /// The label of a contract's two statements.
 pub const LABEL_CONTRACT: &str = ".ppa";
@@ -100,7 +100,7 @@ pub enum Kind {
     Contract {
         /// The contract's id.
         contract: ContractId,
-        /// The monetary value.
+        /// The monetary value, in millionths of the currency.
         value: MicroCurrency,
     },
     /// A trade's energy booked between the owner and its upstream, without value (step 5 of sealing).
@@ -121,7 +121,7 @@ pub struct Statement {
     pub to: AssetId,
     /// The epoch to which the statement belongs.
     pub epoch: Epoch,
-    /// The energy; never negative.
+    /// The energy, in watt-hours; never negative.
     pub energy: Wh,
     /// The CO2 of the energy in grams, signed.
     pub co2eq: GramsCo2,

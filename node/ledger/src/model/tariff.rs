@@ -45,7 +45,7 @@ pub(crate) fn at(time: u64) -> (usize, u64) {
     }
 }
 
-/// The CO2 of energy drawn from the grid.
+/// The CO2 of `energy` watt-hours drawn from the grid, in grams.
 pub fn co2(energy: i128) -> i128 {
     round_div(energy * INTENSITY, 1000).unwrap_or(0)
 }

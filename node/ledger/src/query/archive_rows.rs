@@ -20,7 +20,7 @@ impl Ledger {
         Some(ArchivedEpoch::new(epoch, Arc::clone(book)))
     }
 
-    /// The last entry that booked or sealed anything in an epoch, or 0. `None` if only its archive files tell.
+    /// The index of the last entry that booked or sealed in an epoch, or 0. `None` if that requires reading the archive.
     pub fn last_change(&self, epoch: Epoch) -> Option<u64> {
         let Some(archived) = self.archive.epochs.get(&epoch) else {
             return Some(self.epochs.get(&epoch).map_or(0, |book| {
@@ -52,7 +52,7 @@ impl Ledger {
     }
 }
 
-/// The digests of a block's seals out of an epoch's [`rest`](crate::state::archive::ArchivedEpoch::rest). It has them if the block
+/// Reads a block's seal digests from an epoch's [`rest`](crate::state::archive::ArchivedEpoch::rest), which contains them only if the block
 /// also has seals of other epochs.
 pub fn shared_leaves(rest: &[u8], block: u64) -> Option<Vec<Digest>> {
     let mut from = Decoder::new(rest);

@@ -149,10 +149,10 @@ pub enum VerifyError {
     },
 }
 
-/// Verifies a proof against the verifier's own list of node keys: pure, offline.
+/// Verifies a proof against the verifier's own list of node keys. Performs no I/O.
 ///
 /// # Errors
-/// [`VerifyError`] says which part fails, the first in the order content, path, chain, payload, voters, signatures, quorum.
+/// Returns the first [`VerifyError`], checking in the order content, path, chain, payload, voters, signatures, quorum.
 pub fn verify(proof: &Proof, trusted: &[(NodeId, PublicKey)]) -> Result<Verdict, VerifyError> {
     let digest = proof.seal.digest();
     let root = proof.header.root;

@@ -31,7 +31,7 @@ pub enum Subject {
 pub enum Conflict {
     /// Two proofs of one generation differ, or two generations continue the same one.
     Contradiction {
-        /// The two proofs.
+        /// The indices of the two proofs.
         proofs: [usize; 2],
         /// The subject of the conflict.
         subject: Subject,
@@ -40,11 +40,11 @@ pub enum Conflict {
     },
     /// A proof's block is after the cut of a recovery that another proof shows.
     Abandoned {
-        /// The abandoned proof.
+        /// The index of the abandoned proof.
         proof: usize,
-        /// A proof of the later generation.
+        /// The index of a proof of the later generation.
         later: usize,
-        /// The last block that the recovery kept.
+        /// The index of the last block that the recovery kept.
         last_kept: u64,
     },
 }

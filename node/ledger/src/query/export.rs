@@ -74,7 +74,7 @@ impl Ledger {
 }
 
 impl Export {
-    /// Moves each epoch that has seals into an export of its own, like that of [`Ledger::export_epoch`], to be read later or never.
+    /// Moves each epoch that has seals into an export of its own, like that of [`Ledger::export_epoch`], so that it can be read on demand.
     pub fn split_off_sealed(&mut self) -> Vec<(Epoch, Export)> {
         let sealed = self.books.extract_if(.., |(_, book)| book.sealed > 0);
         let export = |(epoch, book)| {
@@ -93,10 +93,10 @@ impl Export {
         sealed.map(export).collect()
     }
 
-    /// The events: which rules are in force, assets, rosters, rules and audit rules, then contracts with what they booked, then, epoch by
-    /// epoch, the sealed parts of journals and approvals by asset, and what is open in booking order. Sealed statements are not repeated
-    /// where closing doesn't look back: a journal's image carries their balance and frontier. The root's journals are left out: it is never
-    /// sealed and nobody's partner.
+    /// Yields the rules version, assets, rosters, balancing and audit rules, and contracts with their bookings. Then, for each epoch, it
+    /// yields the journal images and approvals by asset, and the open statements in booking order. Under rules 1, sealed statements are
+    /// omitted, because a journal's image carries their balance and frontier. The root's journals are omitted too, because the root is
+    /// never sealed and is never a contract partner.
     pub fn events(&self) -> impl Iterator<Item = Event> + '_ {
         let named = || self.named();
         let added = named().map(|record| Event::AssetAdded {

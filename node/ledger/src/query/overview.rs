@@ -169,7 +169,7 @@ impl Ledger {
         (delivered.into_iter().map(name).collect(), count)
     }
 
-    /// The energy that an asset's subtree received and delivered in an epoch, netted per counterparty.
+    /// The watt-hours that an asset's subtree received and delivered in an epoch, netted per counterparty.
     pub fn exchanged(&self, epoch: Epoch, asset: &AssetId) -> (i128, i128) {
         let journal = self
             .assets

@@ -389,8 +389,7 @@ impl Ledger {
         assets
     }
 
-    /// Whether an asset has statements past its watermark in an epoch that is in memory. (In those that are not, only the
-    /// root has.)
+    /// Whether an asset has statements past its watermark in an epoch that is in memory. In archived epochs only the root does.
     pub fn is_open(&self, asset: &AssetId, epoch: Epoch) -> bool {
         let handle = self.assets.handle(asset.as_str());
         handle.is_some_and(|handle| self.has_open(handle, epoch))

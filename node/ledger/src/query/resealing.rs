@@ -1,4 +1,4 @@
-//! Which epochs may need a seal, without reading the archive. A [dry run](crate::DryRun) decides whether one does.
+//! Finds the epochs that may need a seal, without reading the archive. A [dry run](crate::DryRun) decides whether one does.
 
 use crate::base::epoch_set::{EpochSet, only};
 use crate::base::units::{EPOCHS, Epoch};
@@ -22,9 +22,9 @@ impl Ledger {
         records.any(|record| record.contract.terms.energy_total.is_some())
     }
 
-    /// Returns a test for epochs in which sealing would certainly change nothing. It needs no archived data.
+    /// Returns a predicate for epochs in which sealing would certainly change nothing. It needs no archived data.
     ///
-    /// The test may miss such epochs, as after a restart under rules 2.
+    /// The predicate may miss such epochs, for example after a restart under rules 2.
     pub fn up_to_date(&self) -> impl Fn(Epoch) -> bool {
         let is_known = self.in_force.rules != Rules::One && !self.has_lifetime_caps();
         move |epoch| is_known && self.seal_progress.complete.contains(epoch) && !self.has_unsealed(epoch)
@@ -36,7 +36,7 @@ impl Ledger {
         book.is_some_and(|book| book.open.len() > usize::from(book.open.contains(ROOT_HANDLE)))
     }
 
-    /// Whether this asset has such statements.
+    /// Whether the asset has statements in the epoch that no seal covers.
     pub fn is_unsealed(&self, asset: &AssetId, epoch: Epoch) -> bool {
         let asset = self.assets.handle(asset.as_str());
         asset.is_some_and(|asset| self.has_open(asset, epoch))
@@ -49,7 +49,7 @@ impl Ledger {
         epochs.flat_map(|(epoch, held)| held.iter().map(|(asset, code)| (*epoch, asset, *code)))
     }
 
-    /// Whether the epoch has such an asset.
+    /// Whether the epoch has any [held assets](Ledger::held_assets).
     pub fn is_held(&self, epoch: Epoch) -> bool {
         self.seal_progress.held.contains_key(&epoch)
     }
@@ -78,7 +78,7 @@ impl Ledger {
         self.seal_progress.restored.contains(epoch) && !self.has_unsealed(epoch)
     }
 
-    /// Whether an entry after this one may have changed any terms or audit rules.
+    /// Whether an entry after `index` may have changed any terms or audit rules.
     pub fn terms_changed_after(&self, index: u64) -> bool {
         self.seal_progress.terms_index > index
     }
@@ -86,8 +86,8 @@ impl Ledger {
     /// The epochs of a range without any statement in which a firm contract awaits its seal, ascending. With `side`, only that asset's
     /// contracts count.
     ///
-    /// A contract without a start is valid since 1970. It counts only after an epoch, since the founding, in which its owner has
-    /// statements; without `side` also in the range's last epoch, which gives the owner its first ones.
+    /// A contract without a start is valid since 1970. It counts only in gaps since the founding that follow an epoch in which its owner
+    /// has statements. Without `side`, it also counts in the range's last epoch, whose seal gives the owner its first statements.
     pub fn firm_epochs(
         &self,
         epochs: Range<u64>,
@@ -155,7 +155,7 @@ impl Ledger {
         genesis.map_or(0, |genesis| genesis.created.get() / genesis.epoch_ms.max(1))
     }
 
-    /// Whether a contract has a start from which every epoch can be sealed.
+    /// Whether a contract has an explicit start and at most [`MOST_BEFORE_FOUNDING`] epochs before the founding.
     fn has_start(&self, record: &Record) -> bool {
         let Range { start, end } = record.contract.terms.validity();
         start > 0 && end.min(self.founding_epoch()) <= start + MOST_BEFORE_FOUNDING
@@ -180,7 +180,7 @@ impl Ledger {
         archived.chain(self.epochs.range(bounds(&range)).map(|(epoch, _)| *epoch))
     }
 
-    /// Each epoch of a range that empty ones follow, and the end of those.
+    /// The gaps in a range, each as the booked epoch before it and its exclusive end.
     fn gaps(&self, range: Range<u64>) -> Vec<(Epoch, u64)> {
         let mut booked: Vec<Epoch> = self.booked_epochs(range.clone()).collect();
         booked.sort();

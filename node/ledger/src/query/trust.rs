@@ -24,7 +24,7 @@ pub struct Links {
     pub recoveries: Vec<Recovery>,
 }
 
-/// The link at this position, from 0, is invalid.
+/// An invalid link, with its zero-based index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LinkError {
     /// The endorsement has the wrong action, or its signature is invalid.
@@ -35,7 +35,7 @@ pub enum LinkError {
     Recovery(usize),
 }
 
-/// The trusted sets.
+/// The trusted sets of voters and admins.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Trust {
     voters: BTreeSet<Vec<Voter>>,
@@ -69,7 +69,7 @@ fn is_quorum(voters: &[Voter], signers: &Keys) -> bool {
 }
 
 impl Trust {
-    /// Follows the links, in any order, as far as they lead.
+    /// Computes the trusted sets by following the links from the genesis. The links may be in any order.
     ///
     /// # Errors
     /// Returns the first invalid link. A valid link that leads nowhere is not an error.

@@ -1,4 +1,4 @@
-//! Who may do what: admins, gateways and grants, the actions that await signatures, and both sides' signatures of contracts.
+//! Access control: admins, gateways and grants, the actions that await signatures, and both sides' signatures of contracts.
 
 use crate::base::canonical::{Canonical, canonical_struct};
 use crate::base::units::Timestamp;
@@ -67,7 +67,7 @@ impl Access {
         &self.admins
     }
 
-    /// How many admins must sign an admin action.
+    /// The number of admin signatures that an admin action requires.
     pub fn threshold(&self) -> usize {
         match self.joint {
             true => self.admins.len() / 2 + 1,
@@ -100,7 +100,7 @@ impl Access {
         self.agreements.get(contract).map(|agreement| &**agreement)
     }
 
-    /// All such contracts, in id order.
+    /// The signatures of all proposed contracts, confirmed or not, in id order.
     pub fn agreements(&self) -> impl Iterator<Item = (&ContractId, &Agreement)> {
         self.agreements.iter().map(|(id, agreement)| (id, &**agreement))
     }
@@ -167,7 +167,7 @@ pub struct Pending {
     pub(crate) action: Arc<Action>,
     pub(crate) bytes: u64,
     pub(crate) expires: Timestamp,
-    /// The rest of each signer's envelope.
+    /// Each signer's nonce, expiry and signature.
     pub(crate) signatures: BTreeMap<PublicKey, ((Nonce, Timestamp), Signature)>,
 }
 
@@ -194,7 +194,7 @@ impl Pending {
         &self.action
     }
 
-    /// The last moment at which a signature counts towards it.
+    /// The last time at which the action accepts signatures.
     pub fn expires(&self) -> Timestamp {
         self.expires
     }
@@ -204,7 +204,7 @@ impl Pending {
         self.signatures.keys()
     }
 
-    /// The envelope in which a key signed it. That of an [`Action::Cosign`] verifies only with that action in its place.
+    /// Rebuilds a signer's envelope. A cosigner's envelope verifies only if its action is replaced by the [`Action::Cosign`].
     pub fn envelope(&self, signer: &PublicKey) -> Option<Envelope> {
         let ((nonce, not_after), signature) = *self.signatures.get(signer)?;
         Some(Envelope {
@@ -224,9 +224,9 @@ pub struct Agreement {
     pub notice: u64,
     /// The side that has to confirm.
     pub offered_to: AssetId,
-    /// The [`Action::ProposeContract`].
+    /// The envelope with the [`Action::ProposeContract`].
     pub proposal: Envelope,
-    /// The [`Action::ConfirmContract`], once it has taken effect.
+    /// The envelope with the [`Action::ConfirmContract`], once it has taken effect.
     pub confirmation: Option<Envelope>,
 }
 

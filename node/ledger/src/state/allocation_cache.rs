@@ -17,7 +17,7 @@ pub(crate) struct EpochAllocation {
     /// The contracts' numbers, ascending, and their owners.
     pub(crate) contracts: Vec<(u32, Handle)>,
     pub(crate) parts: IncrementalAllocation,
-    /// The places in the columns of all assets that are connected to a contract.
+    /// The column indices of all assets that are connected to a contract.
     pub(crate) places: RadixMap<u32>,
 }
 
@@ -62,13 +62,13 @@ impl EpochAllocation {
 /// Cached allocations. They are derived data, so snapshots omit them.
 #[derive(Debug, Default)]
 pub(crate) struct AllocationCache {
-    /// The last one computed. It is updated when values change, and dropped when terms do.
+    /// The most recent allocation. It is updated when values change, and dropped when terms do.
     pub(crate) newest: Option<(Epoch, Arc<EpochAllocation>)>,
-    /// That of the epoch which is [being prepared](crate::Ledger::next_preparation) for sealing.
+    /// The allocation of the epoch that is [being prepared](crate::Ledger::next_preparation) for sealing.
     pub(crate) prepared: Option<(Epoch, EpochAllocation)>,
-    /// Values booked since terms changed, or a preparation began or was used. They pay for the next one.
+    /// The work budget for the next preparation: the values booked since terms changed, or a preparation began or was used.
     pub(crate) credit: usize,
-    /// The components of the last one computed, for epochs with the same terms.
+    /// The components of the most recent allocation, for epochs with the same terms.
     pub(crate) components: Arc<Components>,
     /// Each contract's delivery at its owner's last seal, for epochs that needed no further adjustment then.
     pub(crate) settled: BTreeMap<Epoch, Vec<(u32, Delivered)>>,
@@ -110,7 +110,7 @@ impl AllocationCache {
         }
     }
 
-    /// An asset was sealed, so its contracts are at their targets.
+    /// Records that an asset was sealed, so its contracts are at their targets.
     pub(crate) fn closed(&mut self, epoch: Epoch, contracts: &[(u32, Delivered)]) {
         let Some(settled) = self.settled.get_mut(&epoch) else {
             return;
@@ -122,7 +122,7 @@ impl AllocationCache {
         }
     }
 
-    /// No asset needs an adjustment in this epoch.
+    /// Records that no asset needs an adjustment in this epoch.
     pub(crate) fn settle(&mut self, epoch: Epoch, allocation: &EpochAllocation) {
         self.settled.insert(epoch, allocation.delivered().collect());
     }

@@ -124,7 +124,7 @@ impl NonceTable {
 #[derive(Debug)]
 pub(crate) struct CapturedNonces {
     bytes: Vec<u8>,
-    /// Each with the offset in `bytes` at which it belongs.
+    /// The outcomes still to be encoded, each with its offset in `bytes`.
     deferred: Vec<(usize, StoredOutcome)>,
 }
 

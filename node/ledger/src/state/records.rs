@@ -4,7 +4,7 @@ use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical
 use crate::base::units::{Epoch, Timestamp};
 use crate::model::record::{Document, Record, Run, Signatures};
 
-/// When a record was added.
+/// The log index and time at which a record was added.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Recorded {

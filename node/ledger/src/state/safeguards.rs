@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 /// The remainder and expiry of each allowance, by meter and first epoch.
 pub(crate) type Allowances = BTreeMap<(AssetId, Epoch), (Allowance, Timestamp)>;
 
-/// This state stays empty under older rules.
+/// The safeguards' state, which is empty before rules 3.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Safeguards {
     /// The last moment at which each proposal can be confirmed. One that is missing has lapsed.
@@ -23,7 +23,7 @@ pub(crate) struct Safeguards {
     pub(crate) deferred: BTreeMap<Digest, Epoch>,
     /// The meters whose direction no longer follows their rule.
     pub(crate) directions: BTreeMap<Handle, MeterDirection>,
-    /// Expired ones stay until the next one is added.
+    /// The allowances. Expired ones are removed when the next one is added.
     pub(crate) allowances: Allowances,
 }
 

@@ -1,6 +1,6 @@
 //! Tracks the epochs whose seals match their terms, and the assets that could not be sealed. No outcome depends on this.
 //!
-//! Bookings aren't tracked: they leave a journal open, and sealing that journal is.
+//! Bookings aren't tracked: they leave a journal open, and only the sealing of that journal is recorded.
 
 use crate::base::epoch_set::{EpochSet, only};
 use crate::base::units::{EPOCHS, Epoch};
@@ -13,34 +13,34 @@ use std::ops::Range;
 /// The maximum number of held assets that are remembered per epoch.
 const MOST_HELD: usize = 16;
 
-/// Only `complete` follows from the log alone. The other fields are local to this process.
+/// The sealing progress. Only `complete` follows from the log alone. The other fields are local to this process.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SealProgress {
-    /// Sealed as a whole under their present terms, with nothing held.
+    /// The epochs that were sealed as a whole under their current terms, with no asset held.
     pub(crate) complete: EpochSet,
-    /// A dry run found nothing to seal.
+    /// The epochs in which a dry run found nothing to seal.
     pub(crate) checked: EpochSet,
-    /// No change of terms has reached these since the ledger was restored from a snapshot.
+    /// The epochs whose terms and seals are unchanged since the ledger was restored from a snapshot.
     pub(crate) restored: EpochSet,
-    /// No entry after this one has changed terms or audit rules.
+    /// The log index after which no entry has changed terms or audit rules.
     pub(crate) terms_index: u64,
     /// The assets left open by the last attempt to seal each epoch, with the refusal codes.
     pub(crate) held: BTreeMap<Epoch, BTreeMap<AssetId, &'static str>>,
 }
 
 impl SealProgress {
-    /// The ledger was restored from the snapshot at this entry.
+    /// Records that the ledger was restored from the snapshot at `index`.
     pub(crate) fn restored_at(&mut self, index: u64) {
         (self.restored, self.terms_index) = ((0..EPOCHS).into(), index);
     }
 
-    /// Snapshots of earlier rules lack `complete`, so nodes agree on it only from the adoption on.
+    /// Moves `complete` to `checked`. Snapshots of earlier rules lack it, so nodes agree on it only from the adoption on.
     pub(crate) fn rules_adopted(&mut self) {
         let complete = std::mem::take(&mut self.complete);
         complete.ranges().for_each(|range| self.checked.insert(range));
     }
 
-    /// The entry at `index` changed the terms of these epochs.
+    /// Records that the entry at `index` changed the terms of these epochs.
     pub(crate) fn terms_changed(&mut self, index: u64, epochs: Range<u64>) {
         self.terms_index = index;
         self.invalidate(epochs);
@@ -52,7 +52,7 @@ impl SealProgress {
         }
     }
 
-    /// Some assets of an epoch were sealed, except the `held` ones. Their values may have changed what others' contracts deliver.
+    /// Records that part of an epoch was sealed, except the `held` assets. This may change other contracts' deliveries.
     pub(crate) fn sealed_part(&mut self, epoch: Epoch, is_in_part: impl Fn(&AssetId) -> bool, held: &[Held]) {
         self.invalidate(only(epoch));
         let mut known = self.held.remove(&epoch).unwrap_or_default();
@@ -68,7 +68,7 @@ impl SealProgress {
         }
     }
 
-    /// A whole epoch was sealed, except the `held` assets.
+    /// Records that a whole epoch was sealed, except the `held` assets.
     pub(crate) fn sealed_whole(&mut self, epoch: Epoch, held: &[Held]) {
         self.sealed_part(epoch, |_| true, held);
         if held.is_empty() {

@@ -15,7 +15,7 @@ const RECENT: usize = 32;
 #[derive(Clone, Debug)]
 pub(crate) struct StoredOutcome {
     outcome: Outcome,
-    /// Set if the list in `outcome` is another epoch's: the right epoch, and the right outcome once it was borrowed.
+    /// If the list in `outcome` belongs to another epoch: the actual epoch, and the lazily rebuilt original outcome.
     shared: Option<Box<(Epoch, OnceLock<Outcome>)>>,
 }
 

@@ -19,7 +19,7 @@ use std::collections::BTreeSet;
 pub(super) struct Consent {
     /// The sides of a contract, whose operators must sign.
     pub(super) sides: BTreeSet<AssetId>,
-    /// Assets whose past it may change. Their operators must sign, or the admins.
+    /// The assets whose past the action may change. Either their operators or the admins must sign.
     pub(super) counterparties: BTreeSet<AssetId>,
     /// The action with `valid_from` filled in, where the usual default would reach into the past.
     pub(super) dated: Option<Action>,

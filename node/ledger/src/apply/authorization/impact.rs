@@ -14,9 +14,9 @@ pub(super) struct Impact<'a> {
     start: Vec<(Handle, Way)>,
     /// The author, and for a confirmation the proposer.
     pub(super) authors: Vec<PublicKey>,
-    /// The first epoch that it would apply to.
+    /// The first epoch to which the change would apply.
     pub(super) from: Epoch,
-    /// The last one, if it is a contract with an end.
+    /// The last affected epoch, for a contract with an end.
     pub(super) until: Option<Epoch>,
     /// Whether the action names its date, so that it can't be deferred.
     pub(super) is_dated: bool,

@@ -11,13 +11,13 @@ use crate::model::role::{Role, Scope};
 use crate::state::ledger::Ledger;
 use std::collections::BTreeSet;
 
-/// Watt-hours per epoch in a party's firm contracts. The bound is per party, because the assets of a group add up in its seal.
+/// The maximum watt-hours per epoch in a party's firm contracts. It is per party, because a group's assets add up in its seal.
 const FIRM_ENERGY: i128 = 1 << 40;
 /// The same limit for as-available contracts among a party's own assets, which can pass one amount around many times.
 const CIRCULATING_ENERGY: i128 = 1 << 50;
-/// Millionths of the currency per epoch, in one contract or in all firm ones.
+/// The maximum value per epoch of one contract, or of all firm ones, in millionths of the currency.
 const VALUE: i128 = 1 << 52;
-/// A cap counts as at most this, which is more than a meter and firm contracts supply together.
+/// The watt-hours to which a contract's cap is clamped: more than a meter and firm contracts can supply together.
 const SUPPLY: i128 = 1 << 41;
 
 /// The maximum energy and value of a contract in one epoch.
@@ -86,7 +86,7 @@ impl Ledger {
             .collect()
     }
 
-    /// An id under an operator's prefix is for those who operate that name, or a side of the contract under that prefix.
+    /// Refuses an id under an operator's prefix, unless the author operates that name or a party under that prefix.
     fn check_id(
         &self,
         author: &PublicKey,

@@ -38,7 +38,7 @@ pub(crate) enum Decision {
         author: PublicKey,
         /// The action to execute instead: the same with `valid_from` filled in.
         dated: Option<Box<Action>>,
-        /// If it applies later than usual: from when, and whose signatures would bring it forward.
+        /// For a deferred action: its first epoch, and the signatures that would bring it forward.
         deferral: Option<(Epoch, Missing)>,
     },
     /// The action waits for the missing signatures.
@@ -46,7 +46,7 @@ pub(crate) enum Decision {
 }
 
 impl Ledger {
-    /// Whether the cluster knows this signer at all, for this action. Others' envelopes don't reach the log.
+    /// Whether the signer is known for this action. Envelopes of unknown signers don't reach the log.
     pub(crate) fn knows(&self, signer: &PublicKey, action: &Action) -> bool {
         let access = &self.access;
         let listed = || access.admins.contains(signer) || access.gateways.contains(signer);
@@ -226,8 +226,8 @@ impl Ledger {
         })
     }
 
-    /// Whether the rights already are as the action would leave them. An admin's late signature must not start it anew: after a later
-    /// reversal, a single other admin could complete it.
+    /// Whether the action's effect is already in force. An admin's late signature must not make it pending again: after a later reversal, a
+    /// single other admin could complete it.
     fn is_in_force(&self, action: &Action) -> bool {
         match action {
             Action::Grant { grant } => self.access.grants.contains(grant),

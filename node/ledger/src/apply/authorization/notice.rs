@@ -10,7 +10,7 @@ use crate::model::role::Role;
 use crate::state::ledger::Ledger;
 use std::collections::BTreeSet;
 
-/// The sides of touched contracts whose operators have not signed.
+/// The parties of affected contracts whose operators have not signed.
 #[derive(Debug, Default)]
 pub(super) struct Protected {
     /// The assets without whose consent the action waits, because it has an explicit date.
@@ -66,7 +66,7 @@ impl Ledger {
         protected
     }
 
-    /// Whether two parties signed a contract. One's contract with itself must not bind those around it.
+    /// Whether two parties signed a contract. A party's contract with itself must not restrict other parties.
     fn is_between_parties(&self, record: &Record) -> bool {
         let agreement = self.access.agreement(&record.contract.terms.id);
         let keys = agreement
@@ -76,8 +76,8 @@ impl Ledger {
         })
     }
 
-    /// Whether the action sets rules only of assets that the key meters and doesn't operate. Its signature then says that these
-    /// meters really moved, which replaces the consent for the future.
+    /// Whether the action sets rules only of assets that the key meters and doesn't operate. Its signature then attests that these meters
+    /// really moved, which replaces the consent for the future.
     pub fn can_attest_move(&self, key: &PublicKey, action: &Action) -> bool {
         let meters = |asset: &AssetId| {
             self.access.holds(key, Role::Metering, asset) && !self.access.holds(key, Role::Operator, asset)

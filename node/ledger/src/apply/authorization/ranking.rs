@@ -14,7 +14,7 @@ use crate::state::ledger::Ledger;
 pub struct Disclosure {
     /// The energy of the competing contracts that are firm or have the same or a better priority.
     pub ahead: i128,
-    /// If the proposer sells: in firm purchases, which add to its supply without a meter.
+    /// If the proposer sells: the energy of its firm purchases, which add to its supply without a meter.
     pub firm_supply: i128,
     /// The first later epoch for which another rule is set already.
     pub rules_change: Option<Epoch>,
@@ -107,8 +107,8 @@ impl Ledger {
         })
     }
 
-    /// The action with a number for each [`LAST_PRIORITY`], if it has any: behind all contracts and proposals of the assets that rules
-    /// and contracts connect with their sides.
+    /// Replaces each [`LAST_PRIORITY`] with a priority after all contracts and proposals of the assets that are connected to the new
+    /// contract's parties by rules or contracts. Returns `None` if the action has none.
     pub(crate) fn with_last_priority(&self, action: &Action) -> Option<Action> {
         if !self.has_safeguards() || !action.ranks_last() {
             return None;

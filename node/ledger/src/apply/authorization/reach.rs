@@ -8,14 +8,14 @@ use crate::model::role::Role;
 use crate::state::ledger::Ledger;
 use std::collections::BTreeSet;
 
-/// The way in which the search continues from an asset.
+/// The direction in which the search continues from an asset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Way {
     Up,
     Down,
 }
 
-/// Starts a search in both ways.
+/// The starting points for a search upstream and downstream of each asset.
 pub(super) fn around(assets: impl IntoIterator<Item = Handle>) -> impl Iterator<Item = (Handle, Way)> {
     assets
         .into_iter()
@@ -36,8 +36,8 @@ impl Ledger {
         })
     }
 
-    /// These assets and those above or below them, by the terms from an epoch on. At an asset that `is_own`, the search continues in
-    /// both ways, and through the contracts whose two sides are.
+    /// The given assets and their upstream or downstream assets, under the terms from `since` on. At an asset that satisfies `is_own`, the
+    /// search continues in both directions, and through contracts whose two parties satisfy it.
     pub(super) fn reach(
         &self,
         mut open: Vec<(Handle, Way)>,

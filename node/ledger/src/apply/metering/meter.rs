@@ -24,7 +24,7 @@ impl Ledger {
             .unwrap_or(by_rule)
     }
 
-    /// Whether a meter's first value fixes its direction: where a metering party reports the values.
+    /// Whether a meter's first value fixes its direction: under rules 3, if the cluster is joint or has a metering grant.
     pub(crate) fn fixes_directions(&self) -> bool {
         let has_metering = || {
             self.access
@@ -35,7 +35,7 @@ impl Ledger {
         self.has_safeguards() && (self.access.joint || has_metering())
     }
 
-    /// If so, fixes the direction of each meter that has none, by its rule in the given epoch.
+    /// Fixes each meter's unset direction by its rule in the given epoch, if [`Ledger::fixes_directions`] is true.
     pub(crate) fn fix_directions<'a>(
         &mut self,
         work: &mut ApplyContext,

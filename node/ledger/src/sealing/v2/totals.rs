@@ -17,7 +17,7 @@ use allocation::flows::EnergyCo2;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// The sum of up to this many statements can always be reversed by a single one.
+/// The maximum number of statements whose sum can always be reversed by a single statement.
 const FEW: u64 = MAX_FIGURE.unsigned_abs() / MAX_SETTLEMENT.unsigned_abs() - 1;
 
 fn out_of_range(figure: &str) -> Refusal {
@@ -91,7 +91,7 @@ impl Ledger {
         self.set_totals(work, &totals)
     }
 
-    /// Whether what each total lacks fits into statements. A posting can have more than that only if thousands of statements are in it.
+    /// Checks that each total's adjustments are within a statement's range. Only postings with thousands of statements can exceed it.
     fn check_lines(&self, totals: &[Settlement]) -> Result<(), OutOfRange> {
         let mut seen = BTreeSet::new();
         let is_large = |total: &&Settlement| {

@@ -20,7 +20,7 @@ pub struct Slice {
     pub offset: u64,
     /// The length in bytes.
     pub bytes: u64,
-    /// The length of the epoch's table, with which it starts. Only the last slice has more: the file's footer.
+    /// The length in bytes of the epoch's table, at the start of the slice. Only the last slice has more: the file's footer.
     pub table_bytes: u64,
     /// The slice's SHA-256 digest.
     pub digest: Digest,
@@ -33,12 +33,12 @@ canonical_struct!(Slice {
     digest
 });
 
-/// How far an epoch had grown at some point.
+/// The size of an epoch at a point in time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Extent {
-    /// The number of its statements.
+    /// The number of statements.
     pub statements: u64,
-    /// The newest block with one of its seals.
+    /// The index of the newest block with a seal of the epoch.
     pub block: u64,
     /// The digest of [`ArchivedEpoch::rest`].
     rest: Digest,
@@ -66,7 +66,7 @@ impl Extent {
 pub struct GroupPart {
     /// The epoch's location: one slice for each file.
     pub slices: Vec<Slice>,
-    /// How much of the epoch it holds.
+    /// The extent of the epoch that the group's files contain.
     pub extent: Extent,
 }
 

@@ -8,7 +8,7 @@
 //! [`ArchivedEpoch::scan`] indexes it without the ledger, and once the files are written, [`crate::Ledger::evict`] drops it if it is
 //! unchanged. [`crate::Ledger::load`] brings it back for writing, [`crate::Ledger::cache_archived`] for reading only.
 //!
-//! [`crate::Ledger::plan_archive`] decides when epochs go, and which of them share their files as a group.
+//! [`crate::Ledger::plan_archive`] decides when epochs are evicted, and which of them share their files as a group.
 //!
 //! Memory then holds the names of the files and a bitmap of the assets with a journal (pages of 4096 bits, shared between epochs).
 //! A block's Merkle leaves are dropped with the last epoch that has seals in it; headers and signatures stay. The server owns the
@@ -36,12 +36,11 @@ use std::sync::{Arc, Weak};
 /// Selects the epochs to evict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EvictionPolicy {
-    /// Epochs older than this many are evicted. Age counts from the newest epoch with a booking, or the current epoch if that is
-    /// earlier.
+    /// The age in epochs beyond which an epoch is evicted, counted from the newest booked epoch or, if earlier, the current one.
     pub after_epochs: u64,
-    /// The oldest epochs are also evicted while more than this many seals are in memory.
+    /// The maximum number of seals in memory. Above it, the oldest epochs are evicted regardless of age.
     pub keep_seals: usize,
-    /// The same limit for the statements of epochs with seals.
+    /// The maximum number of statements in memory, counting only epochs with seals.
     pub keep_statements: usize,
 }
 
@@ -97,7 +96,7 @@ pub(crate) struct Archive {
     pub(crate) clean: BTreeMap<Epoch, (Weak<Book>, Vec<ArchiveFile>)>,
     /// The number of archived seals of each block. A block's leaves are dropped once all its seals are archived.
     pub(crate) leaves: BTreeMap<u64, u32>,
-    /// Encoded apart from the rest, because only newer snapshots have them.
+    /// The groups, encoded separately, because only newer snapshots have them.
     pub(crate) groups: Groups,
 }
 

@@ -102,7 +102,7 @@ impl Ledger {
         self.symbols(book).statement(epoch, stored)
     }
 
-    /// A statement of [`crate::model::seal::close`], which has `asset` on one side, as it is stored; all its names are known.
+    /// Converts a statement from [`crate::model::seal::close`] to stored form. `asset` must be one side, and all names must exist.
     pub(crate) fn stored(&self, asset: Handle, statement: &Statement) -> Option<Stored> {
         let contract = |id: &ContractId| self.own_contract(asset, id);
         // Mostly it is the asset, an upstream or the contract's partner, whose names are compared sooner than looked up.
@@ -196,7 +196,7 @@ impl Ledger {
             .map(|(epoch, _)| *epoch)
     }
 
-    /// Whether the root has a journal in an archived epoch: all that is open in it.
+    /// Whether the root has a journal in an archived epoch. No other journal can be open there.
     pub(crate) fn archived_root_open(&self, epoch: Epoch) -> bool {
         let reference = self.archive.epochs.get(&epoch);
         reference.is_some_and(|reference| reference.bitmap.contains(ROOT_HANDLE))

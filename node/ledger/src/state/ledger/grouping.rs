@@ -21,9 +21,9 @@ const GROUP_EPOCHS: u64 = 96;
 /// The maximum number of seals and statements in a group. Its files then have about 20 MB.
 const GROUP_SEALS: usize = 50_000;
 const GROUP_STATEMENTS: usize = 250_000;
-/// The seals that an unsealed epoch will get are counted in steps of this many,
+/// The granularity of the estimated number of seals that an unsealed epoch will get.
 const EXPECTED_STEP: usize = 10_000;
-/// and looked for in this many of the newest epochs.
+/// The number of newest epochs considered when estimating upcoming seals.
 const EXPECTED_EPOCHS: usize = 4;
 
 /// Consecutive evictable epochs within the size bound, or one epoch beyond it.
@@ -31,9 +31,9 @@ const EXPECTED_EPOCHS: usize = 4;
 struct Run {
     epochs: Vec<Epoch>,
     size: MemoryUsage,
-    /// This and the newer epochs are more than the policy keeps in memory.
+    /// Whether this run and the newer epochs exceed the policy's memory limits.
     over_limit: bool,
-    /// The size bound leaves no room for another epoch.
+    /// Whether the size bound leaves no room for another epoch.
     full: bool,
 }
 
@@ -76,8 +76,8 @@ struct Waiting {
 }
 
 impl Ledger {
-    /// Plans what has become due, and returns whether there was anything. Call it after every entry and after restoring; it returns
-    /// at once unless a block was made or certified, an epoch has begun, or a large one has grown.
+    /// Plans the archiving tasks that are due, and returns whether there were any. Call it after every entry and after restoring; it
+    /// returns at once unless a block was made or certified, an epoch has begun, or a large one has grown.
     pub fn plan_archive(&mut self, policy: &EvictionPolicy) -> bool {
         let Some(reference) = self.reference_epoch() else {
             return false;

@@ -8,7 +8,7 @@ use crate::crypto::leaf_cache::LeafHashCache;
 use crate::state::ledger::Ledger;
 use crate::state::rules_version::Rules;
 
-/// Statements that one step hashes.
+/// The number of statements hashed per step.
 const HASHED_AT_ONCE: usize = 4096;
 /// Leaf hashes are kept for at most this many statements per asset. Long journals are hashed as they grow anyway.
 const HASHED_PER_ASSET: usize = 4;
@@ -56,12 +56,12 @@ pub struct PreparationStep<'a> {
 }
 
 impl PreparationStep<'_> {
-    /// The number of assets, contracts or statements that it works on; at least 1. Each takes up to about a microsecond.
+    /// The number of assets, contracts or statements that the step processes; at least 1. Each takes up to about a microsecond.
     pub fn size(&self) -> usize {
         self.size.max(1)
     }
 
-    /// Does the work.
+    /// Runs the step.
     pub fn run(self) {
         let (ledger, epoch) = (self.ledger, self.epoch);
         match self.task {

@@ -5,13 +5,13 @@ use crate::log::entry::{Body, Entry};
 use crate::state::allocation_cache::AllocationCache;
 use crate::state::ledger::Ledger;
 
-/// Sealing this many assets takes tens of milliseconds.
+/// The number of assets from which a seal counts as large, because it takes tens of milliseconds.
 const LARGE_SEAL: usize = 4096;
-/// While a copy exists, sealing duplicates the epoch's earlier seals. That is worth it for up to this many per new seal.
+/// The maximum number of earlier seals per new seal for which a copy pays off. While it exists, sealing duplicates them.
 const COPIED_PER_SEAL: usize = 8;
 
 impl Ledger {
-    /// The present state, for queries. It shares the large tables with the original, which copies what it changes.
+    /// Copies the current state for queries. It shares the large tables with the original, which copies what it changes.
     ///
     /// The copy lacks the outcomes stored for retries, so it must not check envelopes, apply entries or be snapshotted.
     pub fn read_copy(&self) -> Ledger {
