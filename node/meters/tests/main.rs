@@ -13,6 +13,7 @@ mod portals;
 mod property;
 mod rounding;
 mod stated;
+mod steps;
 mod strict;
 mod suggested;
 mod support;

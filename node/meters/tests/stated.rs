@@ -5,7 +5,7 @@ use crate::support::{
     read_as_suggested, try_read,
 };
 
-const VIENNA: &str = "time_zone = 'Europe/Vienna'\n";
+pub(crate) const VIENNA: &str = "time_zone = 'Europe/Vienna'\n";
 
 /// Reads rows in their order and reversed, which must give the same energy.
 #[track_caller]
@@ -24,7 +24,7 @@ fn both_ways(heading: &str, rows: impl Iterator<Item = String>, layout: &str) ->
     forward
 }
 
-fn missing(read: &Read) -> Vec<u64> {
+pub(crate) fn missing(read: &Read) -> Vec<u64> {
     let covered = &read.summary.covered;
     covered
         .gaps("a", &covered.time())
@@ -52,35 +52,6 @@ fn refusal(file: &str) -> String {
         .err()
         .expect("refused")
         .to_string()
-}
-
-#[test]
-fn a_step_may_change_anywhere() {
-    // Counts of rows, and their lengths in quarter-hours.
-    for parts in [
-        [(1_100, 2), (12, 4), (8, 1)],
-        [(8, 4), (40, 1), (12, 2)],
-        [(24, 4), (8, 1), (8, 4)],
-    ] {
-        let lengths = || {
-            parts
-                .into_iter()
-                .flat_map(|(count, length)| std::iter::repeat_n(length, count))
-        };
-        for (heading, is_end) in [("Beginn;Bezug (W)", false), ("Ende;Bezug (W)", true)] {
-            let rows = lengths().scan(0, |end, length| {
-                *end += length;
-                Some(format!(
-                    "{};400",
-                    clock(if is_end { *end } else { *end - length })
-                ))
-            });
-            let read = both_ways(heading, rows, "");
-            assert_eq!(read.values.len(), lengths().sum::<usize>(), "{heading} {parts:?}");
-            assert!(read.values.iter().all(|value| value.drawn == 100));
-            read.assert_notes("regularly that far apart");
-        }
-    }
 }
 
 #[test]
@@ -313,24 +284,6 @@ fn intervals_keep_a_changed_step_at_midnight_and_when_clocks_go_back() {
         "",
     );
     assert_eq!(read.totals(), (23 * 400 + 3 * 100, 0));
-}
-
-#[test]
-fn a_regular_loss_of_rows_is_not_filled_in() {
-    let rows = (0..96).filter(|at| !(30..60).contains(at) || at % 2 == 0);
-    let rows: Vec<String> = rows.map(|at| format!("{};400\n", clock(at))).collect();
-    let file = format!("Beginn;Bezug (W)\n{}", rows.concat());
-    let unclear = try_read("a.csv", file.as_bytes(), VIENNA).expect("a table");
-    assert!(unclear.summary.problems[0].reason.contains("--step-minutes 15"));
-    for (title, layout) in [("", "step_minutes = 15"), ("Intervall: 15 min\n", "")] {
-        let read = read(
-            "a.csv",
-            format!("{title}{file}").as_bytes(),
-            &format!("{VIENNA}{layout}"),
-        );
-        assert_eq!((read.totals(), missing(&read).len()), ((8_100, 0), 15));
-    }
-    assert!(refusal(&format!("Intervall: 5 min\n{file}")).contains("a step of 5 minutes"));
 }
 
 #[test]

@@ -413,8 +413,12 @@ impl Layout {
             && matches!(when, TimeColumns::One(_, IntervalLabel::End))
             && series.iter().all(Series::is_power);
         if step_changes {
+            // With the date, a saved layout accepts this for no later file.
+            let first = table.cells(when.date()).next().unwrap_or_default().trim();
             notes.assume(
-                "each power holds since the row before, for up to an hour",
+                format!(
+                    "in the table from {first}, each power holds since the row before, for up to an hour"
+                ),
                 "--step-minutes",
             );
         }

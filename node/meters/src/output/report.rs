@@ -27,6 +27,8 @@ pub struct Report {
     pub(crate) series_period: Option<Range<i64>>,
     /// The first line next to a gap that leaves a quarter-hour incomplete, and the number of such gaps.
     pub(crate) short_gaps: Option<(u64, u64)>,
+    /// The question about the first inferred change of step in power, and the option that answers it.
+    pub(crate) step_question: Option<(String, String)>,
     pub(crate) tables: Vec<SavedTable>,
 }
 

@@ -430,6 +430,13 @@ impl Reader<'_, '_, '_> {
             let message = "these rows have times and numbers, but no heading or date that can be read: correct or remove them";
             return Err(Error::broken(line, message));
         }
+        // A saved layout answers it with the assumptions that it accepts.
+        if let Some((question, option)) = self.report.step_question.take()
+            && !self.given.is_recording
+            && !self.given.is_strict()
+        {
+            return Err(Error::ask(question, option));
+        }
         let mut assumed = self
             .report
             .assumed
@@ -437,8 +444,8 @@ impl Reader<'_, '_, '_> {
             .skip(self.checked_from.unwrap_or(usize::MAX));
         if let Some(guess) = assumed.find(|one| !self.given.accepted.contains(&one.what)) {
             return Err(Error::Unreadable(format!(
-                "the layout doesn't say that {}, and strict reading doesn't guess. Check the file, and save a new layout with `gridseal import --save-layout`",
-                guess.what
+                "the layout doesn't say that {}, and strict reading doesn't guess. If that is right, save a new layout with `gridseal import --save-layout`; otherwise use {}",
+                guess.what, guess.option
             )));
         }
         self.booking.finish(self.report)

@@ -1,5 +1,7 @@
 //! Tells a change of step from missing rows: only a run of rows at the same new distance changes the step.
 
+use jiff::Timestamp;
+
 use super::{Output, Reading, Register};
 use crate::base::error::Problem;
 use crate::base::timestamp::IntervalLabel;
@@ -95,7 +97,9 @@ impl Register {
         self.pace.lengthened =
             (distance > step && self.previous.is_some()).then_some((step, self.pace.held[0].line));
         self.pace.step = Some(distance).filter(|step| *step != layout.step);
-        if self.pace.step.is_some() {
+        if self.previous.is_some() && out.report.series_period.is_none() {
+            report_change(self.waiting.as_ref().unwrap_or(next), [step, distance], out);
+        } else if self.pace.step.is_some() {
             let minutes = distance / 60;
             out.report.assume(
                 format!("values last {minutes} minutes where the rows are regularly that far apart"),
@@ -145,4 +149,28 @@ impl Register {
             out.report.short_gaps.get_or_insert((line, 0)).1 += 1;
         }
     }
+}
+
+/// Lists a change of step as an assumption, since a regular loss of rows looks the same. It names the time, so a layout that accepts
+/// it accepts no other change. For power, where the total depends on it, it is a question too.
+fn report_change(at: &Reading, mut steps: [i64; 2], out: &mut Output<'_, '_, '_>) {
+    if out.layout.descending {
+        steps.reverse();
+    }
+    let [from, to] = steps.map(|seconds| seconds / 60);
+    let span = at.stamp.rough_span(out.layout);
+    let time = span.and_then(|(start, _)| Timestamp::from_second(start).ok());
+    let place = time.map_or_else(|| format!("line {}", at.line), |time| time.to_string());
+    let change = format!("the step changes from {from} to {to} minutes near {place}");
+    let option = format!("--step-minutes {}", from.min(to));
+    if at.unit.is_power() && out.report.step_question.is_none() {
+        let question = format!(
+            "line {}: either {change}, or rows are missing. If it changes, split the file there, or read it by a layout \
+             from `gridseal import --save-layout`. If rows are missing",
+            at.line
+        );
+        out.report.step_question = Some((question, option.clone()));
+    }
+    out.report
+        .assume(format!("{change}, with no rows missing"), option);
 }
