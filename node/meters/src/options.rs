@@ -135,13 +135,16 @@ impl Options {
     /// The layout's entry for the column with this heading: under the heading itself, or else under the longest pattern that matches.
     pub(crate) fn column(&self, heading: &str) -> Option<&Column> {
         let heading = heading.trim();
-        let patterns = self.columns.iter().filter(|(key, _)| matches(key, heading));
-        let longest = || {
-            patterns
-                .max_by_key(|(key, _)| key.len())
-                .map(|(_, column)| column)
-        };
-        self.columns.get(heading).or_else(longest)
+        self.columns
+            .get(heading)
+            .or_else(|| self.columns.get(self.pattern(heading)?))
+    }
+
+    /// The longest pattern in `columns` that matches a heading.
+    pub(crate) fn pattern(&self, heading: &str) -> Option<&str> {
+        let keys = self.columns.keys().map(String::as_str);
+        keys.filter(|key| key.contains('*') && matches(key, heading))
+            .max_by_key(|key| key.len())
     }
 
     /// Whether `columns` describes a table with these headings. Patterns for values and for ignored columns are optional, but if

@@ -2,7 +2,7 @@
 
 use meters::Layout;
 
-use crate::support::{JUNE, Read, kwh, load, path, quarters, read_by, save, surplus};
+use crate::support::{JUNE, Read, kwh, load, path, quarters, read, read_by, save, surplus};
 
 fn strictly(file: &str, layout: &str) -> Result<Read, String> {
     let mut layout = Layout::from_toml(layout).map_err(|error| error.to_string())?;
@@ -108,4 +108,38 @@ fn other_layouts_must_leave_nothing_to_guess() {
         "",
         "Other (kWh)",
     );
+}
+
+#[test]
+fn a_pattern_names_meters_or_says_that_it_adds_up() {
+    let file = |headings: &str| {
+        format!(
+            "start;{headings}\n{}",
+            quarters(8, |at| format!("{};{}", load(at), surplus(at)))
+        )
+    };
+    let layout = "time_zone = 'UTC'\ncounter = false\n\
+                  columns = { start = 'start', '*_load_Wh' = {}, '*_pv_Wh' = {}, 'load *' = {} }";
+    for (headings, meters) in [
+        ("A_load_Wh;B_load_Wh", vec![("A", 3_000), ("B", 960)]),
+        (
+            "H1_load_Wh;Old_Mühle_LOAD_Wh",
+            vec![("H1", 3_000), ("Old_Mühle", 960)],
+        ),
+        (
+            "Export_load_Wh;Import_pv_Wh",
+            vec![("Export", 3_000), ("Import", -960)],
+        ),
+        ("HT_load_Wh;NT_load_Wh", vec![("a", 3_960)]),
+        ("my_load_Wh;my_pv_Wh", vec![("a", 2_040)]),
+    ] {
+        assert_eq!(read("a.csv", file(headings).as_bytes(), layout).meters(), meters);
+        assert_eq!(strictly(&file(headings), layout).expect("read").meters(), meters);
+    }
+    let one = strictly(&file("A_load_Wh;B_load_Wh"), &format!("meter = 'm'\n{layout}"));
+    assert_eq!(one.expect("read").meters(), [("m", 3_960)]);
+    for headings in ["load Anna (Wh);load Ben (Wh)", "H1_a_load_Wh;H1_b_load_Wh"] {
+        read("a.csv", file(headings).as_bytes(), layout).assert_notes("add up to one meter");
+        assert_refused(&file(headings), layout, "add up to one meter");
+    }
 }

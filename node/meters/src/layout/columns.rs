@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use super::candidate::Candidate;
 use super::{
-    Descriptors, Notes, Series, Title, companion, duplicate, house, row_types, series, strict, suggest,
-    unknown_columns,
+    Descriptors, Notes, Series, Title, companion, duplicate, house, patterns, row_types, series, strict,
+    suggest, unknown_columns,
 };
 use crate::base::error::Error;
 use crate::base::number::split_unit;
@@ -31,6 +31,10 @@ pub(super) fn choose(
     let (mut found, mut others) = series::series(table, numeric, descriptors, title, notes);
     if found.is_empty() {
         return Ok(Default::default());
+    }
+    let is_meter_open = table.options.meter.is_none() && descriptors.meter.is_none() && !title.is_house;
+    if is_meter_open {
+        patterns::name_meters(table, &mut found);
     }
     let all: Vec<Series> = found.iter().chain(&others).cloned().collect();
     let fallbacks = strict::take_fallbacks(table, &mut found);
@@ -77,6 +81,9 @@ pub(super) fn choose(
         series::find_signs(table, series, notes);
     } else if !has_row_flows {
         series::find_signs(table, series, notes);
+    }
+    if is_meter_open {
+        patterns::note_sums(table, series, notes);
     }
     let doubtful = unknown_columns::account(table, series, &others, notes)?;
     let first = doubtful

@@ -13,6 +13,7 @@ mod house;
 mod interval;
 pub(crate) mod known;
 mod locale;
+mod patterns;
 mod registers;
 mod row_types;
 mod series;
