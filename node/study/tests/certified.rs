@@ -367,8 +367,18 @@ pub fn run(text: &str, files: &[(&str, String)]) -> (Study, tempfile::TempDir) {
 
 #[test]
 fn any_terms_are_sealed_exactly_and_the_bills_follow_from_the_seals() {
+    certify_random_terms(0..6);
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/release sim`"]
+fn any_terms_are_sealed_exactly_for_many_seeds() {
     let seeds = std::env::var("GRIDSEAL_SEEDS").map_or(40, |seeds| seeds.parse().expect("a number"));
-    for seed in 0..seeds {
+    certify_random_terms(6..seeds);
+}
+
+fn certify_random_terms(seeds: std::ops::Range<u64>) {
+    for seed in seeds {
         let (mut text, files) = draw(&mut Rng(seed), LENGTH);
         if seed % 3 == 0 {
             // It changes how ties are broken.
