@@ -1,0 +1,280 @@
+//! Energy counts once, however often and under whichever heading it is imported.
+
+use serde_json::{Value, json};
+
+use super::{DAY, Node, table, write};
+use crate::common::{Plan, gridseal};
+
+#[test]
+fn a_file_counts_once_and_better_values_correct() {
+    let cluster = Plan::nodes(1).rules(1).start();
+    let import = |text: &str, options: &[&str]| {
+        let file = cluster.path("day.csv");
+        std::fs::write(&file, text).expect("written");
+        let mut arguments = vec!["import", "--json"];
+        arguments.extend(options);
+        arguments.push(file.to_str().expect("a name"));
+        cluster.cli(&arguments)
+    };
+    let (code, _, said) = import(DAY, &[]);
+    assert!(code == 1 && said.contains("rules adopt 2"), "{said}");
+    cluster.adopt_rules(2);
+
+    let counts = |(code, out, said): (i32, String, String)| {
+        assert_eq!(code, 0, "{said}");
+        let counts: Value = serde_json::from_str(&out).expect("JSON");
+        ["new", "changed", "known", "late", "sealedEpochs"]
+            .map(|name| counts[name].as_u64().expect("a number"))
+    };
+    assert_eq!(counts(import(DAY, &["--seal"])), [2, 0, 0, 0, 2]);
+    assert_eq!(counts(import(DAY, &["--seal"])), [0, 0, 2, 0, 0]);
+    assert_eq!(counts(import(&DAY.replace("0,25", "0,3"), &[])), [0, 1, 1, 1, 0]);
+    let meter = "AT0020000000000000000000000099902";
+    let journal = cluster.ok(
+        1,
+        "balancing.journal",
+        &json!({"assetId": meter, "epoch": 1_978_073}),
+    );
+    let drawn: i64 = journal["statements"]
+        .as_array()
+        .expect("a list")
+        .iter()
+        .filter_map(|statement| statement["energy"].as_i64())
+        .sum();
+    assert_eq!(drawn, 300, "{journal}");
+}
+
+#[test]
+fn another_heading_or_format_is_known_or_a_correction() {
+    let node = Node::start();
+    let ha = ["--meter", "ha"];
+    let measured = table(
+        "Gemessener Verbrauch (kWh);Einspeisung (kWh)",
+        &["0,400;0,050", "0,300;0,000"],
+    );
+    assert_eq!(node.import(&ha, &[&measured]).0, [4, 0, 0]);
+    assert_eq!(
+        node.import(&ha, &[&table("Verbrauch (kWh)", &["0,400", "0,300"])])
+            .0,
+        [0, 0, 2]
+    );
+    assert_eq!(node.metered("ha", 0), [400, 50]);
+
+    let better = table("Bezug (kWh)", &["0,401", "0,300", "0,100"]);
+    let (counts, notes) = node.import(&ha, &[&better]);
+    assert_eq!((counts, node.metered("ha", 0)), ([1, 1, 1], [401, 50]));
+    assert!(
+        notes.contains("\"Gemessener Verbrauch\" in the ledger, 1 value (400 Wh): replaced"),
+        "{notes}"
+    );
+    assert_eq!(node.import(&ha, &[&better]).0, [0, 0, 3]);
+    assert_eq!(node.import(&ha, &[&measured]).0, [0, 1, 3]);
+    assert_eq!(node.metered("ha", 0), [400, 50]);
+
+    let mscons = "UNA:+,? 'UNB+UNOC:3+9900000000001:500+9900000000002:500+250305:0400+1++TL'UNH+1+MSCONS:D:04B:UN:2.4c'\
+                  BGM+7+1+9'UNS+D'NAD+DP'LOC+172+hb'LIN+1'PIA+5+1-1?:1.29.0:SRW'QTY+220:0,400'DTM+163:202503032300?+00:303'\
+                  DTM+164:202503032315?+00:303'UNT+10+1'UNZ+1+1'";
+    assert_eq!(node.import(&["--seal"], &[mscons]).0, [1, 0, 0]);
+    assert_eq!(
+        node.import(&["--meter", "hb"], &[&table("Bezug (kWh)", &["0,400"])])
+            .0,
+        [0, 0, 1]
+    );
+    assert_eq!(node.metered("hb", 0), [400, 0]);
+}
+
+#[test]
+fn a_total_and_its_registers_count_once_in_any_order() {
+    let node = Node::start();
+    let total = table("Bezug (kWh)", &["0,400", "0,300"]);
+    let both = table("Bezug HT (kWh);Bezug NT (kWh)", &["0,100;0,300", "0,300;0,000"]);
+    let (high, low) = (
+        table("Bezug HT (kWh)", &["0,100", "0,300"]),
+        table("Bezug NT (kWh)", &["0,300", "0,000"]),
+    );
+    let orders: [&[&str]; 4] = [
+        &[&total, &both],
+        &[&both, &total],
+        &[&high, &low, &total],
+        &[&total, &high, &low],
+    ];
+    for (number, files) in orders.into_iter().enumerate() {
+        let (apart, together) = (format!("apart {number}"), format!("together {number}"));
+        for file in files {
+            assert_eq!(node.import(&["--meter", &apart], &[file]).0[1], 0, "{number}");
+        }
+        node.import(&["--meter", &together], files);
+        for meter in [apart, together] {
+            assert_eq!(
+                [0, 1].map(|quarter| node.metered(&meter, quarter)),
+                [[400, 0], [300, 0]],
+                "{meter}"
+            );
+        }
+    }
+    // Earlier releases booked a total in addition to its registers.
+    for (label, drawn) in [("Bezug", 400), ("Bezug HT", 100), ("Bezug NT", 300)] {
+        node.set("twice", label, drawn);
+    }
+    assert_eq!(node.import(&["--meter", "twice"], &[&total]).0, [1, 1, 0]);
+    assert_eq!(node.metered("twice", 0), [400, 0]);
+}
+
+#[test]
+fn a_rounded_value_within_a_watt_hour_is_known() {
+    let node = Node::start();
+    node.set("m", "Verbrauch", 19);
+    let import = |heading, value| node.import(&["--meter", "m"], &[&table(heading, &[value])]).0;
+    assert_eq!(import("Verbrauch (kWh)", "0,01825"), [0, 0, 1]);
+    assert_eq!(import("Bezug (kWh)", "0,01825"), [0, 0, 1]);
+    assert_eq!(node.metered("m", 0), [19, 0]);
+    assert_eq!(
+        import("Verbrauch (kWh)", "0,018"),
+        [0, 1, 0],
+        "an exact value corrects"
+    );
+}
+
+#[test]
+fn values_of_other_clients_are_replaced_only_on_request() {
+    let node = Node::start();
+    let file = table("Verbrauch (kWh)", &["0,400", "0,300"]);
+    for (meter, option, sum) in [
+        ("kept", "--keep-label", 550),
+        ("replaced", "--replace-label", 400),
+    ] {
+        node.set(meter, "virtual_1", 150);
+        let (code, _, error) = node.run(&["--meter", meter], &[&file]);
+        assert!(
+            code == 2 && error.contains(&format!("{option} \"virtual_1\"")),
+            "{error}"
+        );
+        assert_eq!(
+            [0, 1].map(|quarter| node.metered(meter, quarter)),
+            [[150, 0], [0, 0]]
+        );
+        node.import(&["--meter", meter, option, "virtual_1"], &[&file]);
+        assert_eq!(node.metered(meter, 0), [sum, 0]);
+        let (counts, notes) = node.import(&["--meter", meter], &[&file]);
+        assert_eq!((counts, node.metered(meter, 0)), ([0, 0, 2], [sum, 0]));
+        assert_eq!(notes.contains("kept, although"), meter == "kept", "{notes}");
+    }
+}
+
+#[test]
+fn one_heading_for_both_directions_overwrites_nothing() {
+    let node = Node::start();
+    let options = |flow| ["--meter", "m", "--time-zone", "Europe/Vienna", "--flow", flow];
+    let (drawn, fed_in) = (
+        table("Wert (kWh)", &["0,400", "0,300"]),
+        table("Wert (kWh)", &["0,000", "0,050"]),
+    );
+    node.import(&options("fed-in"), &[&drawn]);
+    assert_eq!(
+        node.import(&options("drawn"), &[&drawn]).0,
+        [0, 2, 0],
+        "a wrong direction is corrected"
+    );
+    let (code, _, error) = node.run(&options("fed-in"), &[&fed_in]);
+    assert!(code == 2 && error.contains("label = \"NAME\""), "{error}");
+    let layout = write(
+        &node.0.path("files"),
+        "layout.toml",
+        "columns = { 'Wert (kWh)' = { label = 'out' } }",
+    );
+    node.import(
+        &[&options("fed-in")[..], &["--layout", &layout]].concat(),
+        &[&fed_in],
+    );
+    assert_eq!(
+        [0, 1].map(|quarter| node.metered("m", quarter)),
+        [[400, 0], [300, 50]]
+    );
+}
+
+#[test]
+fn many_meters_are_known_in_whichever_group_they_are() {
+    let node = Node::start();
+    let meters: Vec<String> = (0..9)
+        .map(|number| format!("AT00200000000000000000000000999{number:02}"))
+        .collect();
+    let rules = [
+        json!({"to": "street"}),
+        json!({"from": "eaf_generic_balancegroup", "to": "street"}),
+    ];
+    for (meter, rule) in meters.iter().zip(rules.iter().cycle().take(6)) {
+        node.0
+            .ok(1, "asset.upsert", &json!({"assetId": meter, "balancerule": rule}));
+    }
+    let file = |drawn: &str, fed_in: &str, cells: &str| {
+        let headings: Vec<String> = meters
+            .iter()
+            .map(|meter| format!("{meter} {drawn} [kWh];{meter} {fed_in} [kWh]"))
+            .collect();
+        table(&headings.join(";"), &[&*[cells; 9].join(";"); 6])
+    };
+    assert_eq!(
+        node.import(&["--seal"], &[&file("Verbrauch", "Erzeugung", "0,4;0,1")])
+            .0,
+        [108, 0, 0]
+    );
+    assert_eq!(
+        node.import(&[], &[&file("Bezug", "Einspeisung", "0,4;0,1")]).0,
+        [0, 0, 108]
+    );
+    assert_eq!(
+        node.import(&[], &[&file("Bezug", "Einspeisung", "0,4;0,2")]).0,
+        [0, 54, 54]
+    );
+    for meter in &meters {
+        assert_eq!(node.metered(meter, 5), [400, 200]);
+    }
+}
+
+#[test]
+fn files_of_the_same_name_do_not_overwrite_each_other() {
+    let node = Node::start();
+    let file = |name: &str, value| write(&node.0.path("files"), name, &table("Verbrauch (kWh)", &[value]));
+    let (anna, ben) = (file("anna/export.csv", "0,400"), file("ben/export.csv", "0,150"));
+    for (code, out, error) in [
+        node.0.cli(&["import", &anna, &ben]),
+        gridseal(&["import", "--dry-run", "--json", &anna, &ben]),
+    ] {
+        assert!(code == 2 && out.is_empty(), "{out}{error}");
+        assert!(
+            error.contains(&format!("{anna} and {ben} differ")) && error.contains("--meter"),
+            "{error}"
+        );
+    }
+    assert_eq!(
+        node.0.call(1, "asset.get", &json!({"assetId": "export"})).code(),
+        "unknown_asset"
+    );
+    for (meter, path) in [("anna", &anna), ("ben", &ben)] {
+        assert_eq!(node.0.cli(&["import", "--meter", meter, path]).0, 0);
+    }
+    assert_eq!(
+        ["anna", "ben"].map(|meter| node.metered(meter, 0)),
+        [[400, 0], [150, 0]]
+    );
+
+    // Of files with different names the later one counts.
+    let revised = file("anna/revised.csv", "0,410");
+    let (code, values, notes) = gridseal(&[
+        "import",
+        "--dry-run",
+        "--json",
+        "--meter",
+        "anna",
+        &anna,
+        &revised,
+    ]);
+    assert!(
+        code == 0 && notes.contains(&format!("those of {revised} count")),
+        "{notes}"
+    );
+    assert_eq!(
+        serde_json::from_str::<Value>(&values).expect("one value")["drawn"],
+        410
+    );
+}

@@ -1,0 +1,107 @@
+//! Estimates and revisions.
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use super::{FIRST, Node, table, write};
+use crate::common::{eventually, gridseal};
+
+/// An MSCONS message that was issued on a day of March 2025, with two equal values from [`FIRST`] on.
+fn message(day: u8, is_estimate: bool, kwh: u8) -> String {
+    let (date, quality) = (format!("202503{day:02}"), if is_estimate { 67 } else { 220 });
+    let values = [(2300, 2315), (2315, 2330)].map(|(from, to)| {
+        format!("QTY+{quality}:{kwh}'DTM+163:20250303{from}?+00:303'DTM+164:20250303{to}?+00:303'")
+    });
+    format!(
+        "UNA:+.? 'UNB+UNOC:3+9900000000001:500+9900000000002:500+{}:0800+R++TL'UNH+1+MSCONS:D:04B:UN:2.4c'BGM+7+D+9'\
+         DTM+137:{date}0800?+00:303'UNS+D'NAD+DP'LOC+172+{LOCATION}'LIN+1'PIA+5+1-1?:1.29.0:SRW'{}UNT+15+1'UNZ+1+R'",
+        &date[2..],
+        values.concat()
+    )
+}
+
+const LOCATION: &str = "50000000001";
+
+#[test]
+fn across_files_a_measured_value_wins_and_then_the_one_issued_later() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let winner = |options: &[&str], messages: [(u8, bool, u8); 3], expected: (i64, bool)| {
+        let files = messages.map(|(day, is_estimate, kwh)| {
+            write(
+                folder.path(),
+                &format!("{day}/message.txt"),
+                &message(day, is_estimate, kwh),
+            )
+        });
+        for order in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]] {
+            let files = order.map(|place| files[place].as_str());
+            let (code, values, notes) =
+                gridseal(&[&["import", "--dry-run", "--json"], options, &files].concat());
+            assert_eq!((code, values.lines().count()), (0, 2), "{notes}");
+            for line in values.lines() {
+                let value: Value = serde_json::from_str(line).expect("JSON");
+                assert_eq!(
+                    json!([value["drawn"], value["estimated"]]),
+                    json!(expected),
+                    "{messages:?} {order:?}"
+                );
+            }
+        }
+    };
+    winner(&[], [(5, true, 4), (6, false, 2), (7, false, 1)], (1000, false));
+    winner(&[], [(5, false, 1), (6, false, 2), (7, false, 1)], (1000, false));
+    winner(&[], [(5, false, 1), (6, false, 2), (7, true, 1)], (2000, false));
+    winner(&[], [(5, true, 3), (6, false, 3), (7, true, 4)], (3000, false));
+    winner(&[], [(5, true, 3), (6, true, 2), (7, true, 4)], (4000, true));
+    winner(
+        &["--replace-measured"],
+        [(5, true, 3), (6, false, 2), (7, true, 4)],
+        (4000, true),
+    );
+}
+
+#[test]
+fn an_estimate_is_billed_as_one_and_replaces_no_measured_value_unless_asked() {
+    let node = Node::start();
+    let other_label = table("Verbrauch (kWh)", &["3,000", "3,000"]);
+    let (asked, named) = (&["--replace-measured"][..], &["--meter", LOCATION][..]);
+    let estimate = |kwh| message(5, true, kwh);
+    let measured = |kwh| message(6, false, kwh);
+    // The options and the file; how many values are new, changed and known; the bill's kWh, and whether it names estimates.
+    let steps = [
+        (&[][..], estimate(4), [2, 0, 0], "8.000", true),
+        (&[], estimate(4), [0, 0, 2], "8.000", true),
+        (&[], estimate(0), [0, 2, 0], "0.000", true),
+        (&[], measured(0), [0, 2, 0], "0.000", false),
+        (&[], estimate(4), [0, 0, 0], "0.000", false),
+        (&[], measured(1), [0, 2, 0], "2.000", false),
+        (&[], estimate(1), [0, 0, 2], "2.000", false),
+        (asked, estimate(3), [0, 2, 0], "6.000", true),
+        (named, other_label.clone(), [0, 2, 0], "6.000", false),
+        (asked, estimate(5), [0, 2, 0], "10.000", true),
+        (named, other_label, [0, 2, 0], "6.000", false),
+        (&[], estimate(5), [0, 0, 0], "6.000", false),
+        (asked, estimate(5), [0, 2, 0], "10.000", true),
+        (&[], estimate(6), [0, 2, 0], "12.000", true),
+    ];
+    for (step, (options, file, counts, kwh, is_estimated)) in steps.into_iter().enumerate() {
+        let (found, notes) = node.import(&[&["--seal"], options].concat(), &[&file]);
+        assert_eq!(found, counts, "step {step}: {notes}");
+        let period = eventually("a final bill", Duration::from_secs(60), || {
+            let answer = node.0.ok(
+                1,
+                "balancing.bill",
+                &json!({"assetId": LOCATION, "from": FIRST, "to": FIRST + 1}),
+            );
+            (answer["bill"]["final"] == true).then(|| answer["bill"]["period"].clone())
+        });
+        assert_eq!(period["drawnKwh"], kwh, "step {step}");
+        assert_eq!(
+            period["remarks"][0]["remark"] == "estimated",
+            is_estimated,
+            "step {step}"
+        );
+        assert!(!period["metered"].to_string().contains('#'), "{period}");
+    }
+}

@@ -1,0 +1,153 @@
+//! What the command says about a file, and saved layouts.
+
+use serde_json::{Value, json};
+
+use super::{DAY, table, write};
+use crate::common::gridseal;
+
+#[test]
+fn a_dry_run_says_what_a_file_means_and_asks_where_it_could_mean_two_things() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = |name: &str, text: &str| {
+        let path = folder.path().join(name);
+        std::fs::write(&path, text).expect("written");
+        path.to_str().expect("a name").to_owned()
+    };
+    let day = file("day.csv", DAY);
+    let (code, values, said) = gridseal(&["import", "--dry-run", "--json", &day]);
+    assert_eq!(code, 0, "{said}");
+    assert!(
+        said.contains("day.csv: quarter-hours of Europe/Vienna, kWh drawn, 1 meter"),
+        "{said}"
+    );
+    let values: Vec<Value> = values
+        .lines()
+        .map(|line| serde_json::from_str(line).expect("JSON"))
+        .collect();
+    let value = |epoch: u64, drawn: i64| json!({"meterId": "AT0020000000000000000000000099902", "epoch": epoch, "drawn": drawn, "label": "Verbrauch", "estimated": false});
+    assert_eq!(values, [value(1_978_072, 100), value(1_978_073, 250)]);
+
+    let unclear = file(
+        "use.csv",
+        "time,use (kWh)\n2026-06-01 00:00,0.1\n2026-06-01 00:15,0.2\n",
+    );
+    let (code, _, said) = gridseal(&["import", "--dry-run", &unclear]);
+    assert!(code == 2 && said.contains("--time-zone Europe/Vienna"), "{said}");
+    let (code, _, said) = gridseal(&["import", "--dry-run", "--time-zone", "UTC", &unclear]);
+    assert_eq!(code, 0, "{said}");
+
+    let bad = file(
+        "bad.csv",
+        &format!(
+            "{DAY}{}",
+            DAY.lines()
+                .last()
+                .expect("a row")
+                .replace("00:15;00:30;0,25", "00:30;00:45;kaputt")
+        ),
+    );
+    let (code, values, said) = gridseal(&["import", "--dry-run", "--json", &bad]);
+    assert!(
+        code == 2 && values.is_empty() && said.contains("bad.csv: line 4: \"kaputt\""),
+        "{said}"
+    );
+    let (code, values, _) = gridseal(&["import", "--dry-run", "--json", "--skip-bad", &bad]);
+    assert_eq!((code, values.lines().count()), (0, 2));
+}
+
+#[test]
+fn what_is_missing_or_too_much_is_named() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = folder.path().join("june.csv");
+    let row = |meter: &str, from: &str, until: &str, value: &str| {
+        format!("AT002000000000000000000000009990{meter};01.06.2026;{from};{until};{value}\n")
+    };
+    let heading = DAY.lines().next().expect("a heading");
+    let rows = [
+        row("2", "00:00", "00:15", "0,1"),
+        row("2", "01:00", "01:15", "8350"),
+        row("3", "00:00", "00:15", "0,1"),
+        row("3", "00:15", "00:30", "0,1"),
+    ];
+    std::fs::write(&file, format!("{heading}\n{}", rows.concat())).expect("written");
+    let import = |options: &[&str]| {
+        let (code, _, said) =
+            gridseal(&[&["import", "--dry-run", file.to_str().expect("a name")], options].concat());
+        assert_eq!(code, 0, "{said}");
+        said
+    };
+    let said = import(&[]);
+    for line in [
+        "9902: 3 quarter-hours missing, 1 June 00:15–01:00\n",
+        "9903: 3 quarter-hours missing, 1 June 00:30–01:15\n",
+        "9902: 8 350 000 Wh at 1 June 2026 01:00 is more than a fuse of 63 A lets through in a quarter-hour (10 867 Wh)\n",
+    ] {
+        assert!(said.contains(line), "{line}: {said}");
+    }
+    assert!(!import(&["--fuse", "50000"]).contains("fuse"));
+}
+
+#[test]
+fn text_from_a_file_sends_no_commands_to_the_terminal() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let rows = ["A\u{1b}[7mB\u{9b};20,25;3", "A\u{1b}[7mB\u{9b};20,25;3"];
+    let text = table("Zählpunkt;Verbrauch kWh;\u{1b}[31mTemperatur", &rows);
+    let file = write(folder.path(), "a\u{1b}[2J.csv", &text);
+    let missing = file.replace(".csv", ".txt");
+    for (path, expected) in [(&file, 0), (&missing, 2)] {
+        let (code, out, notes) = gridseal(&["import", "--dry-run", "--json", path]);
+        assert!(code == expected && notes.contains("a\\u001b[2J"), "{notes}");
+        assert!(!(out + &notes).contains(['\u{1b}', '\u{9b}']), "{notes}");
+    }
+}
+
+#[test]
+fn the_summary_names_both_years_and_what_was_skipped() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let text = "Von;Bis;Verbrauch (kWh);Blindarbeit (kvarh)\n30.03.2023 12:00;30.03.2023 12:15;0,100;0,5\n\
+                30.03.2025 12:00;30.03.2025 12:15;0,200;0,5\n";
+    let (code, _, notes) = gridseal(&["import", "--dry-run", &write(folder.path(), "a.csv", text)]);
+    assert!(
+        code == 0 && notes.contains("30 Mar 2023 to 30 Mar 2025"),
+        "{notes}"
+    );
+    assert!(notes.contains("not taken: Blindarbeit"), "{notes}");
+}
+
+#[test]
+fn a_saved_layout_serves_strict_imports_and_studies() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let [day, layout, community] =
+        ["day.csv", "layout.toml", "c.toml"].map(|name| folder.path().join(name).display().to_string());
+    let run = |arguments: &[&str], expected, words: &str| {
+        let (code, out, said) = gridseal(arguments);
+        assert!(
+            code == expected && format!("{out}{said}").contains(words),
+            "{arguments:?}: {out}{said}"
+        );
+    };
+    let terms = "name = 'c'\nfiles = [{ path = 'day.csv' }]\ntariff = [{ name = 't', buy = '100 ct' }]\n\
+             member = [{ name = 'a', meters = ['AT0020000000000000000000000099902'] }]";
+    std::fs::write(&day, DAY).expect("written");
+    std::fs::write(&community, terms).expect("written");
+    run(&["import", "--dry-run", "--strict", &day], 2, "--save-layout");
+    run(&["study", "--strict", &community], 2, "--save-layout");
+    run(
+        &["import", "--save-layout", &community, &day],
+        2,
+        "was not changed",
+    );
+    // The total in kWh, and the mean power of the first hours.
+    run(&["import", "--save-layout", &layout, &day], 0, "0.350  0.70");
+    let strict = ["import", "--dry-run", "--strict", "--layout", &layout, &day];
+    run(&strict, 0, "2 values");
+    std::fs::write(
+        &community,
+        terms.replace(".csv'", ".csv', layout = 'layout.toml'"),
+    )
+    .expect("written");
+    run(&["study", "--strict", &community], 0, "0.35");
+    std::fs::write(&day, DAY.replace("kWh", "kW")).expect("written");
+    run(&strict, 2, "changed shape");
+    run(&["study", &community], 2, "changed shape");
+}

@@ -1,0 +1,129 @@
+//! `import --seal`.
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use super::{FIRST, Node};
+use crate::common::{Plan, eventually};
+
+/// A file in which `seller` feeds in and `buyer` draws so many kWh in each of 200 quarter-hours from [`FIRST`] on.
+fn two_meters(energy: &str) -> String {
+    let row = |quarter: u64| {
+        let start = jiff::Timestamp::from_second((FIRST + quarter).cast_signed() * 900).expect("a time");
+        format!("seller,{start},0,{energy}\nbuyer,{start},{energy},0\n")
+    };
+    (0..200).map(row).fold(
+        "Zählpunkt,start,Verbrauch [kWh],Einspeisung [kWh]\n".to_owned(),
+        |text, row| text + &row,
+    )
+}
+
+impl Node {
+    /// A node that archives an epoch as soon as it can.
+    fn archiving() -> Self {
+        let cluster = Plan::nodes(1).options("[archive]\nafter_epochs = 1\n").start();
+        Self(cluster)
+    }
+
+    /// Imports with `--seal`; returns the numbers of new, changed and late values and of sealed epochs.
+    fn seal(&self, file: &str) -> [u64; 4] {
+        let (code, out, notes) = self.run(&["--seal"], &[file]);
+        assert_eq!(code, 0, "{notes}");
+        let counts: Value = serde_json::from_str(&out).expect("JSON");
+        ["new", "changed", "late", "sealedEpochs"].map(|name| counts[name].as_u64().expect("a number"))
+    }
+
+    fn add_contract(&self, cap: Option<u64>) {
+        let contract = json!({
+            "contractId": "ppa", "assetId": "seller", "partnerId": "buyer", "direction": "to", "energy": 60, "energy_total": cap,
+            "valid_from": 0,
+        });
+        self.0.ok(1, "contract.add", &contract);
+    }
+
+    fn delivered(&self, quarter: u64) -> u64 {
+        let epoch = self
+            .0
+            .ok(1, "balancing.epoch", &json!({"epoch": FIRST + quarter}));
+        epoch["deliveries"][0]["energy"].as_u64().unwrap_or(0)
+    }
+
+    fn await_archived(&self, quarter: u64) {
+        let ask = json!({"before": FIRST + quarter + 1, "limit": 1});
+        eventually("an archived epoch", Duration::from_secs(60), || {
+            (self.0.ok(1, "balancing.epochs", &ask)[0]["archived"] == true).then_some(())
+        });
+    }
+}
+
+#[test]
+fn a_lifetime_cap_is_spent_on_the_earliest_epochs() {
+    let node = Node::start();
+    node.add_contract(Some(100 * 60 + 7));
+    assert_eq!(node.seal(&two_meters("0.100"))[3], 200);
+    let expected = [vec![60; 100], vec![7], vec![0; 99]].concat();
+    assert_eq!(
+        (0..200)
+            .map(|quarter| node.delivered(quarter))
+            .collect::<Vec<_>>(),
+        expected
+    );
+}
+
+#[test]
+fn a_repeated_import_seals_only_what_changed_since() {
+    let node = Node::archiving();
+    let file = two_meters("0.100");
+    assert_eq!(node.seal(&file)[3], 200);
+    let blocks = node.0.certified(&[1], 200);
+    assert!(
+        blocks.iter().all(|block| block["count"] == 2),
+        "a block for each epoch"
+    );
+
+    let applied = || {
+        node.0.status(1).expect("a status")["applied"]
+            .as_u64()
+            .expect("an index")
+    };
+    let before = applied();
+    assert_eq!(node.seal(&file), [0; 4]);
+    assert!(applied() < before + 10, "no epoch goes through the log again");
+
+    // More archived epochs than one request may correct.
+    node.await_archived(100);
+    let (counts, _) = node.import(&[], &[&two_meters("0.090")]);
+    assert_eq!(counts[1], 400);
+    assert_eq!(node.seal(&two_meters("0.090")), [0, 0, 0, 200]);
+    assert_eq!(node.seal(&two_meters("0.080")), [0, 400, 400, 200]);
+
+    node.add_contract(None);
+    assert_eq!(node.seal(&two_meters("0.080")), [0, 0, 0, 200]);
+    assert_eq!([0, 199].map(|quarter| node.delivered(quarter)), [60, 60]);
+}
+
+#[test]
+fn an_import_that_stopped_at_a_held_epoch_can_be_repeated() {
+    let node = Node::start();
+    let set_rule = |approvals: u32| {
+        node.0.ok(
+            1,
+            "audit.setRule",
+            &json!({"assetId": "audited", "approvals": approvals}),
+        )
+    };
+    let total = json!({"meterId": "audited", "epoch": FIRST + 70, "drawn": 1, "label": "x"});
+    node.0.ok(1, "balancing.setSettlement", &total);
+    set_rule(1);
+    let file = two_meters("0.100");
+    let (code, _, error) = node.run(&["--seal"], &[&file]);
+    let held = format!("epoch {} could not be sealed completely", FIRST + 70);
+    assert!(code == 1 && error.contains(&held), "{error}");
+    set_rule(0);
+    assert_eq!(node.seal(&file)[1..], [0, 0, 130]);
+    assert_eq!(
+        [71, 199].map(|quarter| node.metered("buyer", quarter)),
+        [[100, 0]; 2]
+    );
+}
