@@ -273,3 +273,20 @@ fn any_value_in_any_place_is_read_or_refused() {
     }
     assert!((100..900).contains(&accepted), "{accepted}");
 }
+
+#[test]
+fn a_price_far_above_the_suppliers_gets_a_warning() {
+    for (price, warns) in [("15 ct", false), ("15 EUR", true)] {
+        let text = format!(
+            "name = 'c'\ntime_zone = 'UTC'\nfiles = []\ntariff = [{{ name = 't', buy = '30 ct', sell = '6 ct' }}]\n\
+             member = [{{ name = 'a' }}, {{ name = 'b' }}]\nppa = [{{ seller = 'a', buyer = 'b', price = '{price}' }}]\n\
+             sharing = {{ key = 'dynamic', price = '{price}' }}{OPERATION}"
+        );
+        let warnings = read(&text, None).expect("read").warnings.concat();
+        assert_eq!(
+            warnings.contains("supplier's: a to b, [sharing]"),
+            warns,
+            "{warnings}"
+        );
+    }
+}

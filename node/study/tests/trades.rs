@@ -134,3 +134,31 @@ fn hourly_rows_get_a_warning() {
         assert_eq!(warnings.contains("whole hours"), warns, "{warnings}");
     }
 }
+
+#[test]
+fn cents_written_as_the_currency_get_a_warning() {
+    let values = meters(&[("a", &[(0, 100)]), ("b", &[(100, 0)])]);
+    let trades = "[trades]\nfile = 't.csv'";
+    for (terms, table) in [
+        (trades, "time,seller,buyer,energy_wh,price\n@,a,b,100,#"),
+        (trades, "time,seller,buyer,energy_wh,price,fee\n@,a,b,100,0.1,#"),
+        (
+            "[market]\nkind = 'uniform'\nbids = { file = 't.csv' }",
+            "time,member,side,energy_wh,price\n@,b,bid,100,#",
+        ),
+        ("[[ppa]]\nseller = 'a'\nbuyer = 'b'\nprice = '# EUR'", ""),
+        ("[sharing]\nkey = 'dynamic'\nprice = '# EUR'", ""),
+    ] {
+        for (price, warns) in [("0.15", false), ("1.5", false), ("15", true)] {
+            let text = community(&["a", "b"], TARIFF) + &terms.replace('#', price);
+            let table = table.replace('@', "2026-06-01T10:00Z").replace('#', price);
+            let (study, _) = folder::study(&text, &[("m.csv", &values), ("t.csv", &table)]).expect("it runs");
+            let warnings = study.assess().expect("assessed").warnings().concat();
+            assert_eq!(
+                warnings.contains(&format!("reaches {price} ")),
+                warns,
+                "{terms}: {warnings}"
+            );
+        }
+    }
+}

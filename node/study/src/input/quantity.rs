@@ -22,6 +22,9 @@ pub struct Intensity(pub i64);
 /// 100 %, in millionths.
 pub(crate) const WHOLE: i64 = 1_000_000;
 
+/// A price between members of more than this many times the supplier's probably has the wrong unit.
+pub(crate) const SUSPECT_PRICE_RATIO: i64 = 5;
+
 /// Millionths of the currency for a month.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct MonthlyFee(pub(crate) i64);

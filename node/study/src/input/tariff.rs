@@ -289,6 +289,14 @@ impl PriceTable {
     /// Returns a bound on the absolute value of any rate, without VAT.
     pub(crate) fn largest(&self) -> i64 {
         let curves = self.tariffs.iter().flat_map(|tariff| &tariff.curves);
+        curves
+            .chain([&self.co2])
+            .map(Curve::largest)
+            .fold(self.largest_timed(), i64::max)
+    }
+
+    /// Like [`Self::largest`], for the prices between members that vary with time.
+    pub(crate) fn largest_timed(&self) -> i64 {
         let agreed = self
             .agreements
             .iter()
@@ -302,12 +310,6 @@ impl PriceTable {
                 SharingCurve::Rate(curve) => Some(curve),
                 SharingCurve::Rule(_) => None,
             });
-        curves
-            .chain(agreed)
-            .chain(shared)
-            .chain([&self.co2])
-            .map(Curve::largest)
-            .max()
-            .unwrap_or(0)
+        agreed.chain(shared).map(Curve::largest).max().unwrap_or(0)
     }
 }

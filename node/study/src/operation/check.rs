@@ -5,7 +5,7 @@ use jiff::tz::TimeZone;
 use crate::input::community::operation::OperationBlock;
 use crate::input::community::period::Period;
 use crate::input::meter_values::abbreviate;
-use crate::input::quantity::{Factor, WHOLE};
+use crate::input::quantity::{Factor, SUSPECT_PRICE_RATIO, WHOLE};
 use crate::input::timeline;
 use crate::{Community, CommunityError, PriceRule, SharingPrice};
 
@@ -186,9 +186,31 @@ pub(super) fn warnings(community: &Community, terms: &billing::Terms) -> Vec<Str
             unmetered.iter().map(String::as_str).collect(),
             "no energy is billed while a member has no meter",
         ),
+        (
+            suspect_prices(terms),
+            "check the unit of prices far above the supplier's",
+        ),
     ];
     let lists = lists.iter().filter(|(names, _)| !names.is_empty());
     lists
         .map(|(names, what)| format!("{what}: {}", abbreviate(names, NAMED)))
+        .collect()
+}
+
+/// Names the agreements and the sharing whose fixed price is far above all of the supplier's, if those are fixed too.
+fn suspect_prices(terms: &billing::Terms) -> Vec<&str> {
+    let mut highest = 0_i64;
+    for (_, rate) in terms.tariffs.iter().flat_map(|tariff| &tariff.buy.entries) {
+        let billing::Rate::Fixed(price) = rate else {
+            return Vec::new();
+        };
+        highest = highest.max(*price);
+    }
+    let is_suspect = |rate: &billing::Rate| matches!(rate, billing::Rate::Fixed(price) if price / SUSPECT_PRICE_RATIO > highest);
+    let agreed = terms.agreements.iter().map(|one| (one.id.as_str(), &one.price));
+    agreed
+        .chain(terms.sharing.iter().map(|sharing| ("[sharing]", &sharing.price)))
+        .filter(|(_, price)| highest > 0 && price.entries.iter().any(|(_, rate)| is_suspect(rate)))
+        .map(|(name, _)| name)
         .collect()
 }

@@ -17,6 +17,7 @@ mod metering;
 pub(crate) mod observation;
 pub(crate) mod outcome;
 mod pool;
+mod price_units;
 mod quarter;
 mod sharing;
 pub(crate) mod stepping;
@@ -132,6 +133,9 @@ pub(crate) fn run(community: &Community, inputs: &Inputs) -> Result<(Outcome, De
     let market = inputs.market(community)?;
     let (outcome, mut details) = inputs.trade(&market).finish(market.prices());
     market.batteries.report(community, &mut details);
+    details
+        .warnings
+        .extend(price_units::warnings(community, inputs.values, market.prices())?);
     details.notes.extend(metering::note(community));
     Ok((outcome, details))
 }
