@@ -143,3 +143,23 @@ fn a_pattern_names_meters_or_says_that_it_adds_up() {
         assert_refused(&file(headings), layout, "add up to one meter");
     }
 }
+
+#[test]
+fn a_known_layout_accepts_no_change_of_step() {
+    for unit in ["kW", "kWh"] {
+        let row = |at: usize| {
+            format!(
+                "10000000042,70000042,1.0,Active Import Interval ({unit}),17-02-2025 {:02}:{:02}\n",
+                at / 2,
+                at % 2 * 30
+            )
+        };
+        let rows: String = (1..30).chain((30..48).step_by(2)).map(row).collect();
+        let file = format!("MPRN,Meter Serial Number,Read Value,Read Type,Read Date and End Time\n{rows}");
+        assert_refused(&file, "", "from 30 to 60 minutes");
+        assert_eq!(
+            strictly(&file, "step_minutes = 30").expect("read").values.len(),
+            2 * 38
+        );
+    }
+}

@@ -56,6 +56,8 @@ struct Reader<'a, 'b, 'c> {
     given: &'a saved::Layout,
     /// Where this file's assumptions begin in the report, if they must have been accepted.
     checked_from: Option<usize>,
+    /// A known layout settles a portal's conventions, but not whether rows are missing.
+    has_known_layout: bool,
     booking: Booking<'b, 'c>,
     report: &'a mut Report,
     title: Title,
@@ -104,6 +106,7 @@ pub(crate) fn read(
     let mut reader = Reader {
         given,
         checked_from: given.is_strict().then_some(report.assumed.len()),
+        has_known_layout: false,
         name,
         options,
         booking: Booking::new(into),
@@ -359,8 +362,7 @@ impl Reader<'_, '_, '_> {
                 .given
                 .table(&heading.cells)
                 .filter(|_| self.given.is_strict());
-            self.checked_from
-                .take_if(|_| saved.is_none() && known::find(&heading.cells).is_some());
+            self.has_known_layout |= saved.is_none() && known::find(&heading.cells).is_some();
             self.tables.push(Table {
                 saved: saved.map(|saved| (heading.line, saved)),
                 columns,
@@ -441,7 +443,8 @@ impl Reader<'_, '_, '_> {
             .report
             .assumed
             .iter()
-            .skip(self.checked_from.unwrap_or(usize::MAX));
+            .skip(self.checked_from.unwrap_or(usize::MAX))
+            .filter(|one| !self.has_known_layout || one.option.starts_with("--step-minutes"));
         if let Some(guess) = assumed.find(|one| !self.given.accepted.contains(&one.what)) {
             return Err(Error::Unreadable(format!(
                 "the layout doesn't say that {}, and strict reading doesn't guess. If that is right, save a new layout with `gridseal import --save-layout`; otherwise use {}",
