@@ -102,7 +102,8 @@ def test_schedules_and_bids_are_read_as_pandas_writes_them(config, battery, day,
     getattr(bids, f"to_{kind}")(tmp_path / f"b.{kind}")
     config["battery"] = [battery | {"members": ["House_01"], "control": {"schedule": tmp_path / f"s.{kind}"}}]
     config["market"] = {"kind": "pay-as-bid", "bids": {"file": f"b.{kind}"}}
-    last = gridseal.study(config, day, folder=tmp_path).variants.iloc[-1]
+    with pytest.warns(gridseal.StudyWarning, match="an order's price reaches 24"):
+        last = gridseal.study(config, day, folder=tmp_path).variants.iloc[-1]
     assert (last["charged_wh"], last["auction_wh"], last["market_surplus"]) == (96 * 20, 200, 4.8)
 
     getattr(schedule.tz_localize(None), f"to_{kind}")(tmp_path / f"s.{kind}")
