@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use billing::layout::Ids;
-use billing::{Quantities, Terms};
+use billing::{Month, Quantities, Terms};
 use jiff::civil::Date;
 use ledger::model::estimate::{Estimates, is_mark};
 use ledger::model::statement::MeterSide;
@@ -12,7 +12,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::history::EpochRows;
-use super::records::RunError;
+use super::records::{Community, RunError};
 use super::registers::Registers;
 
 /// What a month lacks for a final run.
@@ -20,7 +20,7 @@ use super::registers::Registers;
 pub(crate) struct Completeness {
     /// Whether no value, seal or price is missing. Estimates count as values.
     pub(crate) complete: bool,
-    /// Includes the gaps that a backdated change has opened in a month that was billed without any.
+    /// Includes the gaps that a backdated change has opened in a billed month since the last run.
     pub(crate) missing: Vec<MeterDays>,
     pub(crate) estimated: Vec<MeterDays>,
     /// The epochs of this month and of billed ones that await a seal, a reseal or a certificate.
@@ -148,5 +148,34 @@ impl Meters {
                 quantities.estimated.push((member, meter));
             }
         }
+    }
+}
+
+/// The gaps that a billed month had at the last run. That run or an earlier one was told to go on over them.
+pub(super) struct AcceptedGaps {
+    entry: u64,
+    terms: Terms,
+    meters: Meters,
+}
+
+impl AcceptedGaps {
+    /// `None` if the community had no terms for the month at the run's `entry`.
+    pub(super) fn of(ledger: &Ledger, ids: &Ids, month: Month, entry: u64) -> Result<Option<Self>, RunError> {
+        let Ok((terms, _)) = Community::as_of(ledger, &ids.community(), entry)?.terms(month) else {
+            return Ok(None);
+        };
+        let meters = Meters::of(ledger, ids, &terms)?;
+        Ok(Some(Self { entry, terms, meters }))
+    }
+
+    /// The ids of the meters that lacked a value in the epoch. Epochs must ascend.
+    pub(super) fn at(&mut self, epoch: u64, rows: &EpochRows) -> BTreeSet<&str> {
+        let (terms, mut then) = (&self.terms, Quantities::default());
+        if epoch >= terms.start {
+            self.meters
+                .check(terms, epoch, &rows.as_of(self.entry), &mut then);
+        }
+        let id = |(member, meter): (usize, usize)| terms.members[member].meters[meter].id.as_str();
+        then.missing.into_iter().map(id).collect()
     }
 }

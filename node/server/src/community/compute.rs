@@ -11,7 +11,7 @@ use ledger::{Digest, Epoch};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::completeness::{Completeness, DayCounts, Meters, ranges};
+use super::completeness::{AcceptedGaps, Completeness, DayCounts, Meters, ranges};
 use super::history::{EpochRows, History};
 use super::records::{Community, Query, RunError, Summary, before_start, epoch};
 use super::unsealed::OwnAssets;
@@ -129,25 +129,21 @@ pub(crate) async fn compute(
         unsealed,
         run,
         missing_price: None,
+        months_with_gaps: BTreeSet::new(),
     };
-    let mut newly_missing = Vec::new();
+    let (since, mut newly_missing) = (previous.map_or(0, |run| run.entry), Vec::new());
     for month in billed_months {
-        if pass.run.is_ok()
-            && pass
-                .has_changed(month, previous.map_or(0, |run| run.entry))
-                .await?
-        {
-            let corrected = pass.add_month(month).await?;
-            // A backdated join opens gaps that nobody has accepted yet.
-            if community
-                .run_of(month)
-                .is_none_or(|run| !run.summary.is_incomplete)
-            {
-                newly_missing.extend(corrected.missing);
-            }
+        if pass.run.is_ok() && pass.has_changed(month, since).await? {
+            let accepted = AcceptedGaps::of(&history.ledger(), &community.ids, month, since)?;
+            newly_missing.extend(pass.add_month(month, accepted).await?.missing);
         }
     }
-    let mut completeness = pass.add_month(month).await?;
+    let mut completeness = pass.add_month(month, None).await?;
+    let is_incomplete = pass.months_with_gaps.iter().any(|month| {
+        community
+            .run_of(*month)
+            .is_none_or(|run| !run.summary.is_incomplete)
+    });
 
     completeness.missing.append(&mut newly_missing);
     completeness.unsealed = ranges(&pass.unsealed);
@@ -165,7 +161,7 @@ pub(crate) async fn compute(
         let summary = Summary {
             month,
             secret: query.secret,
-            is_incomplete: !completeness.missing.is_empty(),
+            is_incomplete,
             totals: result
                 .invoices
                 .iter()
@@ -211,6 +207,8 @@ struct Pass<'a, H> {
     /// After an error, the pass only checks completeness.
     run: Result<billing::Run, billing::Error>,
     missing_price: Option<String>,
+    /// Accepted gaps count too.
+    months_with_gaps: BTreeSet<Month>,
 }
 
 impl<H: History> Pass<'_, H> {
@@ -248,8 +246,12 @@ impl<H: History> Pass<'_, H> {
         Ok(changed)
     }
 
-    /// Adds a month's ended epochs to the run, and returns their missing and estimated values.
-    async fn add_month(&mut self, month: Month) -> Result<Completeness, RunError> {
+    /// Adds a month's ended epochs to the run, and returns their estimates, and the gaps that are not `accepted`.
+    async fn add_month(
+        &mut self,
+        month: Month,
+        mut accepted: Option<AcceptedGaps>,
+    ) -> Result<Completeness, RunError> {
         let (community, now) = (self.community, self.now);
         let (terms, last) = community.terms(month)?;
         let reader = Reader::new(&self.history.ledger(), &community.ids, &terms)?;
@@ -265,12 +267,25 @@ impl<H: History> Pass<'_, H> {
         for number in start.saturating_sub(96).max(terms.start)..start {
             let rows = self.rows(epoch(number)).await?;
             meters.check(&terms, number, &rows, &mut Quantities::new(&terms));
+            if let Some(accepted) = &mut accepted {
+                accepted.at(number, &rows);
+            }
         }
         for number in start..end.min(now) {
             let (rows, mut quantities) = (self.rows(epoch(number)).await?, Quantities::new(&terms));
             meters.check(&terms, number, &rows, &mut quantities);
             let day = terms.calendar.date(number);
-            missing.add(day, &quantities.missing);
+            let mut gaps = quantities.missing.clone();
+            if !gaps.is_empty() {
+                self.months_with_gaps.insert(month);
+            }
+            if let Some(accepted) = &mut accepted {
+                let known = accepted.at(number, &rows);
+                gaps.retain(|&(member, meter)| {
+                    !known.contains(terms.members[member].meters[meter].id.as_str())
+                });
+            }
+            missing.add(day, &gaps);
             estimated.add(day, &quantities.estimated);
             if let (Some(amounts), Ok(())) = (&mut amounts, &added) {
                 added = reader

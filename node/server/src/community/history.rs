@@ -34,6 +34,14 @@ impl EpochRows {
         }));
     }
 
+    /// The rows up to and including a log entry.
+    pub(super) fn as_of(&self, entry: u64) -> EpochRows {
+        EpochRows {
+            rows: self.rows[..self.rows.partition_point(|row| row.index <= entry)].to_vec(),
+            labels: self.labels.clone(),
+        }
+    }
+
     pub(super) fn label(&self, row: &Row) -> &str {
         self.labels.get(&row.subject).map_or("", Label::as_str)
     }

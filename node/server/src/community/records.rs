@@ -47,7 +47,7 @@ pub struct Query {
 pub(crate) struct Summary {
     pub(crate) month: Month,
     pub(super) secret: Digest,
-    /// Whether values were missing.
+    /// Whether values were missing in its month, or in a corrected month whose own run lacks this flag.
     pub(crate) is_incomplete: bool,
     /// Each invoice's member and total, in cents.
     pub(crate) totals: Vec<(String, i64)>,

@@ -18,7 +18,9 @@ function dayList(days) {
 }
 
 /** A box for each day of the month, so that a day that many meters lack shows as a column. */
-function strip(month, days, kind) {
+function strip(days, kind) {
+  // A backdated change can open gaps in an earlier month than the chosen one.
+  const month = days[0].day.slice(0, 7)
   const counts = new Map(days.map(({ day, epochs }) => [Number(day.slice(8)), epochs]))
   const length = new Date(Date.UTC(Number(month.slice(0, 4)), Number(month.slice(5)), 0)).getUTCDate()
   const box = day => h('span', counts.has(day) ? { class: kind, title: plural(counts.get(day), 'quarter-hour') } : {}, `${day}`)
@@ -27,7 +29,7 @@ function strip(month, days, kind) {
 
 function gapTable(community, month, gaps, title, kind) {
   const rows = gaps.map(({ meter, member, days }) => [
-    meter, memberLink(community, member, month), [h('p', {}, dayList(days)), strip(month, days, kind)], number(days.reduce((sum, day) => sum + day.epochs, 0)),
+    meter, memberLink(community, member, month), [h('p', {}, dayList(days)), strip(days, kind)], number(days.reduce((sum, day) => sum + day.epochs, 0)),
   ])
   return rows.length > 0 && [h('h3', {}, title), table(['meter', 'member', 'days', '#quarter-hours'], rows, title)]
 }

@@ -1,6 +1,6 @@
 //! Billing runs in a jointly founded cluster: what keeps a month from being billed, and who reads the result.
 
-use billing::{Rate, Schedule, When};
+use billing::{Meter, Rate, Schedule, When};
 use serde_json::json;
 
 use super::*;
@@ -62,6 +62,21 @@ impl Client {
         let run = self.final_run(month);
         self.must(&Operator.key(), record(&run));
         run["invoices"][0]["total"].clone()
+    }
+
+    /// Checks that exactly this gap stops a month's run, and then bills it anyway.
+    #[track_caller]
+    fn bill_over_gap(&self, month: &str, (meter, day, epochs): (&str, &str, u32)) -> Value {
+        let refused = self.final_run(month);
+        assert_eq!(refused["obstacle"]["code"], "missing_values");
+        assert_eq!(
+            refused["completeness"]["missing"],
+            json!([{ "meter": meter, "member": "roof", "days": [{ "day": day, "epochs": epochs }] }])
+        );
+        let params = json!({ "month": month, "final": true, "allow_missing": true });
+        let run = self.ask(Operator, "run", params).body;
+        self.must(&Operator.key(), record(&run));
+        run
     }
 }
 
@@ -158,6 +173,33 @@ fn a_meter_that_reports_only_one_of_its_directions_lacks_values() {
     );
     client.all(sealed_values(START + 4..EPOCHS.end));
     assert_eq!(client.bill("2023-09"), 80);
+}
+
+#[test]
+fn each_gap_in_a_billed_month_stops_exactly_one_run() {
+    for was_complete in [true, false] {
+        let client = Client::community(EPOCHS);
+        let add_shed = |from: u64| {
+            let mut terms = example::terms();
+            terms.members[1]
+                .meters
+                .push(Meter::new("shed".to_owned(), from..START + 4));
+            client.apply_terms(&terms);
+            client.all(EPOCHS.map(seal));
+        };
+        if was_complete {
+            client.bill("2023-08");
+        } else {
+            add_shed(START + 3);
+            client.bill_over_gap("2023-08", ("shed", "2023-08-31", 1));
+        }
+        // One quarter-hour gets its value, and another one of the same day now lacks it.
+        add_shed(START + 2);
+        client.all([value("shed", START + 3, 0, "l"), seal(START + 3)]);
+        client.bill_over_gap("2023-09", ("shed", "2023-08-31", 1));
+        client.all([value("flat", START, 2000, "l"), seal(START)]);
+        assert_eq!(client.bill("2023-10"), 20);
+    }
 }
 
 #[test]
