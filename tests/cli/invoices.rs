@@ -218,6 +218,26 @@ fn missing_values_stop_a_final_run_or_are_named_and_billed_later() {
 }
 
 #[test]
+fn registers_that_are_declared_late_reveal_gaps_and_leave_old_invoices_alone() {
+    let cluster = street(1, "12:15");
+    NOON.iter().for_each(|epoch| book(&cluster, *epoch, &SUNNY));
+    assert_says(bill(&cluster, "2016-01 --final"), 0, &[]);
+    let apply = || run(&cluster, "community apply --key data/admin.key");
+    edit(
+        &cluster,
+        "community.toml",
+        "id = 'ben',",
+        "id = 'ben', registers = 0,",
+    );
+    assert_says(apply(), 2, &["ben can't have 0 registers"]);
+    edit(&cluster, "community.toml", "registers = 0", "registers = 2");
+    assert_says(apply(), 0, &["ben with 2 registers"]);
+    let gaps = ["meter ben of ben: 2016-01-10", "meter ben of ben: 2016-02-10"];
+    assert_says(bill(&cluster, "2016-02 --final"), 1, &gaps);
+    assert_says(bill(&cluster, "2016-01"), 0, &["was billed earlier"]);
+}
+
+#[test]
 fn invoices_verify_offline_unless_they_are_edited() {
     let mut cluster = street(1, "12:15");
     book(&cluster, NOON[0], &SUNNY);

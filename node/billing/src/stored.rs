@@ -9,8 +9,6 @@ use serde::de::DeserializeOwned;
 
 use crate::error::Error;
 
-const VERSION: u8 = 1;
-
 /// Appends a value, without the version.
 pub(crate) fn append(value: &impl Serialize, bytes: &mut Vec<u8>) {
     postcard::to_io(value, bytes).expect("all lists have a known length, and a vector can grow");
@@ -20,11 +18,22 @@ pub(crate) fn append(value: &impl Serialize, bytes: &mut Vec<u8>) {
 pub trait Stored: Serialize + DeserializeOwned {
     /// The domain of its digests.
     const KIND: &'static str;
+    /// Whether it has a version 2, which adds a list as the last field. A value in which that list is empty is stored as version 1.
+    const IS_EXTENDED: bool = false;
+
+    /// Whether that list has entries.
+    fn has_extension(&self) -> bool {
+        false
+    }
 
     /// Returns the canonical bytes.
     fn to_bytes(&self) -> Vec<u8> {
-        let mut bytes = vec![VERSION];
+        let mut bytes = vec![1 + u8::from(self.has_extension())];
         append(self, &mut bytes);
+        if Self::IS_EXTENDED && !self.has_extension() {
+            // The empty list's length.
+            bytes.pop();
+        }
         bytes
     }
 
@@ -32,13 +41,15 @@ pub trait Stored: Serialize + DeserializeOwned {
     fn from_bytes(bytes: &[u8]) -> Result<Self, Error> {
         let invalid = || Error::Encoding(format!("the bytes are not a valid {} record", Self::KIND));
         let (version, rest) = bytes.split_first().ok_or_else(invalid)?;
-        if *version != VERSION {
+        let newest = 1 + u8::from(Self::IS_EXTENDED);
+        if *version > newest {
             return Err(Error::Encoding(format!(
-                "the {} record has version {version}, but this build reads only version {VERSION}",
+                "the {} record has version {version}, but this build reads only up to version {newest}",
                 Self::KIND
             )));
         }
-        let value: Self = postcard::from_bytes(rest).map_err(|_| invalid())?;
+        let empty_list: &[u8] = if *version < newest { &[0] } else { &[] };
+        let value: Self = postcard::from_bytes(&[rest, empty_list].concat()).map_err(|_| invalid())?;
         (value.to_bytes() == bytes).then_some(value).ok_or_else(invalid)
     }
 

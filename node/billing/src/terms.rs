@@ -32,6 +32,8 @@ pub struct Terms {
     pub agreements: Vec<Agreement>,
     /// `None` if the members share nothing.
     pub sharing: Option<Sharing>,
+    /// The members' meters that report several values per quarter-hour, such as drawn and fed-in energy, and how many.
+    pub registers: Vec<(Meter, u8)>,
 }
 
 /// A member's net prices. Those of the supplier and the grid are not billed, but enter price rules and the saving.
@@ -231,6 +233,11 @@ impl Sharing {
 
 impl Stored for Terms {
     const KIND: &'static str = "community-terms";
+    const IS_EXTENDED: bool = true;
+
+    fn has_extension(&self) -> bool {
+        !self.registers.is_empty()
+    }
 }
 
 impl Terms {
@@ -256,6 +263,12 @@ impl Terms {
             .filter(move |(_, member)| member.span.contains(&epoch))
             .flat_map(|(owner, member)| (0..).map(move |index| (owner, index)).zip(&member.meters))
             .filter(move |(_, meter)| meter.span.contains(&epoch))
+    }
+
+    /// Returns how many values a member's meter must have in each quarter-hour.
+    pub fn registers_of(&self, meter: &Meter) -> u8 {
+        let declared = self.registers.iter().find(|(listed, _)| listed == meter);
+        declared.map_or(1, |(_, count)| *count)
     }
 
     /// Returns the rates per kWh of the tariffs and agreements.
@@ -392,6 +405,14 @@ impl Terms {
             }));
         terms.sharing = (self.sharing.as_ref())
             .map(|sharing| Sharing::new(sharing.price.within(&epochs), sharing.has_vat));
+        terms.registers = (self.registers.iter())
+            .filter_map(|(meter, count)| {
+                Some((
+                    Meter::new(meter.id.clone(), overlap(&meter.span, &epochs)?),
+                    *count,
+                ))
+            })
+            .collect();
         terms
     }
 

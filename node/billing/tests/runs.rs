@@ -392,6 +392,27 @@ fn a_dated_edit_changes_no_earlier_month() {
 }
 
 #[test]
+fn only_terms_with_registers_need_version_2() {
+    let mut old = street(2);
+    old.members[0].meters[0].span.start = NOVEMBER;
+    let mut new = old.clone();
+    new.registers.push((old.members[0].meters[0].clone(), 2));
+    assert_eq!(new.first_difference(&old, month(12)), Some(month(11)));
+    for (terms, version) in [(old, 1), (new, 2)] {
+        let mut bytes = terms.to_bytes();
+        assert_eq!((bytes[0], Terms::from_bytes(&bytes)), (version, Ok(terms)));
+        for (other, words) in [
+            (0, "not a valid"),
+            (3 - version, "not a valid"),
+            (3, "has version 3"),
+        ] {
+            bytes[0] = other;
+            assert_refused(Terms::from_bytes(&bytes), words);
+        }
+    }
+}
+
+#[test]
 fn damaged_terms_are_refused_or_billed_without_a_panic() {
     let mut terms = street(2);
     terms.calendar = Calendar::new(vec![(0, 7_200)]);

@@ -93,7 +93,8 @@ impl DayCounts {
 /// The meters of the terms. Each has a slot, which two members share if it changed hands.
 pub(super) struct Meters {
     by_asset: Vec<Option<usize>>,
-    by_member: Vec<Vec<usize>>,
+    /// Each meter's slot, and the number of registers that it must report.
+    by_member: Vec<Vec<(usize, usize)>>,
     slots: Vec<Registers>,
 }
 
@@ -105,7 +106,7 @@ impl Meters {
             for meter in &member.meters {
                 let next = slots.len();
                 let slot = *slots.entry(&meter.id).or_insert(next);
-                own.push(slot);
+                own.push((slot, usize::from(terms.registers_of(meter))));
                 if let Some(number) = ledger.asset_number(&ids.meter(&meter.id)?) {
                     by_asset.resize(by_asset.len().max(number as usize + 1), None);
                     by_asset[number as usize] = Some(slot);
@@ -138,11 +139,11 @@ impl Meters {
             }
         }
         for ((member, meter), listed) in terms.expected_meters(epoch) {
-            let slot = self.by_member[member][meter];
+            let (slot, registers) = self.by_member[member][meter];
             if listed.span.start == epoch {
                 self.slots[slot].forget_before(epoch);
             }
-            if !self.slots[slot].end_epoch(epoch) {
+            if !self.slots[slot].end_epoch(epoch) || self.slots[slot].count(epoch) < registers {
                 quantities.missing.push((member, meter));
             } else if estimates[slot].any() {
                 quantities.estimated.push((member, meter));

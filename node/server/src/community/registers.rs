@@ -1,6 +1,6 @@
 //! Notices when a meter that reports drawn and fed-in energy under separate labels stops reporting one of them.
 //!
-//! The terms don't list a meter's registers, so they are learned from its earlier values.
+//! The terms give at most the number of a meter's registers, so their directions are learned from its earlier values.
 
 /// A register with fewer non-zero values than this may be a manual adjustment.
 const ESTABLISHED: u32 = 4;
@@ -57,6 +57,11 @@ impl Registers {
             self.forget_before(epoch);
         }
         is_complete
+    }
+
+    /// How many registers have a value in this epoch.
+    pub(super) fn count(&self, epoch: u64) -> usize {
+        self.all.iter().filter(|register| register.epoch == epoch).count()
     }
 
     /// Stops expecting the registers that have no value in this epoch.

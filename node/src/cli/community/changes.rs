@@ -16,8 +16,13 @@ fn yes(is_set: bool) -> String {
 }
 
 fn member(terms: &Terms, member: &Member, period: &Span) -> Properties {
-    let meters = (member.meters.iter())
-        .map(|meter| joined([meter.id.clone(), dates(terms, &meter.span, &member.span)], " "));
+    let meters = member.meters.iter().map(|meter| {
+        let name = match terms.registers_of(meter) {
+            1 => meter.id.clone(),
+            count => format!("{} with {count} registers", meter.id),
+        };
+        joined([name, dates(terms, &meter.span, &member.span)], " ")
+    });
     let shares = member.shares.iter().map(|part| {
         let key = part
             .share

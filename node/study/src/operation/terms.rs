@@ -75,6 +75,12 @@ impl<'a> Resolver<'a> {
             let price = self.schedule(Some(sharing_rate(&sharing.price.into())), timed);
             billing::Sharing::new(price, community.terms.sharing_vat)
         });
+        let listed = terms.members.iter().flat_map(|member| &member.meters);
+        for (meter, written) in listed.zip(community.meters().concat()) {
+            if written.registers > 1 {
+                terms.registers.push((meter.clone(), written.registers));
+            }
+        }
         terms
             .check()
             .map_err(|error| CommunityError::new(error.to_string()))?;

@@ -14,11 +14,13 @@ use super::{Community, Member};
 use crate::CommunityError;
 use crate::input::{common_period, limits};
 
-/// An entry of a member's `meters`: an id, or `{ id, from, until }`.
+/// An entry of a member's `meters`: an id, or `{ id, from, until, registers }`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Meter {
     pub(crate) id: String,
     pub(crate) time: Range<DateTime>,
+    /// How many values a billing run expects per quarter-hour.
+    pub(crate) registers: u8,
 }
 
 /// A whole day, or a moment as an empty range.
@@ -56,9 +58,21 @@ impl<'de> Deserialize<'de> for Meter {
             id: String,
             from: Option<DayOrMoment>,
             until: Option<DayOrMoment>,
+            registers: Option<Value>,
         }
-        let Dated { id, from, until } = match Value::deserialize(deserializer)? {
-            Value::String(id) => return Ok(Self { id, time: ALWAYS }),
+        let Dated {
+            id,
+            from,
+            until,
+            registers,
+        } = match Value::deserialize(deserializer)? {
+            Value::String(id) => {
+                return Ok(Self {
+                    id,
+                    time: ALWAYS,
+                    registers: 1,
+                });
+            }
             table @ Value::Table(_) => {
                 Dated::deserialize(table).map_err(|error| D::Error::custom(error.message()))?
             }
@@ -75,7 +89,16 @@ impl<'de> Deserialize<'de> for Meter {
             let message = format!("the meter {id} ends before it begins; correct `from` or `until`");
             return Err(D::Error::custom(message));
         }
-        Ok(Self { id, time })
+        let registers = match registers {
+            None => 1,
+            Some(Value::Integer(count @ 1..=16)) => count as u8,
+            Some(other) => {
+                return Err(D::Error::custom(format!(
+                    "the meter {id} can't have {other} registers; expected 1 to 16, such as 2 for drawn and fed-in energy"
+                )));
+            }
+        };
+        Ok(Self { id, time, registers })
     }
 }
 
@@ -127,6 +150,12 @@ impl Community {
             Meter {
                 id: id.to_owned(),
                 time: overlap(written, &limit),
+                registers: self
+                    .terms
+                    .meter_registers
+                    .get(&(member, place))
+                    .copied()
+                    .unwrap_or(1),
             }
         };
         let members = self.member.iter().enumerate();

@@ -111,14 +111,16 @@ struct SharingBlock {
 impl From<CommunityFile> for Community {
     fn from(file: CommunityFile) -> Self {
         let constant_co2 = file.grid_co2.as_ref().filter(|rate| rate.series.is_none());
-        let mut meter_dates = BTreeMap::new();
+        let (mut meter_dates, mut meter_registers) = (BTreeMap::new(), BTreeMap::new());
         for (member, block) in file.member.iter().enumerate() {
-            let dated = block
-                .meters
-                .iter()
-                .enumerate()
-                .filter(|(_, meter)| meter.time != ALWAYS);
-            meter_dates.extend(dated.map(|(place, meter)| ((member, place), meter.time.clone())));
+            for (place, meter) in block.meters.iter().enumerate() {
+                if meter.time != ALWAYS {
+                    meter_dates.insert((member, place), meter.time.clone());
+                }
+                if meter.registers > 1 {
+                    meter_registers.insert((member, place), meter.registers);
+                }
+            }
         }
         let entries = file.sharing.iter().flat_map(|sharing| &sharing.at).enumerate();
         let key_changes = entries
@@ -141,6 +143,7 @@ impl From<CommunityFile> for Community {
                 members: file.member.iter().map(member_terms).collect(),
                 agreements: file.ppa.iter().map(agreement_terms).collect(),
                 meter_dates,
+                meter_registers,
                 contacts: file.member.iter().map(contact).collect(),
                 operation: file.operation,
                 sharing_prices: file.sharing.as_ref().map(sharing_prices).unwrap_or_default(),

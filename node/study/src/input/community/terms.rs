@@ -32,6 +32,8 @@ pub(crate) struct Terms {
     pub(crate) members: Vec<MemberTerms>,
     /// The dates of the meters that have any, by member and place in its `meters`.
     pub(crate) meter_dates: BTreeMap<(usize, usize), Range<DateTime>>,
+    /// Likewise the number of registers of those that have several.
+    pub(crate) meter_registers: BTreeMap<(usize, usize), u8>,
     pub(crate) contacts: Vec<Contact>,
     pub(crate) operation: Option<OperationBlock>,
     pub(crate) agreements: Vec<AgreementTerms>,

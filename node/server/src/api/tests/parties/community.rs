@@ -176,6 +176,32 @@ fn a_meter_that_reports_only_one_of_its_directions_lacks_values() {
 }
 
 #[test]
+fn a_declared_register_is_missing_although_it_never_had_a_value() {
+    let (client, mut terms) = (Client::community(START..START), example::terms());
+    terms.registers.push((terms.members[1].meters[0].clone(), 2));
+    client.apply_terms(&terms);
+    client.all(EPOCHS.flat_map(|at| {
+        [
+            value("roof", at, 10, "load"),
+            value("flat", at, 1000, "l"),
+            seal(at),
+        ]
+    }));
+    // An estimate's mark is no register, but a 0 is.
+    client.all([
+        value("roof", START, 0, "estimated#1 load"),
+        value("roof", START + 3, 0, "l"),
+        seal(START),
+        seal(START + 3),
+    ]);
+    let run = client.bill_over_gap("2023-08", ("roof", "2023-08-31", 3));
+    assert_eq!(run["invoices"][1]["missing"][0]["quarter_hours"], 3);
+    assert_eq!(client.final_run("2023-09")["obstacle"]["code"], "missing_values");
+    client.all(sealed_values(EPOCHS));
+    assert_eq!(client.bill("2023-09"), 80 + 80);
+}
+
+#[test]
 fn each_gap_in_a_billed_month_stops_exactly_one_run() {
     for was_complete in [true, false] {
         let client = Client::community(EPOCHS);
