@@ -238,6 +238,23 @@ fn registers_that_are_declared_late_reveal_gaps_and_leave_old_invoices_alone() {
 }
 
 #[test]
+fn a_seller_without_feed_in_gets_a_warning() {
+    let cluster = street(1, "12:15");
+    let ppa = "[[ppa]]\nseller = 'ben'\nbuyer = '=Ann <b>'\nprice = '9 ct'\n[sharing]";
+    edit(&cluster, "community.toml", "[sharing]", ppa);
+    assert_says(run(&cluster, "community apply"), 0, &[]);
+    book(&cluster, NOON[0], &SUNNY);
+    assert_says(
+        bill(&cluster, "2016-01"),
+        0,
+        &["ben sells under an agreement, but has no surplus"],
+    );
+    book(&cluster, NOON[0], &[("ben", -500)]);
+    let (code, _, notes) = bill(&cluster, "2016-01");
+    assert!(code == 0 && !notes.contains("no surplus"), "{notes}");
+}
+
+#[test]
 fn invoices_verify_offline_unless_they_are_edited() {
     let mut cluster = street(1, "12:15");
     book(&cluster, NOON[0], &SUNNY);

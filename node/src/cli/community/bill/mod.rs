@@ -4,6 +4,7 @@ mod folder;
 mod letterheads;
 mod run;
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -167,6 +168,17 @@ impl Command {
                 "warning: nobody is a member in {month}; see `until` in {}",
                 self.file.display()
             ));
+        }
+        let terms = session.operation.terms.in_month(month);
+        let sellers: BTreeSet<_> = (terms.agreements.iter())
+            .map(|agreement| &terms.members[agreement.seller].id)
+            .collect();
+        for Invoice { member, energy, .. } in invoices {
+            if sellers.contains(member) && energy.to_community + energy.to_grid == 0 {
+                text::note(&format!(
+                    "warning: {member} sells under an agreement, but has no surplus in {month}. Check that its feed-in is imported"
+                ));
+            }
         }
         if self.json {
             let report = json!({
