@@ -157,7 +157,7 @@ def former_tenant(page: Page):
     picture(page, "member")
 
     page.goto(f"{URL}/#/member/lane%2Fcommunity/lane%2Fmember%2FAnn/{NEXT}")
-    expect(page.get_by_role("alert")).to_have_text("This month is outside the membership.")
+    expect(page.get_by_role("alert")).to_contain_text("This month is outside the membership")
     expect(page.locator("dd")).to_have_count(0)
     page.goto(f"{URL}/#/community/lane%2Fcommunity")
     expect(page.get_by_role("main")).to_contain_text("Only the community’s treasurer")

@@ -16,7 +16,7 @@ const FLOWS = [
 
 /** What these errors mean to a reader who may read the member. */
 const REFUSALS = {
-  unknown_invoice: 'This month is outside the membership.',
+  unknown_invoice: 'This month is outside the membership, or was billed before the member was entered.',
   missing_role: 'This invoice covers days on which a meter turned out to be somebody else’s, so it is no longer shown. A later invoice corrects it.',
 }
 
