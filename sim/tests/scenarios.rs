@@ -141,6 +141,9 @@ fn shrinking_keeps_a_failed_expectation_and_its_cause() {
         ["kill"]
     );
     assert_eq!(sim(&["scenario", &small]).status.code(), Some(1));
+
+    let stopped = sim(&["shrink", &file, "--out", &small, "--tries", "0"]);
+    assert!(text(&stopped.stderr).contains("stopped by --budget-s or --tries"));
 }
 
 #[test]

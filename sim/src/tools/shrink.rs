@@ -102,9 +102,10 @@ impl ShrinkArgs {
         // A candidate that takes much longer than the whole did has hung, which is another failure.
         let limit = Duration::from_secs_f64(first.wall_s * 3.0 + 20.0);
         let mut error = None;
-        let mut tried = 0;
+        let (mut tried, mut stopped_early) = (0, false);
         let mut fails = |candidate: &Case| {
             if began.elapsed() >= budget || tried >= self.tries || error.is_some() {
+                stopped_early = true;
                 return None;
             }
             tried += 1;
@@ -124,8 +125,14 @@ impl ShrinkArgs {
         }
         eprintln!("{tried} candidates in {:.0} s", began.elapsed().as_secs_f64());
 
+        if stopped_early {
+            eprintln!(
+                "stopped by --budget-s or --tries; shrink {} to continue",
+                out.display()
+            );
+        }
         if small.about.is_empty() {
-            small.about = format!("Shrunk from {}: only what is needed to {goal}.", small.title);
+            small.about = format!("Shrunk from {}, to {goal}.", small.title);
         }
         std::fs::write(&out, small.to_toml())?;
         Ok(Some((small, out)))
