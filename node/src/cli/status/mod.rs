@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use self::problems::{Problem, items};
 use super::support::{client, cluster_file};
-use super::{Failure, rules, table, text};
+use super::{Failure, table, text};
 use server::client::{ApiRequest, ApiResponse, Client};
 use server::outln;
 
@@ -111,10 +111,7 @@ impl Status {
             for note in notes(&statuses) {
                 outln!("Note: {}.", text::printable(&note));
             }
-            let mut said = reports.iter().filter_map(|report| report.status.as_ref().ok());
-            let newer =
-                said.find_map(|status| Some(rules::hint(&status["rules"])).filter(|hint| !hint.is_empty()));
-            if let Some(newer) = newer {
+            if let Some(newer) = problems::newer_rules(&statuses) {
                 outln!("{}", newer.trim_start());
             }
         }
@@ -232,7 +229,7 @@ fn verdict(reports: &[Report], problems: &[Problem]) -> Result<(), Failure> {
             Ok(status) if status["removed"] == true => {}
             Err(silence) => return Err(Failure::Unavailable(silence.clone())),
             Ok(status) if status["majority"] == false => {
-                let message = format!("{}: no majority answers this node", report.address);
+                let message = format!("{}: this node can't reach a majority", report.address);
                 return Err(Failure::Unavailable(message));
             }
             Ok(_) => {}

@@ -53,7 +53,10 @@ pub(super) fn find(statuses: &[&Value], listed: &[u64], stuck: &[u64]) -> Vec<Pr
         problems.extend(reference.and_then(|reference| key(status, reference)));
         problems.extend(skew(status));
     }
-    problems.extend(sealing(&members));
+    // The sealing policy may come from a log entry that a lagging node lacks.
+    let mut current = members.clone();
+    current.retain(|status| status["applied"] != 0 && !stuck.contains(&id(status)));
+    problems.extend(sealing(&current));
     problems.extend(
         reference
             .filter(|status| !stuck.contains(&id(status)))
@@ -97,6 +100,17 @@ pub(super) fn time(statuses: &[&Value]) -> Option<String> {
         offset(-lag_ms),
         skews.collect::<Vec<_>>().join(", ")
     ))
+}
+
+/// Advice on newer rules. Nodes that have not applied the rules in force are ignored.
+pub(super) fn newer_rules(statuses: &[&Value]) -> Option<String> {
+    let started = statuses.iter().filter(|status| status["applied"] != 0);
+    let reported = started.map(|status| &status["rules"]);
+    let in_force = reported.clone().map(|rules| rules["in_force"].as_u64()).max()?;
+    reported
+        .filter(|rules| rules["in_force"].as_u64() == in_force)
+        .map(crate::cli::rules::hint)
+        .find(|hint| !hint.is_empty())
 }
 
 /// The ready node that knows most.
@@ -274,6 +288,23 @@ mod tests {
     fn older_builds_and_an_idle_cluster_are_no_problem() {
         let mut statuses = healthy();
         statuses[0] = json!({"node": 1, "leader": 1, "applied": 10, "committed": 10, "missing": []});
+        assert_eq!(texts(&statuses, &[]), "");
+    }
+
+    #[test]
+    fn a_lagging_node_causes_no_advice_on_rules_or_sealing() {
+        let mut statuses = healthy();
+        statuses[0]["rules"] = json!({"in_force": 1, "newest": 3, "unknown_to": []});
+        statuses[0]["seal"]["auto"] = json!(true);
+        assert!(newer_rules(&[&statuses[0]]).is_some_and(|hint| hint.ends_with("adopt 3")));
+        assert!(texts(&statuses, &[]).contains("[seal]"));
+
+        statuses[1]["rules"] = json!({"in_force": 3, "newest": 3, "unknown_to": []});
+        assert_eq!(newer_rules(&Vec::from_iter(&statuses)), None);
+        assert!(!texts(&statuses, &[1]).contains("[seal]"));
+
+        statuses[0]["applied"] = json!(0);
+        assert_eq!(newer_rules(&[&statuses[0]]), None);
         assert_eq!(texts(&statuses, &[]), "");
     }
 

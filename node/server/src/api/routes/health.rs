@@ -23,8 +23,9 @@ pub(crate) fn missing(status: &NodeStatus, ledger: &LedgerStatus, health: &Healt
     let mut missing = Vec::new();
     if status.current_leader().is_none() {
         missing.push(match status.silent_for {
-            Some(silent_for) => no_majority(&status.voters, silent_for),
-            None => "no leader is known".to_owned(),
+            // A node that has not joined yet knows no voters.
+            Some(silent_for) if !status.voters.is_empty() => no_majority(&status.voters, silent_for),
+            _ => "no leader is known".to_owned(),
         });
     }
     if !ledger.begun {
