@@ -19,13 +19,8 @@ fn node(script: &str, addresses: &[String]) -> String {
 }
 
 #[test]
-fn the_lesson_gets_its_four_transactions_twice_and_retries_book_once() {
-    // The gate sets this variable once it has installed the test tools, so there a missing Node.js is a failure.
-    if std::env::var_os("GRIDSEAL_PYTHON").is_none()
-        && Command::new("node").arg("--version").output().is_err()
-    {
-        return eprintln!("Skipped: there is no Node.js on the PATH.");
-    }
+#[ignore = "needs Node.js: run by `.ci/run`"]
+fn external_the_lesson_gets_its_four_transactions_twice_and_retries_book_once() {
     let mut cluster = Plan::nodes(3).start();
     let nodes = [1, 2, 3].map(|id| cluster.api(id));
     let expected = "production1 -> seller1: 500 Wh\nseller1 -> bigbalancer: 500 Wh\n\

@@ -58,14 +58,14 @@ fn grant(cluster: &Cluster, name: &str, role: &str, scope: &str) {
 }
 
 #[test]
-fn an_independent_implementation_reproduces_the_signing_vectors() {
+#[ignore = "needs Python: run by `.ci/run`"]
+fn external_an_independent_implementation_reproduces_the_signing_vectors() {
     let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests");
-    let python = std::env::var("GRIDSEAL_PYTHON").unwrap_or_else(|_| "python3".to_owned());
     let arguments = [
         tests.join("signing.py"),
         tests.join("vectors/signing/actions.json"),
     ];
-    let output = Command::new(python)
+    let output = Command::new(crate::common::python())
         .args(arguments)
         .output()
         .expect("Python runs");

@@ -18,6 +18,11 @@ pub fn binary() -> std::ffi::OsString {
     std::env::var_os("GRIDSEAL_BINARY").unwrap_or_else(|| env!("CARGO_BIN_EXE_gridseal").into())
 }
 
+/// The Python that GRIDSEAL_PYTHON names, which `.ci/run` installs with the packages that tests import, or else the one on the PATH.
+pub fn python() -> String {
+    std::env::var("GRIDSEAL_PYTHON").unwrap_or_else(|_| "python3".to_owned())
+}
+
 /// Runs the binary with these arguments and returns exit code, standard output and standard error.
 pub fn gridseal(arguments: &[&str]) -> (i32, String, String) {
     let output = std::process::Command::new(binary())

@@ -1,7 +1,7 @@
 //! Parses a command line of this repository's programs from a documentation page.
 
 use std::fmt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Stdio;
 
 /// A program of this repository and its arguments.
@@ -15,9 +15,9 @@ const CALLS: [(&str, &str); 6] = [
     ("gridseal", "gridseal"),
     ("target/release/gridseal", "gridseal"),
     ("cargo run --release --", "gridseal"),
-    ("cargo run --release -p sim --", "sim"),
-    ("gridseal-sim", "sim"),
-    ("sim", "sim"),
+    ("cargo run --release -p sim --", "gridseal-sim"),
+    ("gridseal-sim", "gridseal-sim"),
+    ("sim", "gridseal-sim"),
 ];
 
 impl Command {
@@ -35,11 +35,7 @@ impl Command {
 
     /// Whether the program knows the command and its options.
     pub(crate) fn exists(&self) -> Result<(), String> {
-        let Some(program) = built(self.program) else {
-            eprintln!("not tried, {} isn't built: {self}", self.program);
-            return Ok(());
-        };
-        let mut command = std::process::Command::new(program);
+        let mut command = std::process::Command::new(programs().join(self.program));
         command.args(&self.arguments).arg("--help").stdin(Stdio::null());
         let output = command.output().map_err(|error| error.to_string())?;
         match output.status.success() {
@@ -69,8 +65,9 @@ fn value(word: &str) -> String {
     }
 }
 
-/// A program of this workspace, if it is built; of this package it always is.
-pub(crate) fn built(program: &str) -> Option<PathBuf> {
-    let path = Path::new(env!("CARGO_BIN_EXE_gridseal")).with_file_name(program);
-    path.exists().then_some(path)
+/// The folder with `gridseal` and `gridseal-sim`, which Cargo builds with these tests.
+pub(crate) fn programs() -> &'static Path {
+    Path::new(env!("CARGO_BIN_EXE_gridseal"))
+        .parent()
+        .expect("a folder")
 }

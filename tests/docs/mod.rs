@@ -29,29 +29,20 @@ use page::Page;
 use serde_json::{Value, json};
 use shell::Shell;
 
-/// The pages whose examples need the simulator.
-const SIMULATOR_PAGES: [&str; 2] = ["docs/simulator.md", "docs/outages.md"];
-
 /// Archives early, in groups of two epochs, for the notebooks.
 const OPTIONS: &str = "[archive]\nafter_epochs = 2\n";
 
 #[test]
-fn every_example_runs_and_prints_what_the_page_shows() {
+#[ignore = "needs curl and Python: run by `.ci/run`"]
+fn external_every_example_runs_and_prints_what_the_page_shows() {
     let cluster = Plan::nodes(3).options(OPTIONS).start();
     let shell = Shell::new(&cluster);
-    for name in ["concepts", "api", "operating"] {
+    for name in ["concepts", "api", "operating", "simulator", "outages"] {
         shell.run(&Page::read(&format!("docs/{name}.md")));
     }
-    if shell.has_simulator() {
-        for name in SIMULATOR_PAGES {
-            shell.run(&Page::read(name));
-        }
-    }
-    if shell.has_notebooks() {
-        archive(&cluster);
-        shell.run(&Page::read("docs/notebooks.md"));
-        shell.run(&Page::read("docs/studies.md"));
-    }
+    archive(&cluster);
+    shell.run(&Page::read("docs/notebooks.md"));
+    shell.run(&Page::read("docs/studies.md"));
 }
 
 #[test]

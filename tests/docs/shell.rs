@@ -2,72 +2,44 @@
 
 use std::process::{Command, Stdio};
 
-use super::command::built;
+use super::command::programs;
 use super::expected;
 use super::page::Page;
-use crate::common::Cluster;
+use crate::common::{Cluster, python};
 
 /// Between the outputs of two blocks.
 const MARK: &str = "--- the next block ---";
 
-/// `settled` waits until what was sealed is certified, for which someone who types is slow enough. `cargo run` and `gridseal-sim` mean
+/// `settled` waits until what was sealed is certified, for which someone who types is slow enough. `cargo run` means
 /// what the tests have built.
 const BEFORE: &str = r#"
 set -euo pipefail
 trap 'jobs -p | xargs -r kill' EXIT
+metrics() {
+    { printf 'GET /metrics HTTP/1.0\r\nHost: %s\r\n\r\n' "$API" >&3; cat <&3; } 3<>"/dev/tcp/${API/://}"
+}
 settled() {
     for try in $(seq 600); do
-        [[ $(curl -s "$API/metrics") == *$'\ngridseal_uncertified_blocks 0'* ]] && return
+        [[ $(metrics) == *$'\ngridseal_uncertified_blocks 0'* ]] && return
         sleep 0.1
     done
     echo "there are seals without a certificate after a minute" >&2
     return 1
 }
-gridseal-sim() { (exec -a gridseal-sim sim "$@"); }
 cargo() {
     [[ "$1 $2 $3 $4 $5" == "run --release -p sim --" ]] || { echo "only the simulator is run: cargo $*" >&2; return 1; }
-    sim "${@:6}"
+    gridseal-sim "${@:6}"
 }
 "#;
 
 /// A folder, a cluster, and the programs on the PATH.
 pub(crate) struct Shell<'a> {
     cluster: &'a Cluster,
-    python: String,
 }
 
 impl<'a> Shell<'a> {
-    /// `GRIDSEAL_PYTHON` names a Python that has all that the pages import.
     pub(crate) fn new(cluster: &'a Cluster) -> Self {
-        let python = std::env::var("GRIDSEAL_PYTHON").unwrap_or_else(|_| "python3".to_owned());
-        Self { cluster, python }
-    }
-
-    /// Whether the simulator is built, as it is with the tests of the workspace.
-    pub(crate) fn has_simulator(&self) -> bool {
-        let has = built("sim").is_some();
-        if !has {
-            eprintln!("docs/simulator.md is not tried: the simulator isn't built");
-        }
-        has
-    }
-
-    /// Whether Python has what the notebooks need. A Python that was named for this must.
-    pub(crate) fn has_notebooks(&self) -> bool {
-        let mut python = Command::new(&self.python);
-        python
-            .args(["-c", "import duckdb, matplotlib, pandas, pyarrow"])
-            .stderr(Stdio::null());
-        let has = python.status().is_ok_and(|status| status.success());
-        assert!(
-            has || std::env::var("GRIDSEAL_PYTHON").is_err(),
-            "{} lacks packages",
-            self.python
-        );
-        if !has {
-            eprintln!("notebooks are not tried: python3 lacks duckdb, matplotlib, pandas or pyarrow");
-        }
-        has
+        Self { cluster }
     }
 
     /// Runs a page's examples in one shell, and compares what they print.
@@ -146,19 +118,20 @@ impl<'a> Shell<'a> {
             let script = script.replace(&format!("localhost:{}", port + 1000), &self.cluster.peer(id));
             script.replace(&format!("localhost:{port}"), &self.cluster.api(id))
         });
-        let programs = built("gridseal")
-            .and_then(|path| Some(path.parent()?.to_owned()))
-            .expect("a folder");
         let path = std::env::var_os("PATH").unwrap_or_default();
-        let path =
-            std::env::join_paths([programs].into_iter().chain(std::env::split_paths(&path))).expect("a PATH");
+        let path = std::env::join_paths(
+            [programs().to_owned()]
+                .into_iter()
+                .chain(std::env::split_paths(&path)),
+        )
+        .expect("a PATH");
         let mut bash = Command::new("timeout");
         bash.args(["600", "bash", "-c", &script])
             .current_dir(self.cluster.path(""))
             .stdin(Stdio::null());
         bash.env("PATH", path)
             .env("API", self.cluster.api(1))
-            .env("PYTHON", &self.python);
+            .env("PYTHON", python());
         let output = bash.output().expect("bash runs");
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         (text(&output.stdout), text(&output.stderr))

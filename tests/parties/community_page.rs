@@ -2,21 +2,19 @@
 
 use ledger::Role;
 
-use crate::api::browser::{python, walk};
+use crate::api::browser::walk;
 use crate::common::binary;
 use crate::common::parties::Parties;
 
 #[test]
 #[ignore = "slow: run by `.ci/release sim`"]
 fn the_treasurer_sees_what_is_missing_and_each_tenant_its_own_days() {
-    let Some(python) = python() else { return };
     let parties = Parties::start("");
     let coop = &parties.all[0];
     parties.grant(&coop.key("treasurer.key"), Role::Operator, "lane/");
     parties.grant(&coop.key("metering.key"), Role::Metering, "lane/");
     let (url, folder) = (format!("http://{}", coop.api), coop.dir.display().to_string());
     walk(
-        &python,
         "browser_community.py",
         &[&url, &binary().to_string_lossy(), &folder],
     );

@@ -8,7 +8,7 @@ use ledger::model::contract::{Delivery, Direction, Terms};
 use ledger::{Action, Epoch, GramsCo2, Grant, MicroCurrency, Role, Settlement, Timestamp, Wh};
 use serde_json::json;
 
-use crate::api::browser::{python, walk};
+use crate::api::browser::walk;
 use crate::common::parties::Parties;
 
 fn values(meter: &str, epoch: Epoch, energy: i64) -> Action {
@@ -50,8 +50,8 @@ fn offer(valid_from: Epoch) -> Terms {
 }
 
 #[test]
-fn the_page_signs_in_and_lists_what_waits() {
-    let Some(python) = python() else { return };
+#[ignore = "needs Chromium: run by `.ci/run`"]
+fn external_the_page_signs_in_and_lists_what_waits() {
     let parties = Parties::start("");
     let [coop, factory, grid] = &parties.all;
     let [operator, reader, buyer, auditor] =
@@ -110,7 +110,7 @@ fn the_page_signs_in_and_lists_what_waits() {
     });
     let file = parties.dir.path().join("given.json");
     std::fs::write(&file, given.to_string()).expect("written");
-    walk(&python, "browser_parties.py", &[&file.display().to_string()]);
+    walk("browser_parties.py", &[&file.display().to_string()]);
     // Every token begins with this.
     assert!(!coop.log().contains("eyJ"), "{}", coop.log());
 }
