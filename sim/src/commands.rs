@@ -34,7 +34,7 @@ pub struct SeedArgs {
     /// Virtual seconds until the last fault ends.
     #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     pub virtual_s: u64,
-    /// Injects no faults during the workload. The final checks of `sim run` still cut power, as in most runs.
+    /// Injects no faults during the workload. The final checks of `gridseal-sim run` still cut power, as in most runs.
     #[arg(long)]
     pub calm: bool,
     /// Makes every disk acknowledge syncs without performing them, which the checkers should detect.
@@ -74,7 +74,7 @@ pub struct RunArgs {
     /// Runs a cluster that three parties founded jointly: roles, signing clients, private reads and TLS.
     #[arg(long, conflicts_with = "joiner")]
     pub parties: bool,
-    /// Enables the named planted bug and continues after the first violation. Needs the build that `sim mutants` makes.
+    /// Enables the named planted bug and continues after the first violation. Needs the build that `gridseal-sim mutants` makes.
     #[arg(long)]
     pub plant: Option<String>,
     /// Writes an HTML report with a timeline to this file.
@@ -104,7 +104,7 @@ pub struct DisasterArgs {
 pub struct ReplayArgs {
     /// The case file.
     pub file: PathBuf,
-    /// Enables the named planted bug and continues after the first violation. Needs the build that `sim mutants` makes.
+    /// Enables the named planted bug and continues after the first violation. Needs the build that `gridseal-sim mutants` makes.
     #[arg(long)]
     pub plant: Option<String>,
     /// Writes an HTML report with a timeline to this file.

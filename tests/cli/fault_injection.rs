@@ -54,7 +54,16 @@ fn what_is_broken_on_purpose_is_noticed_and_mended() {
             (status(&place, 3)["majority"] == false).then_some(())
         });
         work(&place, 1, epoch);
-        broken(&["mend", "3"]);
+        if harm == "cut" {
+            eventually("node 3 is named as behind", SOON, || {
+                broken(&[]).contains("Node 3 is behind").then_some(())
+            });
+        }
+        let mended = broken(&["mend", "3"]);
+        assert!(
+            mended.ends_with("are the same on nodes 1, 2 and 3.\n"),
+            "{mended}"
+        );
         eventually("node 3 is back", SOON, || {
             (status(&place, 3)["missing"] == json!([])).then_some(())
         });

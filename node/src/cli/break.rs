@@ -1,10 +1,12 @@
 //! `gridseal break`: injects faults into a development cluster, to show how the other nodes react.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use serde_json::json;
+use serde_json::{Value, json};
+use tokio::time::{Instant, sleep};
 
 use super::Failure;
 use super::support::client;
@@ -12,13 +14,14 @@ use server::client::{ApiRequest, Client};
 use server::fault_injection::{Delays, FaultCommand, FaultKind, FaultState};
 use server::outln;
 
-/// How long all nodes together may take to answer.
+/// How long all nodes together may take to answer, and a mended node to catch up.
 const PATIENCE: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Inject or clear a fault on a node, or a link between two, of the cluster that `gridseal up` runs on this machine.
 ///
 /// Without arguments it lists the injected faults, and shows whether all reachable nodes have the same sealed results. Only
-/// development clusters accept faults.
+/// development clusters accept faults. Mending the last fault waits up to ten seconds for the node to catch up, except with --json.
 #[derive(Debug, Args)]
 pub(super) struct Break {
     /// The fault to inject, or mend to clear faults.
@@ -73,16 +76,59 @@ impl Break {
         for line in lines(&broken, &delays) {
             outln!("{line}");
         }
-        let nodes = client
-            .call(0, &ApiRequest::new("cluster.nodes", &json!({})))
-            .await?;
-        let nodes = nodes.ok("cluster.nodes")?;
-        outln!("{}", nodes["agreement"].as_str().unwrap_or_default());
-        Ok(())
+        let is_healthy = broken.nodes.is_empty() && broken.links.is_empty();
+        let mended = self
+            .node
+            .filter(|_| is_healthy && matches!(self.what, Some(FaultKind::Mend)));
+        print_agreement(&client, mended).await
     }
 }
 
-/// What is broken, in words.
+/// Prints which nodes agree, once `mended` has caught up. They are compared only up to the newest block that all have, so this also
+/// names those that are behind.
+async fn print_agreement(client: &Client, mended: Option<u64>) -> Result<(), Failure> {
+    let newest = newest_blocks(client).await?.into_values().max().unwrap_or(0);
+    let deadline = Instant::now() + PATIENCE;
+    let survey = loop {
+        let request = ApiRequest::new("cluster.nodes", &json!({}));
+        let survey = client.call(0, &request).await?.ok("cluster.nodes")?;
+        let is_done = |node| newest == 0 || is_compared(&survey["agreed"], node, newest);
+        if mended.is_none_or(is_done) || Instant::now() >= deadline {
+            break survey;
+        }
+        sleep(POLL_INTERVAL).await;
+    };
+    outln!("{}", survey["agreement"].as_str().unwrap_or_default());
+    for (node, block) in newest_blocks(client).await? {
+        if block < newest {
+            outln!("Node {node} is behind: it doesn't have block {newest} yet.");
+        }
+    }
+    Ok(())
+}
+
+/// The newest block of each node that responds, or 0. It asks them directly, because `cluster.nodes` is cached.
+async fn newest_blocks(client: &Client) -> Result<BTreeMap<u64, u64>, Failure> {
+    let request = ApiRequest::new("cluster.status", &json!({})).local();
+    let statuses = client.request_all(&request).await?.into_iter().flatten();
+    let blocks = statuses.filter_map(|status| {
+        let block = status.body["newest_block"]["index"].as_u64().unwrap_or(0);
+        Some((status.body["node"].as_u64()?, block))
+    });
+    Ok(blocks.collect())
+}
+
+/// Whether the comparison in `agreed` covers this node and this block.
+fn is_compared(agreed: &Value, node: u64, block: u64) -> bool {
+    let lists = |field: &str| {
+        agreed[field]
+            .as_array()
+            .is_some_and(|ids| ids.contains(&json!(node)))
+    };
+    agreed["block"].as_u64() >= Some(block) && (lists("nodes") || lists("differ"))
+}
+
+/// One line for each injected fault.
 fn lines(broken: &FaultState, delays: &[(u64, u64, u64)]) -> Vec<String> {
     let harms = broken.nodes.iter().map(|(node, harms)| {
         let harms: Vec<String> = harms

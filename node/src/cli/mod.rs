@@ -50,7 +50,7 @@ Try: gridseal up                     three nodes and the demonstration
      gridseal call asset.find        any action of the API
      gridseal study --example DIR    what a community shares, pays and saves";
 
-/// Seals of off-grid power purchase agreements, agreed among parties who don't trust one machine.
+/// Settles bilateral electricity trades on a Raft-replicated ledger, with bills that verify offline.
 ///
 /// Without a subcommand it runs `up`, which starts every node of the cluster file on this machine, settles and seals a week of a
 /// demonstration street, and runs until Ctrl-C.

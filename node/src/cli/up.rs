@@ -167,8 +167,9 @@ impl Up {
             false => None,
         };
         outln!(
-            "\nThe API is on every node: POST {}/api/<service>/<action>, described in /api/openapi.json.\n\
-             Try, in another terminal, from this directory:\n{}\
+            "\nOpen {0}/ in a browser.\n\
+             The API is on every node: POST {0}/api/<service>/<action>, described in /api/openapi.json.\n\
+             Try, in another terminal, from this directory:\n{1}\
              Ctrl-C stops the nodes.",
             urls.first().map_or("", String::as_str),
             self.hints(shown),

@@ -36,10 +36,10 @@ pub struct ExploreArgs {
     /// Timeout of one run, in real seconds.
     #[arg(long, default_value_t = 600)]
     pub limit_s: u64,
-    /// Runs the seeds as `sim disaster` does.
+    /// Runs the seeds as `gridseal-sim disaster` does.
     #[arg(long)]
     pub disasters: bool,
-    /// Runs the seeds as `sim run --parties` does.
+    /// Runs the seeds as `gridseal-sim run --parties` does.
     #[arg(long, conflicts_with = "disasters")]
     pub parties: bool,
     /// Prints one JSON object.

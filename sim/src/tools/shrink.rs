@@ -36,7 +36,7 @@ pub struct ShrinkArgs {
     /// With --seed: makes every disk acknowledge syncs without performing them, to demonstrate shrinking.
     #[arg(long)]
     pub lying_disks: bool,
-    /// With --seed: a jointly founded cluster, as in `sim run --parties`.
+    /// With --seed: a jointly founded cluster, as in `gridseal-sim run --parties`.
     #[arg(long, conflicts_with = "file")]
     pub parties: bool,
     /// Output file; by default `failed-<seed>.toml`.

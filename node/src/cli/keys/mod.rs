@@ -34,6 +34,7 @@ pub(super) struct Keys {
 #[derive(Debug, Subcommand)]
 enum Action {
     /// Create a new cluster's identity: keys of the founding nodes, the gateways and the admin, peers.key and genesis.json.
+    ///
     /// Overwrites nothing; `up` does this automatically. If nodes run on several machines, give each one genesis.json, peers.key,
     /// its own node-<id>/ and, if it seals automatically or accepts unsigned development calls, gateway.key.
     /// One machine creates all keys, so parties that don't trust each other use `keys card` and `keys genesis` instead.
@@ -51,7 +52,9 @@ enum Action {
     /// Create a key and print its public key: in FILE for a person or program that will get a role, or with --id for a node that will
     /// join (`gridseal member add`). An existing key is only printed.
     New(NewKey),
-    /// Replace a node's key (run this on its machine) and print the new public key. Register that with `gridseal member key`, then
+    /// Replace a node's key (run this on its machine) and print the new public key.
+    ///
+    /// Register that with `gridseal member key`, then
     /// restart the node; until both are done its signatures don't count. The old key is kept as node.old.
     Renew(New),
 }

@@ -54,7 +54,7 @@ pub struct Identity {
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
     /// The genesis file is missing.
-    #[error("{}: no such file; `gridseal keys init` makes it, and a node that joins later copies it", .0.display())]
+    #[error("{}: no such file; check the working directory, or copy it from a node of the cluster. Only a new cluster needs `gridseal keys init`", .0.display())]
     NoGenesis(PathBuf),
     /// The peers' key file is missing.
     #[error("{}: no such file; copy it from another node of the cluster: all have the same (`gridseal keys init` made it)", .0.display())]
