@@ -1,4 +1,4 @@
-// Tests of node/javascript/eaf.mjs against a running cluster. tests/api/javascript.rs passes a node's address.
+// Tests of node/javascript/eaf.mjs against a running cluster. tests/api/javascript.rs passes the addresses of a stopped and a running node.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -6,7 +6,7 @@ import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { connect } from "../node/javascript/eaf.mjs";
 
-const node = process.argv[2];
+const [stopped, node] = process.argv.slice(2);
 const direct = connect(node);
 
 /** Starts a proxy that passes each write on, and then mistreats the client. */
@@ -30,6 +30,7 @@ const faults = {
   closed: (response) => response.destroy(),
   "bad gateway": (response) => response.writeHead(502).end("<h1>Bad Gateway</h1>"),
   silent: () => {},
+  "cut off": (response) => response.req.method === "GET" && response.writeHead(response.req.url === "/healthz" ? 200 : 503).end(),
 };
 for (const [name, fault] of Object.entries(faults)) {
   test(`a write is booked once if the first node is ${name}`, async (context) => {
@@ -53,6 +54,20 @@ test("two equal calls are two writes", async () => {
 
 test("a second seal returns EAF's message", async () => {
   assert.deepEqual(await direct.call("balancing.seal", { assetId: "seller1", epoch: 1337 }), { err: "balance already sealed" });
+});
+
+test("an unknown asset is empty, as in EAF", async () => {
+  assert.equal(await direct.call("asset.get", { assetId: "nobody" }), undefined);
+});
+
+test("a cluster that isn't up is reported without retries", async () => {
+  await assert.rejects(connect(stopped).call("asset.find"), { type: "unreachable" });
+  assert.ok(await connect([stopped, node]).call("access.settings", null));
+});
+
+test("a redirect is not followed without the parameters", async (context) => {
+  const moved = await proxy(context, (response) => response.writeHead(301, { location: `http://${node}/api/asset/find` }).end());
+  await assert.rejects(connect(moved).call("asset.find", { q: "seller1" }), { code: 301 });
 });
 
 test("mistakes are thrown", async () => {

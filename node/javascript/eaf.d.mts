@@ -22,7 +22,7 @@ export interface Balance {
 export class EafError extends Error {
   /** The HTTP status. */
   code: number;
-  /** The API's error code, or `no_answer` if the outcome is unknown. */
+  /** The API's error code, `no_answer` if the outcome is unknown, or `unreachable` if no node has ever accepted a connection. */
   type: string;
   /** The error's other fields, such as `field`. For `no_answer`, the `idempotencyKey` to retry with. */
   data: Record<string, unknown>;

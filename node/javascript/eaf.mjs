@@ -29,28 +29,37 @@ export function connect(nodes = LOCAL_NODES, { token, timeout = 30_000 } = {}) {
     throw new RangeError(`timeout is ${timeout}; expected 1 to ${MAX_TIMEOUT_MS} milliseconds`);
   }
   let preferred = 0;
+  let isNeverReached = true;
 
   return {
     async call(action, params = {}, { idempotencyKey = newKey() } = {}) {
       if (!/^\w+\.\w+$/.test(action)) throw new TypeError(`the action is "${action}"; expected service.action, such as asset.get`);
       const headers = new Headers({ "content-type": "application/json", "idempotency-key": idempotencyKey });
       if (token) headers.set("authorization", `Bearer ${token}`);
-      const request = { method: "POST", headers, body: JSON.stringify(params, finite) };
+      const request = { method: "POST", headers, body: JSON.stringify(params ?? {}, finite) };
       const deadline = performance.now() + timeout;
       /** @type {Map<string, string>} */
       const failures = new Map();
 
       for (let attempt = 0, index = preferred; performance.now() < deadline; attempt++, index = (index + 1) % urls.length) {
         if (attempt >= urls.length) await pause(Math.min(25 * attempt, 500));
-        const { status, body, failure } = await send(urls[index], action, request, deadline, PROBE_MS * (1 + attempt));
+        const isStuck = () => shouldLeave(urls[index], urls, PROBE_MS * (1 + attempt));
+        const url = new URL(`api/${action.replace(".", "/")}`, urls[index]);
+        const { status, body, failure } = await send(url, request, deadline, isStuck);
+        isNeverReached &&= failure === "ECONNREFUSED";
+        if (isNeverReached && attempt + 1 === urls.length) {
+          const hosts = urls.map(({ host }) => host).join(", ");
+          throw new EafError(`${action}: connection refused at ${hosts}. Is the cluster up?`, 503, "unreachable", {});
+        }
         if (failure) {
           failures.set(urls[index].host, failure);
           continue;
         }
         preferred = index;
         if (status === 200) return body;
-        // EAF returns this refusal instead of throwing it.
+        // EAF throws in neither of these cases.
         if (body?.err) return { err: body.err };
+        if (action === "asset.get" && body?.error?.code === "unknown_asset") return undefined;
         const { message = `HTTP ${status}`, code = "http_error", ...data } = body?.error ?? {};
         throw new EafError(`${action}: ${message}`, status, code, data);
       }
@@ -62,22 +71,38 @@ export function connect(nodes = LOCAL_NODES, { token, timeout = 30_000 } = {}) {
 }
 
 /**
- * Sends one request, and waits for as long as the node answers health checks. `failure` means that it should be sent again.
+ * Whether a node is silent, or isn't ready while another one is, as in a partition.
  * @param {URL} node
- * @param {string} action
+ * @param {URL[]} nodes
+ * @param {number} timeout
+ */
+async function shouldLeave(node, nodes, timeout) {
+  /** @param {URL} url */
+  const probe = (url) =>
+    fetch(new URL("readyz", url), { signal: AbortSignal.timeout(timeout) })
+      .then((response) => response.text().then(() => (response.ok ? "ready" : "not ready")))
+      .catch(() => "silent");
+  const state = await probe(node);
+  if (state !== "not ready") return state === "silent";
+  return (await Promise.all(nodes.filter((other) => other !== node).map(probe))).includes("ready");
+}
+
+/**
+ * Sends one request, and waits until the deadline or until `isStuck`. `failure` means that it should be sent again.
+ * @param {URL} url
  * @param {RequestInit} request
  * @param {number} deadline
- * @param {number} probeTimeout
+ * @param {() => Promise<boolean>} isStuck
  * @returns {Promise<{status: number, body?: any, failure?: string}>}
  */
-async function send(node, action, request, deadline, probeTimeout) {
+async function send(url, request, deadline, isStuck) {
   const abort = new AbortController();
   const giveUp = () => abort.abort(new Error("timed out"));
-  const probe = () => fetch(new URL("healthz", node), { signal: AbortSignal.timeout(probeTimeout) }).then((alive) => alive.text());
-  const probes = setInterval(() => probe().catch(giveUp), PROBE_MS);
+  const probes = setInterval(() => isStuck().then((stuck) => stuck && giveUp()), PROBE_MS);
   const limit = setTimeout(giveUp, Math.max(deadline - performance.now(), PROBE_MS));
   try {
-    const response = await fetch(new URL(`api/${action.replace(".", "/")}`, node), { ...request, signal: abort.signal });
+    // Following a redirect could turn the call into a GET without its parameters.
+    const response = await fetch(url, { ...request, redirect: "manual", signal: abort.signal });
     const { status } = response;
     const text = await response.text();
     const isJson = status === 200 || response.headers.get("content-type")?.includes("json");
@@ -85,7 +110,8 @@ async function send(node, action, request, deadline, probeTimeout) {
     const isTransient = status === 408 || status === 429 || status >= 500;
     return { status, body, failure: isTransient ? (body?.error?.message ?? `HTTP ${status}`) : undefined };
   } catch (error) {
-    return { status: 0, failure: String((error instanceof Error && error.cause) || error) };
+    const { cause } = /** @type {{cause?: {code?: string}}} */ (error);
+    return { status: 0, failure: cause?.code === "ECONNREFUSED" ? cause.code : String(cause ?? error) };
   } finally {
     clearInterval(probes);
     clearTimeout(limit);
