@@ -91,7 +91,7 @@ impl<'de> Deserialize<'de> for Meter {
         }
         let registers = match registers {
             None => 1,
-            Some(Value::Integer(count @ 1..=16)) => count as u8,
+            Some(Value::Integer(count @ 1..=16)) => count.unsigned_abs() as u8,
             Some(other) => {
                 return Err(D::Error::custom(format!(
                     "the meter {id} can't have {other} registers; expected 1 to 16, such as 2 for drawn and fed-in energy"
