@@ -29,6 +29,9 @@ use page::Page;
 use serde_json::{Value, json};
 use shell::Shell;
 
+/// The pages whose examples run the simulator.
+const SIMULATOR_PAGES: [&str; 2] = ["docs/simulator.md", "docs/outages.md"];
+
 /// Archives early, in groups of two epochs, for the notebooks.
 const OPTIONS: &str = "[archive]\nafter_epochs = 2\n";
 
@@ -37,8 +40,11 @@ const OPTIONS: &str = "[archive]\nafter_epochs = 2\n";
 fn external_every_example_runs_and_prints_what_the_page_shows() {
     let cluster = Plan::nodes(3).options(OPTIONS).start();
     let shell = Shell::new(&cluster);
-    for name in ["concepts", "api", "operating", "simulator", "outages"] {
+    for name in ["concepts", "api", "operating"] {
         shell.run(&Page::read(&format!("docs/{name}.md")));
+    }
+    for name in SIMULATOR_PAGES {
+        shell.run(&Page::read(name));
     }
     archive(&cluster);
     shell.run(&Page::read("docs/notebooks.md"));
