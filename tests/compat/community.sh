@@ -46,6 +46,9 @@ until "$binary" status >/dev/null 2>&1; do kill -0 $! && sleep 0.3 || exit; done
 "$binary" community import
 "$binary" community bill --month 2024-05 --final
 "$binary" member snapshot --id 1
+# Terms with `registers` have version 2.
+sed -i 's/"M_1"/{ id = "M_1", registers = 2 }/' community.toml
+"$binary" community apply
 meters 711
 "$binary" community import meters.csv
 "$binary" community bill --month 2024-06 --final
