@@ -14,7 +14,7 @@ const MARK: &str = "--- the next block ---";
 /// what the tests have built.
 const BEFORE: &str = r#"
 set -euo pipefail
-trap 'jobs -p | xargs -r kill' EXIT
+trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
 metrics() {
     { printf 'GET /metrics HTTP/1.0\r\nHost: %s\r\n\r\n' "$API" >&3; cat <&3; } 3<>"/dev/tcp/${API/://}"
 }
