@@ -1,10 +1,10 @@
-// Tests of node/javascript/eaf.mjs against a running cluster. tests/api/javascript.rs passes the addresses of a stopped and a running node.
+// Tests of node/clients/javascript/eaf.mjs against a running cluster. tests/api/javascript.rs passes the addresses of a stopped and a running node.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { connect } from "../node/javascript/eaf.mjs";
+import { connect } from "../node/clients/javascript/eaf.mjs";
 
 const [stopped, node] = process.argv.slice(2);
 const direct = connect(node);

@@ -9,10 +9,10 @@ fn every_file_of_tests_is_part_of_its_program() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     for package in [
         "",
-        "node/allocation",
-        "node/ledger",
-        "node/meters",
-        "node/study",
+        "node/core/allocation",
+        "node/core/ledger",
+        "node/offline/meters",
+        "node/offline/study",
         "sim",
     ] {
         check(&root.join(package).join("tests/main.rs"));

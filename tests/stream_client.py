@@ -1,6 +1,6 @@
 """Books settlements over the binary stream: stream_client.py HOST:PORT METER EPOCH WH [WH...]
 
-The layout of the frames is described in node/server/src/stream.rs. Prints, for each settlement, `index.position` of its statement.
+The layout of the frames is described in node/core/server/src/stream.rs. Prints, for each settlement, `index.position` of its statement.
 """
 import socket, struct, sys
 

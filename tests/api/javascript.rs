@@ -26,9 +26,9 @@ fn node(script: &str, addresses: &[String]) -> String {
 fn external_the_lesson_gets_its_four_transactions_twice_and_retries_book_once() {
     let mut cluster = Plan::nodes(3).start();
     let nodes = [1, 2, 3].map(|id| cluster.api(id));
-    assert_eq!(node("node/javascript/lesson.mjs", &nodes), LESSON);
+    assert_eq!(node("node/clients/javascript/lesson.mjs", &nodes), LESSON);
     cluster.kill9(1);
-    assert_eq!(node("node/javascript/lesson.mjs", &nodes), LESSON);
+    assert_eq!(node("node/clients/javascript/lesson.mjs", &nodes), LESSON);
     assert_eq!(cluster.ok(2, "balancing.late", &json!({})), json!([]));
     node("tests/eaf_client.mjs", &nodes);
 }
@@ -43,5 +43,8 @@ fn external_an_interrupted_lesson_books_nothing_twice() {
     cluster.ok(1, "contract.add", &contract);
     let value = json!({"meterId": "production1", "epoch": 1337, "consumption": 500, "label": "virtual_1"});
     cluster.ok(1, "balancing.addSettlement", &value);
-    assert_eq!(node("node/javascript/lesson.mjs", &[cluster.api(1)]), LESSON);
+    assert_eq!(
+        node("node/clients/javascript/lesson.mjs", &[cluster.api(1)]),
+        LESSON
+    );
 }

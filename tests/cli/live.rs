@@ -60,7 +60,7 @@ fn assert_refused(place: &UpDirectory, reason: &str) {
 
 /// Asserts that the first meter has the data's value, once, in each of so many live epochs.
 fn assert_booked_once(place: &UpDirectory, epochs: u64) {
-    let rows = include_str!("../../node/data/simbench-lv3.101-2016w23.csv").lines();
+    let rows = include_str!("../../node/support/data/simbench-lv3.101-2016w23.csv").lines();
     for (epoch, row) in (FIRST..FIRST + epochs).zip(rows.skip(5)) {
         let wh: i64 = row
             .split(',')

@@ -23,7 +23,7 @@
 //! If there is a `client.txt`, its requests are recorded again: add new ones without responses. GRIDSEAL_BINARY selects the
 //! binary of another build. `.ci/upgrade` tests what this can't: two builds in one cluster.
 //!
-//! The simulator's flags and scenario words are in `sim/tests/compat`, and the Python calls in `node/python/tests/test_compat.py`.
+//! The simulator's flags and scenario words are in `sim/tests/compat`, and the Python calls in `node/clients/python/tests/test_compat.py`.
 
 mod adopted;
 mod community;

@@ -30,7 +30,7 @@ use serde_json::{Value, json};
 use shell::Shell;
 
 /// The pages whose examples run the simulator.
-const SIMULATOR_PAGES: [&str; 2] = ["docs/simulator.md", "docs/outages.md"];
+const SIMULATOR_PAGES: [&str; 2] = ["docs/faults/simulator.md", "docs/faults/outages.md"];
 
 /// Archives early, in groups of two epochs, for the notebooks.
 const OPTIONS: &str = "[archive]\nafter_epochs = 2\n";
@@ -40,15 +40,15 @@ const OPTIONS: &str = "[archive]\nafter_epochs = 2\n";
 fn external_every_example_runs_and_prints_what_the_page_shows() {
     let cluster = Plan::nodes(3).options(OPTIONS).start();
     let shell = Shell::new(&cluster);
-    for name in ["concepts", "api", "operating"] {
+    for name in ["reference/concepts", "reference/api", "cluster/operating"] {
         shell.run(&Page::read(&format!("docs/{name}.md")));
     }
     for name in SIMULATOR_PAGES {
         shell.run(&Page::read(name));
     }
     archive(&cluster);
-    shell.run(&Page::read("docs/notebooks.md"));
-    shell.run(&Page::read("docs/studies.md"));
+    shell.run(&Page::read("docs/reference/archive.md"));
+    shell.run(&Page::read("docs/research/studies.md"));
 }
 
 #[test]
@@ -58,18 +58,18 @@ fn the_three_uses_of_the_readme_work_beside_the_demonstration() {
 
 #[test]
 fn the_drill_of_backup_and_recovery_runs() {
-    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/operating.md"));
+    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/cluster/operating.md"));
 }
 
 #[test]
 fn three_parties_get_from_nothing_to_a_verified_bill() {
     // Only its free ports and its folder are used.
-    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/parties.md"));
+    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/cluster/parties.md"));
 }
 
 #[test]
 fn the_example_community_gets_from_its_study_to_verified_invoices() {
-    Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/community.md"));
+    Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/community/getting-started.md"));
 }
 
 /// Has a few epochs with a contract archived.
@@ -136,7 +136,7 @@ fn every_link_leads_somewhere() {
 fn every_action_of_the_api_has_its_line() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let document =
-        std::fs::read_to_string(root.join("node/server/src/api/openapi.json")).expect("the document");
+        std::fs::read_to_string(root.join("node/core/server/src/api/openapi.json")).expect("the document");
     let document: Value = serde_json::from_str(&document).expect("JSON");
     let paths = document["paths"].as_object().expect("paths").keys();
     let actions: BTreeSet<String> = paths
@@ -144,10 +144,13 @@ fn every_action_of_the_api_has_its_line() {
         .map(|(service, action)| format!("{service}.{action}"))
         .collect();
     assert!(actions.len() > 30, "{actions:?}");
-    let page = Page::read("docs/api.md");
+    let page = Page::read("docs/reference/api.md");
     let missing: Vec<&String> = actions
         .iter()
         .filter(|action| !page.text.contains(&format!("`{action}`")))
         .collect();
-    assert!(missing.is_empty(), "docs/api.md doesn't name {missing:?}");
+    assert!(
+        missing.is_empty(),
+        "docs/reference/api.md doesn't name {missing:?}"
+    );
 }

@@ -41,13 +41,19 @@ impl Page {
 
     /// The README and every page under `docs/`.
     pub(crate) fn all() -> Vec<Page> {
-        let files = std::fs::read_dir(root().join("docs")).expect("docs/");
-        let paths = files.map(|file| file.expect("a file").path());
-        let pages = paths.filter(|path| path.extension().is_some_and(|extension| extension == "md"));
+        let mut pages = vec![Page::read("README.md")];
+        let mut folders = vec![root().join("docs")];
+        while let Some(folder) = folders.pop() {
+            for entry in std::fs::read_dir(folder).expect("a folder of the manual") {
+                let path = entry.expect("a file").path();
+                if path.is_dir() {
+                    folders.push(path);
+                } else if path.extension().is_some_and(|extension| extension == "md") {
+                    pages.push(Page::at(&path));
+                }
+            }
+        }
         pages
-            .chain([root().join("README.md")])
-            .map(|path| Page::at(&path))
-            .collect()
     }
 
     pub(crate) fn path(&self) -> PathBuf {

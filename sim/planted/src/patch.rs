@@ -1,7 +1,7 @@
 //! The patch format of `bugs/NAME.diff`.
 //!
 //! ```text
-//! --- node/server/src/runtime/admin_command.rs
+//! --- node/core/server/src/runtime/admin_command.rs
 //! -    if !fits {
 //! +    if !fits && !planted::is("order-by-anyone") {
 //! ```

@@ -86,7 +86,7 @@ impl Case {
         }
     }
 
-    /// How many of `nodes` may be Byzantine: `b` in docs/rules.md, section 7, and one of three, where two are a quorum.
+    /// How many of `nodes` may be Byzantine: `b` in docs/reference/rules.md, section 7, and one of three, where two are a quorum.
     pub(crate) fn tolerated_faulty(nodes: u64) -> usize {
         match nodes {
             ..3 => 0,

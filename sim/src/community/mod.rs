@@ -1,4 +1,4 @@
-//! Scenarios in which a study's community trades for a day under faults, and what the faults cost each member (docs/outages.md).
+//! Scenarios in which a study's community trades for a day under faults, and what the faults cost each member (docs/faults/outages.md).
 //!
 //! `read` parses the file, `clients` report the members' values, `run` drives the cluster, and `costs` bills and checks its seals.
 //! `tables` and `page` present the result, and `sweep` repeats a scenario with other settings.

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import gridseal
 
-DOCS = Path(__file__).parents[3] / "docs"
+DOCS = Path(__file__).parents[4] / "docs"
 
 
 def run(page, tmp_path):

@@ -1,4 +1,4 @@
-//! Contracted parties take precedence over uncontracted ones, and nothing is sold twice (docs/rules.md, "Supply and demand").
+//! Contracted parties take precedence over uncontracted ones, and nothing is sold twice (docs/reference/rules.md, "Supply and demand").
 
 use crate::accounts::Accounts;
 use crate::network::{Network, Trade};

@@ -1,4 +1,4 @@
-//! The order in which owners serve their contracts (docs/rules.md, "Turns"): energy arrives before it is resold, and demand is
+//! The order in which owners serve their contracts (docs/reference/rules.md, "Turns"): energy arrives before it is resold, and demand is
 //! known before it is served. It depends on the terms and the epoch, but not on the values.
 //!
 //! Tests (a) to (c) are kept as counters that only decrease, so no turn has to re-evaluate all remaining owners.

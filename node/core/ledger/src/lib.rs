@@ -13,7 +13,7 @@
 //! | [`query`] | reads and certificates |
 //! | [`state`] | the ledger, its journals, snapshots and archive |
 //! | [`log`] | entries, actions, outcomes, refusals and events |
-//! | [`model`] | the terms of `docs/rules.md`, a file each |
+//! | [`model`] | the terms of `docs/reference/rules.md`, a file each |
 //! | [`crypto`], [`base`] | digests and keys; units, encoding and collections |
 //!
 //! The crate has no clock (time is the entry's timestamp), randomness, I/O, threads, floating point or signing keys. Of Raft it

@@ -1,4 +1,4 @@
-//! The worked examples of `docs/rules.md`: statements in order, seals, refusal codes and the amounts that contracts booked.
+//! The worked examples of `docs/reference/rules.md`: statements in order, seals, refusal codes and the amounts that contracts booked.
 
 use crate::common::Cluster;
 use checkers::oracle::book::Book;
@@ -11,7 +11,7 @@ use serde_json::{Map, Value, json};
 
 #[test]
 fn every_vector_passes_step_by_step() {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/vectors");
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/vectors");
     let mut files: Vec<_> = std::fs::read_dir(folder)
         .expect("the vectors are here")
         .map(|entry| entry.expect("readable").path())

@@ -1,6 +1,6 @@
 //! Replays a period of one variant in a ledger, with each member reporting for itself, and bills whatever the ledger has sealed.
 //!
-//! The assets and contracts are those of `certify`, and the bills those of `verify`. The simulator uses this (docs/outages.md).
+//! The assets and contracts are those of `certify`, and the bills those of `verify`. The simulator uses this (docs/faults/outages.md).
 
 use std::ops::Range;
 use std::sync::Arc;

@@ -8,7 +8,7 @@ use ledger::model::statement::{Kind, Statement};
 use crate::random::{EPOCH, traded};
 
 #[allow(dead_code, unused_imports, reason = "the ledger's tests use all of it")]
-#[path = "../../ledger/tests/common/mod.rs"]
+#[path = "../../../core/ledger/tests/common/mod.rs"]
 pub mod common;
 
 use common::{Cluster, script};

@@ -124,7 +124,7 @@ mod tests {
             let (name, module) = target.split_once("::").expect("a crate and a module");
             let folder = match name {
                 "raft" => "raft/src",
-                _ => "node/server/src",
+                _ => "node/core/server/src",
             };
             let path = Path::new(env!("CARGO_MANIFEST_DIR"))
                 .join(folder)

@@ -1,4 +1,4 @@
-//! The allocation of rules 2 (docs/earlier-rules.md), followed literally and recomputed from scratch at every step.
+//! The allocation of rules 2 (docs/reference/rules.md), followed literally and recomputed from scratch at every step.
 //!
 //! Rules 3 take their quantities from [`super::quantities`], and everything else from here.
 //! Assets are indexes into columns, so that results can be compared directly with the product's allocation.

@@ -1,4 +1,4 @@
-//! The oracle's state machine: authorization, expiry and deduplication (docs/rules.md, section 8) and blocks (section 7), around
+//! The oracle's state machine: authorization, expiry and deduplication (docs/reference/rules.md, section 8) and blocks (section 7), around
 //! [`super::model`].
 //!
 //! A header's running digest `state` is taken from the ledger, since its input is unspecified. Other checkers compare it across nodes.

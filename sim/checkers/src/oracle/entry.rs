@@ -1,4 +1,4 @@
-//! Decodes the canonical bytes of a log entry (docs/rules.md, section 7), without the ledger's code.
+//! Decodes the canonical bytes of a log entry (docs/reference/rules.md, section 7), without the ledger's code.
 //!
 //! Signed bytes are sliced from the input, never re-encoded: otherwise a decoder and an encoder with the same bug would agree.
 
@@ -244,7 +244,7 @@ pub enum Action {
 
 /// A record. Of its content only the length matters.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs, reason = "the fields of docs/rules.md")]
+#[allow(missing_docs, reason = "the fields of docs/reference/rules.md")]
 pub enum Record {
     Document {
         name: String,

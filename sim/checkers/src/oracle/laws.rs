@@ -1,4 +1,4 @@
-//! The four laws of docs/rules.md. They follow from what a contract means, so this module uses no allocation's code, only its input.
+//! The four laws of docs/reference/rules.md. They follow from what a contract means, so this module uses no allocation's code, only its input.
 
 use super::allocation::{Community, Contract, Delivery};
 

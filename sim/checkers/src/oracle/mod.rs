@@ -1,4 +1,4 @@
-//! The oracle: a second, deliberately naive implementation of docs/rules.md that works from the bytes of the log.
+//! The oracle: a second, deliberately naive implementation of docs/reference/rules.md that works from the bytes of the log.
 //!
 //! It shares no code with the ledger. [`entry`] decodes, [`model`] holds assets, statements and seals. Rules 1 are in `rules_v1`;
 //! sections 3 to 6 in `rules_v2`, [`allocation`], [`quantities`] and [`reading`];

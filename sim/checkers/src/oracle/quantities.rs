@@ -1,4 +1,4 @@
-//! The quantities of rules 3 (docs/rules.md, "Quantities" and "Resale"), followed literally: every list is scanned, and every surplus is
+//! The quantities of rules 3 (docs/reference/rules.md, "Quantities" and "Resale"), followed literally: every list is scanned, and every surplus is
 //! recomputed from the meters.
 
 use std::collections::{BTreeSet, VecDeque};

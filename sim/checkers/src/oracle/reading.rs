@@ -1,4 +1,4 @@
-//! Counter readings (docs/rules.md, section 4): the difference between two readings is booked per epoch and tariff.
+//! Counter readings (docs/reference/rules.md, section 4): the difference between two readings is booked per epoch and tariff.
 
 use super::allocation::round_div;
 use super::model::{Oracle, ROOT, Reading, Refused};

@@ -1,4 +1,4 @@
-//! Sealing under rules 2 and 3 (docs/rules.md, section 6): computes each line's target and books the difference.
+//! Sealing under rules 2 and 3 (docs/reference/rules.md, section 6): computes each line's target and books the difference.
 
 use std::collections::{BTreeMap, BTreeSet};
 

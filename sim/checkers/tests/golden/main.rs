@@ -11,7 +11,7 @@ mod clients;
     unused_imports,
     reason = "the ledger's tests use all of it"
 )]
-#[path = "../../../../node/ledger/tests/common/mod.rs"]
+#[path = "../../../../node/core/ledger/tests/common/mod.rs"]
 mod common;
 mod faulty_ledgers;
 mod histories;

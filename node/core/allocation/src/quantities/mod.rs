@@ -1,4 +1,4 @@
-//! The quantities of rules 3 (docs/rules.md, "Quantities"). Priorities are served one after another, over all owners, and a later one
+//! The quantities of rules 3 (docs/reference/rules.md, "Quantities"). Priorities are served one after another, over all owners, and a later one
 //! never reduces a delivery.
 
 mod intermediaries;

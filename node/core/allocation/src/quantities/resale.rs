@@ -1,4 +1,4 @@
-//! Resale (docs/rules.md, "Resale"): a trader borrows from its purchases, sells, and then buys exactly what it sold.
+//! Resale (docs/reference/rules.md, "Resale"): a trader borrows from its purchases, sells, and then buys exactly what it sold.
 //!
 //! Consecutive sales that may draw on the same purchases form one batch. A buying pool is thus apportioned once for all of them, and
 //! together they can reach a purchase's `load_min`.

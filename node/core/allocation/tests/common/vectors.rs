@@ -225,7 +225,7 @@ impl Community {
 
 /// All vectors of rules 2, by name.
 pub(crate) fn all() -> Vec<(String, Value)> {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/vectors");
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/vectors");
     let mut found: Vec<(String, Value)> = std::fs::read_dir(folder)
         .expect("the vectors are here")
         .map(|entry| entry.expect("an entry").path())

@@ -1,4 +1,4 @@
-//! The domain types, a file for each term of `docs/rules.md`.
+//! The domain types, a file for each term of `docs/reference/rules.md`.
 
 pub mod allowance;
 pub mod asset;

@@ -1,4 +1,4 @@
-// Verifies a seal's proof in the browser, as `gridseal verify` does, and step by step as node/ledger/src/query/certificate.rs says.
+// Verifies a seal's proof in the browser, as `gridseal verify` does, and step by step as node/core/ledger/src/query/certificate.rs says.
 
 const utf8 = new TextEncoder()
 const bytes = (...parts) => {
@@ -13,7 +13,7 @@ const unbase64url = text => Uint8Array.from(atob(text.replaceAll('-', '+').repla
 const sha256 = async list => new Uint8Array(await crypto.subtle.digest('SHA-256', list))
 const digest = (kind, version, content) => sha256(bytes(utf8.encode(`gridseal/${kind}/v${version}\0`), content))
 
-// Canonical bytes: see node/ledger/src/base/canonical.rs.
+// Canonical bytes: see node/core/ledger/src/base/canonical.rs.
 const big = (size, value) => {
   const view = new DataView(new ArrayBuffer(size))
   if (size === 8) view.setBigInt64(0, BigInt(value))

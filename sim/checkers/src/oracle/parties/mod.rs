@@ -1,4 +1,4 @@
-//! Several parties (docs/rules.md, section 8).
+//! Several parties (docs/reference/rules.md, section 8).
 //!
 //! `state` holds keys, grants, proposals and pending actions. `roles` says what a key may ask for, `consent` who else has to sign, and
 //! `decision` combines both. `past` checks by allocation that the rules on consent are sufficient.

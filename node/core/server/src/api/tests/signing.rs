@@ -18,7 +18,10 @@ use crate::keys::reader_token;
 const JSON: &str = "application/json";
 
 fn vectors() -> Value {
-    serde_json::from_str(include_str!("../../../../../tests/vectors/signing/actions.json")).expect("JSON")
+    serde_json::from_str(include_str!(
+        "../../../../../../tests/vectors/signing/actions.json"
+    ))
+    .expect("JSON")
 }
 
 fn text(value: &Value) -> &str {
@@ -121,7 +124,7 @@ fn every_kind_of_action_has_a_vector_and_matches_it() {
     assert_eq!(
         tags,
         known.collect(),
-        "add the new action to docs/signing.md and to the vectors"
+        "add the new action to docs/reference/signing.md and to the vectors"
     );
 }
 

@@ -75,7 +75,7 @@ fn step(client: &Client, step: &Value, place: &str) {
 
 #[test]
 fn all_vectors_through_http() {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/vectors");
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/vectors");
     let mut paths: Vec<_> = std::fs::read_dir(folder)
         .expect("the vectors")
         .map(|entry| entry.expect("an entry").path())

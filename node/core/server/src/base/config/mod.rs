@@ -1,7 +1,7 @@
 //! The cluster file: nodes, timeouts and limits.
 //!
 //! [`Cluster::parse`] refuses an invalid file and names the file, line, field and expected value. Unknown keys are errors, so a
-//! misspelt option never falls back to its default. Everything but the nodes has a default; `node/server/cluster.toml` lists all
+//! misspelt option never falls back to its default. Everything but the nodes has a default; `node/core/server/cluster.toml` lists all
 //! options and is built into the binary ([`Cluster::shipped`]).
 //!
 //! Keys have their own files ([`crate::keys::identity`]). No option affects what the ledger computes, except `epoch_ms` and

@@ -1,4 +1,4 @@
-//! The `[trades]` block: bilateral trades that a table or a mechanism supplies (docs/mechanisms.md).
+//! The `[trades]` block: bilateral trades that a table or a mechanism supplies (docs/research/markets.md).
 
 use std::path::PathBuf;
 use std::sync::Arc;
