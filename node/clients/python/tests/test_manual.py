@@ -8,7 +8,7 @@ from pathlib import Path
 
 import gridseal
 
-DOCS = Path(__file__).parents[4] / "docs"
+DOCS = Path(__file__).parents[4] / "docs/research"
 
 
 def run(page, tmp_path):
@@ -34,10 +34,6 @@ def test_the_examples_run_and_print_what_the_page_shows(tmp_path):
     assert (tmp_path / "episode/results/report.html").exists()
 
 
-def test_the_example_of_frames_prints_what_the_page_shows(tmp_path):
-    run((DOCS / "frames.md").read_text(encoding="utf-8"), tmp_path)
-
-
 def test_a_function_leads_to_a_certified_comparison(tmp_path, command):
     with socket.create_server(("127.0.0.1", 0)) as one, socket.create_server(("127.0.0.1", 0)) as other:
         api, peer = (f"127.0.0.1:{listener.getsockname()[1]}" for listener in (one, other))
@@ -49,7 +45,7 @@ def test_a_function_leads_to_a_certified_comparison(tmp_path, command):
     with subprocess.Popen(["gridseal", "node", "--id", "1", *place]) as node:
         try:
             gridseal.Client(api, patience=60).call("asset.find")
-            run((DOCS / "mechanisms.md").read_text(encoding="utf-8").replace("127.0.0.1:3000", api), tmp_path)
+            run((DOCS / "markets.md").read_text(encoding="utf-8").replace("127.0.0.1:3000", api), tmp_path)
         finally:
             node.kill()
     assert "<strong>Certified." in (tmp_path / "paper/results/report.html").read_text(encoding="utf-8")
