@@ -1,5 +1,5 @@
 //! The README and the pages under `docs/` are correct: every example runs and prints what the page shows, every command
-//! exists with its options, every link resolves, and every action of the API is listed.
+//! exists with its options, every link resolves, the index lists every page, and every action of the API is listed.
 //!
 //! A code block's info string decides how it is tested:
 //!
@@ -30,7 +30,7 @@ use serde_json::{Value, json};
 use shell::Shell;
 
 /// The pages whose examples run the simulator.
-const SIMULATOR_PAGES: [&str; 2] = ["docs/faults/simulator.md", "docs/faults/outages.md"];
+const SIMULATOR_PAGES: [&str; 2] = ["docs/faults/getting-started.md", "docs/faults/outages.md"];
 
 /// Archives early, in groups of two epochs, for the notebooks.
 const OPTIONS: &str = "[archive]\nafter_epochs = 2\n";
@@ -40,14 +40,18 @@ const OPTIONS: &str = "[archive]\nafter_epochs = 2\n";
 fn external_every_example_runs_and_prints_what_the_page_shows() {
     let cluster = Plan::nodes(3).options(OPTIONS).start();
     let shell = Shell::new(&cluster);
-    for name in ["reference/concepts", "reference/api", "cluster/operating"] {
+    for name in [
+        "reference/concepts",
+        "reference/api",
+        "cluster/operating",
+        "faults/outages",
+    ] {
         shell.run(&Page::read(&format!("docs/{name}.md")));
-    }
-    for name in SIMULATOR_PAGES {
-        shell.run(&Page::read(name));
     }
     archive(&cluster);
     shell.run(&Page::read("docs/reference/archive.md"));
+    // The reference uses the files that the tutorial writes.
+    shell.run(&Page::read("docs/research/getting-started.md"));
     shell.run(&Page::read("docs/research/studies.md"));
 }
 
@@ -57,8 +61,18 @@ fn the_three_uses_of_the_readme_work_beside_the_demonstration() {
 }
 
 #[test]
+fn the_cluster_tutorial_ends_with_a_verified_bill() {
+    Shell::new(&Plan::nodes(3).prepare()).run_beside_up(&Page::read("docs/cluster/getting-started.md"));
+}
+
+#[test]
+fn the_fault_tutorial_runs_on_the_simulator_and_a_real_cluster() {
+    Shell::new(&Plan::nodes(3).prepare()).run_beside_up(&Page::read("docs/faults/getting-started.md"));
+}
+
+#[test]
 fn the_drill_of_backup_and_recovery_runs() {
-    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/cluster/operating.md"));
+    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/cluster/backup.md"));
 }
 
 #[test]
@@ -130,6 +144,19 @@ fn every_link_leads_somewhere() {
             }
         }
     }
+}
+
+#[test]
+fn the_index_links_every_page() {
+    let index = Page::read("docs/README.md");
+    let links = index.links();
+    let pages = Page::all();
+    let missing: Vec<&str> = pages
+        .iter()
+        .filter_map(|page| page.name.strip_prefix("docs/"))
+        .filter(|name| *name != "README.md" && !links.contains(name))
+        .collect();
+    assert!(missing.is_empty(), "docs/README.md doesn't link {missing:?}");
 }
 
 #[test]
