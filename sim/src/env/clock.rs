@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 
-/// Where virtual time begins, in milliseconds since the Unix epoch: 2026-01-01T00:00:00Z. Any moment would do
-/// that makes epochs of plausible size.
+/// The start of virtual time, in milliseconds since the Unix epoch: 2026-01-01T00:00:00Z. Any date that gives realistic epoch numbers
+/// would do.
 pub const EPOCH_MS: u64 = 1_767_225_600_000;
 
-/// Virtual time, which the world moves on; or, where processes are real, time as it passes.
+/// The time of a run: virtual time that the world advances, or real time in runs with real processes.
 #[derive(Clone, Debug, Default)]
 pub struct Time {
     virtual_ms: Arc<AtomicU64>,
@@ -23,7 +23,7 @@ impl Time {
         }
     }
 
-    /// Time as it passes from now on. Only for runs of real processes: no two of them are alike.
+    /// Real time, starting now. Only for runs with real processes, which are not reproducible.
     pub fn real() -> Self {
         Time {
             real_since: Some(tokio::time::Instant::now()),
@@ -36,8 +36,7 @@ impl Time {
     }
 }
 
-/// What a machine believes the time to be: ahead or behind, too fast or too slow, and it may jump. It outlives
-/// the processes on the machine.
+/// A machine's wall clock, which can be offset, drift and jump. It outlives the processes on the machine.
 #[derive(Clone, Debug)]
 pub struct WallClock {
     time: Time,
@@ -46,7 +45,7 @@ pub struct WallClock {
 }
 
 impl WallClock {
-    /// A clock so far ahead of virtual time, that gains so many millionths.
+    /// Creates a clock that is `ahead_ms` ahead of virtual time and gains `drift_ppm` parts per million.
     pub fn new(time: Time, ahead_ms: i64, drift_ppm: i64) -> Self {
         WallClock {
             time,
@@ -55,7 +54,7 @@ impl WallClock {
         }
     }
 
-    /// Milliseconds since the Unix epoch, as this machine believes.
+    /// Milliseconds since the Unix epoch, according to this clock.
     pub fn now_ms(&self) -> u64 {
         let now = self.time.now_ms();
         let drift = i64::try_from(now)
@@ -65,7 +64,7 @@ impl WallClock {
         (EPOCH_MS + now).saturating_add_signed(self.ahead_ms.load(Ordering::Relaxed) + drift)
     }
 
-    /// Sets the clock forward, or back.
+    /// Moves the clock forward by `ms`, or back if `ms` is negative.
     pub fn jump(&self, ms: i64) {
         self.ahead_ms.fetch_add(ms, Ordering::Relaxed);
     }
@@ -73,7 +72,7 @@ impl WallClock {
 
 impl server::base::seams::Clock for WallClock {
     fn now(&self) -> ledger::Timestamp {
-        // A clock that is set before 1970 or past the end of time stands at 0, as the real one does.
+        // A time outside the range of `Timestamp` reads as 0, as with the real clock.
         ledger::Timestamp::new(self.now_ms()).unwrap_or_default()
     }
 }

@@ -9,7 +9,7 @@ use crate::support::rng::Rng;
 pub struct SimEntropy(Mutex<Rng>);
 
 impl SimEntropy {
-    /// Draws from this stream.
+    /// Creates a source that draws from `rng`.
     pub fn new(rng: Rng) -> Self {
         SimEntropy(Mutex::new(rng))
     }

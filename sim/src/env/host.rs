@@ -28,36 +28,36 @@ use crate::support::rng::Rng;
 use crate::support::trace::{self, Origin};
 use crate::support::watchdog;
 
-/// How finely time moves.
+/// The resolution of virtual time.
 pub const TICK: Duration = Duration::from_millis(1);
 
-/// What a process is given at its start: the seams.
+/// The environment that a process receives when it starts: simulated implementations of its I/O interfaces.
 pub struct Machine {
-    /// Its node's number.
+    /// The node id.
     pub id: u64,
-    /// How often this machine has started a process before this one.
+    /// The number of processes that this machine started before this one.
     pub boot: u64,
-    /// The drive, as this process sees it.
+    /// This process's handle to the disk.
     pub disk: Mount,
-    /// The network, as this process sees it.
+    /// This process's handle to the network.
     pub network: NetHandle,
     /// The machine's clock.
     pub clock: WallClock,
     /// Randomness for this start.
     pub entropy: Arc<SimEntropy>,
-    /// True time, for histories only: no node may look at it.
+    /// The true virtual time, for recording histories only. Node code must not read it.
     pub time: Time,
-    /// Turns true when the process is asked to end.
+    /// Becomes true when the process is asked to shut down.
     pub stop: watch::Receiver<bool>,
 }
 
-/// What runs on a machine. An error is why it stopped by itself.
+/// The program that a machine runs. An error gives the reason why it exited on its own.
 pub type Program = Rc<dyn Fn(Machine) -> LocalBoxFuture<'static, Result<(), String>>>;
 
-/// A machine.
+/// A simulated machine.
 pub struct Host {
     id: u64,
-    who: Origin,
+    origin: Origin,
     seed: u64,
     ip: IpAddr,
     disk: SimDisk,
@@ -77,23 +77,23 @@ enum State {
 }
 
 struct Process {
-    // Dropped in this order: tasks that can't leave their thread, then the rest.
+    // Fields are dropped in this order: first the `!Send` tasks, then the rest.
     local: LocalSet,
     main: JoinHandle<Result<(), String>>,
     runtime: Runtime,
-    /// Virtual time when it began, and its own clock then.
-    began_ms: u64,
-    began: Instant,
-    /// Virtual time up to which it has run.
+    /// The virtual time at which the process started, and its runtime's clock at that time.
+    started_ms: u64,
+    started: Instant,
+    /// The virtual time up to which the process has run.
     ran_to_ms: u64,
     paused_until_ms: u64,
     stop: watch::Sender<bool>,
-    work: Arc<PollCounter>,
+    poll_counter: Arc<PollCounter>,
 }
 
-/// Task polls that a millisecond may take; usual ones take some hundreds. Beyond, tasks keep each other busy, and time
-/// would stand still for ever.
-const POLLS_A_TICK: u64 = 1_000_000;
+/// The limit on task polls per millisecond; a few hundred are typical. Above it, tasks are assumed to wake each other endlessly, which
+/// would stop virtual time.
+const MAX_POLLS_PER_TICK: u64 = 1_000_000;
 /// Prefix of the exit reason of a livelocked process.
 pub const SPINS: &str = "livelocked";
 
@@ -101,13 +101,13 @@ pub const SPINS: &str = "livelocked";
 #[derive(Default)]
 struct PollCounter {
     polls: AtomicU64,
-    /// Of whoever waits for the process to come to rest.
+    /// Wakes the future that waits for the process to become idle.
     waker: Mutex<Option<Waker>>,
 }
 
 impl PollCounter {
     fn count(&self) {
-        if self.polls.fetch_add(1, Ordering::Relaxed) >= POLLS_A_TICK
+        if self.polls.fetch_add(1, Ordering::Relaxed) >= MAX_POLLS_PER_TICK
             && let Some(waker) = self.waker.lock().take()
         {
             waker.wake();
@@ -116,26 +116,29 @@ impl PollCounter {
 
     /// Whether the poll limit is exceeded. Registers `waker` to be woken when it is.
     fn is_over_limit(&self, waker: &Waker) -> bool {
-        let mut known = self.waker.lock();
-        if !known.as_ref().is_some_and(|known| known.will_wake(waker)) {
-            *known = Some(waker.clone());
+        let mut registered = self.waker.lock();
+        if !registered
+            .as_ref()
+            .is_some_and(|registered| registered.will_wake(waker))
+        {
+            *registered = Some(waker.clone());
         }
-        drop(known);
-        self.polls.load(Ordering::Relaxed) >= POLLS_A_TICK
+        drop(registered);
+        self.polls.load(Ordering::Relaxed) >= MAX_POLLS_PER_TICK
     }
 }
 
-/// The address of a node's machine.
+/// Returns the IP address of a node's machine.
 pub fn ip(id: u64) -> IpAddr {
     let id = u32::try_from(id).unwrap_or(0) & 0xff_ffff;
     IpAddr::V4(Ipv4Addr::from(0x0a00_0000 | id))
 }
 
 impl Host {
-    /// A machine that is off, with an empty drive.
+    /// Creates a machine with an empty disk and no running process.
     pub fn new(
         seed: u64,
-        who: Origin,
+        origin: Origin,
         id: u64,
         net: SimNet,
         time: Time,
@@ -144,10 +147,10 @@ impl Host {
     ) -> Self {
         Host {
             id,
-            who,
+            origin,
             seed,
             ip: ip(id),
-            disk: SimDisk::new(Rng::fork(seed, &format!("disk of {who}"))),
+            disk: SimDisk::new(Rng::fork(seed, &format!("disk of {origin}"))),
             net,
             clock,
             time,
@@ -158,76 +161,76 @@ impl Host {
         }
     }
 
-    /// Its node's number.
+    /// The node id.
     pub fn id(&self) -> u64 {
         self.id
     }
 
-    /// Its address.
+    /// The machine's IP address.
     pub fn ip(&self) -> IpAddr {
         self.ip
     }
 
-    /// Its drive.
+    /// The machine's disk.
     pub fn disk(&self) -> &SimDisk {
         &self.disk
     }
 
-    /// Its clock.
+    /// The machine's wall clock.
     pub fn clock(&self) -> &WallClock {
         &self.clock
     }
 
-    /// Whether a process runs on it.
+    /// Whether a process is running.
     pub fn is_running(&self) -> bool {
         matches!(self.state, State::Running(_))
     }
 
-    /// Whether its process runs and is not paused.
+    /// Whether a process is running and not paused.
     pub fn is_awake(&self, now_ms: u64) -> bool {
         matches!(&self.state, State::Running(process) if process.paused_until_ms <= now_ms)
     }
 
-    /// Why its process stopped by itself, if it did.
+    /// The result of the process, if it exited on its own.
     pub fn exited(&self) -> Option<&Result<(), String>> {
         match &self.state {
-            State::Exited(why) => Some(why),
+            State::Exited(reason) => Some(reason),
             State::Off | State::Running(_) => None,
         }
     }
 
-    /// Whether its processes are, from the next start on, of a build that speaks the next version of the peers'
-    /// protocol. Says whether that is a change.
+    /// Sets whether processes started from now on simulate a build that speaks the next version of the peer protocol. Returns whether
+    /// the setting changed.
     pub fn set_newer(&mut self, newer: bool) -> bool {
         std::mem::replace(&mut self.newer, newer) != newer
     }
 
-    /// Whether its process is, or the next one will be, of such a build.
+    /// The value last set by [`Host::set_newer`].
     pub fn is_newer(&self) -> bool {
         self.newer
     }
 
-    /// Asks the process to end, as an operator would.
+    /// Asks the process to shut down gracefully, as an operator would.
     pub fn ask_to_end(&self) {
         if let State::Running(process) = &self.state {
-            trace::enter(self.time.now_ms(), self.who);
+            trace::enter(self.time.now_ms(), self.origin);
             process.stop.send_replace(true);
         }
     }
 
-    /// Starts a process, if none runs.
+    /// Starts a process, unless one is running.
     pub fn start(&mut self) -> std::io::Result<()> {
         if self.is_running() {
             return Ok(());
         }
-        trace::enter(self.time.now_ms(), self.who);
-        let label = |what: &str| format!("{what} of {} start {}", self.who, self.boots);
-        let work = Arc::new(PollCounter::default());
-        let counted = Arc::clone(&work);
+        trace::enter(self.time.now_ms(), self.origin);
+        let label = |what: &str| format!("{what} of {} start {}", self.origin, self.boots);
+        let poll_counter = Arc::new(PollCounter::default());
+        let hook_counter = Arc::clone(&poll_counter);
         let runtime = Builder::new_current_thread()
             .enable_time()
             .start_paused(true)
-            .on_before_task_poll(move |_| counted.count())
+            .on_before_task_poll(move |_| hook_counter.count())
             .rng_seed(RngSeed::from_bytes(
                 &Rng::fork(self.seed, &label("scheduler")).next().to_le_bytes(),
             ))
@@ -246,7 +249,7 @@ impl Host {
         self.boots += 1;
         timeline::note(EventKind::Up);
         let local = LocalSet::new();
-        let (main, began) = {
+        let (main, started) = {
             let _entered = runtime.enter();
             (local.spawn_local((self.program)(machine)), Instant::now())
         };
@@ -254,17 +257,17 @@ impl Host {
             local,
             main,
             runtime,
-            began_ms: self.time.now_ms(),
-            began,
+            started_ms: self.time.now_ms(),
+            started,
             ran_to_ms: self.time.now_ms(),
             paused_until_ms: 0,
             stop,
-            work,
+            poll_counter,
         }));
         Ok(())
     }
 
-    /// Lets the process run up to the present.
+    /// Runs the process up to the current virtual time.
     pub fn run(&mut self) {
         let now_ms = self.time.now_ms();
         let State::Running(process) = &mut self.state else {
@@ -273,29 +276,29 @@ impl Host {
         if process.paused_until_ms > now_ms {
             return;
         }
-        trace::enter(now_ms, self.who);
-        watchdog::turn(now_ms, self.who);
-        let present = process.began + Duration::from_millis(now_ms - process.began_ms);
+        trace::enter(now_ms, self.origin);
+        watchdog::turn(now_ms, self.origin);
+        let deadline = process.started + Duration::from_millis(now_ms - process.started_ms);
         let missed_ms = (now_ms - std::mem::replace(&mut process.ran_to_ms, now_ms)).saturating_sub(1);
         let Process {
             local,
             main,
             runtime,
-            work,
+            poll_counter,
             ..
         } = &mut **process;
-        work.polls.store(0, Ordering::Relaxed);
-        let exited = runtime.block_on(local.run_until(until(present, missed_ms, main, work)));
-        let asked = *process.stop.borrow();
+        poll_counter.polls.store(0, Ordering::Relaxed);
+        let exited = runtime.block_on(local.run_until(run_process(deadline, missed_ms, main, poll_counter)));
+        let stop_requested = *process.stop.borrow();
         if let Some(result) = exited {
             trace::record(format_args!("process exits: {result:?}"));
             timeline::note(match &result {
-                Ok(()) if asked => EventKind::Down,
+                Ok(()) if stop_requested => EventKind::Down,
                 _ => EventKind::Stopped(result.as_ref().err().cloned().unwrap_or_default()),
             });
             self.disk.unmount();
             self.net.crash(self.ip, false);
-            self.end(if asked && result.is_ok() {
+            self.end(if stop_requested && result.is_ok() {
                 State::Off
             } else {
                 State::Exited(result)
@@ -303,10 +306,10 @@ impl Host {
         }
     }
 
-    /// The process is gone. `loss` settles what it had written and not synced; without, the machine and its page
-    /// cache live on. A `silent` machine sends nothing any more, not even that its connections are gone.
+    /// Kills the process. `loss` decides what happens to its unsynced writes; with `None`, the machine and its page cache survive. A
+    /// `silent` machine sends nothing more, not even connection resets.
     pub fn crash(&mut self, silent: bool, loss: Option<Loss>) {
-        trace::enter(self.time.now_ms(), self.who);
+        trace::enter(self.time.now_ms(), self.origin);
         match loss {
             Some(loss) => self.disk.crash(loss),
             None => self.disk.unmount(),
@@ -322,7 +325,7 @@ impl Host {
                 local, main, runtime, ..
             } = *process;
             {
-                // Destructors may look for their runtime.
+                // Destructors may need the runtime context.
                 let _entered = runtime.enter();
                 drop(main);
                 drop(local);
@@ -331,11 +334,11 @@ impl Host {
         }
     }
 
-    /// The process does nothing for a while and then finds that time has passed.
+    /// Suspends the process for `ms` milliseconds. Its clock keeps running.
     pub fn pause(&mut self, ms: u64) {
         if let State::Running(process) = &mut self.state {
             process.paused_until_ms = self.time.now_ms() + ms;
-            trace::enter(self.time.now_ms(), self.who);
+            trace::enter(self.time.now_ms(), self.origin);
             timeline::note(EventKind::Paused(process.paused_until_ms));
         }
     }
@@ -349,25 +352,25 @@ impl Drop for Host {
     }
 }
 
-/// Runs the process until its clock shows the present, or it exits, or is found to spin.
-async fn until(
-    present: Instant,
+/// Runs the process until its clock reaches `deadline`, it exits, or it livelocks.
+async fn run_process(
+    deadline: Instant,
     missed_ms: u64,
     main: &mut JoinHandle<Result<(), String>>,
-    work: &PollCounter,
+    poll_counter: &PollCounter,
 ) -> Option<Result<(), String>> {
     if missed_ms > 0 {
-        // It was paused. Everything that was due in between is late, and due at once.
+        // The process was paused. All timers that expired in the meantime fire now.
         tokio::time::advance(Duration::from_millis(missed_ms)).await;
     }
-    let mut sleep = std::pin::pin!(tokio::time::sleep_until(present));
+    let mut sleep = std::pin::pin!(tokio::time::sleep_until(deadline));
     std::future::poll_fn(|cx| {
         if let Poll::Ready(joined) = Pin::new(&mut *main).poll(cx) {
             return Poll::Ready(Some(joined.unwrap_or_else(|e| Err(e.to_string()))));
         }
-        if work.is_over_limit(cx.waker()) {
-            let why = format!("{SPINS}: {POLLS_A_TICK} task polls in {TICK:?}");
-            return Poll::Ready(Some(Err(why)));
+        if poll_counter.is_over_limit(cx.waker()) {
+            let reason = format!("{SPINS}: {MAX_POLLS_PER_TICK} task polls in {TICK:?}");
+            return Poll::Ready(Some(Err(reason)));
         }
         sleep.as_mut().poll(cx).map(|()| None)
     })

@@ -8,10 +8,10 @@ use super::{Fault, Plan};
 use crate::faults::Loss;
 use crate::support::rng::{PerMillion, Rng};
 
-/// A cluster has at least so many voters,
-const FEWEST: usize = 3;
-/// and at most so many.
-const MOST: usize = 7;
+/// The minimum number of voters.
+const MIN_VOTERS: usize = 3;
+/// The maximum number of voters.
+const MAX_VOTERS: usize = 7;
 
 /// Adds this seed's admin operations to a plan.
 pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, end_ms: u64) {
@@ -20,11 +20,11 @@ pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, end_ms: u64) {
     }
     let start_ms = 3_000.min(end_ms / 4);
     let last = end_ms.saturating_sub(1).max(start_ms);
-    // A disk that is lost takes one voter away. Those who join may not have caught up when others are removed.
-    let stay = if plan.at_risk().is_empty() {
-        FEWEST - 1
+    // A lost disk costs one voter, and new nodes may not have caught up when founders are removed.
+    let min_founders = if plan.at_risk().is_empty() {
+        MIN_VOTERS - 1
     } else {
-        FEWEST
+        MIN_VOTERS
     };
     let steps = &mut plan.steps;
     let draw = |class: &str, percent: u32, add: &mut dyn FnMut(&mut Rng)| {
@@ -34,7 +34,7 @@ pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, end_ms: u64) {
         }
     };
     draw("membership", 50, &mut |rng| {
-        membership(rng, nodes, stay, start_ms..=last, steps);
+        membership(rng, nodes, min_founders, start_ms..=last, steps);
     });
     draw("changes cut short", 40, &mut |rng| {
         for _ in 0..rng.within(1..=3) {
@@ -68,7 +68,7 @@ pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, end_ms: u64) {
         let at = rng.within(start_ms..=last);
         let node = rng.within(1..=nodes);
         steps.push((at, Fault::RotateKey(node)));
-        // It goes on signing with the old key for a while.
+        // Until the restart, the node keeps signing with the old key.
         steps.push(((at + rng.within(0..=5_000)).min(last), Fault::Restart(node)));
     });
     draw("newer builds", 30, &mut |rng| {
@@ -80,12 +80,12 @@ pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, end_ms: u64) {
     });
 }
 
-/// Members come and go, one change after the other and sometimes in one another's way, between three voters and seven;
-/// so many founders `stay`.
+/// Generates a sequence of membership changes, which may overlap. It keeps between three and seven voters, and at least `min_founders`
+/// of the founders.
 fn membership(
     rng: &mut Rng,
     nodes: u64,
-    stay: usize,
+    min_founders: usize,
     span: RangeInclusive<u64>,
     steps: &mut Vec<(u64, Fault)>,
 ) {
@@ -94,8 +94,8 @@ fn membership(
     let mut founders = voters.len();
     let mut learners = BTreeSet::new();
     let mut next = nodes + 1;
-    // Which one goes when the leader does can't be known, so no other is named after that.
-    let mut named = true;
+    // After `RemoveLeader` the remaining members are unknown, so no later removal names a node.
+    let mut members_known = true;
     // Some seeds mostly grow, some mostly shrink.
     let grows = PerMillion::percent(*rng.pick(&[25, 50, 75]));
     let mut at = rng.within(start_ms..=last_ms);
@@ -104,11 +104,11 @@ fn membership(
         if at > last_ms {
             break;
         }
-        let fewest = voters.len() <= FEWEST || founders <= stay;
-        if fewest && voters.len() >= MOST {
+        let at_minimum = voters.len() <= MIN_VOTERS || founders <= min_founders;
+        if at_minimum && voters.len() >= MAX_VOTERS {
             break;
         }
-        if fewest || (voters.len() < MOST && rng.chance(grows)) {
+        if at_minimum || (voters.len() < MAX_VOTERS && rng.chance(grows)) {
             join(rng, next, at, last_ms, steps);
             // Some learners stay learners.
             if rng.chance(PerMillion::percent(75)) {
@@ -119,14 +119,14 @@ fn membership(
                 learners.insert(next);
             }
             next += 1;
-        } else if !named || rng.chance(PerMillion::percent(30)) {
+        } else if !members_known || rng.chance(PerMillion::percent(30)) {
             steps.push((at, Fault::RemoveLeader));
             voters.pop_last();
             founders -= 1;
-            named = false;
+            members_known = false;
         } else {
             let all: Vec<u64> = voters.union(&learners).copied().collect();
-            // Those who joined are few.
+            // Favour nodes that joined, since there are few of them.
             let joined: Vec<u64> = all.iter().copied().filter(|node| *node > nodes).collect();
             let node = match joined.is_empty() || rng.chance(PerMillion::percent(60)) {
                 true => *rng.pick(&all),
@@ -141,17 +141,18 @@ fn membership(
     }
     let founders: Vec<u64> = voters.into_iter().filter(|node| *node <= nodes).collect();
     if rng.chance(PerMillion::percent(35)) && !founders.is_empty() {
-        misses(*rng.pick(&founders), first, at.min(last_ms), steps);
+        miss_changes(*rng.pick(&founders), first, at.min(last_ms), steps);
     }
 }
 
-/// A founder is off while the members change. Where the log that says so is gone when it is back, it learns of them by a snapshot.
-fn misses(node: u64, from: u64, until: u64, steps: &mut Vec<(u64, Fault)>) {
+/// Keeps a founder down during the membership changes. If their log entries are purged by the time it returns, it learns the membership
+/// from a snapshot.
+fn miss_changes(node: u64, from: u64, until: u64, steps: &mut Vec<(u64, Fault)>) {
     steps.push((from.saturating_sub(1), Fault::crash(node, None)));
     steps.push((until, Fault::Start(node)));
 }
 
-/// A node joins, and is killed now and then while it takes its first snapshot.
+/// Adds a node, and sometimes crashes it while it installs its first snapshot.
 fn join(rng: &mut Rng, node: u64, at: u64, last_ms: u64, steps: &mut Vec<(u64, Fault)>) {
     steps.push((at, Fault::Join(node)));
     if rng.chance(PerMillion::percent(30)) {
@@ -162,7 +163,7 @@ fn join(rng: &mut Rng, node: u64, at: u64, last_ms: u64, steps: &mut Vec<(u64, F
     }
 }
 
-/// A node is removed; sometimes it can't hear of it, and stands for election when it is back among the others.
+/// Removes a node. Sometimes it is partitioned first, so that it misses its removal and campaigns after the heal.
 fn remove(rng: &mut Rng, node: u64, at: u64, last_ms: u64, steps: &mut Vec<(u64, Fault)>) {
     steps.push((at, Fault::Remove(node)));
     if rng.chance(PerMillion::percent(40)) {
@@ -178,7 +179,7 @@ pub(super) fn joiner(plan: &mut Plan, seed: u64, nodes: u64) {
     let node = plan.joiners().last().copied().unwrap_or(nodes) + 1;
     let last = plan.quiet_from_ms.saturating_sub(1);
     let mut at = rng.within(3_000..=9_000);
-    for (what, percent) in [
+    for (fault, percent) in [
         (Fault::Join(node), 100),
         (Fault::Promote(node), 80),
         (Fault::RotateKey(node), 80),
@@ -186,7 +187,7 @@ pub(super) fn joiner(plan: &mut Plan, seed: u64, nodes: u64) {
         if at > last || !rng.chance(PerMillion::percent(percent)) {
             return;
         }
-        plan.steps.push((at, what));
+        plan.steps.push((at, fault));
         at += rng.within(1_000..=6_000);
     }
 }
@@ -196,8 +197,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn plans_grow_to_seven_and_shrink_to_three_and_name_who_is_there() {
-        let (mut grown, mut shrunk, mut with) = (0, 0, 0);
+    fn plans_grow_to_seven_shrink_to_three_and_name_only_existing_nodes() {
+        let (mut grown, mut shrunk, mut with_orders) = (0, 0, 0);
         for seed in 0..300 {
             let plan = Plan::draw_with_operations(seed, 5, 30_000);
             assert!(plan.steps.is_sorted_by_key(|(at, _)| *at));
@@ -212,10 +213,10 @@ mod tests {
             let removed = count(|fault| matches!(fault, Fault::Remove(_) | Fault::RemoveLeader));
             grown += usize::from(promoted == 2 && removed == 0);
             shrunk += usize::from(promoted == 0 && removed == 2);
-            with += usize::from(!orders.is_empty());
+            with_orders += usize::from(!orders.is_empty());
             let founders_gone = removed - count(|fault| matches!(fault, Fault::Remove(node) if *node > 5));
-            let stay = if plan.at_risk().is_empty() { 2 } else { 3 };
-            assert!(5 - founders_gone >= stay, "seed {seed}");
+            let min_founders = if plan.at_risk().is_empty() { 2 } else { 3 };
+            assert!(5 - founders_gone >= min_founders, "seed {seed}");
             for (_, fault) in &orders {
                 if let Fault::Promote(node) | Fault::Remove(node) = fault {
                     assert!(*node <= 5 || joiners.contains(node), "seed {seed}: {fault}");
@@ -226,11 +227,14 @@ mod tests {
             grown > 3 && shrunk > 3,
             "{grown} seeds only grow to seven, {shrunk} only shrink to three"
         );
-        assert!((200..300).contains(&with), "{with} of 300 seeds have orders");
+        assert!(
+            (200..300).contains(&with_orders),
+            "{with_orders} of 300 seeds have admin operations"
+        );
     }
 
     #[test]
-    fn a_key_is_in_use_in_the_end() {
+    fn a_key_rotation_is_followed_by_a_restart() {
         let mut plan = Plan {
             steps: vec![(3_000, Fault::Restart(2)), (5_000, Fault::RotateKey(2))],
             quiet_from_ms: 9_000,
@@ -243,11 +247,11 @@ mod tests {
         );
         let once = plan.steps.clone();
         plan.finish(3);
-        assert_eq!(plan.steps, once, "finished again it is the same");
+        assert_eq!(plan.steps, once, "`finish` is idempotent");
     }
 
     #[test]
-    fn a_damaged_archive_is_read_in_the_end() {
+    fn archive_damage_is_followed_by_a_restart() {
         let restarts = |after: Option<Fault>| {
             let damaged = (3_000, Fault::DamageArchive(2));
             let mut plan = Plan {
@@ -261,7 +265,10 @@ mod tests {
             plan.steps.contains(&(9_000, Fault::Restart(2)))
         };
         assert!(restarts(None));
-        assert!(!restarts(Some(Fault::Restart(2))), "it was read since");
-        assert!(restarts(Some(Fault::Restart(1))), "that is another's");
+        assert!(
+            !restarts(Some(Fault::Restart(2))),
+            "the node has restarted since the damage"
+        );
+        assert!(restarts(Some(Fault::Restart(1))), "a different node restarted");
     }
 }

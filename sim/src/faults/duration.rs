@@ -26,7 +26,7 @@ impl<'de> Deserialize<'de> for DurationText {
     }
 }
 
-/// Reads `300ms`, `5s`, `2m` or `1h`; a fraction is allowed where it comes to whole milliseconds.
+/// Parses `300ms`, `5s`, `2m` or `1h` into milliseconds. A fraction is allowed if the result is a whole number of milliseconds.
 pub fn read_duration(text: &str) -> Result<u64, String> {
     let expected = || {
         format!(
@@ -57,7 +57,7 @@ pub fn read_duration(text: &str) -> Result<u64, String> {
         .ok_or_else(expected)
 }
 
-/// As [`read_duration`] reads it.
+/// Formats milliseconds in the syntax of [`read_duration`].
 pub fn duration(ms: u64) -> String {
     if ms.is_multiple_of(1_000) {
         format!("{}s", ms / 1_000)
@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times() {
+    fn durations_are_parsed_and_formatted() {
         for (text, ms) in [
             ("0s", 0),
             ("300ms", 300),

@@ -8,7 +8,7 @@ use super::duration::{duration, read_duration};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum LineProperty {
-    /// In milliseconds.
+    /// The round-trip time in milliseconds.
     RoundTrip,
     /// Lost packets per million, in each direction.
     PacketLoss,
@@ -74,7 +74,7 @@ mod tests {
     use crate::support::rng::Rng;
 
     #[test]
-    fn values_need_their_unit_and_read_back() {
+    fn values_need_a_unit_and_round_trip() {
         assert_eq!(RoundTrip.parse("300ms"), Some(300));
         assert_eq!(PacketLoss.parse("0.5 %"), Some(5_000));
         assert_eq!(Bandwidth.parse("2Mbit/s"), Some(2_000_000));

@@ -14,137 +14,138 @@ use std::fmt;
 pub use self::line::LineProperty;
 use crate::support::rng::{PerMillion, Rng};
 
-/// What becomes of a disk's changes that were not synced.
+/// What happens to a disk's unsynced changes in a crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Loss {
-    /// All are kept: the process died, the machine did not.
+    /// All are kept, as if only the process had died.
     Nothing,
     /// All are lost: nothing had been written back yet.
     Everything,
-    /// Each is kept, lost or torn, on its own: some had been.
+    /// Each change is independently kept, lost or torn: write-back was in progress.
     Some,
 }
 
-/// One thing that happens to the cluster.
+/// A step of a fault plan: a fault, the end of one, or an admin operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fault {
-    /// These nodes can't talk to the rest, either way. Clients still reach everyone.
+    /// Partitions these nodes from the rest in both directions. Clients still reach every node.
     Partition(BTreeSet<u64>),
-    /// What the first sends never reaches the second; the other way works.
+    /// Cuts the link from the first node to the second. The opposite direction still works.
     OneWay(u64, u64),
-    /// Whoever leads at that moment is cut off from all others.
+    /// Partitions the current leader from all other nodes.
     IsolateLeader,
-    /// The disk of whoever leads at that moment stalls, its machine falls silent [`BLINK_MS`] later and loses all or
-    /// some of what it has not synced meanwhile, and is back after so many milliseconds: before anyone has missed it, if they are few.
+    /// The current leader's disk stalls. After [`BLINK_MS`] its machine loses power and some or all unsynced writes. It restarts after
+    /// the given milliseconds, which may be before any peer has noticed.
     BlinkLeader(u64),
-    /// Whoever leads at that moment is cut off from all others for [`HANG_CUT_MS`], and what its disk begins to read or to sync from now on
-    /// takes so many milliseconds: it is led by another before it has written down what it was asked meanwhile.
+    /// Isolates the current leader for [`HANG_CUT_MS`], while its disk reads and syncs hang for the given milliseconds. It follows a
+    /// new leader before it has persisted the requests that it accepted in the meantime.
     HangLeader(u64),
-    /// All but whoever leads at that moment pause for so many milliseconds: the leader has taken what it is asked, can't commit it, and
-    /// may still lead when they go on.
+    /// Pauses all followers for the given milliseconds. The leader accepts requests but can't commit them, and may still be leader when
+    /// the followers resume.
     StallFollowers(u64),
-    /// All but whoever leads at that moment and one more pause for so many milliseconds, and that one is asked to end [`STALLED_MS`]
-    /// later: what it has passed on to the leader is not answered any more, and may be done.
+    /// Pauses all followers but one for the given milliseconds, and restarts that one after [`STALLED_MS`]. The requests that it
+    /// forwarded to the leader get no result, but may still commit.
     RestartFollower(u64),
-    /// Whoever leads at that moment hears no other node, and [`STRAND_MS`] later no one hears it either. After so many milliseconds
-    /// it hears what was said to it before; it is heard again another [`STRAND_HEALS_MS`] later: all that it learns in between is old.
+    /// Cuts the current leader's inbound links, and [`STRAND_MS`] later its outbound links. The inbound links heal after the given
+    /// milliseconds and the outbound links [`STRAND_HEALS_MS`] after that, so in between it receives only stale, delayed messages.
     StrandLeader(u64),
-    /// Whoever leads at that moment reaches only one other node for so many milliseconds, and as many of the rest reach nobody as can be
-    /// missed: without that one node the others are no majority. Three nodes have no such corner. All that run should have a vote.
+    /// For the given milliseconds, the current leader reaches only one other node. Enough of the rest are isolated that the others need
+    /// that one node for a majority. Has no effect with three nodes. Assumes that all running nodes are voters.
     CornerLeader(u64),
-    /// All cuts end.
+    /// Heals all partitions.
     Heal,
-    /// This cut ends; what others cut stays so.
+    /// Heals this partition. Links that other partitions cut stay cut.
     Ends(Box<Fault>),
-    /// All connections between two nodes are reset.
+    /// Resets all connections between two nodes.
     Reset(u64, u64),
-    /// What lies between two nodes forgets their connections: nothing arrives on them any more, and neither is told. New ones work.
+    /// Silently drops all connections between two nodes: nothing arrives on them any more, and neither end is notified. New connections
+    /// work.
     Lose(u64, u64),
-    /// A process ends; see [`crate::env::host::Host::crash`].
+    /// Kills a process; see [`crate::env::host::Host::crash`].
     Crash {
-        /// Whose.
+        /// The node id.
         node: u64,
-        /// The machine goes silent as well.
+        /// Whether the machine also goes silent, so that its connections are not reset.
         silent: bool,
-        /// What becomes of unsynced writes; without, the machine lives on.
+        /// What happens to unsynced writes. With `None`, the machine and its page cache survive.
         loss: Option<Loss>,
     },
-    /// A process is started, if none runs.
+    /// Starts a node's process, unless one is running.
     Start(u64),
-    /// A process does nothing for so many milliseconds.
+    /// Pauses a node's process for the given milliseconds.
     Pause(u64, u64),
-    /// The next sync of a node fails, and the node with it.
+    /// The node's next sync fails, which stops the node.
     FailSync(u64),
-    /// The same for the next sync among one kind of files beside the log: snapshots, the archive, what was signed last.
+    /// Like [`Fault::FailSync`], for one kind of file other than the log: snapshots, the archive, or the record of the last signed
+    /// header.
     FailFileSync(u64),
-    /// A process ends at one of the next steps that it takes with one kind of files: before or after one is written, synced, named or
-    /// removed. It is started anew soon. Of the log only steps that change names count; the others are so many that any crash finds them.
+    /// Crashes a process just before or after an upcoming write, sync, rename or removal of one kind of file, and restarts it soon. For
+    /// the log only operations on names count; its writes and syncs are so frequent that ordinary crashes hit them.
     CrashAtFile(u64),
-    /// Whoever leads the next change of voters crashes in the middle of it, while majorities of the old and of the new ones are needed,
-    /// and is started anew soon: another must end the change.
+    /// Crashes the leader during the joint consensus of the next membership change, and restarts it soon. The next leader must complete
+    /// the change.
     CrashAtChange,
-    /// Some syncs of a node are slow from here on, or all are healthy again.
+    /// With `true`, some of the node's syncs become slow. With `false`, its disk returns to normal speed.
     SlowDisk(u64, bool),
-    /// Every sync of a node takes between half as many milliseconds and all of them from here on.
+    /// From now on, each of the node's syncs takes between half and all of the given milliseconds.
     LateDisk(u64, u64),
-    /// A node's wall clock is set by so many milliseconds.
+    /// Moves a node's wall clock by the given milliseconds.
     Clock(u64, i64),
-    /// Nothing passes between these two, either way.
+    /// Cuts the link between two nodes in both directions.
     Cut(u64, u64),
-    /// Each node reaches only its neighbours by number.
+    /// Each node reaches only its two neighbours in a ring ordered by id.
     Ring,
-    /// The switch between the nodes is off: all their connections are reset, and none reaches another.
+    /// Simulates a failed switch: resets all peer connections and isolates every node.
     Shatter,
-    /// Two halves, and this node between them: no one else reaches both.
+    /// Splits the cluster into two halves. Only this node reaches both.
     Bridge(u64),
-    /// The way from the first to the second is so from here on.
+    /// Sets the condition of the link from the first node to the second.
     Link(u64, u64, LinkKind),
-    /// A process runs only every ten milliseconds, and then does all that is due; or all the time again.
+    /// With `true`, the process is scheduled only every ten milliseconds. With `false`, it runs normally again.
     SlowNode(u64, bool),
-    /// Nothing more fits on a disk, or there is room again.
+    /// With `true`, the node's disk is full. With `false`, it has free space again.
     FullDisk(u64, bool),
-    /// A bit flips on the platter, somewhere in the log or a snapshot.
+    /// Flips a bit on the node's disk, in the log or a snapshot.
     Rot(u64),
-    /// A sector of the log or a snapshot can't be read any more.
+    /// Makes a sector of the log or a snapshot unreadable.
     Latent(u64),
-    /// From here on some writes land in the wrong place of their file.
+    /// From now on, some of the node's writes land at a wrong offset in their file.
     Misdirect(u64),
-    /// A finished file of a node's archive gets a flipped bit, is cut short, or is gone; one that two others have whole, if
-    /// there is any. It must be fetched again. Such a node is excused from nothing, unless it halts for want of a file that no
-    /// one has any more.
+    /// Flips a bit in, truncates or deletes a finished archive file of which two other nodes have an intact copy, if there is one. The
+    /// node must fetch it again. All checks still apply to the node, unless it halts because no node has the file any more.
     DamageArchive(u64),
-    /// A process is killed, and its disk replaced by an empty one.
+    /// Kills a process and replaces its disk with an empty one.
     EmptyDisk(u64),
-    /// A process is killed, and its disk replaced by a copy of another node's.
+    /// Kills the first node's process and replaces its disk with a copy of the second node's.
     WrongDisk(u64, u64),
-    /// A process is asked to end, which hands over and writes down, and is started anew.
+    /// Shuts a process down gracefully, so that it hands over leadership and saves its state, and restarts it.
     Restart(u64),
-    /// A process is killed and started anew as a build that speaks the next version of the peers' protocol, or as the
-    /// current one again.
+    /// Kills a process and restarts it as a build that speaks the next version of the peer protocol (`true`) or the current one
+    /// (`false`).
     NewerBuild(u64, bool),
-    /// A new node is started, and an admin registers it: it gets the log, and no vote.
+    /// Starts a new node, which an admin adds as a learner.
     Join(u64),
-    /// An admin gives a node its vote.
+    /// An admin promotes a learner to voter.
     Promote(u64),
-    /// An admin removes a node for good. Its process goes on and may not know.
+    /// An admin removes a node permanently. Its process keeps running and may not learn of the removal.
     Remove(u64),
-    /// An admin removes whoever leads at that moment.
+    /// An admin removes the current leader.
     RemoveLeader,
-    /// A node is given a new key file, and an admin registers the key: it signs with it from its next start on.
+    /// A node gets a new key file, and an admin registers the key. The node signs with it after its next start.
     RotateKey(u64),
-    /// An admin has the leader hand over to a node.
+    /// An admin transfers leadership to this node.
     Transfer(u64),
     /// An admin has a node take a snapshot and drop the log that it covers.
     Snapshot(u64),
     /// Nothing arrives on connections that others open to this node. Those that it opens work.
     Undiallable(u64),
-    /// The same for the current leader, for so many milliseconds.
+    /// Like [`Fault::Undiallable`], for the current leader and the given milliseconds.
     UndiallableLeader(u64),
     /// Sets a property of a node's line to the other nodes.
     Line(u64, LineProperty, u64),
-    /// A process is killed, and its newest file of this kind is deleted.
+    /// Kills a process and deletes its newest file of this kind.
     LoseFile(u64, FileKind),
-    /// A process is killed, and its newest file of this kind is cut within its content.
+    /// Kills a process and truncates its newest file of this kind within the written content.
     ShortenFile(u64, FileKind),
 }
 
@@ -172,7 +173,7 @@ impl FileKind {
 }
 
 impl Fault {
-    /// The node that this may cost for good.
+    /// Returns the node that this fault may disable permanently.
     pub fn risks(&self) -> Option<u64> {
         match self {
             Fault::Rot(node)
@@ -187,7 +188,7 @@ impl Fault {
         }
     }
 
-    /// A process ends. If its machine loses power with it, some of what was not synced may be lost.
+    /// A crash that resets the node's connections. `loss` decides what happens to unsynced writes.
     pub fn crash(node: u64, loss: impl Into<Option<Loss>>) -> Fault {
         Fault::Crash {
             node,
@@ -196,7 +197,7 @@ impl Fault {
         }
     }
 
-    /// A machine loses power, and says so to no one.
+    /// A power cut: the machine goes silent without resetting its connections.
     pub fn power_cut(node: u64, loss: Loss) -> Fault {
         Fault::Crash {
             node,
@@ -205,18 +206,19 @@ impl Fault {
         }
     }
 
-    /// Whether it cuts ways between named nodes until that ends or all heals.
+    /// Whether this is a partition that lasts until it is ended or healed. Excludes [`Fault::IsolateLeader`], whose target is unknown
+    /// until it is injected.
     pub fn cuts(&self) -> bool {
         let ends = self.undone_by().is_some_and(|end| matches!(end, Fault::Ends(_)));
         ends && *self != Fault::IsolateLeader
     }
 
-    /// The end of this cut.
+    /// Returns the step that ends this partition.
     pub fn ends(self) -> Fault {
         Fault::Ends(Box::new(self))
     }
 
-    /// Whether it is an admin's order, which takes its way through the cluster; all else just happens.
+    /// Whether this is an admin operation, which is sent to the cluster as a request. All other steps are injected directly.
     pub fn is_order(&self) -> bool {
         matches!(
             self,
@@ -231,20 +233,20 @@ impl Fault {
     }
 }
 
-/// How long the disk of a leader stalls before [`Fault::BlinkLeader`] takes its machine: long enough for others to
-/// commit what it has not synced, too short for a sync to end that began with it.
+/// How long the leader's disk stalls before [`Fault::BlinkLeader`] cuts the power: long enough for the followers to commit entries that
+/// the leader has not synced, but too short for a stalled sync to complete.
 pub const BLINK_MS: u64 = 100;
 
-/// How long a leader is cut off whose disk hangs: so long that the others elect another one.
+/// How long [`Fault::HangLeader`] isolates the leader: long enough for the others to elect a new one.
 pub const HANG_CUT_MS: u64 = 1_500;
 
-/// How long a follower passes on to its leader what is not done yet, before it is asked to end.
+/// How long the follower in [`Fault::RestartFollower`] forwards requests that can't commit before it is shut down.
 pub const STALLED_MS: u64 = 800;
 
-/// How long a leader that is to be cut off still reaches the others, and doesn't hear their answers.
+/// How long the leader in [`Fault::StrandLeader`] can still send after it has stopped receiving.
 pub const STRAND_MS: u64 = 150;
 
-/// How long it hears only what was said to it before it was cut off: TCP sends that again within so long.
+/// How long the leader in [`Fault::StrandLeader`] receives only delayed messages. TCP retransmits them within this time.
 pub const STRAND_HEALS_MS: u64 = 1_000;
 
 /// The condition of one direction of a link.
@@ -254,9 +256,9 @@ pub enum LinkKind {
     Good,
     /// Every segment takes 50 to 300 ms.
     Slow,
-    /// A fifth of the segments is lost, and comes later.
+    /// A fifth of the segments are lost and retransmitted.
     Lossy,
-    /// Connections break in the middle of what is being sent.
+    /// Connections are reset partway through a segment.
     Breaking,
 }
 
@@ -330,10 +332,10 @@ impl fmt::Display for Fault {
             Fault::Shatter => f.write_str("all peer connections are reset and all peer links are cut"),
             Fault::Ring => f.write_str("each node reaches only its neighbours in a ring"),
             Fault::Bridge(node) => write!(f, "only n{node} reaches both halves"),
-            Fault::Link(from, to, way) => write!(
+            Fault::Link(from, to, kind) => write!(
                 f,
                 "the link n{from} > n{to} is {}",
-                format!("{way:?}").to_lowercase()
+                format!("{kind:?}").to_lowercase()
             ),
             Fault::SlowNode(node, true) => write!(f, "n{node} runs only every ten milliseconds"),
             Fault::SlowNode(node, false) => write!(f, "n{node} runs at normal speed again"),
@@ -372,12 +374,12 @@ fn list(nodes: &BTreeSet<u64>) -> String {
         .join(" ")
 }
 
-/// What happens when. Ends with everything healed and started.
+/// A schedule of faults. It ends with all partitions healed and all nodes started.
 #[derive(Clone, Debug, Default)]
 pub struct Plan {
-    /// In order of time, in milliseconds.
+    /// The steps with their virtual times in milliseconds, in time order.
     pub steps: Vec<(u64, Fault)>,
-    /// Nothing goes wrong from here on.
+    /// The end of the fault phase: no fault is injected after this time.
     pub quiet_from_ms: u64,
 }
 
@@ -390,7 +392,7 @@ pub fn joiners(steps: &[(u64, Fault)]) -> BTreeSet<u64> {
     joiners.collect()
 }
 
-/// Which classes of faults a seed has, each with probability one half.
+/// The fault classes that a seed enables (swarm testing). Each has probability one half, except `all_at_once`.
 #[derive(Clone, Copy, Debug)]
 struct Swarm {
     partitions: bool,
@@ -422,7 +424,7 @@ impl Swarm {
 }
 
 impl Plan {
-    /// All machines lose power at once, everything that was not synced with it, and come back a second later.
+    /// A plan in which all machines lose power and all unsynced writes at `at_ms`, and restart a second later.
     pub fn blackout(nodes: u64, at_ms: u64, end_ms: u64) -> Self {
         let crashes = (1..=nodes).map(|node| (at_ms, Fault::power_cut(node, Loss::Everything)));
         let starts = (1..=nodes).map(|node| (at_ms + 1_000, Fault::Start(node)));
@@ -432,10 +434,10 @@ impl Plan {
         }
     }
 
-    /// Draws a plan for nodes 1 to `nodes`, in which things go wrong from 3 s on until the end.
+    /// Draws a plan for nodes 1 to `nodes`, with faults from 3 s until `end_ms`.
     ///
-    /// Every plan has at least one partition that leaves a majority, heals, and one crash that loses unsynced
-    /// writes: the rest comes from the swarm. Where a leader is cornered, that may be the only cut.
+    /// Every plan has at least one partition that leaves a majority connected and later heals, and at least one crash. The seed's
+    /// enabled fault classes add the rest. If the plan has a [`Fault::CornerLeader`], that may be its only partition.
     pub fn draw(seed: u64, nodes: u64, end_ms: u64) -> Self {
         let rng = &mut Rng::fork(seed, "faults");
         let swarm = Swarm::draw(rng);
@@ -473,16 +475,22 @@ impl Plan {
                 plan.crash(rng, node, at, at + down, end_ms);
             }
         }
-        plan.small_faults(rng, swarm, nodes, span);
+        plan.add_small_faults(rng, swarm, nodes, span);
         rare::add_to(&mut plan, seed, nodes, start, end_ms);
         plan.finish(nodes);
         plan
     }
 
-    fn small_faults(&mut self, rng: &mut Rng, swarm: Swarm, nodes: u64, span: std::ops::RangeInclusive<u64>) {
-        let some = (span.end() - span.start()) / 5_000 + 1;
+    fn add_small_faults(
+        &mut self,
+        rng: &mut Rng,
+        swarm: Swarm,
+        nodes: u64,
+        span: std::ops::RangeInclusive<u64>,
+    ) {
+        let rounds = (span.end() - span.start()) / 5_000 + 1;
         let node = |rng: &mut Rng| rng.within(1..=nodes);
-        for _ in 0..some {
+        for _ in 0..rounds {
             let at = rng.within(span.clone());
             if swarm.resets {
                 let (a, b) = (node(rng), node(rng));
@@ -551,8 +559,8 @@ impl Plan {
         self.steps.push((up.min(end_ms), Fault::Start(node)));
     }
 
-    /// As [`Plan::draw`], with what admins do meanwhile: members come and go, leaders hand over, keys are replaced,
-    /// processes restarted. Nodes also lose files or can't be dialled.
+    /// Like [`Plan::draw`], with admin operations: membership changes, leader transfers, key rotations and restarts. Nodes may also
+    /// lose files or become undiallable.
     pub fn draw_with_operations(seed: u64, nodes: u64, end_ms: u64) -> Self {
         let mut plan = Plan::draw(seed, nodes, end_ms);
         sites::add_to(&mut plan, seed, nodes, end_ms);
@@ -561,26 +569,26 @@ impl Plan {
         plan
     }
 
-    /// Adds a node that joins, is given its vote, and then a key that it does not use before it is started anew; not
-    /// in every seed as far as that.
+    /// Adds a node that joins, is promoted, and then gets a new key, which it uses only after a restart. Some seeds stop before the
+    /// promotion or the key rotation.
     pub fn add_joiner(&mut self, seed: u64, nodes: u64) {
         admin_orders::joiner(self, seed, nodes);
         self.finish(nodes);
     }
 
-    /// Nodes that are no founders.
+    /// The nodes that join during the run.
     pub fn joiners(&self) -> BTreeSet<u64> {
         joiners(&self.steps)
     }
 
-    /// An admin's orders, in order of time.
+    /// The admin operations, in time order.
     pub fn orders(&self) -> Vec<(u64, Fault)> {
         let orders = self.steps.iter().filter(|(_, fault)| fault.is_order());
         orders.cloned().collect()
     }
 
-    /// Nodes whose disk lost or changed what had been synced. Such a node must halt rather than serve it, and may
-    /// never come back under its old name: nothing is asked of it when the faults are over.
+    /// The nodes whose disk loses or corrupts synced data. Such a node must halt rather than serve that data, and may never return
+    /// under its old id, so it need not recover after the fault phase.
     pub fn damaged(&self) -> BTreeSet<u64> {
         let lost = |fault: &Fault| {
             fault
@@ -590,38 +598,38 @@ impl Plan {
         self.steps.iter().filter_map(|(_, fault)| lost(fault)).collect()
     }
 
-    /// Nodes that may never come back: the [`Plan::damaged`], and those that halt because something in their archive is damaged
-    /// that no one has any more. Of these everything is asked, unless it comes to that.
+    /// The nodes that may never recover: [`Plan::damaged`], plus those with a damaged archive file. The latter must pass all checks
+    /// unless they halt because no node has an intact copy.
     pub fn at_risk(&self) -> BTreeSet<u64> {
         self.steps.iter().filter_map(|(_, fault)| fault.risks()).collect()
     }
 
-    /// Puts the steps in order, and adds what makes everything well at the end; again and again does no harm.
+    /// Sorts the steps and appends those that heal all partitions and restore all nodes at the end. Idempotent.
     pub fn finish(&mut self, nodes: u64) {
         let end_ms = self.quiet_from_ms;
         self.steps.sort_by_key(|(at, _)| *at);
-        let mut well = vec![Fault::Heal];
+        let mut recovery = vec![Fault::Heal];
         for node in (1..=nodes).chain(self.joiners()) {
-            well.extend([
+            recovery.extend([
                 Fault::SlowNode(node, false),
                 Fault::FullDisk(node, false),
                 Fault::SlowDisk(node, false),
                 Fault::NewerBuild(node, false),
             ]);
-            // A key that came after the process had begun is not in use; a file that it had read before is not read again.
+            // A running process neither picks up a new key nor rereads an archive file, so it needs a restart.
             let last = self.steps.iter().rev().find(|(_, fault)| match fault {
-                Fault::RotateKey(of)
-                | Fault::DamageArchive(of)
-                | Fault::Restart(of)
-                | Fault::Crash { node: of, .. } => *of == node,
+                Fault::RotateKey(target)
+                | Fault::DamageArchive(target)
+                | Fault::Restart(target)
+                | Fault::Crash { node: target, .. } => *target == node,
                 _ => false,
             });
             if matches!(last, Some((_, Fault::RotateKey(_) | Fault::DamageArchive(_)))) {
-                well.push(Fault::Restart(node));
+                recovery.push(Fault::Restart(node));
             }
-            well.push(Fault::Start(node));
+            recovery.push(Fault::Start(node));
         }
-        for fault in well {
+        for fault in recovery {
             let step = (end_ms, fault);
             if !self.steps.contains(&step) {
                 self.steps.push(step);
@@ -636,7 +644,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn plans_end_well_and_always_cut_and_crash() {
+    fn every_plan_has_a_partition_and_a_crash_and_ends_in_time() {
         let mut all_at_once = 0;
         for seed in 0..300 {
             let plan = Plan::draw(seed, 5, 30_000);
@@ -655,7 +663,7 @@ mod tests {
                 if let Fault::Partition(side) = fault {
                     assert!(
                         (1..=2).contains(&side.len()),
-                        "seed {seed}: no majority is left by {fault}"
+                        "seed {seed}: {fault} leaves no majority"
                     );
                 }
                 cut |= matches!(

@@ -21,7 +21,7 @@ pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, start_ms: u64, end_
     let steps = &mut plan.steps;
     draw("partial cuts", 50, &mut |rng| {
         let at = rng.within(start_ms..=last);
-        let (a, b) = two(rng, nodes);
+        let (a, b) = two_nodes(rng, nodes);
         let fault = match rng.below(3) {
             0 => Fault::Ring,
             1 => Fault::Bridge(a),
@@ -32,14 +32,14 @@ pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, start_ms: u64, end_
     });
     draw("lost connections", 30, &mut |rng| {
         for _ in 0..rng.within(1..=6) {
-            let (a, b) = two(rng, nodes);
+            let (a, b) = two_nodes(rng, nodes);
             steps.push((rng.within(start_ms..=last), Fault::Lose(a, b)));
         }
     });
     draw("shattered networks", 30, &mut |rng| {
         let mut at = rng.within(start_ms..=last);
         let lasts = rng.pick(&SHATTERED_MS).clone();
-        // Each time is another chance to meet a request that the leader has taken in and not answered.
+        // Each repetition is another chance to interrupt a request that the leader has accepted but not answered.
         for _ in 0..rng.within(1..=4) {
             let heals = at + rng.within(lasts.clone());
             if at < end_ms {
@@ -50,7 +50,7 @@ pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, start_ms: u64, end_
         }
     });
     draw("flapping", 20, &mut |rng| {
-        let (a, _) = two(rng, nodes);
+        let (a, _) = two_nodes(rng, nodes);
         let mut at = rng.within(start_ms..=last);
         for _ in 0..rng.within(3..=8) {
             steps.push((at.min(end_ms), Fault::Partition([a].into())));
@@ -65,17 +65,18 @@ pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, start_ms: u64, end_
         });
     });
     draw("deaf followers", 35, &mut |rng| {
-        // What it passes on is done, and dropped from the log before it hears so: who waits there is told by a snapshot.
-        let (deaf, _) = two(rng, nodes);
+        // The follower's forwarded requests are committed and purged from the log before it receives the entries, so its waiting
+        // clients are answered after a snapshot is installed.
+        let (deaf, _) = two_nodes(rng, nodes);
         let at = rng.within(start_ms..=last);
-        let (dropped, heals) = (at + rng.within(500..=1_500), at + rng.within(2_500..=4_000));
+        let (purged, heals) = (at + rng.within(500..=1_500), at + rng.within(2_500..=4_000));
         if heals < end_ms {
             for other in (1..=nodes).filter(|other| *other != deaf) {
                 steps.push((at, Fault::OneWay(other, deaf)));
-                steps.push((dropped, Fault::Snapshot(other)));
+                steps.push((purged, Fault::Snapshot(other)));
                 steps.push((heals, Fault::OneWay(other, deaf).ends()));
             }
-            // Or it dies while it takes that snapshot.
+            // Sometimes the follower crashes while it installs that snapshot.
             if rng.chance(PerMillion::percent(50)) {
                 steps.push((heals, Fault::CrashAtFile(deaf)));
             }
@@ -83,27 +84,27 @@ pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, start_ms: u64, end_
     });
     draw("bad ways", 50, &mut |rng| {
         for _ in 0..rng.within(1..=3) {
-            let (from, to) = two(rng, nodes);
-            let way = *rng.pick(&[LinkKind::Slow, LinkKind::Lossy, LinkKind::Breaking]);
+            let (from, to) = two_nodes(rng, nodes);
+            let kind = *rng.pick(&[LinkKind::Slow, LinkKind::Lossy, LinkKind::Breaking]);
             let at = rng.within(start_ms..=last);
-            steps.push((at, Fault::Link(from, to, way)));
+            steps.push((at, Fault::Link(from, to, kind)));
             steps.push((rng.within(at..=end_ms), Fault::Link(from, to, LinkKind::Good)));
         }
     });
     draw("slow nodes", 30, &mut |rng| {
-        let (node, _) = two(rng, nodes);
+        let (node, _) = two_nodes(rng, nodes);
         let at = rng.within(start_ms..=last);
         steps.push((at, Fault::SlowNode(node, true)));
         steps.push((rng.within(at..=end_ms), Fault::SlowNode(node, false)));
     });
     draw("crash loops", 35, &mut |rng| {
-        let (mut node, _) = two(rng, nodes);
+        let (mut node, _) = two_nodes(rng, nodes);
         let mut at = rng.within(start_ms..=last);
-        // One machine all the time, or one after the other; back before anyone has missed it.
-        let around = rng.chance(PerMillion::percent(50));
+        // Crash either the same node each time or a random one, and restart it before its peers time out.
+        let vary_node = rng.chance(PerMillion::percent(50));
         for _ in 0..rng.within(3..=6) {
-            if around {
-                (node, _) = two(rng, nodes);
+            if vary_node {
+                (node, _) = two_nodes(rng, nodes);
             }
             let loss = *rng.pick(&[None, Some(Loss::Everything), Some(Loss::Some)]);
             steps.push((at.min(end_ms), Fault::crash(node, loss)));
@@ -114,9 +115,9 @@ pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, start_ms: u64, end_
     draw("crashes at files", 35, &mut |rng| {
         let mut at = rng.within(start_ms..=last);
         for _ in 0..rng.within(2..=6) {
-            let (node, _) = two(rng, nodes);
+            let (node, _) = two_nodes(rng, nodes);
             steps.push((at.min(last), Fault::CrashAtFile(node)));
-            // Files change seldom by themselves.
+            // File operations are rare otherwise, so force a snapshot.
             if rng.chance(PerMillion::percent(50)) {
                 steps.push((at.min(last), Fault::Snapshot(node)));
             }
@@ -132,13 +133,13 @@ pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, start_ms: u64, end_
     });
     draw("late disks", 30, &mut |rng| {
         let ms = rng.pick(&LATE_MS).clone();
-        let (at, late) = (rng.within(start_ms..=last), rng.within(1..=nodes));
+        let (at, late_count) = (rng.within(start_ms..=last), rng.within(1..=nodes));
         let mut ids: Vec<u64> = (1..=nodes).collect();
         rng.shuffle(&mut ids);
-        let well = (at + rng.within(3_000..=15_000)).min(end_ms);
-        for node in ids.into_iter().zip(0..late).map(|(node, _)| node) {
+        let recovers = (at + rng.within(3_000..=15_000)).min(end_ms);
+        for node in ids.into_iter().zip(0..late_count).map(|(node, _)| node) {
             steps.push((at, Fault::LateDisk(node, rng.within(ms.clone()))));
-            steps.push((well, Fault::SlowDisk(node, false)));
+            steps.push((recovers, Fault::SlowDisk(node, false)));
         }
     });
     draw("hanging leaders", 30, &mut |rng| {
@@ -155,14 +156,14 @@ pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, start_ms: u64, end_
         );
     });
     draw("full disks", 10, &mut |rng| {
-        let (node, _) = two(rng, nodes);
+        let (node, _) = two_nodes(rng, nodes);
         let at = rng.within(start_ms..=last);
         steps.push((at, Fault::FullDisk(node, true)));
         let free = (at + rng.within(1_000..=10_000)).min(end_ms);
         steps.push((free, Fault::FullDisk(node, false)));
     });
     draw("damaged disks", 30, &mut |rng| {
-        let (node, other) = two(rng, nodes);
+        let (node, other) = two_nodes(rng, nodes);
         let at = rng.within(start_ms..=last);
         let damage = match rng.below(6) {
             0 | 5 => Fault::Rot(node),
@@ -172,7 +173,7 @@ pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, start_ms: u64, end_
             _ => Fault::WrongDisk(node, other),
         };
         steps.push((at, damage));
-        // Damage shows when the disk is read, which is when a process starts.
+        // Damage is detected when the disk is read, so restart the process.
         let read = (at + rng.within(0..=5_000)).min(end_ms);
         steps.push((read, Fault::crash(node, None)));
         steps.push(((read + rng.within(1..=3_000)).min(end_ms), Fault::Start(node)));
@@ -201,18 +202,19 @@ pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, start_ms: u64, end_
             },
         );
     });
-    // A node whose archive no one can mend any more may halt for good: that is as many as a cluster bears.
-    let whole = plan.damaged().is_empty();
+    // A node whose archive can't be repaired may halt permanently. The cluster tolerates only one such loss.
+    let no_disk_damage = plan.damaged().is_empty();
     let steps = &mut plan.steps;
     draw("damaged archives", 20, &mut |rng| {
-        if !whole {
+        if !no_disk_damage {
             return;
         }
-        // With five there are others yet from whom two can have it again. Each asks the other first, or last.
+        // With five nodes, two can lose a file and still fetch it from the rest. The pair is chosen so that each asks the other either
+        // first or last.
         let both = nodes >= 5 && rng.chance(PerMillion::percent(50));
         let (node, other) = match both {
             true => *rng.pick(&[(1, 2), (nodes - 1, nodes)]),
-            false => two(rng, nodes),
+            false => two_nodes(rng, nodes),
         };
         // Nothing is archived before clients have worked for a while.
         let from = start_ms + (last - start_ms) / 4;
@@ -222,7 +224,7 @@ pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, start_ms: u64, end_
             if both {
                 steps.push((at, Fault::DamageArchive(other)));
             }
-            // What was read before is in memory: most of it is read again only by a process that is started anew.
+            // Data that was already read is cached, so most of it is read again only after a restart.
             if rng.chance(PerMillion::percent(70)) {
                 let loss = *rng.pick(&[None, Some(Loss::Some)]);
                 let read = (at + rng.within(0..=3_000)).min(end_ms);
@@ -236,7 +238,8 @@ pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, start_ms: u64, end_
         if nodes < 4 || start_ms + lasts > end_ms {
             return;
         }
-        // What the others do about it shows only where nothing else keeps them from it. Something must be left to crash.
+        // The majority's recovery can be checked only if no other fault hinders it, so usually drop all earlier steps, provided that
+        // the plan still has a crash.
         let is_later = |(at, _): &(u64, Fault)| *at >= start_ms + lasts;
         let mut later = plan.steps.iter().filter(|step| is_later(step));
         let crashes = later.any(|(_, fault)| matches!(fault, Fault::Crash { .. }));
@@ -267,30 +270,30 @@ fn repeated(
     }
 }
 
-/// How long a leader hears nobody: so long that the others elect another one, and so briefly that its connections, which bear two
-/// seconds without an answer, still bring what was on its way.
+/// How long a stranded leader receives nothing: long enough for the others to elect a new one, but below the two-second timeout of its
+/// connections, so that they still deliver the delayed messages.
 const STRANDED_MS: RangeInclusive<u64> = 900..=1_400;
 
-/// How long a leader is cornered: some milliseconds longer than a majority may take that others leave alone, for one write.
+/// How long a leader is cornered: somewhat longer than the time allowed for an undisturbed majority to commit one write.
 const CORNERED_MS: RangeInclusive<u64> = 10_500..=14_000;
 
-/// How long no node reaches another: longer than a request may wait, by either setting of that.
+/// How long all nodes are isolated: each range exceeds one of the two request timeouts that seeds use.
 const SHATTERED_MS: [RangeInclusive<u64>; 2] = [1_200..=2_500, 10_500..=13_000];
 
-/// How long syncs take at most: less than a follower protects its leader, longer, and longer than an append may take.
+/// Ranges for the maximum sync latency: below the leader lease, above it, and above the append timeout.
 const LATE_MS: [RangeInclusive<u64>; 3] = [50..=350, 350..=1_000, 1_000..=4_000];
 
-/// How long the disk of a leader hangs: longer than it is cut off.
+/// How long a leader's disk hangs: longer than the leader is isolated.
 const HANGS_MS: RangeInclusive<u64> = 1_700..=4_000;
 
-/// How long all but the leader pause: as long as a request may wait, by either setting of that.
+/// How long all followers pause: around each of the two request timeouts that seeds use.
 const STALLS_MS: [RangeInclusive<u64>; 3] = [500..=3_000, 900..=1_500, 8_000..=13_000];
 
-/// How long all but the leader pause and a follower that is asked to end: longer than that one answers what it has been asked.
+/// How long the other followers pause while one shuts down: longer than that one waits for its pending requests.
 const RESTARTED_MS: RangeInclusive<u64> = 3_000..=4_900;
 
-/// Two nodes that are not the same.
-fn two(rng: &mut Rng, nodes: u64) -> (u64, u64) {
+/// Draws two distinct nodes.
+fn two_nodes(rng: &mut Rng, nodes: u64) -> (u64, u64) {
     let a = rng.within(1..=nodes);
     let b = 1 + (a - 1 + rng.within(1..=nodes - 1)) % nodes;
     (a, b)

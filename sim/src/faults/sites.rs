@@ -6,20 +6,20 @@ use super::{Fault, FileKind, Plan};
 use crate::support::rng::{PerMillion, Rng};
 
 const START_MS: u64 = 3_000;
-/// The time that a lost file and the partitions around it take at most.
-const LOSS_MS: u64 = 6_000;
+/// The maximum duration of a file loss and the partitions around it.
+const FILE_LOSS_MS: u64 = 6_000;
 
 pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, end_ms: u64) {
-    // A cornered leader is only noticed if nothing else disturbs it.
+    // Start after any `CornerLeader`: the checkers can judge it only while no other fault is active.
     let corners = plan.steps.iter().filter_map(|(at, fault)| match fault {
         Fault::CornerLeader(ms) => Some(at + ms),
         _ => None,
     });
     let start_ms = corners.max().unwrap_or(START_MS);
-    if nodes < 3 || end_ms <= start_ms + LOSS_MS {
+    if nodes < 3 || end_ms <= start_ms + FILE_LOSS_MS {
         return;
     }
-    let span = start_ms..=end_ms - LOSS_MS - 1;
+    let span = start_ms..=end_ms - FILE_LOSS_MS - 1;
     let rng = &mut Rng::fork(seed, "faults of class undiallable nodes");
     if rng.chance(PerMillion::percent(30)) {
         let at = rng.within(span.clone());
@@ -55,7 +55,7 @@ fn lost_file(rng: &mut Rng, nodes: u64, at: u64) -> [(u64, Fault); 8] {
         .clone();
     let lost = at + rng.within(1_500..=3_000);
     [
-        // A start begins a new segment, so that an older one is left.
+        // A restart begins a new log segment, so that an older one survives the loss.
         (at, Fault::crash(node, None)),
         (at + 1, Fault::Start(node)),
         (at, behind.clone()),
@@ -81,10 +81,10 @@ mod tests {
         let plans =
             Vec::from_iter((0..2_000).map(|seed| Plan::draw_with_operations(seed, 3 + seed % 5, 30_000)));
         let counts = |plans: &[Plan]| {
-            kinds.map(|is| {
+            kinds.map(|is_kind| {
                 plans
                     .iter()
-                    .filter(|plan| plan.steps.iter().any(|(_, fault)| is(fault)))
+                    .filter(|plan| plan.steps.iter().any(|(_, fault)| is_kind(fault)))
                     .count()
             })
         };

@@ -10,119 +10,119 @@ use std::ops::Range;
 use crate::faults::Fault;
 use crate::support::trace::{self, Origin};
 
-/// Syncs that take less are no trouble.
+/// Successful syncs that are faster than this are not recorded.
 const SLOW_SYNC_MS: u64 = 20;
 
 /// The content of an event.
 #[derive(Clone, Debug, PartialEq)]
 #[allow(missing_docs, reason = "self-explanatory fields")]
 pub enum EventKind {
-    /// A fault struck.
+    /// A fault was injected.
     Fault(Fault),
-    /// Whom a fault aimed at the leader has met.
+    /// The node that [`Fault::IsolateLeader`] isolated.
     Aimed(u64),
-    /// Whom the admin removes, told to remove the leader.
+    /// The node that the admin removes for [`Fault::RemoveLeader`].
     Removes(u64),
-    /// No fault strikes from here on.
+    /// The fault phase ends.
     Quiet,
-    /// A process begins.
+    /// A process starts.
     Up,
-    /// A process is killed, or its machine loses its power.
+    /// A process is killed, shuts down on request, or loses power.
     Down,
-    /// A process ends by itself, and why.
+    /// A process exits on its own, with this reason.
     Stopped(String),
-    /// A process does nothing until then, in milliseconds.
+    /// A process is paused until this virtual time in milliseconds.
     Paused(u64),
-    /// What a node takes itself for.
+    /// A node reports a new role or term.
     Role {
-        /// What it does in the group.
+        /// The role that the node reports.
         role: Role,
         term: u64,
     },
-    /// A sync that took so many milliseconds, or failed.
+    /// A sync was slow or failed.
     Sync {
-        /// How long.
+        /// The latency in milliseconds.
         ms: u64,
-        /// With an I/O error.
+        /// Whether it failed with an I/O error.
         failed: bool,
     },
-    /// A node shows the newest block certified at this log index, its newest block being the second.
+    /// A node reports the log indices of its newest certified block and of its newest block.
     Certified(u64, u64),
     /// A node raises an alarm.
     Alarm(String),
-    /// A client asked something of a node.
+    /// A client's request to a node has finished.
     Attempt(Attempt),
-    /// A client heard of a seal.
+    /// A client learned of a seal.
     Sealed {
         asset: String,
         epoch: u64,
         version: u64,
-        /// The log index of the block that it is in.
+        /// The log index of the block that contains the seal.
         block: Option<u64>,
     },
 }
 
-/// What a node takes itself for.
+/// A node's Raft role, as the node itself sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Role {
-    /// It orders the log.
+    /// The node is the leader.
     Leads,
-    /// It knows who does.
+    /// The node follows a known leader.
     Follows,
-    /// It knows of no leader.
+    /// The node knows of no leader.
     Seeks,
 }
 
-/// A request of a client and what became of it. The event's time is the answer's.
+/// A client request and its result. The event's time is that of the result.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Attempt {
     /// The operation's idempotency key.
     pub key: String,
-    /// Which node was asked.
+    /// The node that the request was sent to.
     pub node: u64,
-    /// `service.action`.
+    /// The action, as `service.action`.
     pub action: String,
-    /// Virtual milliseconds when it was asked.
+    /// The virtual time at which the request was sent, in milliseconds.
     pub asked_ms: u64,
-    /// What was heard.
+    /// The result that the client saw.
     pub heard: AttemptResult,
 }
 
 /// The result of one request, as the client saw it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AttemptResult {
-    /// It is done.
+    /// The request succeeded.
     Done,
-    /// It is refused: HTTP's number and the code.
+    /// The request was refused, with this HTTP status and error code.
     Refused(u16, String),
-    /// The node can't say: HTTP's number.
+    /// The node responded with this HTTP status, which leaves the outcome unknown.
     Unsure(u16),
     /// No response arrived.
     NoResponse,
 }
 
-/// An event: virtual milliseconds, whose, what.
+/// An event with its time and origin.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Event {
-    /// When, in virtual milliseconds.
+    /// The virtual time in milliseconds.
     pub at_ms: u64,
-    /// On whose behalf.
+    /// The source of the event.
     pub who: Origin,
-    /// What.
+    /// What happened.
     pub what: EventKind,
 }
 
 /// All events of a run, in the order in which they happened.
 #[derive(Clone, Debug, Default)]
 pub struct Timeline {
-    /// In order of time.
+    /// The events in time order.
     pub events: Vec<Event>,
-    /// The nodes whose processes have begun, and when, in milliseconds: they are asked for all the time.
+    /// Every process start, as node id and time in milliseconds. They are kept separately because they are queried often.
     pub begun: Vec<(u64, u64)>,
 }
 
 impl Timeline {
-    /// How often each kind of fault struck.
+    /// Counts the injected faults by kind.
     pub fn faults(&self) -> BTreeMap<&'static str, u64> {
         let mut counts = BTreeMap::new();
         for event in &self.events {
@@ -133,7 +133,7 @@ impl Timeline {
         counts
     }
 
-    /// The founders and those who joined, in order.
+    /// Returns the ids of the founders and of the nodes that joined, in order.
     pub fn nodes(&self, founders: u64) -> Vec<u64> {
         let mut nodes: BTreeSet<u64> = (1..=founders).collect();
         nodes.extend(self.events.iter().filter_map(|event| match event.what {
@@ -143,7 +143,7 @@ impl Timeline {
         nodes.into_iter().collect()
     }
 
-    /// What a node was until the end, and from when to when, in order. A process that has just begun is nothing yet.
+    /// Returns a node's phases up to `end_ms`, in order. There is a gap from each process start until its first reported role.
     pub fn life(&self, node: u64, end_ms: u64) -> Vec<(Range<u64>, NodePhase)> {
         let mut life = Vec::new();
         let mut now = Some((0, NodePhase::Off("not started yet".into())));
@@ -173,33 +173,33 @@ impl Timeline {
 /// A node's state during an interval.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NodePhase {
-    /// No process runs, and why.
+    /// No process is running, for this reason.
     Off(String),
-    /// It takes itself for this, in this term.
+    /// The node reports this role in this term.
     Is(Role, u64),
 }
 
-/// A cut between nodes, for as long as it lasts.
+/// A partition and its duration.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Cut {
-    /// From when to when, in virtual milliseconds.
+    /// The interval in virtual milliseconds.
     pub lasts: Range<u64>,
-    /// What cuts.
+    /// The fault that caused the partition.
     pub fault: Fault,
-    /// Who led, if it was aimed at the leader.
+    /// The isolated node, if the fault targeted the leader.
     pub leader: Option<u64>,
 }
 
-/// All cuts, as they end.
+/// Returns all partitions, in the order in which they ended.
 pub fn cuts(events: &[Event]) -> Vec<Cut> {
-    let (mut open, mut over): (Vec<Cut>, Vec<Cut>) = Default::default();
+    let (mut open, mut closed): (Vec<Cut>, Vec<Cut>) = Default::default();
     for event in events {
         let ended = open.extract_if(.., |cut| match &event.what {
             EventKind::Quiet | EventKind::Fault(Fault::Heal) => true,
             EventKind::Fault(Fault::Ends(ended)) => cut.fault == **ended,
             _ => false,
         });
-        over.extend(ended.map(|cut| Cut {
+        closed.extend(ended.map(|cut| Cut {
             lasts: cut.lasts.start..event.at_ms,
             ..cut
         }));
@@ -214,15 +214,15 @@ pub fn cuts(events: &[Event]) -> Vec<Cut> {
             leader,
         });
     }
-    over.extend(open);
-    over
+    closed.extend(open);
+    closed
 }
 
 thread_local! {
     static CURRENT: RefCell<Option<Timeline>> = const { RefCell::new(None) };
 }
 
-/// Begins a timeline on this thread, replacing any other.
+/// Starts a timeline on this thread, replacing any other.
 pub fn begin() {
     CURRENT.with(|current| *current.borrow_mut() = Some(Timeline::default()));
 }
@@ -234,7 +234,7 @@ pub fn end() -> Timeline {
         .unwrap_or_default()
 }
 
-/// Adds an event, here and now as the trace has it.
+/// Adds an event with the trace's current time and origin.
 pub fn note(what: EventKind) {
     let (at_ms, who) = trace::current();
     CURRENT.with(|current| {
@@ -247,22 +247,22 @@ pub fn note(what: EventKind) {
     });
 }
 
-/// How often a node's process has begun.
+/// Returns how many times a node's process has started.
 pub fn starts(node: u64) -> usize {
     started(&mut 0).iter().filter(|(begun, _)| *begun == node).count()
 }
 
-/// The nodes whose processes have begun, and when, in milliseconds: from `place` on, which is moved behind them.
-pub fn started(place: &mut usize) -> Vec<(u64, u64)> {
+/// Returns the process starts from index `cursor` on, as node id and time in milliseconds, and advances `cursor` past them.
+pub fn started(cursor: &mut usize) -> Vec<(u64, u64)> {
     CURRENT.with(|current| {
         let current = current.borrow();
         let begun = current.as_ref().map_or(&[][..], |timeline| &timeline.begun);
-        let from = std::mem::replace(place, begun.len());
+        let from = std::mem::replace(cursor, begun.len());
         begun.iter().skip(from).copied().collect()
     })
 }
 
-/// Notes a sync, if it was trouble.
+/// Records a sync if it was slow or failed.
 pub fn sync(ms: u64, failed: bool) {
     if failed || ms >= SLOW_SYNC_MS {
         note(EventKind::Sync { ms, failed });
@@ -274,7 +274,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn notes_go_to_the_timeline_of_their_thread_in_order() {
+    fn events_are_recorded_only_while_a_timeline_is_active() {
         note(EventKind::Up);
         begin();
         trace::begin(None);

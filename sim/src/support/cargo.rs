@@ -4,10 +4,10 @@ use std::io;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-/// Builds what is selected, in this target directory, unless it is up to date.
+/// Runs `cargo build` with the arguments in `selection` and the target directory `target`.
 ///
 /// # Errors
-/// There is no cargo, or it fails; what it says goes to standard error.
+/// Fails if cargo can't be started or the build fails. Cargo's messages go to standard error.
 pub(crate) fn build(selection: &[&str], target: &Path) -> io::Result<()> {
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let status = Command::new(cargo)

@@ -13,51 +13,51 @@ use serde::Deserialize;
 
 use crate::support::watchdog;
 
-/// In place of a checker: the child did not run at all, since it can't read its arguments or their file.
+/// The checker name that is reported when the child rejected its arguments or its input file and did not run.
 pub const REFUSED: &str = "the command";
 
-/// How often a child is looked at.
-const LOOK: Duration = Duration::from_millis(10);
+/// The interval at which a child is polled for its exit.
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// A broken promise, as a child reports it.
+/// A violation, as reported by a child.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct Violation {
-    /// Virtual time when it was noticed, in milliseconds.
+    /// The virtual time at which it was detected, in milliseconds.
     pub at_ms: u64,
-    /// Which promise.
+    /// The name of the checker that detected it.
     pub checker: String,
-    /// How it was broken.
+    /// A description of the violation.
     pub what: String,
 }
 
-/// What a child reports of its run.
+/// A child's report of its run.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 pub struct Outcome {
     /// SHA-256 over all events.
     pub trace: String,
-    /// Virtual seconds that passed.
+    /// The elapsed virtual time in seconds.
     pub virtual_s: f64,
-    /// Seconds that really passed.
+    /// The elapsed wall-clock time in seconds.
     pub wall_s: f64,
-    /// Promises that were broken, in the order noticed.
+    /// The violations, in the order of detection.
     pub violations: Vec<Violation>,
-    /// What there was of what.
+    /// The run's counters, by name.
     #[serde(default)]
     pub counts: BTreeMap<String, u64>,
-    /// How often each kind of fault struck.
+    /// How often each kind of fault was injected.
     #[serde(default)]
     pub faults: BTreeMap<String, u64>,
-    /// How often each state was reached that is worth reaching.
+    /// How often each coverage target was reached.
     #[serde(default)]
     pub reached: BTreeMap<String, u64>,
-    /// How often the code of each planted bug was reached, planted or not.
+    /// How often the code of each planted bug was reached, whether or not the bug was enabled.
     #[serde(default)]
     pub bugs: BTreeMap<String, u64>,
 }
 
 /// Runs a simulator with these arguments and `--json`.
 ///
-/// A child that dies or does not end in time is an outcome as well: it broke the promise that runs end.
+/// A child that crashes or exceeds `limit` also yields an outcome, with a violation of the guarantee that runs terminate.
 pub fn run(program: &Path, args: &[OsString], limit: Duration) -> io::Result<Outcome> {
     run_case(program, args, limit).map(|judged| judged.outcome)
 }
@@ -81,11 +81,11 @@ pub(crate) fn run_case(program: &Path, args: &[OsString], limit: Duration) -> io
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()?;
-    // Pipes are emptied while it runs, or it would wait for us for ever.
+    // Drain the pipes while the child runs, or it could block on a full pipe forever.
     let read = |pipe: Option<Box<dyn io::Read + Send>>| {
         std::thread::spawn(move || {
             let mut text = String::new();
-            // What is not text is no report.
+            // Output that is not UTF-8 can't be a report, so the error is ignored.
             if let Some(mut pipe) = pipe {
                 let _ = pipe.read_to_string(&mut text);
             }
@@ -95,7 +95,7 @@ pub(crate) fn run_case(program: &Path, args: &[OsString], limit: Duration) -> io
     let stdout = read(child.stdout.take().map(|pipe| Box::new(pipe) as _));
     let stderr = read(child.stderr.take().map(|pipe| Box::new(pipe) as _));
     let mut waited = Duration::ZERO;
-    let ended = loop {
+    let exit_status = loop {
         if let Some(status) = child.try_wait()? {
             break Some(status);
         }
@@ -108,8 +108,8 @@ pub(crate) fn run_case(program: &Path, args: &[OsString], limit: Duration) -> io
             clippy::disallowed_methods,
             reason = "a child process in wall time: std can't wait for one with a limit"
         )]
-        std::thread::sleep(LOOK);
-        waited += LOOK;
+        std::thread::sleep(POLL_INTERVAL);
+        waited += POLL_INTERVAL;
     };
     let (stdout, stderr) = (
         stdout.join().unwrap_or_default(),
@@ -122,15 +122,15 @@ pub(crate) fn run_case(program: &Path, args: &[OsString], limit: Duration) -> io
     {
         return Ok(outcome);
     }
-    let what = match ended {
+    let what = match exit_status {
         None => format!("timed out after {} s", limit.as_secs()),
         Some(status) => format!("exited with {status} and no report: {}", stderr.trim()),
     };
-    // A case that can't be read is no run that failed.
-    let unread = ended.is_some_and(|status| status.code() == Some(2));
+    // Exit code 2 means invalid input, which is not a failed run.
+    let invalid_input = exit_status.is_some_and(|status| status.code() == Some(2));
     let violation = Violation {
         at_ms: 0,
-        checker: if unread {
+        checker: if invalid_input {
             REFUSED.into()
         } else {
             watchdog::CHECKER.into()
@@ -147,10 +147,10 @@ pub(crate) fn run_case(program: &Path, args: &[OsString], limit: Duration) -> io
     })
 }
 
-/// Does something with each, so many at a time, and returns what it gave, in order. After an error none is begun.
+/// Runs `work` on each item in `jobs` threads and returns the results in item order. No further item is started after an error.
 ///
 /// # Errors
-/// That of the first in order that had one.
+/// Returns the error of the first failed item in item order.
 pub fn each<I: Send, T: Send>(
     items: impl IntoIterator<Item = I, IntoIter: Send>,
     jobs: usize,
@@ -162,14 +162,14 @@ pub fn each<I: Send, T: Send>(
         for _ in 0..jobs.max(1) {
             scope.spawn(|| {
                 loop {
-                    let Some((place, item)) = items.lock().next() else {
+                    let Some((index, item)) = items.lock().next() else {
                         return;
                     };
                     let result = work(item);
                     if result.is_err() {
                         items.lock().by_ref().for_each(drop);
                     }
-                    done.lock().insert(place, result);
+                    done.lock().insert(index, result);
                 }
             });
         }
@@ -182,12 +182,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn results_keep_their_order_and_the_first_error_ends_it() {
+    fn results_keep_their_order_and_an_error_stops_further_items() {
         let squares = each(0..20, 4, |n| Ok(n * n)).expect("no error");
         assert_eq!(squares, (0..20).map(|n| n * n).collect::<Vec<_>>());
-        let begun = Mutex::new(0);
+        let started = Mutex::new(0);
         let error = each(0..20, 1, |n| {
-            *begun.lock() += 1;
+            *started.lock() += 1;
             if n == 3 {
                 Err(io::Error::other("three"))
             } else {
@@ -195,11 +195,11 @@ mod tests {
             }
         });
         assert_eq!(error.expect_err("one fails").to_string(), "three");
-        assert_eq!(begun.into_inner(), 4);
+        assert_eq!(started.into_inner(), 4);
     }
 
     #[test]
-    fn reports_are_read_whatever_else_they_say() {
+    fn unknown_report_fields_are_ignored() {
         let json = r#"{"seed":1,"ok":false,"trace":"ab","events":9,"virtual_s":1.5,"wall_s":0.1,
             "violations":[{"at_ms":3,"checker":"durability","what":"lost"}],"counts":{"done":4},"story":[[1,"x"]]}"#;
         let outcome: Outcome = serde_json::from_str(json).unwrap();

@@ -4,18 +4,18 @@ use std::fs::File;
 use std::io;
 use std::path::Path;
 
-/// Before a run, which takes a while: whether what is to be written behind it can be.
+/// Checks that an output file can be written, so that a long run doesn't fail at its end.
 pub fn can_write(path: Option<&Path>) -> io::Result<()> {
     let Some(path) = path else { return Ok(()) };
     let is_new = !path.exists();
-    let mut tried = File::options().create(true).append(true).open(path).map(drop);
-    if is_new && tried.is_ok() {
-        tried = std::fs::remove_file(path);
+    let mut result = File::options().create(true).append(true).open(path).map(drop);
+    if is_new && result.is_ok() {
+        result = std::fs::remove_file(path);
     }
-    tried.map_err(|e| named(path, &e))
+    result.map_err(|e| named(path, &e))
 }
 
-/// An error that says which file.
+/// Adds the file's path to a write error.
 pub(crate) fn named(path: &Path, e: &io::Error) -> io::Error {
     io::Error::new(e.kind(), format!("can't write {}: {e}", path.display()))
 }

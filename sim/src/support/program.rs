@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-/// Returns the name by which the program was called, as a shell takes it.
+/// Returns the name by which the program was invoked, quoted for a shell.
 pub fn name() -> String {
     let called = std::env::args_os().next();
     called.map_or_else(|| "sim".to_owned(), |called| quoted(&called.to_string_lossy()))

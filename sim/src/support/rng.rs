@@ -13,12 +13,12 @@ use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
 pub struct Rng(Xoshiro256PlusPlus);
 
 impl Rng {
-    /// The stream of this seed.
+    /// Creates the stream for `seed`.
     pub fn new(seed: u64) -> Self {
         Rng(Xoshiro256PlusPlus::seed_from_u64(seed))
     }
 
-    /// An independent stream, decided by this one's seed and the label, not by what was drawn before.
+    /// Creates an independent stream that depends only on `seed` and `label`, not on earlier draws.
     pub fn fork(seed: u64, label: &str) -> Self {
         // FNV-1a over the label: any mixing will do, as long as it never changes.
         let mut hash = 0xcbf2_9ce4_8422_2325_u64 ^ seed.rotate_left(17);
@@ -39,7 +39,7 @@ impl Rng {
 
     /// A number below `n`; 0 if `n` is 0.
     pub fn below(&mut self, n: u64) -> u64 {
-        // The high half of a wide product: unbiased enough for 64 bits against the small `n` asked here.
+        // Take the high half of a 128-bit product. The bias is negligible for the small `n` used here.
         let wide = u128::from(self.next()) * u128::from(n);
         u64::try_from(wide >> 64).unwrap_or(0)
     }
@@ -50,29 +50,29 @@ impl Rng {
         low + self.below(high.saturating_sub(low).saturating_add(1))
     }
 
-    /// An index into something of this length.
+    /// A random index below `len`.
     pub fn index(&mut self, len: usize) -> usize {
         usize::try_from(self.below(len as u64)).unwrap_or(0)
     }
 
-    /// True with probability `p`, a figure in millionths.
+    /// Returns true with probability `p`.
     pub fn chance(&mut self, p: PerMillion) -> bool {
         p.0 != 0 && self.below(1_000_000) < u64::from(p.0)
     }
 
-    /// One of these; panics if there is none, which is the caller's mistake and not a seed's.
-    pub fn pick<'a, T>(&mut self, of: &'a [T]) -> &'a T {
-        &of[self.index(of.len())]
+    /// Picks a random element. Panics if `items` is empty, which is a bug in the caller.
+    pub fn pick<'a, T>(&mut self, items: &'a [T]) -> &'a T {
+        &items[self.index(items.len())]
     }
 
-    /// In random order.
-    pub fn shuffle<T>(&mut self, of: &mut [T]) {
-        for i in (1..of.len()).rev() {
-            of.swap(i, self.index(i + 1));
+    /// Shuffles `items` in place.
+    pub fn shuffle<T>(&mut self, items: &mut [T]) {
+        for i in (1..items.len()).rev() {
+            items.swap(i, self.index(i + 1));
         }
     }
 
-    /// Random bytes.
+    /// Fills `bytes` with random data.
     pub fn fill(&mut self, bytes: &mut [u8]) {
         for chunk in bytes.chunks_mut(8) {
             chunk.copy_from_slice(&self.next().to_le_bytes()[..chunk.len()]);
@@ -80,7 +80,7 @@ impl Rng {
     }
 }
 
-/// A probability in millionths, so that no float decides anything.
+/// A probability in parts per million, so that no decision depends on floating point.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct PerMillion(pub u32);
 
@@ -91,7 +91,7 @@ impl PerMillion {
     /// Always.
     pub const ALWAYS: PerMillion = PerMillion(1_000_000);
 
-    /// So many percent.
+    /// A probability of `p` percent.
     pub const fn percent(p: u32) -> Self {
         PerMillion(p * 10_000)
     }
@@ -102,8 +102,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_seed_means_the_same_numbers_for_ever() {
-        // If this fails, every saved seed has lost its meaning.
+    fn the_stream_of_a_seed_never_changes() {
+        // If this fails, saved seeds no longer reproduce their runs.
         let mut rng = Rng::new(1);
         let drawn: Vec<u64> = (0..3).map(|_| rng.next()).collect();
         assert_eq!(
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn ranges_hold_and_are_reached() {
+    fn draws_stay_in_range_and_cover_it() {
         let mut rng = Rng::new(7);
         let mut seen = [false; 5];
         for _ in 0..200 {

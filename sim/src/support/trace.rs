@@ -13,8 +13,8 @@ use tracing::field::{Field, Visit};
 use tracing::{Event, Subscriber};
 use tracing_subscriber::layer::Context;
 
-/// Lines kept for the story of a failure.
-const KEPT: usize = 400;
+/// The number of recent lines kept for a failure report.
+const RECENT_LINES: usize = 400;
 
 thread_local! {
     static CURRENT: RefCell<Option<Trace>> = const { RefCell::new(None) };
@@ -24,7 +24,7 @@ struct Trace {
     hash: Sha256,
     now_ms: u64,
     who: Origin,
-    /// Both in words, once there was something to tell.
+    /// `now_ms` and `who` as a line prefix, formatted on first use.
     stamp: String,
     line: String,
     recent: VecDeque<String>,
@@ -37,7 +37,7 @@ struct Trace {
 pub enum Origin {
     /// The simulated world itself.
     World,
-    /// A node, by its number.
+    /// A node, by id.
     Node(u64),
     /// The clients' machine.
     Clients,
@@ -53,18 +53,18 @@ impl fmt::Display for Origin {
     }
 }
 
-/// What a finished trace says.
+/// The summary of a finished trace.
 #[derive(Clone, Debug)]
 pub struct Summary {
     /// SHA-256 over all events, in hexadecimal.
     pub digest: String,
-    /// How many there were.
+    /// The number of hashed events.
     pub events: u64,
-    /// The last of them.
+    /// The most recent lines.
     pub recent: Vec<String>,
 }
 
-/// Begins a trace on this thread, replacing any other. Every line is copied to `log`, if there is one.
+/// Starts a trace on this thread, replacing any other. Every line is copied to `log`, if there is one.
 pub fn begin(log: Option<Box<dyn std::io::Write>>) {
     CURRENT.with(|current| {
         *current.borrow_mut() = Some(Trace {
@@ -73,7 +73,7 @@ pub fn begin(log: Option<Box<dyn std::io::Write>>) {
             who: Origin::World,
             stamp: String::new(),
             line: String::new(),
-            recent: VecDeque::with_capacity(KEPT),
+            recent: VecDeque::with_capacity(RECENT_LINES),
             events: 0,
             log,
         });
@@ -93,7 +93,7 @@ pub fn end() -> Option<Summary> {
     })
 }
 
-/// From here on, what happens happens at this time and on this behalf.
+/// Sets the time and origin of subsequent events.
 pub fn enter(now_ms: u64, who: Origin) {
     CURRENT.with(|current| {
         if let Some(trace) = &mut *current.borrow_mut()
@@ -105,7 +105,7 @@ pub fn enter(now_ms: u64, who: Origin) {
     });
 }
 
-/// Virtual time in milliseconds, and on whose behalf this thread acts.
+/// Returns the current virtual time in milliseconds and the current origin.
 pub fn current() -> (u64, Origin) {
     CURRENT.with(|current| {
         current
@@ -122,15 +122,14 @@ pub fn record(what: fmt::Arguments<'_>) {
 
 fn add(hashed: bool, write: impl FnOnce(&mut String) -> fmt::Result) {
     CURRENT.with(|current| {
-        // A value that logs while it is printed would come here again: its inner line is dropped, alike in
-        // every run.
+        // A value that logs while it is being formatted re-enters here. That inner line is dropped, identically in every run.
         let Ok(mut current) = current.try_borrow_mut() else {
             return;
         };
         let Some(trace) = &mut *current else { return };
         let mut line = std::mem::take(&mut trace.line);
         line.clear();
-        // Writing to a string fails only if a value's own formatting does; what it wrote until then counts.
+        // Writing to a string fails only if a value's formatting does. The partial output is kept.
         if trace.stamp.is_empty() {
             let (s, ms) = (trace.now_ms / 1000, trace.now_ms % 1000);
             let _ = write!(trace.stamp, "{s:>4}.{ms:03} {} ", trace.who);
@@ -145,7 +144,7 @@ fn add(hashed: bool, write: impl FnOnce(&mut String) -> fmt::Result) {
         if let Some(log) = &mut trace.log {
             let _ = log.write_all(line.as_bytes());
         }
-        let mut kept = if trace.recent.len() < KEPT {
+        let mut kept = if trace.recent.len() < RECENT_LINES {
             String::with_capacity(line.len())
         } else {
             trace.recent.pop_front().unwrap_or_default()
@@ -157,8 +156,8 @@ fn add(hashed: bool, write: impl FnOnce(&mut String) -> fmt::Result) {
     });
 }
 
-/// Feeds log lines of the code under test into the trace. Spans are not part of it: they say where, not what.
-/// openraft's lines are kept for the story but not hashed: they print the real machine's clocks.
+/// Feeds log lines of the code under test into the trace. Spans are left out, since they only give context. openraft's lines are kept
+/// for failure reports but not hashed, because they contain real clock readings.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Layer;
 
@@ -198,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_events_equal_digests() {
+    fn equal_events_give_equal_digests() {
         assert_eq!(sample("two").digest, sample("two").digest);
         assert_ne!(sample("two").digest, sample("too").digest);
         assert_eq!(sample("two").recent, ["   1.234 n2 one", "   1.235 world two"]);
@@ -206,7 +205,7 @@ mod tests {
 
     #[test]
     fn recording_without_a_trace_does_nothing() {
-        record(format_args!("nobody hears"));
+        record(format_args!("discarded"));
         assert!(end().is_none());
     }
 }

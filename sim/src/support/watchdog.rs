@@ -9,60 +9,60 @@ use serde_json::json;
 
 use crate::support::trace::Origin;
 
-/// The promise that such code breaks: runs end.
+/// The checker name under which a run that does not terminate is reported.
 pub const CHECKER: &str = "the run";
 
-/// How long one turn of one machine may take. On a busy machine it takes milliseconds.
-const STANDS_STILL: Duration = Duration::from_secs(60);
-/// How often that is looked at.
-const LOOK: Duration = Duration::from_secs(1);
+/// The wall-clock limit for one turn of one simulated machine. Even under load a turn takes only milliseconds.
+const TURN_TIMEOUT: Duration = Duration::from_secs(60);
+/// The interval at which the watchdog checks for progress.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Turns of machines so far in this process, virtual time of the last, and whose it was.
+/// The number of turns so far in this process, and the virtual time and machine of the latest one.
 static TURNS: AtomicU64 = AtomicU64::new(0);
 static NOW_MS: AtomicU64 = AtomicU64::new(0);
-static WHOSE: AtomicU64 = AtomicU64::new(NOBODY);
-/// Outside turns things may take as long as they like: the final checks do.
-const NOBODY: u64 = u64::MAX;
+static MACHINE: AtomicU64 = AtomicU64::new(NO_MACHINE);
+/// Marks that no turn is in progress. No limit applies then, since the final checks can take long.
+const NO_MACHINE: u64 = u64::MAX;
 
-/// A machine's turn begins.
+/// Records the start of a machine's turn.
 pub fn turn(now_ms: u64, who: Origin) {
     TURNS.fetch_add(1, Ordering::Relaxed);
     NOW_MS.store(now_ms, Ordering::Relaxed);
-    let whose = match who {
+    let machine = match who {
         Origin::Node(node) => node,
         Origin::Clients => 0,
-        Origin::World => NOBODY,
+        Origin::World => NO_MACHINE,
     };
-    WHOSE.store(whose, Ordering::Relaxed);
+    MACHINE.store(machine, Ordering::Relaxed);
 }
 
-/// No machine has its turn.
+/// Records that no turn is in progress.
 pub fn rest() {
-    WHOSE.store(NOBODY, Ordering::Relaxed);
+    MACHINE.store(NO_MACHINE, Ordering::Relaxed);
 }
 
-/// Looks on until it is dropped.
+/// A guard that keeps the watchdog thread running until it is dropped.
 pub struct Watchdog {
     _alive: mpsc::Sender<()>,
 }
 
-/// Begins to look on. A turn that does not end makes this process print its report, in JSON or in words, and exit with 1.
+/// Starts the watchdog. If a turn exceeds the limit, the process prints a report, as JSON or text, and exits with status 1.
 pub fn begin(seed: u64, json: bool) -> Watchdog {
-    let (alive, over) = mpsc::channel();
+    let (alive, dropped) = mpsc::channel();
     std::thread::spawn(move || {
-        let (mut turns, mut still) = (0, Duration::ZERO);
-        while over.recv_timeout(LOOK) == Err(RecvTimeoutError::Timeout) {
+        let (mut turns, mut stalled) = (0, Duration::ZERO);
+        while dropped.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
             let now = TURNS.load(Ordering::Relaxed);
-            let whose = WHOSE.load(Ordering::Relaxed);
-            still = if now == turns && whose != NOBODY {
-                still + LOOK
+            let machine = MACHINE.load(Ordering::Relaxed);
+            stalled = if now == turns && machine != NO_MACHINE {
+                stalled + POLL_INTERVAL
             } else {
                 Duration::ZERO
             };
             turns = now;
-            if still >= STANDS_STILL {
-                let text = report(seed, NOW_MS.load(Ordering::Relaxed), whose, json);
-                // Whoever doesn't read it learns from the status.
+            if stalled >= TURN_TIMEOUT {
+                let text = report(seed, NOW_MS.load(Ordering::Relaxed), machine, json);
+                // If the write fails, the exit status still reports the failure.
                 let _ = writeln!(io::stdout(), "{text}");
                 std::process::exit(1);
             }
@@ -71,21 +71,21 @@ pub fn begin(seed: u64, json: bool) -> Watchdog {
     Watchdog { _alive: alive }
 }
 
-fn report(seed: u64, at_ms: u64, whose: u64, json: bool) -> String {
-    let who = if whose == 0 {
+fn report(seed: u64, at_ms: u64, machine: u64, json: bool) -> String {
+    let who = if machine == 0 {
         Origin::Clients
     } else {
-        Origin::Node(whose)
+        Origin::Node(machine)
     };
     let what = format!(
         "{who} has blocked the thread for {} s without awaiting; virtual time can't advance",
-        STANDS_STILL.as_secs()
+        TURN_TIMEOUT.as_secs()
     );
     let virtual_s = Duration::from_millis(at_ms).as_secs_f64();
     if json {
         let violation = json!({"at_ms": at_ms, "checker": CHECKER, "what": what});
         json!({
-            "seed": seed, "ok": false, "trace": "", "virtual_s": virtual_s, "wall_s": STANDS_STILL.as_secs_f64(),
+            "seed": seed, "ok": false, "trace": "", "virtual_s": virtual_s, "wall_s": TURN_TIMEOUT.as_secs_f64(),
             "violations": [violation], "counts": {},
         })
         .to_string()
@@ -99,13 +99,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_it_says_is_a_report_like_any_other() {
-        let said: crate::support::child::Outcome = serde_json::from_str(&report(7, 1_500, 3, true)).unwrap();
+    fn the_report_parses_as_a_child_outcome() {
+        let outcome: crate::support::child::Outcome =
+            serde_json::from_str(&report(7, 1_500, 3, true)).unwrap();
         assert_eq!(
-            (said.violations[0].checker.as_str(), said.virtual_s),
+            (outcome.violations[0].checker.as_str(), outcome.virtual_s),
             (CHECKER, 1.5)
         );
-        assert!(said.violations[0].what.starts_with("n3 has blocked the thread"));
+        assert!(
+            outcome.violations[0]
+                .what
+                .starts_with("n3 has blocked the thread")
+        );
         assert!(report(7, 1_500, 0, false).contains("client has blocked the thread"));
     }
 }

@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use super::Loss;
 use crate::support::rng::{PerMillion, Rng};
 
-/// The number of a file, whatever its name.
+/// Identifies a file independently of its name, like an inode number.
 pub(super) type FileId = u64;
 
 #[derive(Clone, Debug)]
 enum DirChange {
     Link(String, FileId),
     Unlink(String),
-    /// Both names change in one step, or neither.
+    /// An atomic rename.
     Move {
         from: String,
         to: String,
@@ -30,7 +30,7 @@ impl DirChange {
                 names.remove(name);
             }
             DirChange::Move { from, to, file } => {
-                // When the creation of `from` was lost, its move may still have been kept.
+                // The rename may survive a crash even if the creation of `from` does not.
                 if names.get(from) == Some(file) {
                     names.remove(from);
                 }
@@ -54,7 +54,7 @@ impl Directory {
         self.live.get(name).copied()
     }
 
-    /// What a power cut would leave, if it lost all that it may.
+    /// The entries that survive a power cut that loses all unsynced changes.
     pub(super) fn durable(&self) -> &BTreeMap<String, FileId> {
         &self.durable
     }
@@ -79,7 +79,7 @@ impl Directory {
         });
     }
 
-    /// A name is gone, on the platter and in the cache, without anyone having asked for it.
+    /// Removes an entry from both the cached and the durable state, as an injected fault.
     pub(super) fn lose(&mut self, name: &str) {
         self.live.remove(name);
         self.durable.remove(name);
@@ -91,7 +91,7 @@ impl Directory {
         self.next += 1;
     }
 
-    /// What a sync that begins now is for.
+    /// The sequence number of the next change. A sync that starts now covers all changes below it.
     pub(super) fn mark(&self) -> u64 {
         self.next
     }
@@ -110,8 +110,8 @@ impl Directory {
         }
     }
 
-    /// A power cut. Half of the time a prefix of the changes is kept, as a journaling file system does;
-    /// else any of them, which is all that POSIX promises.
+    /// Simulates a power cut. With [`Loss::Some`], half of the time a prefix of the changes is kept, as on a journaling file system;
+    /// otherwise any subset is, which is all that POSIX guarantees.
     pub(super) fn crash(&mut self, loss: Loss, rng: &mut Rng) {
         let pending: Vec<_> = self.pending.drain(..).collect();
         let prefix = rng

@@ -5,7 +5,7 @@ use checkers::wal::DiskView;
 use super::{SimDisk, split};
 
 impl SimDisk {
-    /// A number that grows whenever what is on the platter may have changed.
+    /// A counter that increases whenever the durable contents may have changed.
     pub fn durable_version(&self) -> u64 {
         self.0.lock().durable_version
     }
@@ -22,13 +22,13 @@ impl DiskView for SimDisk {
     }
 
     fn read(&self, path: &str, offset: u64, len: usize) -> Vec<u8> {
-        let core = self.0.lock();
+        let state = self.0.lock();
         let (dir, name) = split(path);
-        let id = core
+        let id = state
             .dirs
             .get(dir)
             .and_then(|names| names.durable().get(name).copied());
-        id.and_then(|id| core.files.get(&id))
+        id.and_then(|id| state.files.get(&id))
             .map(|file| file.durable().read(offset, len))
             .unwrap_or_default()
     }

@@ -8,7 +8,7 @@ use super::Loss;
 use super::pages::{PAGE, Pages};
 use crate::support::rng::{PerMillion, Rng};
 
-/// Drives write whole sectors: a torn write leaves some of them.
+/// The sector size. Drives write whole sectors, so a torn write persists only some of them.
 const SECTOR: usize = 512;
 
 /// A write or truncation that is not yet synced.
@@ -26,10 +26,10 @@ impl FileChange {
         }
     }
 
-    /// Applies part of it: a prefix that ends at any byte, or any of its sectors.
+    /// Applies part of the change: a prefix of any length, or a random subset of its sectors.
     fn apply_torn(&self, to: &mut Pages, rng: &mut Rng) {
         let FileChange::Write { offset, data } = self else {
-            // A length is one number in one inode: all of it or nothing.
+            // The length is a single field of the inode, so it changes atomically.
             return self.apply(to);
         };
         let end = offset + data.len() as u64;
@@ -57,19 +57,19 @@ impl FileChange {
 /// A file.
 #[derive(Clone, Debug, Default)]
 pub(super) struct File {
-    /// What a reader sees: the page cache.
+    /// The contents that a reader sees: the page cache.
     live: Pages,
-    /// What is on the platter.
+    /// The contents on stable storage.
     durable: Pages,
-    /// Between the two, in the order asked, each with its number.
+    /// The unsynced changes in order, each with its sequence number.
     pending: Vec<(u64, FileChange)>,
     next: u64,
     /// Pages whose sectors can't be read.
     unreadable: BTreeSet<u64>,
-    /// Open handles.
+    /// The number of open handles.
     pub(super) handles: usize,
-    /// A fault made it another than was written, and whoever reads it has felt that.
-    pub(super) harmed: bool,
+    /// Whether an injected fault damaged the file. A process that reads it counts as having hit a fault.
+    pub(super) damaged: bool,
 }
 
 impl File {
@@ -86,14 +86,14 @@ impl File {
         Some(self.live.read(offset, len))
     }
 
-    /// What a power cut would leave, if it lost all that it may.
+    /// The contents that survive a power cut that loses all unsynced changes.
     pub(super) fn durable(&self) -> &Pages {
         &self.durable
     }
 
     pub(super) fn write(&mut self, offset: u64, data: Bytes) {
         self.unreadable.retain(|page| {
-            // A page that is overwritten whole is mapped to a good sector.
+            // Overwriting a whole page remaps it to a good sector.
             !(offset <= page * PAGE && (page + 1) * PAGE <= offset + data.len() as u64)
         });
         self.change(FileChange::Write { offset, data });
@@ -109,12 +109,12 @@ impl File {
         self.next += 1;
     }
 
-    /// The number below which all changes were asked for by now: what a sync that begins now is for.
+    /// The sequence number of the next change. A sync that starts now covers all changes below it.
     pub(super) fn mark(&self) -> u64 {
         self.next
     }
 
-    /// Bytes of changes not yet synced, below the mark.
+    /// The number of bytes in unsynced writes below `mark`.
     pub(super) fn dirty_bytes(&self, mark: u64) -> u64 {
         let size = |change: &FileChange| match change {
             FileChange::Write { data, .. } => data.len() as u64,
@@ -134,47 +134,47 @@ impl File {
         }
     }
 
-    /// As Linux does after a failed write-back: some of it may be on the platter, the pages count as clean,
-    /// readers go on to see the new bytes, and no later sync will ever write them.
+    /// Behaves like Linux after a failed write-back: some changes may be durable, the pages count as clean, readers still see the new
+    /// bytes, and no later sync writes them.
     pub(super) fn fail_sync(&mut self, mark: u64, rng: &mut Rng) {
         for (_, change) in self.pending.extract_if(.., |(n, _)| *n < mark) {
-            settle(&change, Loss::Some, &mut self.durable, rng);
+            apply_with_loss(&change, Loss::Some, &mut self.durable, rng);
         }
     }
 
-    /// A power cut.
+    /// Simulates a power cut.
     pub(super) fn crash(&mut self, loss: Loss, rng: &mut Rng) {
         for (_, change) in self.pending.drain(..) {
-            settle(&change, loss, &mut self.durable, rng);
+            apply_with_loss(&change, loss, &mut self.durable, rng);
         }
         self.live = self.durable.clone();
         self.handles = 0;
     }
 
-    /// Flips a bit of what is on the platter, and in the cache.
+    /// Flips a bit in both the durable and the cached contents.
     pub(super) fn rot(&mut self, offset: u64, bit: u8) {
         self.durable.flip(offset, bit);
         self.live.flip(offset, bit);
     }
 
-    /// Cuts off the end, on the platter and in the cache.
-    pub(super) fn lose_end(&mut self, len: u64) {
+    /// Truncates both the durable and the cached contents.
+    pub(super) fn truncate_durably(&mut self, len: u64) {
         self.durable.set_len(len);
         self.live.set_len(len);
     }
 
-    /// Whether all changes are on the platter.
+    /// Whether no change is waiting for a sync.
     pub(super) fn is_synced(&self) -> bool {
         self.pending.is_empty()
     }
 
-    /// Makes the page around this byte unreadable until it is overwritten.
+    /// Makes the page that contains this byte unreadable until it is overwritten.
     pub(super) fn spoil(&mut self, offset: u64) {
         self.unreadable.insert(offset / PAGE);
     }
 }
 
-fn settle(change: &FileChange, loss: Loss, durable: &mut Pages, rng: &mut Rng) {
+fn apply_with_loss(change: &FileChange, loss: Loss, durable: &mut Pages, rng: &mut Rng) {
     match loss {
         Loss::Nothing => change.apply(durable),
         Loss::Everything => {}

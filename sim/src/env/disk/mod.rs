@@ -31,26 +31,26 @@ pub use self::mount::Mount;
 pub use crate::faults::Loss;
 use crate::support::rng::{PerMillion, Rng};
 
-/// What goes wrong with a disk, and how fast it is when nothing does.
+/// A disk's fault settings and latencies.
 #[derive(Clone, Debug)]
 pub struct DiskFaults {
-    /// A sync takes so many milliseconds; 0 is done at once.
+    /// The latency of a sync in milliseconds. With 0 it completes immediately.
     pub sync_ms: RangeInclusive<u64>,
-    /// A read takes so many milliseconds; 0 is done at once, as from a page cache.
+    /// The latency of a read in milliseconds. With 0 it completes immediately, as from the page cache.
     pub read_ms: RangeInclusive<u64>,
-    /// How often a sync takes `slow_sync_ms` instead.
+    /// The probability that a sync takes `slow_sync_ms` instead.
     pub slow_sync: PerMillion,
-    /// What a slow sync takes.
+    /// The latency of a slow sync in milliseconds.
     pub slow_sync_ms: RangeInclusive<u64>,
-    /// What every read and every sync takes longer.
+    /// Milliseconds added to every read and every sync.
     pub hangs_ms: u64,
-    /// How often a sync fails with an I/O error; its bytes are then in doubt for ever.
+    /// The probability that a sync fails with an I/O error. The writes it covered may then never become durable.
     pub sync_error: PerMillion,
-    /// How often a write lands in another page of its file.
+    /// The probability that a write lands at a wrong offset in its file.
     pub misdirected: PerMillion,
-    /// Bytes that fit, if that matters.
+    /// The capacity in bytes, or `None` for no limit.
     pub capacity: Option<u64>,
-    /// Syncs say yes and do nothing. No honest node can bear this one: it exists to test the checkers.
+    /// Syncs report success but do nothing. No correct node can tolerate this fault; it exists to test the checkers.
     pub lies: bool,
 }
 
@@ -74,18 +74,18 @@ impl Default for DiskFaults {
 /// Counts the injected faults that a process actually hit.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FaultStats {
-    /// The files and directories of which a sync failed, in order.
+    /// The files and directories whose sync failed, in order.
     pub unsynced: Vec<Box<str>>,
-    /// How often there was no room.
+    /// The number of operations that failed because the disk was full.
     pub full: u64,
-    /// Writes that landed elsewhere in their file.
+    /// The number of misdirected writes.
     pub astray: u64,
 }
 
-/// How much longer a sync takes that fails.
+/// The additional latency of a failing sync. One of these ranges is picked at random.
 const FAILS_AFTER_MS: [RangeInclusive<u64>; 2] = [0..=0, 10..=1_000];
 
-/// A machine's drive.
+/// A machine's disk.
 #[derive(Clone)]
 pub struct SimDisk(Arc<Mutex<DiskState>>);
 
@@ -95,42 +95,42 @@ struct DiskState {
     dirs: BTreeMap<String, Directory>,
     files: BTreeMap<FileId, File>,
     next_file: FileId,
-    /// Which process may use the disk; those before it are dead.
+    /// The id of the only valid mount. Lower ids belong to dead processes.
     mounts: u64,
     locked: bool,
-    fail_next_sync: Option<Failing>,
+    fail_next_sync: Option<SyncTarget>,
     trap: Option<Trap>,
-    /// Under which mount a trap was sprung last, and at which file.
-    sprung: Option<(u64, Box<str>)>,
+    /// The mount id and the path at which a trap last triggered.
+    triggered_trap: Option<(u64, Box<str>)>,
     /// The last mount under which a sync failed.
     failed_mount: Option<u64>,
-    /// A fault was felt since the last mount.
-    felt: bool,
-    /// Files that a fault took away, and that are not there again.
+    /// Whether the process has hit a fault since the last mount.
+    fault_hit: bool,
+    /// Files that a fault deleted and that have not been replaced.
     lost: BTreeSet<String>,
     fault_stats: FaultStats,
     syncs: u64,
     synced_bytes: u64,
-    /// Changes with what is on the platter.
+    /// Incremented whenever the durable contents may have changed.
     durable_version: u64,
 }
 
 /// Damage to a file, applied to both its durable and its cached contents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Damage {
-    /// A bit of this byte flips.
+    /// One bit flips.
     Flip {
-        /// Which byte.
+        /// The offset of the byte.
         at: u64,
-        /// Which bit.
+        /// The index of the bit in that byte.
         bit: u8,
     },
-    /// All from this byte on is gone.
+    /// The file is truncated.
     Cut {
-        /// Which byte.
+        /// The new length in bytes.
         at: u64,
     },
-    /// All of it is gone, and its name.
+    /// The file is deleted.
     Lose,
 }
 
@@ -145,35 +145,35 @@ impl fmt::Display for Damage {
 }
 
 /// Which sync is to fail.
-enum Failing {
-    /// Whichever comes first; mostly the log's.
+enum SyncTarget {
+    /// The next sync of anything, which is usually the log.
     Any,
-    /// Of a directory, or of a file in it.
+    /// The next sync of this directory or of a file in it.
     In(Box<str>),
 }
 
-impl Failing {
-    fn means(&self, what: &str) -> bool {
+impl SyncTarget {
+    fn applies_to(&self, path: &str) -> bool {
         match self {
-            Failing::Any => true,
-            Failing::In(dir) => **dir == *what || **dir == *split(what).0,
+            SyncTarget::Any => true,
+            SyncTarget::In(dir) => **dir == *path || **dir == *split(path).0,
         }
     }
 }
 
-/// Where a process is to die: among the files of this directory, after so many more steps.
+/// A crash point: it triggers after `steps` more steps on the files of `dir`.
 struct Trap {
     dir: Box<str>,
-    /// Steps that write or sync a file don't count.
+    /// If set, steps that write or sync a file's contents don't count.
     names_only: bool,
     steps: u64,
 }
 
-/// How many steps a trap lets pass at most: the beginning of a file, all of a small one, or of some.
-const STEPS: [u64; 3] = [3, 12, 40];
+/// Upper bounds on the steps before a trap triggers, which cover the start of a file, one small file, or several files.
+const MAX_TRAP_STEPS: [u64; 3] = [3, 12, 40];
 
 impl SimDisk {
-    /// An empty drive, whose faults this stream decides.
+    /// Creates an empty disk that draws its faults and latencies from `rng`.
     pub fn new(rng: Rng) -> Self {
         SimDisk(Arc::new(Mutex::new(DiskState {
             rng,
@@ -185,9 +185,9 @@ impl SimDisk {
             locked: false,
             fail_next_sync: None,
             trap: None,
-            sprung: None,
+            triggered_trap: None,
             failed_mount: None,
-            felt: false,
+            fault_hit: false,
             lost: BTreeSet::new(),
             fault_stats: FaultStats::default(),
             syncs: 0,
@@ -196,142 +196,142 @@ impl SimDisk {
         })))
     }
 
-    /// The disk as a new process sees it. Mounts made before are dead from here on.
+    /// Mounts the disk for a new process and invalidates all earlier mounts.
     pub fn mount(&self) -> Mount {
-        let mut core = self.0.lock();
-        core.mounts += 1;
-        core.locked = false;
-        core.felt = false;
+        let mut state = self.0.lock();
+        state.mounts += 1;
+        state.locked = false;
+        state.fault_hit = false;
         Mount {
-            core: Arc::clone(&self.0),
-            id: core.mounts,
+            state: Arc::clone(&self.0),
+            id: state.mounts,
         }
     }
 
-    /// Ends the process that uses it; the machine lives on, and what was written and not synced waits in its
-    /// page cache for a sync by the next process, or for a power cut.
+    /// Invalidates the current mount. The machine keeps running, so unsynced writes stay in the page cache until the next process syncs
+    /// them or the power is cut.
     pub fn unmount(&self) {
-        let mut core = self.0.lock();
-        core.mounts += 1;
-        core.locked = false;
-        for file in core.files.values_mut() {
+        let mut state = self.0.lock();
+        state.mounts += 1;
+        state.locked = false;
+        for file in state.files.values_mut() {
             file.handles = 0;
         }
     }
 
-    /// Ends the process that uses it, and settles what becomes of everything that was not synced.
+    /// Simulates a power cut: invalidates the current mount and applies `loss` to all unsynced changes.
     pub fn crash(&self, loss: Loss) {
-        let core = &mut *self.0.lock();
-        core.durable_version += 1;
-        core.mounts += 1;
-        core.locked = false;
-        for file in core.files.values_mut() {
-            file.crash(loss, &mut core.rng);
+        let state = &mut *self.0.lock();
+        state.durable_version += 1;
+        state.mounts += 1;
+        state.locked = false;
+        for file in state.files.values_mut() {
+            file.crash(loss, &mut state.rng);
         }
-        for names in core.dirs.values_mut() {
-            names.crash(loss, &mut core.rng);
+        for names in state.dirs.values_mut() {
+            names.crash(loss, &mut state.rng);
         }
-        core.forget_unnamed();
+        state.drop_unreferenced();
     }
 
-    /// Puts an empty drive in its place. Processes that used it are dead.
+    /// Replaces the disk with an empty one and invalidates the current mount.
     pub fn wipe(&self) {
-        let mut core = self.0.lock();
-        core.mounts += 1;
-        core.locked = false;
-        core.files.clear();
-        core.lost.clear();
-        core.dirs = BTreeMap::from([(String::new(), Directory::default())]);
+        let mut state = self.0.lock();
+        state.mounts += 1;
+        state.locked = false;
+        state.files.clear();
+        state.lost.clear();
+        state.dirs = BTreeMap::from([(String::new(), Directory::default())]);
     }
 
-    /// Puts a copy of what a reader of another drive sees in its place, all of it synced.
+    /// Replaces the contents with a copy of the cached contents of `other`, syncs all files, and invalidates the current mount.
     pub fn copy_of(&self, other: &SimDisk) {
         let (dirs, files, next_file) = {
             let other = other.0.lock();
             (other.dirs.clone(), other.files.clone(), other.next_file)
         };
-        let mut core = self.0.lock();
-        core.mounts += 1;
-        core.locked = false;
-        core.dirs = dirs;
-        core.files = files;
-        core.lost.clear();
-        core.next_file = next_file;
-        for file in core.files.values_mut() {
+        let mut state = self.0.lock();
+        state.mounts += 1;
+        state.locked = false;
+        state.dirs = dirs;
+        state.files = files;
+        state.lost.clear();
+        state.next_file = next_file;
+        for file in state.files.values_mut() {
             file.handles = 0;
             file.sync(file.mark());
         }
     }
 
-    /// Changes what goes wrong from here on.
+    /// Changes the fault settings.
     pub fn change(&self, change: impl FnOnce(&mut DiskFaults)) {
         change(&mut self.0.lock().faults);
     }
 
-    /// What goes wrong now.
+    /// Returns the current fault settings.
     pub fn faults(&self) -> DiskFaults {
         self.0.lock().faults.clone()
     }
 
-    /// The next sync fails.
+    /// Makes the next sync fail.
     pub fn fail_next_sync(&self) {
-        self.0.lock().fail_next_sync = Some(Failing::Any);
+        self.0.lock().fail_next_sync = Some(SyncTarget::Any);
     }
 
-    /// The next sync in some directory fails, but not in `dir`. Nothing if there is no other.
+    /// Picks a random directory other than `dir` and makes its next sync fail. Does nothing if there is no other directory.
     pub fn fail_next_sync_beside(&self, dir: &str) {
-        let mut core = self.0.lock();
-        let others = core.dirs.keys().filter(|name| !name.is_empty() && **name != dir);
+        let mut state = self.0.lock();
+        let others = state.dirs.keys().filter(|name| !name.is_empty() && **name != dir);
         let others: Vec<Box<str>> = others.map(|name| name.as_str().into()).collect();
         if !others.is_empty() {
-            let other = core.rng.pick(&others).clone();
-            core.fail_next_sync = Some(Failing::In(other));
+            let other = state.rng.pick(&others).clone();
+            state.fail_next_sync = Some(SyncTarget::In(other));
         }
     }
 
-    /// A process gets no further at one of the next steps that it takes with the files of some directory. In `log`, which is
-    /// written to all the time, only those count that change names. A step begins before the disk does
-    /// anything, and ends before the process hears of it.
+    /// Sets a crash point (a trap) at one of the next file operations in a random directory. In the directory `log`, which is written
+    /// constantly, only operations on names count. The trap triggers either before the operation has any effect, or after it completes
+    /// but before the process sees the result.
     pub fn set_trap(&self, log: &str) {
-        let mut core = self.0.lock();
-        let dirs = core.dirs.keys().filter(|name| !name.is_empty());
+        let mut state = self.0.lock();
+        let dirs = state.dirs.keys().filter(|name| !name.is_empty());
         let dirs: Vec<Box<str>> = dirs.map(|name| name.as_str().into()).collect();
         if dirs.is_empty() {
             return;
         }
-        let dir = core.rng.pick(&dirs).clone();
-        let most = *core.rng.pick(&STEPS);
-        let steps = core.rng.within(0..=most);
-        core.trap = Some(Trap {
+        let dir = state.rng.pick(&dirs).clone();
+        let max_steps = *state.rng.pick(&MAX_TRAP_STEPS);
+        let steps = state.rng.within(0..=max_steps);
+        state.trap = Some(Trap {
             names_only: *dir == *log,
             dir,
             steps,
         });
     }
 
-    /// The file at which the process that uses it now got no further.
+    /// Returns the path at which the current process triggered a trap, if it did.
     pub fn sprung(&self) -> Option<Box<str>> {
-        let core = self.0.lock();
-        let (mount, path) = core.sprung.as_ref()?;
-        (*mount == core.mounts).then(|| path.clone())
+        let state = self.0.lock();
+        let (mount, path) = state.triggered_trap.as_ref()?;
+        (*mount == state.mounts).then(|| path.clone())
     }
 
     /// Cancels a pending sync failure and a pending crash trap.
     pub fn disarm_faults(&self) {
-        let mut core = self.0.lock();
-        core.fail_next_sync = None;
-        core.trap = None;
+        let mut state = self.0.lock();
+        state.fail_next_sync = None;
+        state.trap = None;
     }
 
-    /// Whether a sync has failed in the life of the process that uses it now.
+    /// Whether a sync of the current process has failed.
     pub fn sync_failed(&self) -> bool {
-        let core = self.0.lock();
-        core.failed_mount == Some(core.mounts)
+        let state = self.0.lock();
+        state.failed_mount == Some(state.mounts)
     }
 
     /// Whether the last process hit a fault: a failed sync, a full disk, or a [damaged](SimDisk::harm) file.
     pub fn fault_was_hit(&self) -> bool {
-        self.0.lock().felt
+        self.0.lock().fault_hit
     }
 
     /// The faults hit so far.
@@ -339,82 +339,83 @@ impl SimDisk {
         self.0.lock().fault_stats.clone()
     }
 
-    /// Flips a bit of a file on the platter. False if there is no such byte.
+    /// Flips a bit in a file's durable and cached contents. Returns false if there is no such byte.
     pub fn rot(&self, path: &str, offset: u64, bit: u8) -> bool {
         self.damage(path, offset, |file| file.rot(offset, bit))
     }
 
-    /// Makes the page around a byte unreadable. False if there is no such byte.
+    /// Makes the page that contains a byte unreadable. Returns false if there is no such byte.
     pub fn spoil(&self, path: &str, offset: u64) -> bool {
         self.damage(path, offset, |file| file.spoil(offset))
     }
 
-    /// Does this to a file on the platter; whoever comes upon it from here on has felt a fault. False if there is no such byte.
-    pub fn harm(&self, path: &str, harm: Damage) -> bool {
-        let (Damage::Flip { at, .. } | Damage::Cut { at }) = harm else {
+    /// Damages a file. A process that then reads it, or tries to open it after its deletion, counts as having hit a fault. Returns
+    /// false if there is no such file or byte.
+    pub fn harm(&self, path: &str, damage: Damage) -> bool {
+        let (Damage::Flip { at, .. } | Damage::Cut { at }) = damage else {
             return self.lose(path);
         };
         self.damage(path, at, |file| {
-            match harm {
+            match damage {
                 Damage::Flip { bit, .. } => file.rot(at, bit),
-                _ => file.lose_end(at),
+                _ => file.truncate_durably(at),
             }
-            file.harmed = true;
+            file.damaged = true;
         })
     }
 
     fn lose(&self, path: &str) -> bool {
-        let core = &mut *self.0.lock();
+        let state = &mut *self.0.lock();
         let (dir, name) = split(path);
-        if core.find(path).is_none() {
+        if state.find(path).is_none() {
             return false;
         }
-        if let Some(names) = core.dirs.get_mut(dir) {
+        if let Some(names) = state.dirs.get_mut(dir) {
             names.lose(name);
         }
-        core.lost.insert(path.to_owned());
-        core.durable_version += 1;
-        core.forget_unnamed();
+        state.lost.insert(path.to_owned());
+        state.durable_version += 1;
+        state.drop_unreferenced();
         true
     }
 
-    /// What a file is, if that is the same to a process and after a power cut, whatever is lost by it.
+    /// Returns a file's contents if both they and its name are durable, so that no power cut can change them.
     pub fn settled(&self, path: &str) -> Option<Bytes> {
-        let core = self.0.lock();
+        let state = self.0.lock();
         let (dir, name) = split(path);
-        let id = core.find(path)?;
-        let durable = core.dirs.get(dir)?.durable().get(name).copied();
-        let file = core.files.get(&id).filter(|file| file.is_synced())?;
+        let id = state.find(path)?;
+        let durable = state.dirs.get(dir)?.durable().get(name).copied();
+        let file = state.files.get(&id).filter(|file| file.is_synced())?;
         let len = usize::try_from(file.len()).ok()?;
         (durable == Some(id)).then(|| file.durable().read(0, len).into())
     }
 
     fn damage(&self, path: &str, offset: u64, how: impl FnOnce(&mut File)) -> bool {
-        let mut core = self.0.lock();
-        match core.find(path).and_then(|id| core.files.get_mut(&id)) {
+        let mut state = self.0.lock();
+        match state.find(path).and_then(|id| state.files.get_mut(&id)) {
             Some(file) if offset < file.len() => {
                 how(file);
-                core.durable_version += 1;
+                state.durable_version += 1;
                 true
             }
             _ => false,
         }
     }
 
-    /// All files as a process would see them, with their lengths, in order.
+    /// Returns the paths and lengths of all files as a process would see them, in order.
     pub fn files(&self) -> Vec<(String, u64)> {
-        let core = self.0.lock();
+        let state = self.0.lock();
         let mut files = Vec::new();
-        for (dir, names) in &core.dirs {
+        for (dir, names) in &state.dirs {
             for name in names.list() {
                 let path = if dir.is_empty() {
                     name
                 } else {
                     format!("{dir}/{name}")
                 };
-                let len = core
+                let len = state
                     .find(&path)
-                    .and_then(|id| core.files.get(&id))
+                    .and_then(|id| state.files.get(&id))
                     .map_or(0, File::len);
                 files.push((path, len));
             }
@@ -422,14 +423,14 @@ impl SimDisk {
         files
     }
 
-    /// Syncs so far, and the bytes they were for.
+    /// Returns the number of syncs so far and the bytes that they covered.
     pub fn work(&self) -> (u64, u64) {
-        let core = self.0.lock();
-        (core.syncs, core.synced_bytes)
+        let state = self.0.lock();
+        (state.syncs, state.synced_bytes)
     }
 }
 
-/// A directory and a name in it.
+/// Splits a path into directory and file name.
 fn split(path: &str) -> (&str, &str) {
     path.rsplit_once('/').unwrap_or(("", path))
 }
@@ -450,11 +451,11 @@ impl DiskState {
             .ok_or_else(|| not_found("an unlinked file"))
     }
 
-    /// Room for a file to grow by so much.
+    /// Fails if the disk has no space for a file to grow by `grow` bytes.
     fn reserve(&mut self, grow: u64) -> io::Result<()> {
         match self.faults.capacity {
             Some(capacity) if self.files.values().map(File::len).sum::<u64>() + grow > capacity => {
-                self.felt = true;
+                self.fault_hit = true;
                 self.fault_stats.full += 1;
                 let full = "no space left on the simulated disk";
                 Err(io::Error::new(io::ErrorKind::StorageFull, full))
@@ -463,42 +464,42 @@ impl DiskState {
         }
     }
 
-    fn forget_unnamed(&mut self) {
+    fn drop_unreferenced(&mut self) {
         let named: BTreeSet<FileId> = self.dirs.values().flat_map(Directory::referenced).collect();
         self.files
             .retain(|id, file| file.handles > 0 || named.contains(id));
     }
 
-    /// Whether a process gets no further here.
-    fn springs(&mut self, mount: u64, path: &str, names: bool) -> bool {
-        let means = |trap: &Trap| *trap.dir == *path || *trap.dir == *split(path).0;
-        let Some(trap) = self.trap.as_mut().filter(|trap| means(trap)) else {
+    /// Counts a step against the trap, and returns whether the trap triggers.
+    fn trap_triggers(&mut self, mount: u64, path: &str, names: bool) -> bool {
+        let covers = |trap: &Trap| *trap.dir == *path || *trap.dir == *split(path).0;
+        let Some(trap) = self.trap.as_mut().filter(|trap| covers(trap)) else {
             return false;
         };
         if mount != self.mounts || trap.names_only && !names {
             return false;
         }
-        let springs = trap.steps == 0;
-        if springs {
+        let triggered = trap.steps == 0;
+        if triggered {
             self.trap = None;
-            self.sprung = Some((mount, path.into()));
+            self.triggered_trap = Some((mount, path.into()));
         } else {
             trap.steps -= 1;
         }
-        springs
+        triggered
     }
 
-    /// How long a read takes. Nothing is drawn for a disk whose reads take no time.
+    /// Draws the latency of a read. Consumes no randomness if reads take no time.
     fn draw_read(&mut self) -> u64 {
-        let usual = match self.faults.read_ms.clone() {
+        let base_ms = match self.faults.read_ms.clone() {
             range if *range.end() == 0 => 0,
             range => self.rng.within(range),
         };
-        usual + self.faults.hangs_ms
+        base_ms + self.faults.hangs_ms
     }
 
-    /// How long a sync takes, and if it will fail.
-    fn draw_sync(&mut self, what: &str) -> (u64, bool) {
+    /// Draws the latency of a sync and whether it fails.
+    fn draw_sync(&mut self, path: &str) -> (u64, bool) {
         self.syncs += 1;
         let slow = self.rng.chance(self.faults.slow_sync);
         let range = if slow {
@@ -507,22 +508,22 @@ impl DiskState {
             &self.faults.sync_ms
         };
         let ms = self.rng.within(range.clone()) + self.faults.hangs_ms;
-        let meant = self.fail_next_sync.take_if(|failing| failing.means(what));
-        let fails = meant.is_some() || self.rng.chance(self.faults.sync_error);
-        // A drive tries for a while before it gives up.
-        let tries_ms = if fails {
+        let armed = self.fail_next_sync.take_if(|target| target.applies_to(path));
+        let fails = armed.is_some() || self.rng.chance(self.faults.sync_error);
+        // A drive may retry for a while before it reports the failure.
+        let retry_ms = if fails {
             self.rng.pick(&FAILS_AFTER_MS).clone()
         } else {
             0..=0
         };
-        (ms + self.rng.within(tries_ms), fails)
+        (ms + self.rng.within(retry_ms), fails)
     }
 }
 
-fn not_found(what: &str) -> io::Error {
+fn not_found(path: &str) -> io::Error {
     io::Error::new(
         io::ErrorKind::NotFound,
-        format!("no such file or directory: {what}"),
+        format!("no such file or directory: {path}"),
     )
 }
 

@@ -17,73 +17,76 @@ use crate::support::trace;
 /// The disk as one process sees it.
 #[derive(Clone)]
 pub struct Mount {
-    pub(super) core: Arc<Mutex<DiskState>>,
+    pub(super) state: Arc<Mutex<DiskState>>,
     pub(super) id: u64,
 }
 
 impl Mount {
-    /// Does something to the disk at once, unless the process is dead.
+    /// Runs `op` on the disk state, or fails if the process is dead.
     fn with<T>(&self, op: impl FnOnce(&mut DiskState) -> io::Result<T>) -> io::Result<T> {
-        let mut core = self.core.lock();
-        if core.mounts != self.id {
-            return Err(dead());
+        let mut state = self.state.lock();
+        if state.mounts != self.id {
+            return Err(dead_process_error());
         }
-        op(&mut core)
+        op(&mut state)
     }
 
-    /// A step with a file or a directory, of which [`SimDisk::set_trap`](super::SimDisk::set_trap) may see to it that
-    /// it never begins, or never ends.
+    /// Runs an operation on a file or directory. A trap ([`SimDisk::set_trap`](super::SimDisk::set_trap)) can block it forever, either
+    /// before it starts or before it returns.
     async fn step<T>(
         &self,
         path: &str,
-        change: StepKind,
+        kind: StepKind,
         op: impl Future<Output = io::Result<T>>,
     ) -> io::Result<T> {
-        self.pass(path, change).await;
+        self.check_trap(path, kind).await;
         let done = op.await;
-        self.pass(path, change).await;
+        self.check_trap(path, kind).await;
         done
     }
 
-    async fn pass(&self, path: &str, change: StepKind) {
-        if self.core.lock().springs(self.id, path, change == StepKind::Names) {
-            // Only whoever does this step waits: others may go on for the rest of the millisecond, as threads do.
+    async fn check_trap(&self, path: &str, kind: StepKind) {
+        if self
+            .state
+            .lock()
+            .trap_triggers(self.id, path, kind == StepKind::Names)
+        {
+            // Only the calling task blocks. Other tasks may run for the rest of the millisecond, as other threads would.
             std::future::pending().await
         }
     }
 
-    /// The time a sync takes, with all the process can see of it: begin, wait, and then `done`, which is
-    /// told whether it fails.
+    /// Runs a sync: calls `begin`, waits for the latency, then calls `done` with the result of `begin` and whether the sync fails.
     async fn sync<M>(
         &self,
-        what: &str,
+        path: &str,
         begin: impl FnOnce(&mut DiskState) -> io::Result<M>,
         done: impl FnOnce(&mut DiskState, M, bool) -> io::Result<()>,
     ) -> io::Result<()> {
-        let (mark, ms, fails) = self.with(|core| {
-            let mark = begin(core)?;
-            let (ms, fails) = core.draw_sync(what);
+        let (mark, ms, fails) = self.with(|state| {
+            let mark = begin(state)?;
+            let (ms, fails) = state.draw_sync(path);
             Ok((mark, ms, fails))
         })?;
         if ms > 0 {
             tokio::time::sleep(Duration::from_millis(ms)).await;
         }
-        self.with(|core| {
-            if core.faults.lies {
+        self.with(|state| {
+            if state.faults.lies {
                 return Ok(());
             }
-            core.durable_version += 1;
-            done(core, mark, fails)?;
+            state.durable_version += 1;
+            done(state, mark, fails)?;
             trace::record(format_args!(
-                "disk sync {what} {ms} ms{}",
+                "disk sync {path} {ms} ms{}",
                 if fails { " failed" } else { "" }
             ));
             timeline::sync(ms, fails);
             if fails {
-                core.failed_mount = Some(self.id);
-                core.felt = true;
-                core.fault_stats.unsynced.push(what.into());
-                return Err(io_error(what));
+                state.failed_mount = Some(self.id);
+                state.fault_hit = true;
+                state.fault_stats.unsynced.push(path.into());
+                return Err(io_error(path));
             }
             Ok(())
         })
@@ -100,40 +103,40 @@ enum StepKind {
 impl Disk for Mount {
     fn lock(&self) -> BoxFuture<'_, io::Result<DiskLock>> {
         Box::pin(async {
-            self.with(|core| {
-                if core.locked {
+            self.with(|state| {
+                if state.locked {
                     return Err(io::Error::new(
                         io::ErrorKind::WouldBlock,
                         "the simulated disk is locked",
                     ));
                 }
-                core.locked = true;
+                state.locked = true;
                 Ok(())
             })?;
-            Ok(DiskLock::new(Locked(self.clone())))
+            Ok(DiskLock::new(LockGuard(self.clone())))
         })
     }
 
     fn open<'a>(&'a self, path: &'a str, create: bool) -> BoxFuture<'a, io::Result<Arc<dyn DiskFile>>> {
         let open = async move {
-            let id = self.with(|core| {
-                let id = match core.find(path) {
+            let id = self.with(|state| {
+                let id = match state.find(path) {
                     Some(id) => id,
                     None if !create => {
-                        core.felt |= core.lost.contains(path);
+                        state.fault_hit |= state.lost.contains(path);
                         return Err(not_found(path));
                     }
                     None => {
-                        core.reserve(0)?;
-                        let id = core.next_file;
+                        state.reserve(0)?;
+                        let id = state.next_file;
                         let (dir, name) = split(path);
-                        core.dir(dir)?.link(name, id);
-                        core.next_file += 1;
-                        core.files.insert(id, File::default());
+                        state.dir(dir)?.link(name, id);
+                        state.next_file += 1;
+                        state.files.insert(id, File::default());
                         id
                     }
                 };
-                core.file(id)?.handles += 1;
+                state.file(id)?.handles += 1;
                 Ok(id)
             })?;
             Ok(Arc::new(OpenFile {
@@ -150,30 +153,30 @@ impl Disk for Mount {
 
     fn create_dir<'a>(&'a self, dir: &'a str) -> BoxFuture<'a, io::Result<()>> {
         Box::pin(async move {
-            self.with(|core| {
-                core.dirs.entry(dir.to_owned()).or_default();
+            self.with(|state| {
+                state.dirs.entry(dir.to_owned()).or_default();
                 Ok(())
             })
         })
     }
 
     fn list<'a>(&'a self, dir: &'a str) -> BoxFuture<'a, io::Result<Vec<String>>> {
-        Box::pin(async move { self.with(|core| Ok(core.dir(dir)?.list())) })
+        Box::pin(async move { self.with(|state| Ok(state.dir(dir)?.list())) })
     }
 
     fn rename<'a>(&'a self, from: &'a str, to: &'a str) -> BoxFuture<'a, io::Result<()>> {
         Box::pin(self.step(to, StepKind::Names, async move {
-            self.with(|core| {
-                let id = core.find(from).ok_or_else(|| not_found(from))?;
+            self.with(|state| {
+                let id = state.find(from).ok_or_else(|| not_found(from))?;
                 let ((from_dir, from_name), (to_dir, to_name)) = (split(from), split(to));
                 if from_dir == to_dir {
-                    core.dir(from_dir)?.rename(from_name, to_name, id);
+                    state.dir(from_dir)?.rename(from_name, to_name, id);
                 } else {
-                    // Two directories are two syncs: a crash between them may leave both names or none.
-                    core.dir(to_dir)?.link(to_name, id);
-                    core.dir(from_dir)?.unlink(from_name);
+                    // Each directory is synced separately, so a crash may leave both names or neither.
+                    state.dir(to_dir)?.link(to_name, id);
+                    state.dir(from_dir)?.unlink(from_name);
                 }
-                core.lost.remove(to);
+                state.lost.remove(to);
                 trace::record(format_args!("disk rename {from} {to}"));
                 Ok(())
             })
@@ -182,10 +185,10 @@ impl Disk for Mount {
 
     fn remove<'a>(&'a self, path: &'a str) -> BoxFuture<'a, io::Result<()>> {
         Box::pin(self.step(path, StepKind::Names, async move {
-            self.with(|core| {
-                core.find(path).ok_or_else(|| not_found(path))?;
+            self.with(|state| {
+                state.find(path).ok_or_else(|| not_found(path))?;
                 let (dir, name) = split(path);
-                core.dir(dir)?.unlink(name);
+                state.dir(dir)?.unlink(name);
                 trace::record(format_args!("disk remove {path}"));
                 Ok(())
             })
@@ -195,14 +198,14 @@ impl Disk for Mount {
     fn sync_dir<'a>(&'a self, dir: &'a str) -> BoxFuture<'a, io::Result<()>> {
         let sync = self.sync(
             dir,
-            move |core| Ok(core.dir(dir)?.mark()),
-            move |core, mark, fails| {
-                let names = core.dirs.get_mut(dir).ok_or_else(|| not_found(dir))?;
+            move |state| Ok(state.dir(dir)?.mark()),
+            move |state, mark, fails| {
+                let names = state.dirs.get_mut(dir).ok_or_else(|| not_found(dir))?;
                 if fails {
-                    names.fail_sync(mark, &mut core.rng);
+                    names.fail_sync(mark, &mut state.rng);
                 } else {
                     names.sync(mark);
-                    core.forget_unnamed();
+                    state.drop_unreferenced();
                 }
                 Ok(())
             },
@@ -211,13 +214,13 @@ impl Disk for Mount {
     }
 }
 
-/// Lets go of the directory, if its process still lives.
-struct Locked(Mount);
+/// Releases the disk's lock when dropped, if its process is still alive.
+struct LockGuard(Mount);
 
-impl Drop for Locked {
+impl Drop for LockGuard {
     fn drop(&mut self) {
-        let _ = self.0.with(|core| {
-            core.locked = false;
+        let _ = self.0.with(|state| {
+            state.locked = false;
             Ok(())
         });
     }
@@ -231,7 +234,7 @@ struct OpenFile {
 
 impl OpenFile {
     fn with<T>(&self, op: impl FnOnce(&mut File) -> io::Result<T>) -> io::Result<T> {
-        self.mount.with(|core| op(core.file(self.id)?))
+        self.mount.with(|state| op(state.file(self.id)?))
     }
 }
 
@@ -251,14 +254,14 @@ impl DiskFile for OpenFile {
 
     fn read_at(&self, offset: u64, len: usize) -> BoxFuture<'_, io::Result<Bytes>> {
         Box::pin(async move {
-            let ms = self.mount.with(|core| Ok(core.draw_read()))?;
+            let ms = self.mount.with(|state| Ok(state.draw_read()))?;
             if ms > 0 {
                 tokio::time::sleep(Duration::from_millis(ms)).await;
             }
-            self.mount.with(|core| {
-                let file = core.file(self.id)?;
-                let (bytes, harmed) = (file.read(offset, len), file.harmed);
-                core.felt |= harmed;
+            self.mount.with(|state| {
+                let file = state.file(self.id)?;
+                let (bytes, damaged) = (file.read(offset, len), file.damaged);
+                state.fault_hit |= damaged;
                 match bytes {
                     Some(bytes) => Ok(bytes.into()),
                     None => Err(io_error(&format!("{} can't be read at {offset}", self.path))),
@@ -269,16 +272,16 @@ impl DiskFile for OpenFile {
 
     fn write_at(&self, offset: u64, data: Bytes) -> BoxFuture<'_, io::Result<()>> {
         Box::pin(self.mount.step(&self.path, StepKind::Content, async move {
-            self.mount.with(|core| {
-                let len = core.file(self.id)?.len();
-                core.reserve((offset + data.len() as u64).saturating_sub(len))?;
-                let place = if core.rng.chance(core.faults.misdirected) {
-                    core.rng.below(len.max(1))
+            self.mount.with(|state| {
+                let len = state.file(self.id)?.len();
+                state.reserve((offset + data.len() as u64).saturating_sub(len))?;
+                let actual_offset = if state.rng.chance(state.faults.misdirected) {
+                    state.rng.below(len.max(1))
                 } else {
                     offset
                 };
-                core.fault_stats.astray += u64::from(place != offset);
-                core.file(self.id)?.write(place, data);
+                state.fault_stats.astray += u64::from(actual_offset != offset);
+                state.file(self.id)?.write(actual_offset, data);
                 Ok(())
             })
         }))
@@ -287,15 +290,15 @@ impl DiskFile for OpenFile {
     fn sync(&self) -> BoxFuture<'_, io::Result<()>> {
         let sync = self.mount.sync(
             &self.path,
-            |core| Ok(core.file(self.id)?.mark()),
-            |core, mark, fails| {
-                let file = core
+            |state| Ok(state.file(self.id)?.mark()),
+            |state, mark, fails| {
+                let file = state
                     .files
                     .get_mut(&self.id)
                     .ok_or_else(|| not_found(&self.path))?;
-                core.synced_bytes += file.dirty_bytes(mark);
+                state.synced_bytes += file.dirty_bytes(mark);
                 if fails {
-                    file.fail_sync(mark, &mut core.rng);
+                    file.fail_sync(mark, &mut state.rng);
                 } else {
                     file.sync(mark);
                 }
@@ -307,11 +310,11 @@ impl DiskFile for OpenFile {
 
     fn allocate(&self, len: u64) -> BoxFuture<'_, io::Result<()>> {
         Box::pin(async move {
-            self.mount.with(|core| {
-                let now = core.file(self.id)?.len();
-                if now < len {
-                    core.reserve(len - now)?;
-                    core.file(self.id)?.set_len(len);
+            self.mount.with(|state| {
+                let current_len = state.file(self.id)?.len();
+                if current_len < len {
+                    state.reserve(len - current_len)?;
+                    state.file(self.id)?.set_len(len);
                 }
                 Ok(())
             })
@@ -328,10 +331,10 @@ impl DiskFile for OpenFile {
     }
 }
 
-fn dead() -> io::Error {
+fn dead_process_error() -> io::Error {
     io::Error::other("the process that mounted this simulated disk is dead")
 }
 
-fn io_error(what: &str) -> io::Error {
-    io::Error::other(format!("simulated I/O error: {what}"))
+fn io_error(path: &str) -> io::Error {
+    io::Error::other(format!("simulated I/O error: {path}"))
 }

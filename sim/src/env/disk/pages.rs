@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Bytes of a page.
+/// The page size in bytes.
 pub(super) const PAGE: u64 = 4096;
 const PAGE_LEN: usize = 4096;
 type Page = [u8; PAGE_LEN];
 
-/// Contents of a file. What was never written reads as zero.
+/// The contents of a file. Bytes that were never written read as zero.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Pages {
     len: u64,
@@ -28,18 +28,18 @@ impl Pages {
         while !rest.is_empty() {
             let start = within_page(at);
             let n = rest.len().min(PAGE_LEN - start);
-            let (now, later) = rest.split_at(n);
+            let (chunk, remainder) = rest.split_at(n);
             let page = self
                 .pages
                 .entry(at / PAGE)
                 .or_insert_with(|| Arc::new([0; PAGE_LEN]));
-            Arc::make_mut(page)[start..start + n].copy_from_slice(now);
+            Arc::make_mut(page)[start..start + n].copy_from_slice(chunk);
             at += n as u64;
-            rest = later;
+            rest = remainder;
         }
     }
 
-    /// Up to `len` bytes; fewer only at the end.
+    /// Reads `len` bytes, or fewer at the end of the file.
     pub(super) fn read(&self, offset: u64, len: usize) -> Vec<u8> {
         let len = usize::try_from(self.len.saturating_sub(offset))
             .unwrap_or(usize::MAX)
@@ -58,7 +58,7 @@ impl Pages {
         out
     }
 
-    /// Cuts or grows the file; what is cut reads as zero should it grow again.
+    /// Truncates or extends the file. Truncated bytes read as zero if it grows again.
     pub(super) fn set_len(&mut self, len: u64) {
         if len < self.len {
             self.pages.split_off(&len.div_ceil(PAGE));
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_cut_is_zero_when_the_file_grows_again() {
+    fn truncated_bytes_read_as_zero_after_the_file_grows() {
         let mut pages = Pages::default();
         pages.write(0, &[1; 9_000]);
         pages.set_len(4_100);

@@ -26,7 +26,7 @@ async fn contents(mount: &Mount, path: &str) -> io::Result<Vec<u8>> {
     Ok(file.read_at(0, len).await?.to_vec())
 }
 
-/// A file whose name is durable.
+/// Creates a file and makes its name durable.
 async fn create(mount: &Mount, path: &str) -> Arc<dyn DiskFile> {
     let file = mount.open(path, true).await.unwrap();
     mount.sync_dir(split(path).0).await.unwrap();
@@ -34,7 +34,7 @@ async fn create(mount: &Mount, path: &str) -> Arc<dyn DiskFile> {
 }
 
 #[test]
-fn what_was_synced_survives_and_the_rest_may_not() {
+fn synced_writes_survive_a_crash_and_unsynced_ones_may_not() {
     run(async {
         let disk = disk(1);
         let mount = disk.mount();
@@ -57,10 +57,13 @@ fn names_need_a_sync_of_their_directory() {
         mount.create_dir("d").await.unwrap();
         let file = mount.open("d/a", true).await.unwrap();
         file.write_and_sync(0, Bytes::from_static(b"x")).await.unwrap();
-        let twin = disk.0.lock().dirs.clone();
+        let dirs_before = disk.0.lock().dirs.clone();
         disk.crash(Loss::Everything);
         assert_eq!(disk.mount().list("d").await.unwrap(), Vec::<String>::new());
-        assert!(twin["d"].get("a").is_some(), "it was visible before");
+        assert!(
+            dirs_before["d"].get("a").is_some(),
+            "the file was visible before the crash"
+        );
 
         let mount = disk.mount();
         create(&mount, "d/a").await;
@@ -77,7 +80,7 @@ fn names_need_a_sync_of_their_directory() {
 }
 
 #[test]
-fn a_rename_is_one_step_under_every_loss() {
+fn a_rename_is_atomic_across_a_crash() {
     run(async {
         for seed in 0..200 {
             let disk = disk(seed);
@@ -107,7 +110,7 @@ fn a_rename_is_one_step_under_every_loss() {
 }
 
 #[test]
-fn after_a_failed_sync_the_bytes_are_seen_but_never_written() {
+fn after_a_failed_sync_writes_are_readable_but_may_never_become_durable() {
     run(async {
         let mut lost = 0;
         for seed in 0..100 {
@@ -124,13 +127,13 @@ fn after_a_failed_sync_the_bytes_are_seen_but_never_written() {
         }
         assert!(
             (20..80).contains(&lost),
-            "lost {lost} of 100 although a second sync said yes"
+            "lost {lost} of 100 although a second sync succeeded"
         );
     });
 }
 
 #[test]
-fn a_sync_beside_the_log_fails_and_none_of_the_log() {
+fn a_sync_failure_outside_the_log_spares_the_log() {
     run(async {
         let disk = disk(1);
         let mount = disk.mount();
@@ -153,7 +156,7 @@ fn a_sync_beside_the_log_fails_and_none_of_the_log() {
 }
 
 #[test]
-fn a_fault_counts_once_it_has_met_someone() {
+fn a_fault_is_counted_only_when_it_is_hit() {
     run(async {
         let disk = disk(1);
         let mount = disk.mount();
@@ -163,19 +166,19 @@ fn a_fault_counts_once_it_has_met_someone() {
         file.sync().await.unwrap_err();
         file.write_at(0, Bytes::from_static(b"0123456789")).await.unwrap();
         disk.change(|faults| (faults.capacity, faults.misdirected) = (Some(20), PerMillion::ALWAYS));
-        // It lands before its place, so that the file is no longer than it was.
+        // The write lands before its intended offset, so the file does not grow.
         file.write_at(10, Bytes::from_static(b"x")).await.unwrap();
         file.write_at(20, Bytes::from_static(b"x")).await.unwrap_err();
-        let met = FaultStats {
+        let expected = FaultStats {
             unsynced: vec!["a".into()],
             full: 1,
             astray: 1,
         };
-        assert_eq!(disk.fault_stats(), met);
+        assert_eq!(disk.fault_stats(), expected);
     });
 }
 
-/// A file as careful programs write it: under another name first.
+/// Replaces a file atomically: writes it under a temporary name, then renames it.
 async fn replace(mount: &Mount, path: &str) -> io::Result<()> {
     let (draft, (dir, _)) = (format!("{path}.new"), split(path));
     let file = mount.open(&draft, true).await?;
@@ -185,37 +188,37 @@ async fn replace(mount: &Mount, path: &str) -> io::Result<()> {
     mount.sync_dir(dir).await
 }
 
-/// Whether a trap keeps it from its end.
-async fn is_stopped(disk: &SimDisk, work: impl Future<Output = io::Result<()>>) -> bool {
+/// Whether a trap keeps `work` from completing.
+async fn is_trapped(disk: &SimDisk, work: impl Future<Output = io::Result<()>>) -> bool {
     let done = tokio::time::timeout(Duration::from_secs(1), work).await;
     assert_eq!(done.is_err(), disk.sprung().is_some());
     done.map(Result::unwrap).is_err()
 }
 
 #[test]
-fn a_process_can_end_at_every_step_with_a_file() {
+fn a_trap_can_trigger_at_every_step_of_a_file_replacement() {
     run(async {
-        let mut left = BTreeSet::new();
+        let mut outcomes = BTreeSet::new();
         for seed in 0..200 {
             let disk = disk(seed);
             let mount = disk.mount();
             mount.create_dir("archive").await.unwrap();
             disk.set_trap("log");
-            if is_stopped(&disk, replace(&mount, "archive/1")).await {
+            if is_trapped(&disk, replace(&mount, "archive/1")).await {
                 disk.crash(Loss::Nothing);
-                left.insert(disk.files());
-                // It springs once.
-                assert!(!is_stopped(&disk, replace(&disk.mount(), "archive/1")).await);
+                outcomes.insert(disk.files());
+                // A trap triggers only once.
+                assert!(!is_trapped(&disk, replace(&disk.mount(), "archive/1")).await);
             }
         }
         let file = |name: &str, len| vec![(format!("archive/{name}"), len)];
         let expected = [Vec::new(), file("1.new", 0), file("1.new", 1), file("1", 1)];
-        assert_eq!(left, BTreeSet::from(expected));
+        assert_eq!(outcomes, BTreeSet::from(expected));
     });
 }
 
 #[test]
-fn a_process_does_not_end_at_what_its_log_does_all_the_time() {
+fn a_trap_ignores_writes_and_syncs_of_log_files() {
     run(async {
         let disk = disk(1);
         let mount = disk.mount();
@@ -228,14 +231,14 @@ fn a_process_does_not_end_at_what_its_log_does_all_the_time() {
             }
             Ok(())
         };
-        assert!(!is_stopped(&disk, write).await);
+        assert!(!is_trapped(&disk, write).await);
         let name = async {
-            for _ in 0..=STEPS[2] {
+            for _ in 0..=MAX_TRAP_STEPS[2] {
                 mount.sync_dir("log").await?;
             }
             Ok(())
         };
-        assert!(is_stopped(&disk, name).await);
+        assert!(is_trapped(&disk, name).await);
     });
 }
 
@@ -254,7 +257,7 @@ fn a_dead_process_changes_nothing() {
         assert_eq!(
             next.lock().await.unwrap_err().kind(),
             io::ErrorKind::WouldBlock,
-            "a dead guard freed it"
+            "the guard of a dead process released the lock"
         );
         drop(held);
         assert!(next.lock().await.is_ok());
@@ -265,7 +268,7 @@ fn a_dead_process_changes_nothing() {
 }
 
 #[test]
-fn a_crash_in_the_middle_of_a_sync_promises_nothing() {
+fn a_sync_interrupted_by_a_crash_guarantees_nothing() {
     run(async {
         let disk = disk(3);
         disk.change(|faults| faults.sync_ms = 10..=10);
@@ -297,7 +300,7 @@ fn a_sync_covers_what_was_written_before_it_began() {
 }
 
 #[test]
-fn full_rotten_and_unreadable() {
+fn full_disk_bit_rot_and_unreadable_pages() {
     run(async {
         let disk = disk(1);
         disk.change(|faults| faults.capacity = Some(10_000));
@@ -323,7 +326,7 @@ fn full_rotten_and_unreadable() {
 }
 
 #[test]
-fn what_is_damaged_or_taken_away_is_felt_by_whoever_comes_upon_it() {
+fn accessing_a_damaged_or_deleted_file_counts_as_hitting_a_fault() {
     run(async {
         let disk = disk(1);
         let mount = disk.mount();
@@ -339,9 +342,9 @@ fn what_is_damaged_or_taken_away_is_felt_by_whoever_comes_upon_it() {
         assert!(disk.harm("d/rotten", Damage::Flip { at: 3, bit: 0 }));
         assert!(disk.harm("d/short", short) && disk.harm("d/gone", Damage::Lose));
         let again = disk.harm("d/short", short) || disk.harm("d/gone", Damage::Lose);
-        assert!(!again, "it is so already");
+        assert!(!again, "the same damage can't be applied twice");
         disk.crash(Loss::Everything);
-        for (name, shown) in [
+        for (name, expected) in [
             ("d/whole", Some(&b"0123456789"[..])),
             ("d/rotten", Some(b"0122456789")),
             ("d/short", Some(b"0123")),
@@ -350,10 +353,10 @@ fn what_is_damaged_or_taken_away_is_felt_by_whoever_comes_upon_it() {
             let mount = disk.mount();
             assert!(!disk.fault_was_hit());
             let content = contents(&mount, name).await.ok();
-            assert_eq!(content.as_deref(), shown, "{name}");
+            assert_eq!(content.as_deref(), expected, "{name}");
             assert_eq!(disk.fault_was_hit(), name != "d/whole", "{name}");
         }
-        // What is put in its place is like any other.
+        // A file that replaces a damaged one is not damaged.
         let mount = disk.mount();
         for name in ["d/rotten", "d/gone"] {
             let draft = mount.open("d/draft", true).await.unwrap();
@@ -367,7 +370,7 @@ fn what_is_damaged_or_taken_away_is_felt_by_whoever_comes_upon_it() {
 }
 
 #[test]
-fn a_lying_disk_loses_what_it_called_synced() {
+fn a_lying_disk_loses_synced_writes() {
     run(async {
         let disk = disk(1);
         let mount = disk.mount();
@@ -379,7 +382,8 @@ fn a_lying_disk_loses_what_it_called_synced() {
     });
 }
 
-/// What a file may be after a crash: each byte as in one of its states since the last sync, where past the end means zero.
+/// The allowed contents of a file after a crash: each byte has a value that it had at some time since the last sync. Bytes past the end
+/// count as zero.
 struct Model {
     live: Vec<u8>,
     earlier: Vec<Vec<u8>>,
@@ -407,17 +411,17 @@ impl Model {
         let len = found.len();
         assert!(
             states().any(|state| state.len() <= len) && states().any(|state| state.len() >= len),
-            "seed {seed}: it never was about {len} bytes long"
+            "seed {seed}: length {len} is outside the range of lengths since the last sync"
         );
         for (at, byte) in found.iter().enumerate() {
-            let was = states().any(|state| state.get(at).unwrap_or(&0) == byte);
-            assert!(was, "seed {seed}: byte {at} never was {byte}");
+            let allowed = states().any(|state| state.get(at).unwrap_or(&0) == byte);
+            assert!(allowed, "seed {seed}: byte {at} never had the value {byte}");
         }
     }
 }
 
 #[test]
-fn no_byte_is_ever_anything_but_synced_or_written_since() {
+fn after_a_crash_each_byte_has_its_synced_value_or_a_later_one() {
     run(async {
         let (mut crashes, mut changed) = (0, 0);
         for seed in 0..300 {

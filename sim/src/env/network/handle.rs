@@ -21,24 +21,24 @@ fn parse(addr: &str) -> io::Result<SocketAddr> {
         .map_err(|_| io::Error::new(io::ErrorKind::InvalidInput, format!("`{addr}` is not `ip:port`")))
 }
 
-/// The first of the ports that a listener on port 0 and a dialer may be given.
+/// The first ephemeral port, for outgoing connections and for listeners on port 0.
 const EPHEMERAL: u16 = 49_152;
 
 impl Network for NetHandle {
     fn dial<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<BoxStream>> {
         Box::pin(async move {
             let to = parse(addr)?;
-            let id = self.net.with(|core| {
-                if !core.alive(self.ip, self.boot) {
+            let id = self.net.with(|state| {
+                if !state.alive(self.ip, self.boot) {
                     return Err(io::Error::from(io::ErrorKind::NetworkDown));
                 }
-                let id = core.next_conn;
-                core.next_conn += 1;
-                // A port is told apart by its connection; no one here dials 16,384 at once.
+                let id = state.next_conn;
+                state.next_conn += 1;
+                // The port is derived from the connection id. No process has 16,384 connections open at once.
                 let port = EPHEMERAL + u16::try_from(id % 16_384).unwrap_or(0);
                 let dialer = End::new(SocketAddr::new(self.ip, port), self.boot);
                 let accepter = End::new(to, 0);
-                core.conns.insert(
+                state.conns.insert(
                     id,
                     Conn {
                         ends: [dialer, accepter],
@@ -46,7 +46,7 @@ impl Network for NetHandle {
                         lost: false,
                     },
                 );
-                core.send(id, ACCEPTER, PacketKind::Syn);
+                state.send(id, ACCEPTER, PacketKind::Syn);
                 Ok(id)
             })?;
             let stream = Dialing(Some(SimStream::new(self.net.clone(), id, DIALER))).await?;
@@ -64,11 +64,11 @@ impl Network for NetHandle {
                 ));
             }
             addr.set_ip(self.ip);
-            self.net.with(|core| {
-                if !core.alive(self.ip, self.boot) {
+            self.net.with(|state| {
+                if !state.alive(self.ip, self.boot) {
                     return Err(io::Error::from(io::ErrorKind::NetworkDown));
                 }
-                let machine = core.machines.entry(self.ip).or_default();
+                let machine = state.machines.entry(self.ip).or_default();
                 if addr.port() == 0 {
                     let free = (EPHEMERAL..).find(|port| !machine.listeners.contains_key(port));
                     addr.set_port(free.ok_or(io::ErrorKind::AddrInUse)?);
@@ -97,16 +97,19 @@ struct SimListener {
 impl Listener for SimListener {
     fn accept(&mut self) -> BoxFuture<'_, io::Result<(BoxStream, String)>> {
         Box::pin(std::future::poll_fn(|cx| {
-            self.net.with(|core| {
-                let alive = core.alive(self.addr.ip(), self.boot);
-                let machine = core.machines.get_mut(&self.addr.ip());
+            self.net.with(|state| {
+                let alive = state.alive(self.addr.ip(), self.boot);
+                let machine = state.machines.get_mut(&self.addr.ip());
                 let backlog = machine.and_then(|machine| machine.listeners.get_mut(&self.addr.port()));
                 let Some(backlog) = backlog.filter(|_| alive) else {
                     return std::task::Poll::Ready(Err(io::Error::from(io::ErrorKind::NotConnected)));
                 };
                 match backlog.arrived.pop_front() {
                     Some(id) => {
-                        let from = core.conns.get(&id).map(|conn| conn.ends[DIALER].addr.to_string());
+                        let from = state
+                            .conns
+                            .get(&id)
+                            .map(|conn| conn.ends[DIALER].addr.to_string());
                         let stream: BoxStream = Box::new(SimStream::new(self.net.clone(), id, ACCEPTER));
                         std::task::Poll::Ready(Ok((stream, from.unwrap_or_default())))
                     }
@@ -126,14 +129,14 @@ impl Listener for SimListener {
 
 impl Drop for SimListener {
     fn drop(&mut self) {
-        self.net.with(|core| {
-            if !core.alive(self.addr.ip(), self.boot) {
+        self.net.with(|state| {
+            if !state.alive(self.addr.ip(), self.boot) {
                 return;
             }
-            let machine = core.machines.get_mut(&self.addr.ip());
+            let machine = state.machines.get_mut(&self.addr.ip());
             let backlog = machine.and_then(|machine| machine.listeners.remove(&self.addr.port()));
             for id in backlog.map(|backlog| backlog.arrived).unwrap_or_default() {
-                core.close(id, ACCEPTER);
+                state.close(id, ACCEPTER);
             }
         });
     }

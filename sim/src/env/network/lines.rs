@@ -10,14 +10,14 @@ use crate::faults::LineProperty;
 use crate::support::rng::{PerMillion, Rng};
 
 const PACKET_BYTES: u64 = 1_448;
-/// What TCP waits for an acknowledgement, beyond the round trip.
+/// How long TCP waits for an acknowledgement, in addition to the round trip.
 const TIMEOUT_MS: u64 = 200;
 
 #[derive(Default)]
 pub(super) struct Lines {
     pub(super) nodes: BTreeSet<IpAddr>,
     pub(super) values: BTreeMap<(IpAddr, LineProperty), u64>,
-    /// Until which microsecond each connection occupies its sender's uplink.
+    /// The time in microseconds until which each connection occupies its sender's uplink.
     busy: BTreeMap<IpAddr, BTreeMap<ConnId, u64>>,
 }
 
@@ -48,7 +48,7 @@ impl Lines {
             let (busy, now) = (self.busy.entry(from).or_default(), now * 1_000);
             busy.retain(|_, until| *until > now);
             let start = busy.remove(&conn).unwrap_or(now);
-            // Data already under way keeps its arrival time, so this and later data make up for the overlap.
+            // Data already in flight keeps its arrival time, so this and later data are delayed to make up for the overlap.
             let mut end = start + micros;
             for until in busy.values_mut().filter(|until| **until > start) {
                 let overlap = micros.min(*until - start);
@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn delays_follow_from_the_numbers() {
+    fn delays_reflect_round_trip_bandwidth_and_loss() {
         let [a, b, client] = [1, 2, 3].map(|host| IpAddr::from([10, 0, 0, host]));
         let rng = &mut Rng::fork(1, "lines");
         let mut lines = Lines {
@@ -83,9 +83,13 @@ mod tests {
             ((a, b), 2),
             ((a, b), 1),
         ];
-        let delays = sent.map(|(way, conn)| lines.delay_ms(rng, way, conn, 250_000, 0));
+        let delays = sent.map(|(direction, conn)| lines.delay_ms(rng, direction, conn, 250_000, 0));
         assert_eq!(delays, [0, 150, 1_150, 2_150, 3_150]);
-        assert_eq!(lines.delay_ms(rng, (a, b), 3, 50, 0), 150, "a heartbeat passes");
+        assert_eq!(
+            lines.delay_ms(rng, (a, b), 3, 50, 0),
+            150,
+            "a heartbeat does not wait for bulk data"
+        );
         lines.values.insert((a, LineProperty::PacketLoss), 10_000);
         let late = (0..10_000)
             .filter(|_| lines.delay_ms(rng, (b, a), 1, 50, 0) >= 650)

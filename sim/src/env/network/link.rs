@@ -4,25 +4,25 @@ use std::ops::RangeInclusive;
 
 use crate::support::rng::{PerMillion, Rng};
 
-/// First pause before a lost segment is sent again, as TCP does on a local network, doubled at each loss.
+/// The initial retransmission timeout, as in TCP on a local network. It doubles with each loss.
 const RETRANSMIT_MS: u64 = 200;
-/// The pause stops growing here. TCP goes on to two minutes; a node's own deadlines end it sooner.
+/// The maximum retransmission timeout. TCP backs off to two minutes, but a node's own deadlines expire before that.
 const RETRANSMIT_MAX_MS: u64 = 5_000;
 
-/// How good a link is.
+/// The latency and fault rates of a link.
 #[derive(Clone, Debug)]
 pub struct Quality {
-    /// One way, in milliseconds; at least 1.
+    /// The one-way latency in milliseconds; at least 1.
     pub latency_ms: RangeInclusive<u64>,
-    /// How often a segment takes `spike_ms` longer.
+    /// The probability that a segment is delayed by `spike_ms`.
     pub spike: PerMillion,
-    /// How much longer.
+    /// The additional latency of a spike in milliseconds.
     pub spike_ms: RangeInclusive<u64>,
-    /// How often a segment is lost. TCP hides it: it comes later, and all behind it with it.
+    /// The probability that a segment is lost. TCP retransmits it, which delays it and all later segments.
     pub loss: PerMillion,
-    /// How often the connection is reset instead, in the middle of what was being sent.
+    /// The probability that the connection is reset partway through a segment.
     pub reset: PerMillion,
-    /// How often a segment arrives in two pieces, so that a reader sees half a frame.
+    /// The probability that a segment arrives in two pieces, so that the reader sees a partial frame.
     pub split: PerMillion,
 }
 
@@ -40,42 +40,42 @@ impl Default for Quality {
     }
 }
 
-/// A link as it is now.
+/// The current state of a link.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Link {
     pub(super) quality: Quality,
-    /// Nothing goes through.
+    /// Whether the link blocks all packets.
     pub(super) cut: bool,
 }
 
 impl Link {
-    /// How long the next segment takes.
+    /// Draws the latency of the next segment.
     pub(super) fn draw_ms(&self, rng: &mut Rng) -> u64 {
         let quality = &self.quality;
         let mut ms = rng.within(quality.latency_ms.clone()).max(1);
         if rng.chance(quality.spike) {
             ms += rng.within(quality.spike_ms.clone());
         }
-        let mut pause = RETRANSMIT_MS;
+        let mut timeout = RETRANSMIT_MS;
         while rng.chance(quality.loss) {
-            ms += pause;
-            pause = (pause * 2).min(RETRANSMIT_MAX_MS);
+            ms += timeout;
+            timeout = (timeout * 2).min(RETRANSMIT_MAX_MS);
         }
         ms
     }
 }
 
-/// When a segment first sent at `since` is next sent again, at or after `now`.
+/// Returns the first retransmission time at or after `now` of a segment first sent at `since`.
 pub(super) fn retransmit_ms(since: u64, now: u64) -> u64 {
-    let (mut at, mut pause) = (since, RETRANSMIT_MS);
+    let (mut at, mut timeout) = (since, RETRANSMIT_MS);
     while at < now {
-        at += pause;
-        pause = (pause * 2).min(RETRANSMIT_MAX_MS);
+        at += timeout;
+        timeout = (timeout * 2).min(RETRANSMIT_MAX_MS);
     }
     at
 }
 
-/// A link quality that a seed draws: mostly good, sometimes slow, lossy or breaking.
+/// Draws a random link quality: usually good, sometimes slow, lossy or prone to resets.
 pub fn draw_quality(rng: &mut Rng) -> Quality {
     let mut quality = Quality {
         latency_ms: 1..=*rng.pick(&[1, 2, 5, 20]),

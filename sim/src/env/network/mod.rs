@@ -33,18 +33,18 @@ use crate::faults::LineProperty;
 use crate::support::rng::Rng;
 use crate::support::trace;
 
-/// Bytes that may be under way in one direction of a connection before the writer waits for the reader.
+/// The number of unread bytes in one direction of a connection at which the writer blocks.
 const WINDOW: usize = 256 << 10;
-/// A machine that is down is asked again after this long.
+/// The retransmission interval for packets to a machine without power.
 const RETRY_MS: u64 = 1_000;
 
-/// The network and all that is under way in it.
+/// The simulated network, including all packets in flight.
 #[derive(Clone)]
 pub struct SimNet(Arc<Mutex<NetState>>);
 
 type ConnId = u64;
 
-/// The two ends of a connection: who dialed, and who accepted.
+/// Indices into `Conn::ends`: the end that dialled and the end that accepted.
 const DIALER: usize = 0;
 const ACCEPTER: usize = 1;
 
@@ -58,14 +58,14 @@ struct NetState {
     undiallable: BTreeSet<IpAddr>,
     conns: BTreeMap<ConnId, Conn>,
     next_conn: ConnId,
-    /// By when they are due, then by when they were sent.
+    /// Packets in flight, ordered by arrival time and then by the order of sending.
     queue: BTreeMap<(u64, u64), Packet>,
-    /// How often links were cut and healed.
-    cuts: u64,
-    /// Sent into a cut link: when, and what. In order.
+    /// Incremented by every cut and every heal.
+    cuts_version: u64,
+    /// Packets held at each cut link, in order, with the time at which they were sent.
     held: BTreeMap<(IpAddr, IpAddr), Vec<(u64, Packet)>>,
     next_packet: u64,
-    /// To be woken when the core is no longer borrowed.
+    /// Wakers to call after the lock on this state is released.
     wake: Vec<Waker>,
     segments: u64,
     bytes: u64,
@@ -76,11 +76,11 @@ struct NetState {
 
 #[derive(Default)]
 struct HostState {
-    /// Which process runs there; those before it are dead.
+    /// The generation of the current process. Lower generations are dead.
     boots: u64,
-    /// False while it has no power: it answers nothing, not even no.
+    /// False while the machine has no power. It then sends nothing, not even resets.
     powered: bool,
-    /// Whether that process speaks the next version of the peers' protocol.
+    /// Whether the current process speaks the next version of the peer protocol.
     newer: bool,
     listeners: BTreeMap<u16, Backlog>,
 }
@@ -93,7 +93,7 @@ struct Backlog {
 
 struct Conn {
     ends: [End; 2],
-    /// Something on the way has forgotten it: nothing arrives any more, and neither end is told.
+    /// Whether a middlebox has dropped the connection: nothing arrives any more, and neither end is notified.
     lost: bool,
     established: bool,
 }
@@ -107,23 +107,23 @@ impl Conn {
 
 struct End {
     addr: SocketAddr,
-    /// The same in words: each segment is told of.
+    /// `addr` as text, cached because every segment is traced.
     name: Box<str>,
-    /// The process that owns it.
+    /// The generation of the process that owns this end.
     boot: u64,
     inbox: VecDeque<Bytes>,
-    /// The other side will send no more.
-    finished: bool,
+    /// Whether the peer's FIN has arrived.
+    fin_received: bool,
     broken: Option<io::ErrorKind>,
-    /// This side has said it will send no more.
-    shut: bool,
-    /// The process has dropped it, or died.
-    gone: bool,
-    /// What it may still send before the other side has read.
+    /// Whether this end has sent its FIN.
+    fin_sent: bool,
+    /// Whether the process has dropped this end or died.
+    closed: bool,
+    /// The remaining send window in bytes.
     credit: usize,
-    /// What this side has read and not yet told the other.
-    owed: usize,
-    /// Nothing may arrive here before what was sent earlier.
+    /// Bytes that this end has read but not yet credited to the peer's window.
+    uncredited: usize,
+    /// The arrival time of the last packet queued for this end. Later packets must not overtake it.
     last_due: u64,
     reader: Option<Waker>,
     writer: Option<Waker>,
@@ -136,12 +136,12 @@ impl End {
             name: addr.to_string().into(),
             boot,
             inbox: VecDeque::new(),
-            finished: false,
+            fin_received: false,
             broken: None,
-            shut: false,
-            gone: false,
+            fin_sent: false,
+            closed: false,
             credit: WINDOW,
-            owed: 0,
+            uncredited: 0,
             last_due: 0,
             reader: None,
             writer: None,
@@ -153,7 +153,7 @@ impl End {
 struct Packet {
     conn: ConnId,
     to: usize,
-    what: PacketKind,
+    kind: PacketKind,
 }
 
 enum PacketKind {
@@ -162,12 +162,12 @@ enum PacketKind {
     Data(Bytes),
     Fin,
     Reset(io::ErrorKind),
-    /// The other side has read so much.
+    /// A window update: the peer has read this many bytes.
     Credit(usize),
 }
 
 impl SimNet {
-    /// An empty network, whose delays this stream decides.
+    /// Creates an empty network that draws its delays and faults from `rng`.
     pub fn new(rng: Rng) -> Self {
         SimNet(Arc::new(Mutex::new(NetState {
             now: 0,
@@ -179,7 +179,7 @@ impl SimNet {
             conns: BTreeMap::new(),
             next_conn: 0,
             queue: BTreeMap::new(),
-            cuts: 0,
+            cuts_version: 0,
             held: BTreeMap::new(),
             next_packet: 0,
             wake: Vec::new(),
@@ -190,12 +190,12 @@ impl SimNet {
         })))
     }
 
-    /// Borrows the core, and wakes whom it wants woken afterwards.
+    /// Runs `op` on the locked state, then calls the wakers that it queued.
     fn with<T>(&self, op: impl FnOnce(&mut NetState) -> T) -> T {
         let (result, wake) = {
-            let mut core = self.0.lock();
-            let result = op(&mut core);
-            (result, std::mem::take(&mut core.wake))
+            let mut state = self.0.lock();
+            let result = op(&mut state);
+            (result, std::mem::take(&mut state.wake))
         };
         for waker in wake {
             waker.wake();
@@ -205,8 +205,8 @@ impl SimNet {
 
     /// Returns the handle for a new process on this machine and invalidates earlier ones. For `newer` see [`version_skew`].
     pub fn attach(&self, ip: IpAddr, newer: bool) -> NetHandle {
-        self.with(|core| {
-            let machine = core.machines.entry(ip).or_default();
+        self.with(|state| {
+            let machine = state.machines.entry(ip).or_default();
             machine.boots += 1;
             (machine.powered, machine.newer) = (true, newer);
             NetHandle {
@@ -217,66 +217,66 @@ impl SimNet {
         })
     }
 
-    /// Ends the process on a machine. With `power_cut` the machine goes silent, and its peers learn of it only
-    /// when they hear nothing, or when it is back and knows nothing of their connections; else its kernel
-    /// resets them.
+    /// Kills the process on a machine. Normally its kernel resets its connections. With `power_cut` the machine goes silent instead,
+    /// and peers notice only through a timeout, or through a reset once the machine is back.
     pub fn crash(&self, ip: IpAddr, power_cut: bool) {
-        self.with(|core| core.crash(ip, power_cut));
+        self.with(|state| state.crash(ip, power_cut));
     }
 
     /// Delivers everything due by `now`.
     pub fn advance(&self, now: u64) {
-        self.with(|core| {
-            core.now = now;
-            while let Some(entry) = core.queue.first_entry() {
+        self.with(|state| {
+            state.now = now;
+            while let Some(entry) = state.queue.first_entry() {
                 if entry.key().0 > now {
                     break;
                 }
                 let packet = entry.remove();
-                core.deliver(packet);
+                state.deliver(packet);
             }
         });
     }
 
-    /// Lets nothing through from one machine to another, in this direction. What is under way still arrives.
+    /// Cuts the link from `from` to `to`, in that direction only. Packets already in flight still arrive.
     pub fn cut(&self, from: IpAddr, to: IpAddr) {
-        self.with(|core| {
-            core.cuts += 1;
-            core.link(from, to).cut = true;
+        self.with(|state| {
+            state.cuts_version += 1;
+            state.link(from, to).cut = true;
         });
     }
 
-    /// How often links were cut and healed: while it stays the same, so does [`SimNet::cuts`].
+    /// A counter of cuts and heals. While it is unchanged, so is [`SimNet::cuts`].
     pub fn cuts_version(&self) -> u64 {
-        self.0.lock().cuts
+        self.0.lock().cuts_version
     }
 
-    /// The ways, from one machine to another, that nothing gets through.
+    /// Returns the cut links as `(from, to)` pairs.
     pub fn cuts(&self) -> BTreeSet<(IpAddr, IpAddr)> {
-        let core = self.0.lock();
-        let cut = core.links.iter().filter(|(_, link)| link.cut);
-        cut.map(|(way, _)| *way).collect()
+        let state = self.0.lock();
+        let cut = state.links.iter().filter(|(_, link)| link.cut);
+        cut.map(|(direction, _)| *direction).collect()
     }
 
-    /// Heals the cut ways from one machine to another that it is asked about; what waited is sent again when TCP would.
+    /// Heals the links for which `heals(from, to)` is true. Held packets are sent at their next TCP retransmission time.
     pub fn heal(&self, heals: impl Fn(IpAddr, IpAddr) -> bool) {
-        self.with(|core| {
-            core.cuts += 1;
-            for ((from, to), link) in &mut core.links {
+        self.with(|state| {
+            state.cuts_version += 1;
+            for ((from, to), link) in &mut state.links {
                 link.cut &= !heals(*from, *to);
             }
-            let now = core.now;
-            let healed = core.held.extract_if(.., |(from, to), _| heals(*from, *to));
+            let now = state.now;
+            let healed = state.held.extract_if(.., |(from, to), _| heals(*from, *to));
             let healed: Vec<_> = healed.collect();
             for (_, waiting) in healed {
                 for (since, packet) in waiting {
-                    core.send_at(link::retransmit_ms(since, now), packet);
+                    state.send_at(link::retransmit_ms(since, now), packet);
                 }
             }
         });
     }
 
-    /// Sets the machines that can't be dialled. What waited for the others is sent again when TCP would.
+    /// Sets the machines that can't be dialled. Packets held for machines that become diallable are sent at their next TCP
+    /// retransmission time.
     pub(crate) fn set_undiallable(&self, machines: BTreeSet<IpAddr>) {
         let before = std::mem::replace(&mut self.0.lock().undiallable, machines);
         if !before.is_empty() {
@@ -298,53 +298,53 @@ impl SimNet {
 
     /// Resets every link to the default quality.
     pub fn restore_quality(&self) {
-        self.with(|core| {
-            core.lines = Lines::default();
-            for link in core.links.values_mut() {
+        self.with(|state| {
+            state.lines = Lines::default();
+            for link in state.links.values_mut() {
                 link.quality = Quality::default();
             }
         });
     }
 
-    /// Changes the quality of the way from one machine to another, in this direction.
+    /// Sets the quality of the link from `from` to `to`, in that direction only.
     pub fn set_quality(&self, from: IpAddr, to: IpAddr, quality: Quality) {
-        self.with(|core| core.link(from, to).quality = quality);
+        self.with(|state| state.link(from, to).quality = quality);
     }
 
     /// Resets every connection between two machines.
     pub fn reset(&self, a: IpAddr, b: IpAddr) {
-        self.with(|core| {
-            let between = core.conns.iter().filter(|(_, conn)| conn.is_between(a, b));
+        self.with(|state| {
+            let between = state.conns.iter().filter(|(_, conn)| conn.is_between(a, b));
             let ids: Vec<ConnId> = between.map(|(id, _)| *id).collect();
             for id in ids {
-                core.break_both(id);
+                state.reset_both_ends(id);
             }
         });
     }
 
-    /// Something between two machines forgets their connections, as a firewall does that was restarted: what is sent on them from here on
-    /// vanishes, and neither end is told.
+    /// Silently drops all connections between two machines, as a restarted firewall would. Data sent on them from now on is discarded,
+    /// and neither end is notified.
     pub fn lose(&self, a: IpAddr, b: IpAddr) {
-        self.with(|core| {
-            let between = core.conns.values_mut().filter(|conn| conn.is_between(a, b));
+        self.with(|state| {
+            let between = state.conns.values_mut().filter(|conn| conn.is_between(a, b));
             between.for_each(|conn| conn.lost = true);
         });
     }
 
-    /// Looks for a text in all segments of connections to this port from now on.
+    /// Starts counting the segments that contain `text` on connections to `port`.
     pub fn watch(&self, port: u16, text: &'static str) {
         self.0.lock().watched = Some((port, text));
     }
 
-    /// How many segments had that text.
+    /// Returns the number of segments that matched [`SimNet::watch`].
     pub fn sightings(&self) -> u64 {
         self.0.lock().sightings
     }
 
-    /// Segments delivered so far, and the bytes in them.
+    /// Returns the number of segments delivered so far and their total size in bytes.
     pub fn work(&self) -> (u64, u64) {
-        let core = self.0.lock();
-        (core.segments, core.bytes)
+        let state = self.0.lock();
+        (state.segments, state.bytes)
     }
 }
 
@@ -359,7 +359,7 @@ impl NetState {
             .is_some_and(|machine| machine.powered && machine.boots == boot)
     }
 
-    /// Whether one of its two ends is of a newer build.
+    /// Whether either end of the connection runs a newer build.
     fn is_newer(&self, conn: ConnId) -> bool {
         let mut ends = self.conns.get(&conn).into_iter().flat_map(|conn| &conn.ends);
         ends.any(|end| {
@@ -369,76 +369,78 @@ impl NetState {
         })
     }
 
-    /// Sends something to one end of a connection, from the other.
-    fn send(&mut self, conn: ConnId, to: usize, what: PacketKind) {
-        self.send_at(self.now, Packet { conn, to, what });
+    /// Sends a packet to the end `to` of a connection from the other end.
+    fn send(&mut self, conn: ConnId, to: usize, kind: PacketKind) {
+        self.send_at(self.now, Packet { conn, to, kind });
     }
 
-    /// As [`NetState::send`], leaving at a later time.
-    fn send_at(&mut self, leaves: u64, packet: Packet) {
+    /// Like [`NetState::send`], but the packet is sent at `send_ms`.
+    fn send_at(&mut self, send_ms: u64, packet: Packet) {
         let Packet { conn: id, to, .. } = packet;
         let Some(conn) = self.conns.get(&id).filter(|conn| !conn.lost) else {
             return;
         };
-        let way = (conn.ends[1 - to].addr.ip(), conn.ends[to].addr.ip());
-        let link = self.links.entry(way).or_default();
-        if link.cut || (to == ACCEPTER && self.undiallable.contains(&way.1)) {
-            self.held.entry(way).or_default().push((leaves, packet));
+        let direction = (conn.ends[1 - to].addr.ip(), conn.ends[to].addr.ip());
+        let link = self.links.entry(direction).or_default();
+        if link.cut || (to == ACCEPTER && self.undiallable.contains(&direction.1)) {
+            self.held.entry(direction).or_default().push((send_ms, packet));
             return;
         }
-        let is_data = matches!(packet.what, PacketKind::Data(_));
+        let is_data = matches!(packet.kind, PacketKind::Data(_));
         let breaks = is_data && self.rng.chance(link.quality.reset);
         let due = if breaks {
             self.now + 1
         } else {
-            let bytes = match &packet.what {
+            let bytes = match &packet.kind {
                 PacketKind::Data(bytes) => bytes.len() as u64,
                 _ => 0,
             };
-            leaves + link.draw_ms(&mut self.rng) + self.lines.delay_ms(&mut self.rng, way, id, bytes, leaves)
+            send_ms
+                + link.draw_ms(&mut self.rng)
+                + self.lines.delay_ms(&mut self.rng, direction, id, bytes, send_ms)
         };
         let split = link.quality.split;
-        match packet.what {
-            // Part of it arrives, then both ends learn that the connection is gone.
+        match packet.kind {
+            // Part of the data arrives, then both ends see a reset.
             PacketKind::Data(bytes) if breaks => {
                 let part = bytes.slice(..self.rng.index(bytes.len()));
                 if !part.is_empty() {
-                    self.put(due, id, to, PacketKind::Data(part));
+                    self.enqueue(due, id, to, PacketKind::Data(part));
                 }
-                self.break_both(id);
+                self.reset_both_ends(id);
             }
             PacketKind::Data(bytes) if bytes.len() > 1 && self.rng.chance(split) => {
                 let at = 1 + self.rng.index(bytes.len() - 1);
-                self.put(due, id, to, PacketKind::Data(bytes.slice(..at)));
+                self.enqueue(due, id, to, PacketKind::Data(bytes.slice(..at)));
                 let later = self.rng.within(0..=3);
-                self.put(due + later, id, to, PacketKind::Data(bytes.slice(at..)));
+                self.enqueue(due + later, id, to, PacketKind::Data(bytes.slice(at..)));
             }
-            what => self.put(due, id, to, what),
+            kind => self.enqueue(due, id, to, kind),
         }
     }
 
-    fn break_both(&mut self, conn: ConnId) {
+    fn reset_both_ends(&mut self, conn: ConnId) {
         for to in [DIALER, ACCEPTER] {
             let due = self.now + self.rng.within(1..=4);
-            self.put(due, conn, to, PacketKind::Reset(io::ErrorKind::ConnectionReset));
+            self.enqueue(due, conn, to, PacketKind::Reset(io::ErrorKind::ConnectionReset));
         }
     }
 
-    /// Queues something, behind all that goes to the same end.
-    fn put(&mut self, due: u64, conn: ConnId, to: usize, what: PacketKind) {
-        let Some(between) = self.conns.get_mut(&conn) else {
+    /// Queues a packet behind all earlier packets to the same end.
+    fn enqueue(&mut self, due: u64, conn: ConnId, to: usize, kind: PacketKind) {
+        let Some(connection) = self.conns.get_mut(&conn) else {
             return;
         };
-        let end = &mut between.ends[to];
+        let end = &mut connection.ends[to];
         let due = due.max(end.last_due);
         end.last_due = due;
         self.queue
-            .insert((due, self.next_packet), Packet { conn, to, what });
+            .insert((due, self.next_packet), Packet { conn, to, kind });
         self.next_packet += 1;
     }
 
     fn deliver(&mut self, packet: Packet) {
-        let Packet { conn: id, to, what } = packet;
+        let Packet { conn: id, to, kind } = packet;
         let Some(conn) = self.conns.get_mut(&id) else {
             return;
         };
@@ -448,13 +450,13 @@ impl NetState {
             .get(&addr.ip())
             .is_some_and(|machine| machine.powered);
         if !powered {
-            // Nobody is there to say no. The sender tries again, and its own deadlines decide.
-            if !matches!(what, PacketKind::Reset(_) | PacketKind::Credit(_)) {
-                self.put(self.now + RETRY_MS, id, to, what);
+            // A machine without power can't send a reset. The sender retransmits until its own deadline expires.
+            if !matches!(kind, PacketKind::Reset(_) | PacketKind::Credit(_)) {
+                self.enqueue(self.now + RETRY_MS, id, to, kind);
             }
             return;
         }
-        if let PacketKind::Syn = what {
+        if let PacketKind::Syn = kind {
             return self.accept_syn(id, addr);
         }
         let alive = self
@@ -462,15 +464,15 @@ impl NetState {
             .get(&addr.ip())
             .is_some_and(|machine| machine.boots == boot);
         let end = &mut conn.ends[to];
-        if end.gone || !alive {
-            end.gone = true;
-            if !matches!(what, PacketKind::Reset(_) | PacketKind::Credit(_)) {
+        if end.closed || !alive {
+            end.closed = true;
+            if !matches!(kind, PacketKind::Reset(_) | PacketKind::Credit(_)) {
                 self.send(id, 1 - to, PacketKind::Reset(io::ErrorKind::ConnectionReset));
             }
-            self.forget(id);
+            self.remove_if_closed(id);
             return;
         }
-        match what {
+        match kind {
             PacketKind::Syn => {}
             PacketKind::SynAck => {
                 conn.established = true;
@@ -498,14 +500,14 @@ impl NetState {
                 }
             }
             PacketKind::Fin => {
-                end.finished = true;
+                end.fin_received = true;
                 self.wake.extend(end.reader.take());
             }
-            PacketKind::Reset(kind) => {
-                trace::record(format_args!("net {} > {} {kind}", conn.ends[1 - to].addr, addr));
+            PacketKind::Reset(error) => {
+                trace::record(format_args!("net {} > {} {error}", conn.ends[1 - to].addr, addr));
                 let end = &mut conn.ends[to];
-                end.broken.get_or_insert(kind);
-                // What had arrived and was not read is gone as well, as TCP has it.
+                end.broken.get_or_insert(error);
+                // As in TCP, a reset also discards unread data.
                 end.inbox.clear();
                 self.wake.extend(end.reader.take());
                 self.wake.extend(end.writer.take());
@@ -530,14 +532,14 @@ impl NetState {
             return;
         };
         match listener {
-            Some((backlog, boot)) if !conn.ends[DIALER].gone => {
+            Some((backlog, boot)) if !conn.ends[DIALER].closed => {
                 conn.ends[ACCEPTER].boot = boot;
                 backlog.arrived.push_back(id);
                 self.wake.extend(backlog.waker.take());
                 self.send(id, DIALER, PacketKind::SynAck);
             }
             _ => {
-                conn.ends[ACCEPTER].gone = true;
+                conn.ends[ACCEPTER].closed = true;
                 self.send(id, DIALER, PacketKind::Reset(io::ErrorKind::ConnectionRefused));
             }
         }
@@ -554,8 +556,8 @@ impl NetState {
         for (id, conn) in &mut self.conns {
             for side in [DIALER, ACCEPTER] {
                 let end = &mut conn.ends[side];
-                if end.addr.ip() == ip && !end.gone {
-                    end.gone = true;
+                if end.addr.ip() == ip && !end.closed {
+                    end.closed = true;
                     end.reader = None;
                     end.writer = None;
                     orphans.push((*id, 1 - side));
@@ -566,43 +568,43 @@ impl NetState {
             if !power_cut {
                 self.send(conn, to, PacketKind::Reset(io::ErrorKind::ConnectionReset));
             }
-            self.forget(conn);
+            self.remove_if_closed(conn);
         }
     }
 
-    /// Forgets a connection that neither side has any more.
-    fn forget(&mut self, id: ConnId) {
+    /// Removes a connection if both of its ends are closed.
+    fn remove_if_closed(&mut self, id: ConnId) {
         if self
             .conns
             .get(&id)
-            .is_some_and(|conn| conn.ends.iter().all(|end| end.gone))
+            .is_some_and(|conn| conn.ends.iter().all(|end| end.closed))
         {
             self.conns.remove(&id);
         }
     }
 
-    /// The process has dropped its end.
+    /// Closes an end that its process has dropped.
     fn close(&mut self, id: ConnId, side: usize) {
         let Some(conn) = self.conns.get_mut(&id) else {
             return;
         };
         let end = &mut conn.ends[side];
-        if end.gone {
+        if end.closed {
             return;
         }
-        end.gone = true;
-        let (ip, boot, unread, shut) = (end.addr.ip(), end.boot, !end.inbox.is_empty(), end.shut);
+        end.closed = true;
+        let (ip, boot, unread, fin_sent) = (end.addr.ip(), end.boot, !end.inbox.is_empty(), end.fin_sent);
         if self.alive(ip, boot) {
-            let what = if unread {
+            let kind = if unread {
                 PacketKind::Reset(io::ErrorKind::ConnectionReset)
-            } else if shut {
-                return self.forget(id);
+            } else if fin_sent {
+                return self.remove_if_closed(id);
             } else {
                 PacketKind::Fin
             };
-            self.send(id, 1 - side, what);
+            self.send(id, 1 - side, kind);
         }
-        self.forget(id);
+        self.remove_if_closed(id);
     }
 }
 

@@ -9,10 +9,10 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::{ConnId, End, NetState, PacketKind, SimNet, WINDOW, version_skew};
 
-/// A segment is at most so long: larger writes are cut, as a kernel would.
-const SEGMENT: usize = 64 << 10;
+/// The maximum segment size. Larger writes are split, as a kernel would split them.
+const MAX_SEGMENT: usize = 64 << 10;
 
-/// One end of an established connection. Dropping it closes it.
+/// One end of an established connection. Dropping it closes that end.
 pub(super) struct SimStream {
     net: SimNet,
     conn: ConnId,
@@ -24,16 +24,16 @@ impl SimStream {
         SimStream { net, conn, side }
     }
 
-    /// Works on this end, if the process that holds it still lives.
+    /// Runs `op` on this end, or fails if the process that owns it is dead.
     fn poll<T>(
         &self,
         op: impl FnOnce(&mut NetState, ConnId, usize) -> Poll<io::Result<T>>,
     ) -> Poll<io::Result<T>> {
-        self.net.with(|core| {
-            let owner = core.conns.get(&self.conn).map(|conn| &conn.ends[self.side]);
+        self.net.with(|state| {
+            let owner = state.conns.get(&self.conn).map(|conn| &conn.ends[self.side]);
             match owner {
-                Some(end) if !end.gone && core.alive(end.addr.ip(), end.boot) => {
-                    op(core, self.conn, self.side)
+                Some(end) if !end.closed && state.alive(end.addr.ip(), end.boot) => {
+                    op(state, self.conn, self.side)
                 }
                 _ => Poll::Ready(Err(io::ErrorKind::ConnectionReset.into())),
             }
@@ -41,15 +41,15 @@ impl SimStream {
     }
 }
 
-fn end(core: &mut NetState, conn: ConnId, side: usize) -> io::Result<&mut End> {
-    let conn = core.conns.get_mut(&conn).ok_or(io::ErrorKind::ConnectionReset)?;
+fn end(state: &mut NetState, conn: ConnId, side: usize) -> io::Result<&mut End> {
+    let conn = state.conns.get_mut(&conn).ok_or(io::ErrorKind::ConnectionReset)?;
     Ok(&mut conn.ends[side])
 }
 
 impl AsyncRead for SimStream {
     fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        self.poll(|core, conn, side| {
-            let this = end(core, conn, side)?;
+        self.poll(|state, conn, side| {
+            let this = end(state, conn, side)?;
             if let Some(kind) = this.broken {
                 return Poll::Ready(Err(kind.into()));
             }
@@ -57,7 +57,7 @@ impl AsyncRead for SimStream {
                 return Poll::Ready(Ok(()));
             }
             let Some(bytes) = this.inbox.front_mut() else {
-                if this.finished {
+                if this.fin_received {
                     return Poll::Ready(Ok(()));
                 }
                 this.reader = Some(cx.waker().clone());
@@ -69,10 +69,10 @@ impl AsyncRead for SimStream {
             if bytes.is_empty() {
                 this.inbox.pop_front();
             }
-            this.owed += n;
-            if this.owed >= WINDOW / 4 {
-                let n = std::mem::take(&mut this.owed);
-                core.send(conn, 1 - side, PacketKind::Credit(n));
+            this.uncredited += n;
+            if this.uncredited >= WINDOW / 4 {
+                let n = std::mem::take(&mut this.uncredited);
+                state.send(conn, 1 - side, PacketKind::Credit(n));
             }
             Poll::Ready(Ok(()))
         })
@@ -89,16 +89,16 @@ impl AsyncWrite for SimStream {
         cx: &mut Context<'_>,
         pieces: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        self.poll(|core, conn, side| {
-            let this = end(core, conn, side)?;
+        self.poll(|state, conn, side| {
+            let this = end(state, conn, side)?;
             if let Some(kind) = this.broken {
                 return Poll::Ready(Err(kind.into()));
             }
-            if this.shut {
+            if this.fin_sent {
                 return Poll::Ready(Err(io::ErrorKind::BrokenPipe.into()));
             }
             let length = pieces.iter().map(|piece| piece.len()).sum::<usize>();
-            let n = length.min(SEGMENT).min(this.credit);
+            let n = length.min(MAX_SEGMENT).min(this.credit);
             if n == 0 && length > 0 {
                 this.writer = Some(cx.waker().clone());
                 return Poll::Pending;
@@ -109,16 +109,16 @@ impl AsyncWrite for SimStream {
                 for piece in pieces {
                     data.put_slice(&piece[..piece.len().min(n - data.len())]);
                 }
-                if core.is_newer(conn) {
+                if state.is_newer(conn) {
                     version_skew::raise(&mut data);
                 }
-                core.send(conn, 1 - side, PacketKind::Data(data.freeze()));
+                state.send(conn, 1 - side, PacketKind::Data(data.freeze()));
             }
             Poll::Ready(Ok(n))
         })
     }
 
-    /// What is written at once leaves at once, as with a kernel.
+    /// A vectored write is sent as one segment, as by a kernel.
     fn is_write_vectored(&self) -> bool {
         true
     }
@@ -128,11 +128,11 @@ impl AsyncWrite for SimStream {
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.poll(|core, conn, side| {
-            let this = end(core, conn, side)?;
-            if !this.shut && this.broken.is_none() {
-                this.shut = true;
-                core.send(conn, 1 - side, PacketKind::Fin);
+        self.poll(|state, conn, side| {
+            let this = end(state, conn, side)?;
+            if !this.fin_sent && this.broken.is_none() {
+                this.fin_sent = true;
+                state.send(conn, 1 - side, PacketKind::Fin);
             }
             Poll::Ready(Ok(()))
         })
@@ -141,11 +141,11 @@ impl AsyncWrite for SimStream {
 
 impl Drop for SimStream {
     fn drop(&mut self) {
-        self.net.with(|core| core.close(self.conn, self.side));
+        self.net.with(|state| state.close(self.conn, self.side));
     }
 }
 
-/// A connection that is being made. Dropping it gives up.
+/// A connection attempt. Dropping it cancels the attempt.
 pub(super) struct Dialing(pub(super) Option<SimStream>);
 
 impl Future for Dialing {
@@ -155,12 +155,12 @@ impl Future for Dialing {
         let Some(stream) = &self.0 else {
             return Poll::Ready(Err(io::Error::other("a connection was awaited twice")));
         };
-        ready!(stream.poll(|core, conn, side| {
-            let Some(state) = core.conns.get_mut(&conn) else {
+        ready!(stream.poll(|state, conn, side| {
+            let Some(connection) = state.conns.get_mut(&conn) else {
                 return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into()));
             };
-            let established = state.established;
-            let this = &mut state.ends[side];
+            let established = connection.established;
+            let this = &mut connection.ends[side];
             if let Some(kind) = this.broken {
                 return Poll::Ready(Err(kind.into()));
             }

@@ -29,7 +29,7 @@ fn run<T>(seed: u64, test: impl AsyncFnOnce(SimNet) -> T) -> T {
     })
 }
 
-/// A connection from machine 1 to machine 2.
+/// Opens a connection from machine 1 to machine 2.
 async fn connect(net: &SimNet) -> (BoxStream, BoxStream) {
     let (a, b) = (net.attach(ip(1), false), net.attach(ip(2), false));
     let mut listener = b.listen("10.0.0.2:80").await.unwrap();
@@ -37,7 +37,7 @@ async fn connect(net: &SimNet) -> (BoxStream, BoxStream) {
     (dialed.unwrap(), accepted.unwrap().0)
 }
 
-fn noise(n: usize) -> Vec<u8> {
+fn random_bytes(n: usize) -> Vec<u8> {
     let mut bytes = vec![0; n];
     Rng::new(9).fill(&mut bytes);
     bytes
@@ -56,7 +56,7 @@ fn bytes_arrive_once_and_in_order_over_a_bad_link() {
                 ..Quality::default()
             };
             net.set_quality(ip(1), ip(2), bad);
-            let sent = noise(700_000);
+            let sent = random_bytes(700_000);
             let expected = sent.clone();
             let writer = tokio::spawn(async move {
                 for chunk in sent.chunks(7_001) {
@@ -83,7 +83,7 @@ fn a_cut_stalls_and_a_heal_resumes_the_same_connection() {
         timeout(Duration::from_secs(10), b.read_exact(&mut buf))
             .await
             .unwrap_err();
-        // The other way still works.
+        // The opposite direction still works.
         b.write_all(b"two").await.unwrap();
         timeout(Duration::from_secs(1), a.read_exact(&mut buf))
             .await
@@ -119,7 +119,7 @@ fn a_lost_connection_is_silent_both_ways_and_a_new_one_is_not() {
 }
 
 #[test]
-fn refused_where_nobody_listens_and_silent_where_nobody_is() {
+fn a_dial_is_refused_without_a_listener_and_hangs_without_power() {
     run(1, async |net| {
         let (a, _b) = (net.attach(ip(1), false), net.attach(ip(2), false));
         let refused = timeout(Duration::from_secs(1), a.dial("10.0.0.2:80"))
@@ -130,7 +130,7 @@ fn refused_where_nobody_listens_and_silent_where_nobody_is() {
         timeout(Duration::from_secs(60), a.dial("10.0.0.2:80"))
             .await
             .err()
-            .expect("nobody is there to refuse");
+            .expect("a machine without power sends no refusal");
         let b = net.attach(ip(2), false);
         let mut listener = b.listen("0.0.0.0:80").await.unwrap();
         let (dialed, _) = tokio::join!(a.dial("10.0.0.2:80"), listener.accept());
@@ -142,7 +142,7 @@ fn refused_where_nobody_listens_and_silent_where_nobody_is() {
 }
 
 #[test]
-fn a_killed_process_resets_and_a_silent_one_is_found_out_later() {
+fn a_kill_resets_connections_and_a_power_cut_leaves_them_half_open() {
     run(1, async |net| {
         let (mut a, b) = connect(&net).await;
         net.crash(ip(2), false);
@@ -172,7 +172,7 @@ fn a_killed_process_resets_and_a_silent_one_is_found_out_later() {
 fn a_writer_waits_for_a_reader() {
     run(1, async |net| {
         let (mut a, mut b) = connect(&net).await;
-        let all = noise(WINDOW + 1);
+        let all = random_bytes(WINDOW + 1);
         timeout(Duration::from_secs(10), a.write_all(&all))
             .await
             .unwrap_err();
@@ -188,7 +188,7 @@ fn a_writer_waits_for_a_reader() {
 
 #[test]
 fn a_reset_may_leave_half_a_frame() {
-    let mut halves = 0;
+    let mut partial_reads = 0;
     for seed in 0..50 {
         run(seed, async |net| {
             let (mut a, mut b) = connect(&net).await;
@@ -197,12 +197,12 @@ fn a_reset_may_leave_half_a_frame() {
                 ..Quality::default()
             };
             net.set_quality(ip(1), ip(2), breaking);
-            a.write_all(&noise(1_000)).await.unwrap();
+            a.write_all(&random_bytes(1_000)).await.unwrap();
             let mut buf = [0; 2_000];
             match b.read(&mut buf).await {
                 Ok(n) => {
                     assert!(n < 1_000);
-                    halves += 1;
+                    partial_reads += 1;
                     b.read(&mut buf).await.unwrap_err();
                 }
                 Err(e) => assert_eq!(e.kind(), io::ErrorKind::ConnectionReset),
@@ -210,11 +210,11 @@ fn a_reset_may_leave_half_a_frame() {
             a.read_u8().await.unwrap_err();
         });
     }
-    assert!(halves > 10, "{halves} of 50");
+    assert!(partial_reads > 10, "{partial_reads} of 50");
 }
 
 #[test]
-fn dropping_an_end_ends_the_other() {
+fn dropping_one_end_closes_the_connection() {
     run(1, async |net| {
         let (a, mut b) = connect(&net).await;
         drop(a);

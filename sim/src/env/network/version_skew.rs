@@ -3,14 +3,14 @@
 //! Only one version exists, so the network rewrites the version in the dialer's hello if either end is marked as newer. Each side
 //! then refuses the other as incompatible. All other traffic, including HTTP, is unchanged.
 
-/// Length and checksum of a frame, before its body.
-const HEAD: usize = 8;
-/// How a hello begins; the oldest and the newest version follow, two bytes each.
+/// The size of a frame header: the body's length and checksum.
+const HEADER_LEN: usize = 8;
+/// The prefix of a hello. The oldest and the newest supported version follow, two bytes each.
 const MAGIC: &[u8] = b"GSPEER";
 
-/// Raises the versions of a hello by one, if these bytes begin with one. It leaves in one piece.
+/// If `bytes` starts with a hello frame, increments both of its versions. A hello is always sent in a single write.
 pub(super) fn raise(bytes: &mut [u8]) {
-    let Some((head, rest)) = bytes.split_first_chunk_mut::<HEAD>() else {
+    let Some((head, rest)) = bytes.split_first_chunk_mut::<HEADER_LEN>() else {
         return;
     };
     let [a, b, c, d, checksum @ ..] = head;
@@ -35,7 +35,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hello_is_raised_and_all_else_passes() {
+    fn only_the_versions_in_a_hello_are_changed() {
         let raised = |mut bytes: Vec<u8>| {
             raise(&mut bytes);
             bytes

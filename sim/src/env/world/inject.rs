@@ -18,28 +18,28 @@ use crate::faults::{
 use crate::support::rng::PerMillion;
 use crate::support::trace::{self, Origin};
 
-/// On how many other disks, of those that nothing else is wrong with, a file must be whole to be damaged on one. One of these
-/// nodes may leave the cluster, and then gives nobody anything any more.
-const WHOLE_ELSEWHERE: usize = 2;
+/// An archive file is damaged only if this many other undamaged disks hold an intact copy. One copy is not enough, because its node may
+/// leave the cluster.
+const MIN_INTACT_COPIES: usize = 2;
 
-/// How often it is one that the node's newest snapshot names, if there are any.
-const LASTING: PerMillion = PerMillion::percent(75);
+/// The probability of choosing an archive file that the node's newest snapshot references, if there is one.
+const PREFER_REFERENCED: PerMillion = PerMillion::percent(75);
 
-/// How often a write of a misdirecting disk goes astray.
+/// The probability that a write is misdirected under [`Fault::Misdirect`].
 const MISDIRECTED: PerMillion = PerMillion(2_000);
 
 impl World {
-    /// Whether it would change nothing, so that it is not worth telling.
-    fn is_idle(&mut self, fault: &Fault) -> bool {
+    /// Whether the fault would have no effect and so need not be recorded. For [`Fault::NewerBuild`] this also sets the host's build.
+    fn is_no_op(&mut self, fault: &Fault) -> bool {
         let node = fault.nodes().first().copied().unwrap_or_default();
-        let runs = self.node(node).is_some_and(|host| host.is_running());
+        let running = self.node(node).is_some_and(|host| host.is_running());
         let disk = self
             .node(node)
             .map(|host| host.disk().faults())
             .unwrap_or_default();
         match fault {
-            Fault::Start(_) => runs || self.node(node).is_none(),
-            Fault::Crash { .. } | Fault::Pause(..) | Fault::Restart(_) => !runs,
+            Fault::Start(_) => running || self.node(node).is_none(),
+            Fault::Crash { .. } | Fault::Pause(..) | Fault::Restart(_) => !running,
             Fault::SlowNode(_, false) => !self.slow.contains(&node),
             Fault::FullDisk(_, false) => disk.capacity.is_none(),
             Fault::SlowDisk(_, false) => disk.slow_sync == PerMillion::NEVER && disk.hangs_ms == 0,
@@ -61,19 +61,19 @@ impl World {
             && let Some(host) = self.node(*node)
             && !host.is_running()
         {
-            // Its process is gone already, and what that had not synced still in the machine's memory.
+            // The process is already dead, but its unsynced writes are still in the page cache.
             host.disk().crash(*loss);
             self.record(format!("n{node} loses power while no process is running"));
             return Ok(());
         }
-        if self.is_idle(fault) {
+        if self.is_no_op(fault) {
             return Ok(());
         }
         self.record(fault.to_string());
         timeline::note(EventKind::Fault(fault.clone()));
         if let Fault::Crash { node, .. } | Fault::EmptyDisk(node) | Fault::WrongDisk(node, _) = fault {
-            // It does not come back before it is started.
-            self.ending.remove(node);
+            // Cancel a pending restart: the node stays down until it is started explicitly.
+            self.shutting_down.remove(node);
         }
         match fault {
             Fault::Start(node) | Fault::Join(node) => {
@@ -81,7 +81,7 @@ impl World {
                     host.start()?;
                 }
             }
-            Fault::NewerBuild(node, _) => self.replace(*node)?,
+            Fault::NewerBuild(node, _) => self.replace_process(*node)?,
             other => self.apply(other),
         }
         trace::enter(now, Origin::World);
@@ -101,8 +101,10 @@ impl World {
                 }
             }
             Fault::Ring => {
-                let many = self.nodes.len();
-                self.cut_unless(fault, |a, b| (b + 1) % many == a || (a + 1) % many == b);
+                let node_count = self.nodes.len();
+                self.cut_unless(fault, |a, b| {
+                    (b + 1) % node_count == a || (a + 1) % node_count == b
+                });
             }
             Fault::Shatter => {
                 let ips = self.ips(|_| true);
@@ -115,8 +117,8 @@ impl World {
                 let Some(bridge) = self.nodes.iter().position(|host| host.id() == *node) else {
                     return;
                 };
-                let half = (self.nodes.len() - 1) / 2;
-                let half = |i: usize| i - usize::from(i > bridge) < half;
+                let half_len = (self.nodes.len() - 1) / 2;
+                let half = |i: usize| i - usize::from(i > bridge) < half_len;
                 self.cut_unless(fault, |a, b| a == bridge || b == bridge || half(a) == half(b));
             }
             Fault::Heal => {
@@ -132,7 +134,7 @@ impl World {
             Fault::UndiallableLeader(ms) => {
                 if let Some(cut) = (self.leader)().map(Fault::Undiallable) {
                     let now = self.time.now_ms();
-                    self.later.extend([
+                    self.scheduled.extend([
                         (now, cut.clone()),
                         ((now + ms).min(self.quiet_from_ms), cut.ends()),
                     ]);
@@ -146,20 +148,20 @@ impl World {
             Fault::ShortenFile(node, file) => self.lose_file(*node, *file, |at| Damage::Cut { at }),
             Fault::Reset(a, b) => self.net.reset(ip(*a), ip(*b)),
             Fault::Lose(a, b) => self.net.lose(ip(*a), ip(*b)),
-            Fault::Link(from, to, way) => self.net.set_quality(ip(*from), ip(*to), quality(*way)),
+            Fault::Link(from, to, kind) => self.net.set_quality(ip(*from), ip(*to), quality(*kind)),
             Fault::BlinkLeader(ms) => self.blink_leader(*ms),
             Fault::HangLeader(ms) => self.hang_leader(*ms),
             Fault::StallFollowers(ms) => self.stall_followers(*ms),
             Fault::RestartFollower(ms) => self.restart_follower(*ms),
             Fault::StrandLeader(ms) => self.strand_leader(*ms),
             Fault::CornerLeader(ms) => self.corner_leader(*ms),
-            Fault::CrashAtChange => self.cut_changes += 1,
+            Fault::CrashAtChange => self.pending_change_crashes += 1,
             Fault::Crash { node, silent, loss } => self.on(*node, |host| host.crash(*silent, *loss)),
             Fault::Pause(node, ms) => self.on(*node, |host| host.pause(*ms)),
             Fault::Restart(node) => {
-                let until = self.time.now_ms() + super::ENDS_WITHIN_MS;
+                let until = self.time.now_ms() + super::SHUTDOWN_TIMEOUT_MS;
                 self.on(*node, |host| host.ask_to_end());
-                self.ending.entry(*node).or_insert(until);
+                self.shutting_down.entry(*node).or_insert(until);
             }
             Fault::SlowNode(node, true) => {
                 self.slow.insert(*node);
@@ -209,14 +211,14 @@ impl World {
                     });
                 }
             }
-            // Processes begin where they are struck; the other orders of admins are for a client to carry out.
+            // `inject` starts processes itself, and a client carries out the other admin operations.
             _ => {}
         }
     }
 
     /// Kills a process and damages its newest file of a kind. `how` is given a random position within the content.
     fn lose_file(&mut self, node: u64, kind: FileKind, how: fn(u64) -> Damage) {
-        self.ending.remove(&node);
+        self.shutting_down.remove(&node);
         let Some(host) = self.node(node) else { return };
         host.crash(false, Some(Loss::Nothing));
         let (disk, dir) = (host.disk().clone(), kind.dir());
@@ -227,7 +229,7 @@ impl World {
         let path = format!("{dir}/{name}");
         let content = DiskView::read(&disk, &path, 0, usize::MAX);
         let last = content.iter().rposition(|byte| *byte != 0).unwrap_or(0);
-        let damage = how(self.restart.within(0..=last as u64));
+        let damage = how(self.fault_rng.within(0..=last as u64));
         disk.harm(&path, damage);
         self.lost_files.insert(node);
         self.record(format!("damaged {path}: {damage}"));
@@ -252,82 +254,87 @@ impl World {
         if followers.is_empty() {
             return;
         }
-        let one = *self.restart.pick(&followers);
-        self.record(format!("the leader is n{leader}; n{one} will be shut down"));
+        let follower = *self.fault_rng.pick(&followers);
+        self.record(format!("the leader is n{leader}; n{follower} will be shut down"));
         let paused = self
             .nodes
             .iter_mut()
-            .filter(|host| ![leader, one].contains(&host.id()));
+            .filter(|host| ![leader, follower].contains(&host.id()));
         paused.for_each(|host| host.pause(ms));
-        let asked = (self.time.now_ms() + STALLED_MS).min(self.quiet_from_ms);
-        self.later.push((asked, Fault::Restart(one)));
+        let shutdown_ms = (self.time.now_ms() + STALLED_MS).min(self.quiet_from_ms);
+        self.scheduled.push((shutdown_ms, Fault::Restart(follower)));
     }
 
-    /// See [`Fault::StrandLeader`]. Nothing of it is left when the faults are over.
+    /// See [`Fault::StrandLeader`]. All effects end by the end of the fault phase.
     fn strand_leader(&mut self, ms: u64) {
         let Some(leader) = (self.leader)() else { return };
         self.record(format!("the leader is n{leader}"));
         let (now, quiet) = (self.time.now_ms(), self.quiet_from_ms);
-        let deaf = (now + ms).min(quiet);
+        let inbound_heal_ms = (now + ms).min(quiet);
         let others = self.nodes.iter().map(Host::id).filter(|id| *id != leader);
-        self.later.extend(others.flat_map(|other| {
+        self.scheduled.extend(others.flat_map(|other| {
             [
                 (now, Fault::OneWay(other, leader)),
-                ((now + STRAND_MS).min(deaf), Fault::OneWay(leader, other)),
-                (deaf, Fault::OneWay(other, leader).ends()),
                 (
-                    (deaf + STRAND_HEALS_MS).min(quiet),
+                    (now + STRAND_MS).min(inbound_heal_ms),
+                    Fault::OneWay(leader, other),
+                ),
+                (inbound_heal_ms, Fault::OneWay(other, leader).ends()),
+                (
+                    (inbound_heal_ms + STRAND_HEALS_MS).min(quiet),
                     Fault::OneWay(leader, other).ends(),
                 ),
             ]
         }));
     }
 
-    /// See [`Fault::CornerLeader`]. Nothing of it is left when the faults are over.
+    /// See [`Fault::CornerLeader`]. All effects end by the end of the fault phase.
     fn corner_leader(&mut self, ms: u64) {
         let Some(leader) = (self.leader)() else { return };
         let running = self.nodes.iter().filter(|host| host.is_running());
         let running: Vec<u64> = running.map(Host::id).collect();
         let majority = running.len() / 2 + 1;
         let others: Vec<u64> = running.into_iter().filter(|id| *id != leader).collect();
-        let (missed, rest) = others.split_at(others.len().saturating_sub(majority));
-        let [beyond @ .., friend] = rest else { return };
-        if beyond.len() < 2 {
+        let (isolated, rest) = others.split_at(others.len().saturating_sub(majority));
+        let [unreachable @ .., reachable] = rest else {
+            return;
+        };
+        if unreachable.len() < 2 {
             return;
         }
-        self.record(format!("the leader is n{leader}; it still reaches n{friend}"));
+        self.record(format!("the leader is n{leader}; it still reaches n{reachable}"));
         let now = self.time.now_ms();
-        let well = (now + ms).min(self.quiet_from_ms);
-        let from_leader = beyond.iter().map(|other| (leader, *other));
-        let from_missed = missed
+        let end_ms = (now + ms).min(self.quiet_from_ms);
+        let from_leader = unreachable.iter().map(|other| (leader, *other));
+        let from_isolated = isolated
             .iter()
-            .flat_map(|gone| (self.nodes.iter().map(Host::id)).map(|other| (*gone, other)));
-        let cuts = from_leader.chain(from_missed.filter(|(a, b)| a != b));
-        self.later.extend(cuts.flat_map(|(a, b)| {
+            .flat_map(|node| (self.nodes.iter().map(Host::id)).map(|other| (*node, other)));
+        let cuts = from_leader.chain(from_isolated.filter(|(a, b)| a != b));
+        self.scheduled.extend(cuts.flat_map(|(a, b)| {
             let cut = Fault::Cut(a, b);
-            [(now, cut.clone()), (well, cut.ends())]
+            [(now, cut.clone()), (end_ms, cut.ends())]
         }));
     }
 
-    /// See [`Fault::HangLeader`]. Nothing of it is left when the faults are over.
+    /// See [`Fault::HangLeader`]. All effects end by the end of the fault phase.
     fn hang_leader(&mut self, ms: u64) {
         let Some(leader) = (self.leader)() else { return };
         self.record(format!("the leader is n{leader}"));
         let (now, quiet) = (self.time.now_ms(), self.quiet_from_ms);
-        let well = (now + ms).min(quiet);
-        self.on_disk(leader, |faults| faults.hangs_ms = well.saturating_sub(now));
+        let end_ms = (now + ms).min(quiet);
+        self.on_disk(leader, |faults| faults.hangs_ms = end_ms.saturating_sub(now));
         let others = self.nodes.iter().map(Host::id).filter(|id| *id != leader);
-        let healed = (now + HANG_CUT_MS).min(well);
-        self.later.extend(others.flat_map(|other| {
+        let healed = (now + HANG_CUT_MS).min(end_ms);
+        self.scheduled.extend(others.flat_map(|other| {
             [
                 (now, Fault::Cut(leader, other)),
                 (healed, Fault::Cut(leader, other).ends()),
             ]
         }));
-        self.later.push((well, Fault::SlowDisk(leader, false)));
+        self.scheduled.push((end_ms, Fault::SlowDisk(leader, false)));
     }
 
-    /// See [`Fault::BlinkLeader`]. Nothing of it is left when the faults are over.
+    /// See [`Fault::BlinkLeader`]. All effects end by the end of the fault phase.
     fn blink_leader(&mut self, down_ms: u64) {
         let Some(leader) = (self.leader)() else { return };
         self.record(format!("the leader is n{leader}"));
@@ -336,33 +343,34 @@ impl World {
         });
         let down = (self.time.now_ms() + BLINK_MS).min(self.quiet_from_ms.saturating_sub(1));
         let up = (down + down_ms).min(self.quiet_from_ms);
-        // All of it, or what a torn batch leaves.
-        let loss = match self.restart.below(2) {
+        // Either all unsynced writes are lost, or the batch is torn.
+        let loss = match self.fault_rng.below(2) {
             0 => Loss::Everything,
             _ => Loss::Some,
         };
-        self.later.extend([
-            // A process that ends takes its port with it, which refuses from then on: that is noticed at once.
+        self.scheduled.extend([
+            // Cut the power, because peers notice a killed process immediately: its port refuses connections.
             (down, Fault::power_cut(leader, loss)),
             (up, Fault::SlowDisk(leader, false)),
             (up, Fault::Start(leader)),
         ]);
     }
 
-    /// The finished files of a node's archive that others can give it again, with what is in them. One that is damaged already
-    /// is not among them.
+    /// Returns the names and contents of a node's finished archive files that it could fetch again from other nodes. Files that are
+    /// already damaged are excluded.
     fn damageable(&self, node: u64) -> Vec<(String, Bytes)> {
         const DIR: &str = "archive";
         let Some(host) = self.nodes.iter().find(|host| host.id() == node) else {
             return Vec::new();
         };
         let others = || {
-            let sound = |host: &&Host| host.id() != node && !self.unsound.contains(&host.id());
-            self.nodes.iter().filter(sound)
+            let is_healthy_peer =
+                |host: &&Host| host.id() != node && !self.damaged_nodes.contains(&host.id());
+            self.nodes.iter().filter(is_healthy_peer)
         };
-        let is_elsewhere = |path: &str, content: &Bytes| {
-            let have = others().filter(|other| other.disk().settled(path).as_ref() == Some(content));
-            have.count() >= WHOLE_ELSEWHERE
+        let has_intact_copies = |path: &str, content: &Bytes| {
+            let holders = others().filter(|other| other.disk().settled(path).as_ref() == Some(content));
+            holders.count() >= MIN_INTACT_COPIES
         };
         let finished = |name: &String| !name.ends_with(".draft");
         let names = DiskView::list(host.disk(), DIR).into_iter().filter(finished);
@@ -370,56 +378,56 @@ impl World {
             .filter_map(|name| {
                 let path = format!("{DIR}/{name}");
                 let content = host.disk().settled(&path).filter(|content| !content.is_empty())?;
-                is_elsewhere(&path, &content).then_some((name, content))
+                has_intact_copies(&path, &content).then_some((name, content))
             })
             .collect()
     }
 
-    /// Damages one of them; one that is damaged elsewhere as well, if there is any.
+    /// Damages one of the [`World::damageable`] files, preferring one that was also damaged on another node.
     fn damage_archive(&mut self, node: u64) {
         let files = self.damageable(node);
-        let named = match self.nodes.iter().find(|host| host.id() == node) {
+        let referenced_names = match self.nodes.iter().find(|host| host.id() == node) {
             Some(host) => retention::of_newest_snapshot(host.disk()),
             None => return,
         };
-        // Others are written anew by a process that is started anew: these it needs.
-        let lasting: Vec<_> = files
+        // A restarted process needs the files that its snapshot references; it rewrites the others.
+        let referenced: Vec<_> = files
             .iter()
-            .filter(|(name, _)| named.contains(name))
+            .filter(|(name, _)| referenced_names.contains(name))
             .cloned()
             .collect();
-        let rng = &mut self.archives;
-        let lasts = rng.chance(LASTING) && !lasting.is_empty();
+        let rng = &mut self.archive_rng;
+        let use_referenced = rng.chance(PREFER_REFERENCED) && !referenced.is_empty();
         let is_corrupted = |name: &str| {
             self.corruptions
                 .iter()
                 .any(|other| other.node != node && other.name == name)
         };
-        let also: Vec<_> = files
+        let damaged_elsewhere: Vec<_> = files
             .iter()
             .filter(|(name, _)| is_corrupted(name))
             .cloned()
             .collect();
-        let choice = if !also.is_empty() {
-            &also
-        } else if lasts {
-            &lasting
+        let choice = if !damaged_elsewhere.is_empty() {
+            &damaged_elsewhere
+        } else if use_referenced {
+            &referenced
         } else {
             &files
         };
         let (name, content) = rng.pick(choice).clone();
         let at = rng.below(content.len() as u64);
         let bit = u8::try_from(rng.below(8)).unwrap_or(0);
-        let harm = *rng.pick(&[Damage::Flip { at, bit }, Damage::Cut { at }, Damage::Lose]);
+        let damage = *rng.pick(&[Damage::Flip { at, bit }, Damage::Cut { at }, Damage::Lose]);
         let path = format!("archive/{name}");
-        self.record(format!("damaged {path}: {harm}"));
+        self.record(format!("damaged {path}: {damage}"));
         self.on(node, |host| {
-            host.disk().harm(&path, harm);
+            host.disk().harm(&path, damage);
         });
         self.corruptions.push(Corruption { node, name, content });
     }
 
-    /// Cuts all pairs of nodes, by their places, but these.
+    /// Cuts the links between all pairs of nodes, except pairs for whose indices `stays` is true.
     fn cut_unless(&mut self, fault: &Fault, stays: impl Fn(usize, usize) -> bool) {
         let ips = self.ips(|_| true);
         let pairs = (0..ips.len()).flat_map(|a| (0..a).map(move |b| (a, b)));
@@ -437,26 +445,26 @@ impl World {
         self.on(node, |host| host.disk().change(change));
     }
 
-    /// Damages a byte of a file that matters.
+    /// Damages a random byte of a non-empty file in one of the node's subdirectories.
     fn damage(&mut self, node: u64, how: impl FnOnce(&SimDisk, &str, u64)) {
-        let draw = self.restart.next();
+        let draw = self.fault_rng.next();
         self.on(node, |host| {
             let files = host.disk().files();
-            let of_note: Vec<_> = files
+            let candidates: Vec<_> = files
                 .iter()
                 .filter(|(path, len)| path.contains('/') && *len > 0)
                 .collect();
-            if of_note.is_empty() {
+            if candidates.is_empty() {
                 return;
             }
-            let mut segments = of_note.iter().filter(|(path, _)| path.ends_with(".wal"));
-            // What a node writes most is what is damaged most: half of the time it is the log's newest segment.
+            let mut segments = candidates.iter().filter(|(path, _)| path.ends_with(".wal"));
+            // Half of the time, pick the newest log segment, since a node writes to it most.
             let pick = usize::try_from(draw >> 32).unwrap_or(0);
             let (path, len) = match segments.next_back().filter(|_| pick % 2 == 0) {
                 Some(newest) => *newest,
-                None => of_note[pick / 2 % of_note.len()],
+                None => candidates[pick / 2 % candidates.len()],
             };
-            // Damage to what was never written would say nothing.
+            // Skip the trailing zeros: damage to bytes that were never written would test nothing.
             let bytes = DiskView::read(host.disk(), path, 0, usize::try_from(*len).unwrap_or(usize::MAX));
             let written = bytes
                 .iter()
@@ -467,9 +475,9 @@ impl World {
     }
 }
 
-fn quality(way: LinkKind) -> Quality {
+fn quality(kind: LinkKind) -> Quality {
     let good = Quality::default();
-    match way {
+    match kind {
         LinkKind::Good => good,
         LinkKind::Slow => Quality {
             latency_ms: 50..=300,

@@ -19,25 +19,25 @@ use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace::{self, Origin};
 use crate::support::watchdog;
 
-/// How long a process that is asked to end may take before it is killed, in milliseconds.
-const ENDS_WITHIN_MS: u64 = 10_000;
+/// How long a graceful shutdown may take before the process is killed, in milliseconds.
+const SHUTDOWN_TIMEOUT_MS: u64 = 10_000;
 
-/// What was cut short where a process was made to end that was changing the voters.
+/// The entry in [`World::cut_short`] for a leader that crashed during a membership change.
 pub const AMID_CHANGE: &str = "a change of voters";
 
-/// The number of the clients' machine, out of the way of nodes.
+/// The id of the clients' machine, well above all node ids.
 pub const CLIENTS: u64 = 200;
 
-/// From one machine to another.
+/// One direction of a link: `(from, to)`.
 type Direction = (IpAddr, IpAddr);
 
-/// A cluster, its clients and what happens to them.
+/// A cluster, its clients and the faults injected into them.
 pub struct World {
     /// Nodes that run only every ten milliseconds.
     slow: BTreeSet<u64>,
     time: Time,
     net: SimNet,
-    /// The cuts that last, and what each cuts: one can end while others stay.
+    /// The active partition faults and the links that each one cuts, so that one can end while others remain.
     cuts: Vec<(Fault, BTreeSet<Direction>)>,
     nodes: Vec<Host>,
     clients: Option<Host>,
@@ -45,76 +45,76 @@ pub struct World {
     quiet_from_ms: u64,
     leader: Rc<dyn Fn() -> Option<u64>>,
     leader_of_change: Rc<dyn Fn() -> Option<u64>>,
-    /// How many more changes of voters are to lose their leader.
-    cut_changes: u32,
-    restart: Rng,
-    /// What follows from what has struck, and when; not in order.
-    later: Vec<(u64, Fault)>,
-    /// Nodes that were asked to end, and until when they may take.
-    ending: BTreeMap<u64, u64>,
-    ended: u64,
-    /// What processes were made to end amid; see [`World::cut_short`].
+    /// The number of upcoming membership changes during which the leader will crash.
+    pending_change_crashes: u32,
+    fault_rng: Rng,
+    /// Follow-up steps of injected faults and their times, unordered.
+    scheduled: Vec<(u64, Fault)>,
+    /// Nodes that are shutting down, and their deadlines.
+    shutting_down: BTreeMap<u64, u64>,
+    clean_shutdowns: u64,
+    /// See [`World::cut_short`].
     cut_short: Vec<Box<str>>,
     new_key: Rc<dyn Fn(u64)>,
     story: Vec<(u64, String)>,
     stops: Vec<Stop>,
-    /// Decides which files of archives are damaged, and how.
-    archives: Rng,
-    /// Nodes that are beyond repair, or may come to be.
-    unsound: BTreeSet<u64>,
+    /// Decides which archive files are damaged, and how.
+    archive_rng: Rng,
+    /// Nodes whose disks the plan damages beyond repair, now or later.
+    damaged_nodes: BTreeSet<u64>,
     corruptions: Vec<Corruption>,
-    /// Nodes of which a file was deleted or shortened.
+    /// Nodes on which a file was deleted or truncated.
     lost_files: BTreeSet<u64>,
 }
 
 /// An archive file that was intact and was corrupted by an injected fault.
 #[derive(Clone, Debug)]
 pub struct Corruption {
-    /// On whose disk.
+    /// The node whose disk holds the file.
     pub node: u64,
-    /// Its name in the archive.
+    /// The file's name in the archive directory.
     pub name: String,
-    /// What was in it.
+    /// The file's contents before the corruption.
     pub content: Bytes,
 }
 
-/// A process that stopped by itself.
+/// A process that exited on its own.
 #[derive(Clone, Debug)]
 pub struct Stop {
-    /// When.
+    /// The virtual time of the exit in milliseconds.
     pub at_ms: u64,
-    /// Of which node.
+    /// The node id.
     pub node: u64,
-    /// What it said.
+    /// The error that the process returned.
     pub why: String,
     /// Whether it had hit an injected disk fault.
     pub disk_fault: bool,
 }
 
-/// How to build a world.
+/// The configuration of a [`World`].
 pub struct Setup {
-    /// Decides everything.
+    /// The seed from which all random choices derive.
     pub seed: u64,
-    /// How many founders, numbered from 1. Nodes that join, by the plan, have numbers of their own.
+    /// The number of founding nodes, numbered from 1. The plan gives the ids of nodes that join later.
     pub nodes: u64,
-    /// What a node runs.
+    /// The program that each node runs.
     pub node: Program,
-    /// What the clients run, if there are any.
+    /// The clients' program, if there are clients.
     pub clients: Option<Program>,
-    /// Who leads, as far as can be seen from outside: for faults aimed at the leader.
+    /// Returns the current leader as observed from outside, for faults that target the leader.
     pub leader: Rc<dyn Fn() -> Option<u64>>,
-    /// The same, if he is in the middle of a change of voters: for [`Fault::CrashAtChange`].
+    /// Returns the leader if it is in the middle of a membership change, for [`Fault::CrashAtChange`].
     pub leader_of_change: Rc<dyn Fn() -> Option<u64>>,
     /// Gives a node a new key file.
     pub new_key: Rc<dyn Fn(u64)>,
-    /// What goes wrong.
+    /// The faults to inject.
     pub plan: Plan,
-    /// Whether links and clocks are as the seed draws them; else perfect.
+    /// Whether the seed draws link quality, clock skew and read latency. Otherwise they are ideal.
     pub rough: bool,
 }
 
 impl World {
-    /// A world at time 0, all nodes and clients just started.
+    /// Creates a world at time 0 and starts the founding nodes and the clients.
     pub fn new(setup: Setup) -> io::Result<World> {
         let Setup {
             seed,
@@ -140,19 +140,19 @@ impl World {
             cuts: Vec::new(),
             nodes: Vec::new(),
             clients: None,
-            archives: Rng::fork(seed, "damaged archives"),
-            unsound: plan.damaged(),
+            archive_rng: Rng::fork(seed, "damaged archives"),
+            damaged_nodes: plan.damaged(),
             corruptions: Vec::new(),
             lost_files: BTreeSet::new(),
             plan: plan.steps.into_iter().peekable(),
             quiet_from_ms: plan.quiet_from_ms,
             leader,
             leader_of_change,
-            cut_changes: 0,
-            restart: Rng::fork(seed, "restarts"),
-            later: Vec::new(),
-            ending: BTreeMap::new(),
-            ended: 0,
+            pending_change_crashes: 0,
+            fault_rng: Rng::fork(seed, "restarts"),
+            scheduled: Vec::new(),
+            shutting_down: BTreeMap::new(),
+            clean_shutdowns: 0,
             cut_short: Vec::new(),
             new_key,
             story: Vec::new(),
@@ -163,7 +163,7 @@ impl World {
         let skewed = rough && rng.chance(PerMillion::percent(50));
         for &id in &ids {
             let (ahead, drift) = match skewed {
-                true => (signed(rng, 5_000), signed(rng, 500)),
+                true => (draw_signed(rng, 5_000), draw_signed(rng, 500)),
                 false => (0, 0),
             };
             let clock = WallClock::new(time.clone(), ahead, drift);
@@ -179,7 +179,7 @@ impl World {
                 }
             }
         }
-        // While something is read other things happen, or they never would.
+        // Reads must sometimes take time, or nothing would ever interleave with them.
         if rough && rng.chance(PerMillion::percent(40)) {
             let read_ms = 0..=*rng.pick(&[2, 20, 60]);
             for host in &world.nodes {
@@ -222,12 +222,12 @@ impl World {
         &self.net
     }
 
-    /// What struck so far, and when.
+    /// The injected faults and process exits so far, as text with their times.
     pub fn story(&self) -> &[(u64, String)] {
         &self.story
     }
 
-    /// Processes that stopped by themselves, in order.
+    /// The processes that exited on their own, in order.
     pub fn stops(&self) -> &[Stop] {
         &self.stops
     }
@@ -241,19 +241,19 @@ impl World {
         self.lost_files.contains(&node)
     }
 
-    /// How many processes ended when they were asked to.
+    /// The number of graceful shutdowns that completed in time.
     pub fn ended(&self) -> u64 {
-        self.ended
+        self.clean_shutdowns
     }
 
-    /// What processes were made to end amid, in order: paths of files and directories, and [`AMID_CHANGE`].
+    /// What each targeted crash interrupted, in order: the path of a file or directory, or [`AMID_CHANGE`].
     pub fn cut_short(&self) -> &[Box<str>] {
         &self.cut_short
     }
 
     /// Schedules a fault in addition to the plan.
     pub fn schedule(&mut self, at_ms: u64, fault: Fault) {
-        self.later.push((at_ms, fault));
+        self.scheduled.push((at_ms, fault));
     }
 
     /// Whether the clients' program has ended.
@@ -271,7 +271,7 @@ impl World {
         }
     }
 
-    /// Moves time on by a millisecond.
+    /// Advances the simulation by one millisecond.
     pub fn step(&mut self) -> io::Result<()> {
         let now = self.time.now_ms() + 1;
         self.time.set(now);
@@ -283,20 +283,20 @@ impl World {
             self.record("planned faults end".into());
             timeline::note(EventKind::Quiet);
             self.net.restore_quality();
-            self.cut_changes = 0;
-            // Of files that are seldom synced, the next sync might come when nothing is to go wrong any more.
+            self.pending_change_crashes = 0;
+            // An armed fault on a rarely synced file could otherwise trigger after the fault phase.
             self.nodes.iter().for_each(|host| host.disk().disarm_faults());
         }
-        let due: Vec<_> = self.later.extract_if(.., |(at, _)| *at <= now).collect();
+        let due: Vec<_> = self.scheduled.extract_if(.., |(at, _)| *at <= now).collect();
         for (_, fault) in due {
             self.inject(&fault)?;
         }
-        if self.cut_changes > 0
+        if self.pending_change_crashes > 0
             && let Some(leader) = (self.leader_of_change)()
         {
-            self.cut_changes -= 1;
+            self.pending_change_crashes -= 1;
             self.cut_short.push(AMID_CHANGE.into());
-            self.crash_for_a_while(leader)?;
+            self.crash_and_restart(leader)?;
         }
         self.finish_restarts(now)?;
         trace::enter(now, Origin::World);
@@ -327,9 +327,9 @@ impl World {
                     why,
                     disk_fault: self.nodes[i].disk().fault_was_hit(),
                 });
-                // Whoever watches over processes starts it again, a little later.
-                let pause = self.restart.within(500..=3_000);
-                self.later.push((now + pause, Fault::Start(id)));
+                // Restart the process after a delay, as a service manager would.
+                let pause = self.fault_rng.within(500..=3_000);
+                self.scheduled.push((now + pause, Fault::Start(id)));
             }
         }
         if let Some(clients) = &mut self.clients {
@@ -343,24 +343,25 @@ impl World {
     fn crash_at(&mut self, node: u64, path: Box<str>) -> io::Result<()> {
         self.record(format!("n{node} reached its crash point at {path}"));
         self.cut_short.push(path);
-        self.crash_for_a_while(node)
+        self.crash_and_restart(node)
     }
 
-    /// A process ends now, its machine with it or not, and is started anew soon.
-    fn crash_for_a_while(&mut self, node: u64) -> io::Result<()> {
+    /// Crashes a node's process, with or without a power loss, and schedules its restart.
+    fn crash_and_restart(&mut self, node: u64) -> io::Result<()> {
         let loss = *self
-            .restart
+            .fault_rng
             .pick(&[None, Some(Loss::Everything), Some(Loss::Some), Some(Loss::Some)]);
         self.inject(&Fault::crash(node, loss))?;
-        let up = self.time.now_ms() + self.restart.within(1..=3_000);
-        self.later.push((up.min(self.quiet_from_ms), Fault::Start(node)));
+        let up = self.time.now_ms() + self.fault_rng.within(1..=3_000);
+        self.scheduled
+            .push((up.min(self.quiet_from_ms), Fault::Start(node)));
         Ok(())
     }
 
     /// Restarts nodes that were asked to shut down, killing those that exceeded the timeout.
     fn finish_restarts(&mut self, now: u64) -> io::Result<()> {
-        let ended: Vec<u64> = self
-            .ending
+        let due: Vec<u64> = self
+            .shutting_down
             .iter()
             .filter(|(id, until)| {
                 let running = self
@@ -371,17 +372,17 @@ impl World {
             })
             .map(|(id, _)| *id)
             .collect();
-        for id in ended {
-            self.ending.remove(&id);
+        for id in due {
+            self.shutting_down.remove(&id);
             let running = self.nodes.iter().any(|host| host.id() == id && host.is_running());
-            self.ended += u64::from(!running);
-            self.replace(id)?;
+            self.clean_shutdowns += u64::from(!running);
+            self.replace_process(id)?;
         }
         Ok(())
     }
 
-    /// The process of a node, if there still is one, is killed, and another started.
-    fn replace(&mut self, id: u64) -> io::Result<()> {
+    /// Kills a node's process, if one is running, and starts a new one.
+    fn replace_process(&mut self, id: u64) -> io::Result<()> {
         let Some(host) = self.node(id) else { return Ok(()) };
         if host.is_running() {
             host.crash(false, None);
@@ -396,19 +397,19 @@ impl World {
         self.story.push((now, what));
     }
 
-    fn ips(&self, of: impl Fn(u64) -> bool) -> Vec<IpAddr> {
+    fn ips(&self, include: impl Fn(u64) -> bool) -> Vec<IpAddr> {
         self.nodes
             .iter()
-            .filter(|host| of(host.id()))
+            .filter(|host| include(host.id()))
             .map(Host::ip)
             .collect()
     }
 
-    /// Cuts these ways for this fault's sake.
-    fn cut(&mut self, fault: &Fault, ways: impl IntoIterator<Item = Direction>) {
-        let ways: BTreeSet<Direction> = ways.into_iter().collect();
-        ways.iter().for_each(|(from, to)| self.net.cut(*from, *to));
-        self.cuts.push((fault.clone(), ways));
+    /// Cuts these links and records that `fault` cut them.
+    fn cut(&mut self, fault: &Fault, links: impl IntoIterator<Item = Direction>) {
+        let links: BTreeSet<Direction> = links.into_iter().collect();
+        links.iter().for_each(|(from, to)| self.net.cut(*from, *to));
+        self.cuts.push((fault.clone(), links));
     }
 
     fn update_undiallable(&self) {
@@ -419,17 +420,17 @@ impl World {
         self.net.set_undiallable(machines.collect());
     }
 
-    /// Heals what this fault has cut, and no other.
+    /// Heals the links that `fault` cut, except those that another active fault also cuts.
     fn end_cut(&mut self, fault: &Fault) {
         let Some(at) = self.cuts.iter().position(|(cut, _)| cut == fault) else {
             return;
         };
-        let (_, ways) = self.cuts.remove(at);
+        let (_, links) = self.cuts.remove(at);
         self.update_undiallable();
         let others = &self.cuts;
-        let still = |way: &Direction| others.iter().any(|(_, ways)| ways.contains(way));
+        let still_cut = |link: &Direction| others.iter().any(|(_, links)| links.contains(link));
         self.net
-            .heal(|from, to| ways.contains(&(from, to)) && !still(&(from, to)));
+            .heal(|from, to| links.contains(&(from, to)) && !still_cut(&(from, to)));
     }
 
     fn cut_off(&mut self, fault: &Fault, side: &BTreeSet<u64>) {
@@ -450,14 +451,14 @@ fn both_ways((a, b): Direction) -> [Direction; 2] {
     [(a, b), (b, a)]
 }
 
-fn signed(rng: &mut Rng, bound: u64) -> i64 {
+fn draw_signed(rng: &mut Rng, bound: u64) -> i64 {
     i64::try_from(rng.below(2 * bound + 1)).unwrap_or(0) - i64::try_from(bound).unwrap_or(0)
 }
 
-/// tokio numbers tasks through the whole process and keeps them in shards by that number, which decides in which
-/// order a runtime drops them. Two runs in one process are equal only if they begin at equal remainders.
+/// Advances tokio's process-wide task id counter to a multiple of the shard count. Task ids select shards, and shards decide the order
+/// in which a runtime drops its tasks. Two runs in one process are therefore identical only if they start at the same remainder.
 fn align_task_ids() -> io::Result<()> {
-    /// More than the shards of any runtime here.
+    /// More than the shard count of any runtime used here.
     const SHARDS: u64 = 1 << 10;
     let runtime = tokio::runtime::Builder::new_current_thread().build()?;
     loop {

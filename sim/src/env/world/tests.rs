@@ -7,7 +7,7 @@ use raft::Disk as _;
 use super::*;
 use crate::env::host::Machine;
 
-/// Three machines whose processes write five bytes and sync none of them.
+/// Creates three machines whose processes each write five bytes without syncing them.
 fn world(steps: Vec<(u64, Fault)>) -> World {
     let writes = |machine: Machine| {
         async move {
@@ -42,7 +42,7 @@ fn run_until(world: &mut World, ms: u64) {
 }
 
 #[test]
-fn a_power_cut_takes_what_a_killed_process_had_not_synced() {
+fn a_power_cut_loses_the_unsynced_writes_of_a_killed_process() {
     let crash = |loss| Fault::Crash {
         node: 1,
         silent: false,
@@ -57,25 +57,21 @@ fn a_power_cut_takes_what_a_killed_process_had_not_synced() {
 }
 
 #[test]
-fn each_cut_ends_by_itself() {
-    let (side, way) = (Fault::Partition([1].into()), Fault::OneWay(1, 2));
+fn overlapping_cuts_end_independently() {
+    let (partition, one_way) = (Fault::Partition([1].into()), Fault::OneWay(1, 2));
     let other = Fault::OneWay(2, 3);
     let mut world = world(vec![
-        (10, side.clone()),
-        (20, way.clone()),
+        (10, partition.clone()),
+        (20, one_way.clone()),
         (20, other.clone()),
-        (30, way.ends()),
+        (30, one_way.ends()),
         (40, other.ends()),
-        (50, side.ends()),
+        (50, partition.ends()),
     ]);
     let mut cuts = Vec::new();
     for ms in [25, 35, 45, 55] {
         run_until(&mut world, ms);
         cuts.push(world.net().cuts().len());
     }
-    assert_eq!(
-        cuts,
-        [5, 5, 4, 0],
-        "the way from 1 to 2 is in the partition as well"
-    );
+    assert_eq!(cuts, [5, 5, 4, 0], "the partition also cuts the link from 1 to 2");
 }

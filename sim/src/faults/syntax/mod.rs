@@ -4,41 +4,43 @@ mod step;
 
 use std::fmt::Write as _;
 
-use self::Arguments::{Alone, Back, File, Jumps, Late, Line, Loses, Node, Nodes, Pair, Side, Time, Way};
+use self::Arguments::{
+    ClockJump, Crash, Direction, File, Line, NoFields, Node, Nodes, Pair, Pause, Side, SlowDisk, Time,
+};
 pub use self::step::{MOST, Step, TimedFault, steps};
 use super::duration::duration;
 use super::{Fault, FileKind, LineProperty, LinkKind};
 
 /// The fields that a fault takes, and how to build the fault from them.
 enum Arguments {
-    Alone(Fault),
+    NoFields(Fault),
     Time(fn(u64) -> Fault),
     Node(fn(u64) -> Fault),
-    /// One for each that is named.
+    /// One fault for each named node.
     Nodes(fn(u64) -> Fault),
     Pair(fn(u64, u64) -> Fault),
-    Way(fn(u64, u64) -> Fault),
-    /// Those on one side of a partition.
+    Direction(fn(u64, u64) -> Fault),
+    /// The nodes on one side of a partition.
     Side,
-    /// What was not synced; and whether the machine falls silent, too.
-    Loses(bool),
-    /// A process pauses, and is back after some time.
-    Back,
-    /// A disk is slow, perhaps by so much.
-    Late,
-    /// A clock jumps by so much.
-    Jumps,
+    /// A crash, which takes the loss of unsynced writes. The flag says whether the machine also goes silent.
+    Crash(bool),
+    /// A pause, which takes a duration.
+    Pause,
+    /// A slow disk, which takes an optional sync latency.
+    SlowDisk,
+    /// A clock jump, which takes an offset.
+    ClockJump,
     /// A property of the named nodes' lines, or of all.
     Line(LineProperty),
     /// A kind of file.
     File(fn(u64, FileKind) -> Fault),
 }
 
-/// All names, but for the ends of single cuts.
+/// Every fault name and its arguments, except the `end-` forms.
 static NAMES: [(&str, Arguments); 59] = [
     ("partition", Side),
-    ("one-way", Way(Fault::OneWay)),
-    ("isolate-leader", Alone(Fault::IsolateLeader)),
+    ("one-way", Direction(Fault::OneWay)),
+    ("isolate-leader", NoFields(Fault::IsolateLeader)),
     ("blink-leader", Time(Fault::BlinkLeader)),
     ("hang-leader", Time(Fault::HangLeader)),
     ("stall-followers", Time(Fault::StallFollowers)),
@@ -46,28 +48,31 @@ static NAMES: [(&str, Arguments); 59] = [
     ("strand-leader", Time(Fault::StrandLeader)),
     ("corner-leader", Time(Fault::CornerLeader)),
     ("cut", Pair(Fault::Cut)),
-    ("ring", Alone(Fault::Ring)),
-    ("shatter", Alone(Fault::Shatter)),
+    ("ring", NoFields(Fault::Ring)),
+    ("shatter", NoFields(Fault::Shatter)),
     ("bridge", Node(Fault::Bridge)),
-    ("heal", Alone(Fault::Heal)),
+    ("heal", NoFields(Fault::Heal)),
     ("reset", Pair(Fault::Reset)),
     ("lose-connections", Pair(Fault::Lose)),
-    ("good-link", Way(|a, b| Fault::Link(a, b, LinkKind::Good))),
-    ("slow-link", Way(|a, b| Fault::Link(a, b, LinkKind::Slow))),
-    ("lossy-link", Way(|a, b| Fault::Link(a, b, LinkKind::Lossy))),
-    ("breaking-link", Way(|a, b| Fault::Link(a, b, LinkKind::Breaking))),
+    ("good-link", Direction(|a, b| Fault::Link(a, b, LinkKind::Good))),
+    ("slow-link", Direction(|a, b| Fault::Link(a, b, LinkKind::Slow))),
+    ("lossy-link", Direction(|a, b| Fault::Link(a, b, LinkKind::Lossy))),
+    (
+        "breaking-link",
+        Direction(|a, b| Fault::Link(a, b, LinkKind::Breaking)),
+    ),
     ("kill", Nodes(|node| Fault::crash(node, None))),
-    ("crash", Loses(false)),
-    ("power-cut", Loses(true)),
+    ("crash", Crash(false)),
+    ("power-cut", Crash(true)),
     ("start", Nodes(Fault::Start)),
-    ("pause", Back),
+    ("pause", Pause),
     ("slow-node", Nodes(|node| Fault::SlowNode(node, true))),
     ("quick-node", Nodes(|node| Fault::SlowNode(node, false))),
     ("fail-sync", Nodes(Fault::FailSync)),
     ("fail-file-sync", Nodes(Fault::FailFileSync)),
     ("crash-at-file", Nodes(Fault::CrashAtFile)),
-    ("crash-at-change", Alone(Fault::CrashAtChange)),
-    ("slow-disk", Late),
+    ("crash-at-change", NoFields(Fault::CrashAtChange)),
+    ("slow-disk", SlowDisk),
     ("quick-disk", Nodes(|node| Fault::SlowDisk(node, false))),
     ("full-disk", Nodes(|node| Fault::FullDisk(node, true))),
     ("free-disk", Nodes(|node| Fault::FullDisk(node, false))),
@@ -83,11 +88,11 @@ static NAMES: [(&str, Arguments); 59] = [
     ("join", Nodes(Fault::Join)),
     ("promote", Nodes(Fault::Promote)),
     ("remove", Nodes(Fault::Remove)),
-    ("remove-leader", Alone(Fault::RemoveLeader)),
+    ("remove-leader", NoFields(Fault::RemoveLeader)),
     ("rotate-key", Nodes(Fault::RotateKey)),
     ("transfer", Node(Fault::Transfer)),
     ("snapshot", Nodes(Fault::Snapshot)),
-    ("clock-jump", Jumps),
+    ("clock-jump", ClockJump),
     ("undiallable", Nodes(Fault::Undiallable)),
     ("undiallable-leader", Time(Fault::UndiallableLeader)),
     ("round-trip", Line(LineProperty::RoundTrip)),
@@ -97,10 +102,10 @@ static NAMES: [(&str, Arguments); 59] = [
     ("shorten-file", File(Fault::ShortenFile)),
 ];
 
-/// Before the name of a cut: the end of that one alone.
-const END: &str = "end-";
+/// The prefix that turns a partition's name into the step that ends only that partition.
+const END_PREFIX: &str = "end-";
 
-/// All names a scenario file can use, but for the ends of single cuts.
+/// Returns all fault names that a scenario file can use, except the `end-` forms.
 pub fn names() -> impl Iterator<Item = &'static str> {
     NAMES.iter().map(|(name, _)| *name)
 }
@@ -116,50 +121,50 @@ pub(crate) fn generated_names() -> impl Iterator<Item = &'static str> {
 impl Arguments {
     fn fields(&self) -> &'static str {
         match self {
-            Alone(_) => "",
+            NoFields(_) => "",
             Time(_) => "for",
             Node(_) => "node",
             Nodes(_) => "node or nodes",
             Pair(_) => "node, other",
-            Way(_) => "from, to",
+            Direction(_) => "from, to",
             Side => "nodes",
-            Loses(_) | File(_) => "node or nodes, loses",
-            Back => "node or nodes, for",
-            Late | Jumps | Line(_) => "node or nodes, by",
+            Crash(_) | File(_) => "node or nodes, loses",
+            Pause => "node or nodes, for",
+            SlowDisk | ClockJump | Line(_) => "node or nodes, by",
         }
     }
 
-    fn makes(&self, fault: &Fault) -> bool {
+    fn can_build(&self, fault: &Fault) -> bool {
         match (self, &fault.nodes()[..]) {
-            (Alone(known), _) => known == fault,
-            (Time(of), _) => fault.lasts().is_some_and(|ms| of(ms) == *fault),
-            (Node(of) | Nodes(of), [node]) => of(*node) == *fault,
-            (Pair(of) | Way(of), [a, b]) => of(*a, *b) == *fault,
-            (Loses(silently), _) => {
-                matches!(fault, Fault::Crash { silent, loss: Some(_), .. } if silent == silently)
+            (NoFields(known), _) => known == fault,
+            (Time(build), _) => fault.lasts().is_some_and(|ms| build(ms) == *fault),
+            (Node(build) | Nodes(build), [node]) => build(*node) == *fault,
+            (Pair(build) | Direction(build), [a, b]) => build(*a, *b) == *fault,
+            (Crash(expected_silent), _) => {
+                matches!(fault, Fault::Crash { silent, loss: Some(_), .. } if silent == expected_silent)
             }
             (Line(property), _) => matches!(fault, Fault::Line(_, set, _) if set == property),
-            (File(of), [node]) => {
-                matches!(fault, Fault::LoseFile(_, file) | Fault::ShortenFile(_, file) if of(*node, *file) == *fault)
+            (File(build), [node]) => {
+                matches!(fault, Fault::LoseFile(_, file) | Fault::ShortenFile(_, file) if build(*node, *file) == *fault)
             }
             (Side, _) => matches!(fault, Fault::Partition(_)),
-            (Back, _) => matches!(fault, Fault::Pause(..)),
-            (Late, _) => matches!(fault, Fault::SlowDisk(_, true) | Fault::LateDisk(..)),
-            (Jumps, _) => matches!(fault, Fault::Clock(..)),
+            (Pause, _) => matches!(fault, Fault::Pause(..)),
+            (SlowDisk, _) => matches!(fault, Fault::SlowDisk(_, true) | Fault::LateDisk(..)),
+            (ClockJump, _) => matches!(fault, Fault::Clock(..)),
             _ => false,
         }
     }
 }
 
 impl Fault {
-    /// What it is called.
+    /// The fault's name in scenario files.
     pub fn name(&self) -> &'static str {
-        // What ends one cut heals as well.
-        let known = NAMES.iter().find(|(_, takes)| takes.makes(self));
+        // `Fault::Ends` has no entry and counts as a heal.
+        let known = NAMES.iter().find(|(_, takes)| takes.can_build(self));
         known.map_or("heal", |(name, _)| name)
     }
 
-    /// The nodes that it names.
+    /// The nodes that the fault names.
     pub fn nodes(&self) -> Vec<u64> {
         match self {
             Fault::Partition(side) => side.iter().copied().collect(),
@@ -203,7 +208,7 @@ impl Fault {
         }
     }
 
-    /// How long it lasts by itself, in milliseconds.
+    /// The duration in milliseconds, for faults that have one built in.
     fn lasts(&self) -> Option<u64> {
         match self {
             Fault::BlinkLeader(ms)
@@ -218,11 +223,11 @@ impl Fault {
         }
     }
 
-    /// The step of a scenario file that reads as this fault, without its table's head.
+    /// Formats the fault as a step of a scenario file, without the `[[fault]]` header.
     pub fn to_step(&self, at_ms: u64) -> String {
         if let Fault::Ends(cut) = self {
             let step = cut.to_step(at_ms);
-            return step.replacen("do = \"", &format!("do = \"{END}"), 1);
+            return step.replacen("do = \"", &format!("do = \"{END_PREFIX}"), 1);
         }
         let mut out = format!("at = \"{}\"\ndo = \"{}\"\n", duration(at_ms), self.name());
         let mut add = |field: &str, value: &dyn std::fmt::Display| {
@@ -263,7 +268,7 @@ impl Fault {
         out
     }
 
-    /// What undoes it, if anything does.
+    /// Returns the step that undoes this fault, if there is one.
     pub fn undone_by(&self) -> Option<Fault> {
         match self {
             Fault::Partition(_)

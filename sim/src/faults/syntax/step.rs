@@ -4,8 +4,10 @@ use std::collections::BTreeSet;
 
 use serde::Deserialize;
 
-use super::Arguments::{Alone, Back, File, Jumps, Late, Line, Loses, Node, Nodes, Pair, Side, Time, Way};
-use super::{END, NAMES, names};
+use super::Arguments::{
+    ClockJump, Crash, Direction, File, Line, NoFields, Node, Nodes, Pair, Pause, Side, SlowDisk, Time,
+};
+use super::{END_PREFIX, NAMES, names};
 use crate::faults::duration::{DurationText, duration, read_duration};
 use crate::faults::{Fault, FileKind, Loss};
 
@@ -13,41 +15,41 @@ use crate::faults::{Fault, FileKind, Loss};
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Step {
-    /// When, as `5s` or `300ms`.
+    /// The time of the step, such as `5s` or `300ms`.
     pub at: DurationText,
-    /// Which fault.
+    /// The fault's name.
     #[serde(rename = "do")]
     pub name: String,
-    /// Whose.
+    /// The target node.
     pub node: Option<u64>,
-    /// Whose, if it is done to several at once; one side of a partition.
+    /// Several target nodes, or one side of a partition.
     pub nodes: Option<Vec<u64>>,
-    /// The other node.
+    /// The second node, for faults that take a pair.
     pub other: Option<u64>,
-    /// Where a way begins.
+    /// The sending node of a link.
     pub from: Option<u64>,
-    /// Where a way ends.
+    /// The receiving node of a link.
     pub to: Option<u64>,
-    /// How long until it is undone.
+    /// The time until the fault is undone.
     #[serde(rename = "for")]
     pub lasts: Option<DurationText>,
-    /// By how much, for a clock: `1h` or `-300ms`; how long a sync takes at most, for a disk; the value, for a line.
+    /// The offset of a clock jump (`1h` or `-300ms`), the maximum sync latency of a slow disk, or the value of a line property.
     pub by: Option<String>,
-    /// What becomes of unsynced writes: `everything`, `some` or `nothing` is lost. Or the kind of file that is.
+    /// Which unsynced writes a crash loses (`everything`, `some` or `nothing`), or the kind of file that is deleted or shortened.
     pub loses: Option<String>,
 }
 
 impl Step {
-    /// The nodes that it has join: no founders.
+    /// The nodes that this step adds to the cluster.
     pub fn joiners(&self) -> impl Iterator<Item = u64> {
         let named = self.node.iter().chain(self.nodes.iter().flatten());
         named.copied().filter(|_| self.name == "join")
     }
 
-    /// The faults it stands for, in a cluster of so many founders and these others: one for each node named.
+    /// Parses the step into one fault per named node, for a cluster of `nodes` founders and these `joiners`.
     ///
     /// # Errors
-    /// What is wrong with it, and what was expected.
+    /// Returns a message that says what is invalid and what was expected.
     pub fn read(&self, nodes: u64, joiners: &BTreeSet<u64>) -> Result<Vec<TimedFault>, String> {
         let at_ms = read_duration(&self.at.0).map_err(|e| format!("`at`: {e}"))?;
         if let Some(founder) = self
@@ -89,22 +91,22 @@ impl Step {
 /// A fault with its start and optional end.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TimedFault {
-    /// When, in virtual milliseconds.
+    /// The start in virtual milliseconds.
     pub at_ms: u64,
-    /// What.
+    /// The fault.
     pub fault: Fault,
-    /// When it is undone, if it is.
+    /// The time at which the fault is undone, if it is.
     pub until_ms: Option<u64>,
 }
 
-/// The steps of a plan, in order of time: the faults, and what undoes them. What two faults have done to the same node or line is undone
-/// when the later of them ends.
+/// Returns the faults and the steps that undo them, in time order. If two overlapping faults have the same effect on a node or line, it
+/// is undone when the later one ends.
 pub fn steps(timed: &[TimedFault]) -> Vec<(u64, Fault)> {
     let undone = |timed: &TimedFault| Some((timed.at_ms, timed.until_ms?, timed.fault.undone_by()?));
     let ends: Vec<(u64, u64, Fault)> = timed.iter().filter_map(undone).collect();
     let outlasted = |until: u64, undone: &Fault| {
         let by = |(at, later, other): &(u64, u64, Fault)| other == undone && *at <= until && *later > until;
-        // Clocks add up, and each cut ends by itself.
+        // Clock jumps are cumulative, and each partition ends independently.
         !matches!(undone, Fault::Clock(..) | Fault::Ends(_)) && ends.iter().any(by)
     };
     let last = ends
@@ -119,10 +121,10 @@ pub fn steps(timed: &[TimedFault]) -> Vec<(u64, Fault)> {
     steps
 }
 
-/// How long a sync of a slow disk can take.
-const LATEST_MS: u64 = 10_000;
+/// The highest sync latency that `slow-disk` accepts.
+const MAX_SYNC_MS: u64 = 10_000;
 
-/// The highest number that a node can have.
+/// The highest allowed node id.
 pub const MOST: u64 = 20;
 
 struct Fields<'a> {
@@ -161,12 +163,12 @@ impl Fields<'_> {
         }
     }
 
-    /// One for each node.
+    /// Builds one fault for each named node.
     fn each(&self, fault: impl Fn(u64) -> Fault) -> Result<Vec<Fault>, String> {
         Ok(self.nodes()?.into_iter().map(fault).collect())
     }
 
-    /// `node` or `nodes`.
+    /// Reads `node` or `nodes`.
     fn nodes(&self) -> Result<Vec<u64>, String> {
         match (&self.step.node, &self.step.nodes) {
             (Some(node), None) => Ok(vec![self.known("node", *node)?]),
@@ -180,7 +182,7 @@ impl Fields<'_> {
         }
     }
 
-    /// `for`, where it can't be left out.
+    /// Reads `for`, for faults that require it.
     fn lasts(&self) -> Result<u64, String> {
         let lasts = self.step.lasts.as_ref();
         let lasts = lasts.ok_or_else(|| format!("`{}` needs `for`, a duration", self.step.name))?;
@@ -198,8 +200,8 @@ impl Fields<'_> {
         }
     }
 
-    /// Refuses fields that this fault does not take.
-    fn only_taken(&self, takes: &str) -> Result<(), String> {
+    /// Rejects fields that this fault does not take.
+    fn reject_unused_fields(&self, takes: &str) -> Result<(), String> {
         let step = self.step;
         let given = [
             ("node", step.node.is_some()),
@@ -221,7 +223,7 @@ impl Fields<'_> {
 
     fn faults(&self) -> Result<Vec<Fault>, String> {
         let step = self.step;
-        if let Some(cut) = step.name.strip_prefix(END) {
+        if let Some(cut) = step.name.strip_prefix(END_PREFIX) {
             let cut = Step {
                 name: cut.to_owned(),
                 ..step.clone()
@@ -231,7 +233,7 @@ impl Fields<'_> {
             let ends = ends.map(|end| end.filter(|end| matches!(end, Fault::Ends(_))));
             return ends.collect::<Option<_>>().ok_or_else(|| {
                 format!(
-                    "`{}` is not a partition; `{END}` applies only to partitions",
+                    "`{}` is not a partition; `{END_PREFIX}` applies only to partitions",
                     cut.name
                 )
             });
@@ -244,10 +246,10 @@ impl Fields<'_> {
                 all.join(", ")
             ));
         };
-        self.only_taken(takes.fields())?;
+        self.reject_unused_fields(takes.fields())?;
         let time = |field: &str, text: &str| read_duration(text).map_err(|e| format!("`{field}`: {e}"));
         match takes {
-            Alone(fault) => Ok(vec![fault.clone()]),
+            NoFields(fault) => Ok(vec![fault.clone()]),
             Time(fault) => Ok(vec![fault(self.lasts()?)]),
             Node(fault) => Ok(vec![fault(self.one("node", step.node)?)]),
             Nodes(fault) => self.each(fault),
@@ -255,7 +257,7 @@ impl Fields<'_> {
                 let (a, b) = self.two(("node", step.node), ("other", step.other))?;
                 Ok(vec![fault(a, b)])
             }
-            Way(fault) => {
+            Direction(fault) => {
                 let (from, to) = self.two(("from", step.from), ("to", step.to))?;
                 Ok(vec![fault(from, to)])
             }
@@ -266,7 +268,7 @@ impl Fields<'_> {
                     _ => Err("`nodes` has all nodes; expected one side of the partition".into()),
                 }
             }
-            Loses(silent) => {
+            Crash(silent) => {
                 let (silent, loss) = (*silent, Some(self.loses()?));
                 self.each(|node| Fault::Crash { node, silent, loss })
             }
@@ -296,21 +298,24 @@ impl Fields<'_> {
                     .ok_or_else(|| format!("`loses` is `{name}`; expected `log`, `snapshot` or `signed`"))?;
                 self.each(|node| fault(node, file))
             }
-            Back => {
+            Pause => {
                 let ms = self.lasts()?;
                 self.each(|node| Fault::Pause(node, ms))
             }
-            Late => {
+            SlowDisk => {
                 let Some(by) = &step.by else {
                     return self.each(|node| Fault::SlowDisk(node, true));
                 };
                 let ms = time("by", by)?;
-                if !(1..=LATEST_MS).contains(&ms) {
-                    return Err(format!("`by` is `{by}`; expected 1ms to {}", duration(LATEST_MS)));
+                if !(1..=MAX_SYNC_MS).contains(&ms) {
+                    return Err(format!(
+                        "`by` is `{by}`; expected 1ms to {}",
+                        duration(MAX_SYNC_MS)
+                    ));
                 }
                 self.each(|node| Fault::LateDisk(node, ms))
             }
-            Jumps => {
+            ClockJump => {
                 let by = step.by.as_deref();
                 let by = by.ok_or("`clock-jump` needs `by`, such as `1h` or `-300ms`")?;
                 let (sign, by) = by.strip_prefix('-').map_or((1, by), |by| (-1, by));
@@ -332,7 +337,7 @@ mod tests {
     }
 
     #[test]
-    fn every_fault_of_every_plan_reads_back() {
+    fn every_generated_fault_round_trips() {
         let mut kinds = BTreeSet::new();
         for seed in 0..300 {
             for (at, fault) in Plan::draw_with_operations(seed, 5, 30_000).steps {
@@ -365,7 +370,7 @@ mod tests {
     }
 
     #[test]
-    fn steps_undo_themselves_and_strike_several() {
+    fn a_step_with_several_nodes_and_a_duration_is_undone_for_each() {
         let cut = step("at = \"2s\"\ndo = \"power-cut\"\nnodes = [1, 3]\nfor = \"500ms\"").unwrap();
         let crash = |node| Fault::power_cut(node, Loss::Everything);
         assert_eq!(
@@ -380,7 +385,7 @@ mod tests {
     }
 
     #[test]
-    fn what_lasts_longer_is_not_undone_by_what_ends_before() {
+    fn overlapping_faults_are_undone_when_the_last_one_ends() {
         let lasting = |at_ms, fault, until_ms| TimedFault {
             at_ms,
             fault,
@@ -412,8 +417,8 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_are_named_with_what_was_expected() {
-        for (text, says) in [
+    fn errors_name_the_mistake_and_the_expected_input() {
+        for (text, message) in [
             (
                 "at = \"2s\"\ndo = \"partitoin\"",
                 "expected one of partition, one-way",
@@ -479,7 +484,7 @@ mod tests {
             ("at = \"2s\"\ndo = \"ring\"\nsize = 1", "unknown field `size`"),
         ] {
             let error = step(text).unwrap_err();
-            assert!(error.contains(says), "{text}\n{error}");
+            assert!(error.contains(message), "{text}\n{error}");
         }
     }
 }
