@@ -7,15 +7,15 @@ use ledger::{Action, AssetId, ContractId, NewContract, PublicKey, ROOT, Settleme
 
 use crate::rng::Rng;
 
-/// What a history is made of; drawn once a seed.
+/// The parameters from which actions are generated. They are drawn once per seed.
 #[derive(Clone, Debug)]
 pub struct ActionGenerator {
-    /// Which rules are in force: of what only later ones know there is little before.
+    /// The version of the rules in force. Features of later versions are generated only rarely.
     pub rules: u32,
     assets: u64,
     epochs: u64,
     contracts: u64,
-    /// Whether one asset has most of the contracts, more than fit where a few are kept.
+    /// Whether one asset owns most of the contracts, more than fit in the ledger's inline storage for an asset's contracts.
     dealer: bool,
     auditors: Vec<PublicKey>,
     /// Whether figures near their bounds occur.
@@ -24,15 +24,15 @@ pub struct ActionGenerator {
 }
 
 impl ActionGenerator {
-    /// One whose audits are by these auditors.
+    /// Draws the parameters at random. Audit rules name some of the given auditors.
     pub fn draw(rng: &mut Rng, auditors: Vec<PublicKey>) -> ActionGenerator {
-        // Few assets, so that figures add up beyond the bounds.
+        // Extreme runs have few assets, so that sums of figures exceed the bounds.
         let extreme = rng.chance(15);
         let dealer = rng.chance(15);
         ActionGenerator {
             rules: 1,
             assets: 3 + if extreme { 0 } else { rng.below(10) },
-            // With twelve, few assets report in each, so that most of those below another one have nothing.
+            // With twelve epochs, few assets report in each, so most downstream assets have no statements.
             epochs: if rng.chance(20) { 12 } else { 1 + rng.below(3) },
             contracts: if dealer { 20 } else { rng.below(12) },
             dealer,
@@ -65,12 +65,12 @@ impl ActionGenerator {
     }
 
     pub(crate) fn epoch(&self, rng: &mut Rng) -> Epoch {
-        let seldom = u64::from(self.audited && rng.chance(8));
-        Epoch::new(7 + rng.below(self.epochs + seldom)).expect("small")
+        let extra_epoch = u64::from(self.audited && rng.chance(8));
+        Epoch::new(7 + rng.below(self.epochs + extra_epoch)).expect("small")
     }
 
-    /// One that is approved more than anything else happens in it: mostly before.
-    fn approved(&self, rng: &mut Rng) -> Epoch {
+    /// An epoch to approve. It is often one in which little else happens, so that the approval usually comes before any statement.
+    fn epoch_to_approve(&self, rng: &mut Rng) -> Epoch {
         if rng.chance(60) {
             return self.epoch(rng);
         }
@@ -81,12 +81,12 @@ impl ActionGenerator {
         ContractId::try_from(format!("k{}", rng.below(self.contracts + 1)).as_str()).expect("a name")
     }
 
-    fn amount(&self, rng: &mut Rng, most: i64) -> i64 {
+    fn amount(&self, rng: &mut Rng, max: i64) -> i64 {
         match rng.below(20) {
             0 => 0,
             1 if self.extreme => MAX_FIGURE - rng.between(0, 2),
             2..8 if self.extreme => MAX_FIGURE / 8 * rng.between(1, 7),
-            _ => rng.between(1, most),
+            _ => rng.between(1, max),
         }
     }
 
@@ -94,7 +94,7 @@ impl ActionGenerator {
     pub(crate) fn rule(&self, rng: &mut Rng, asset: &AssetId) -> Rule {
         let number = asset.as_str().trim_start_matches('a').parse::<u64>().unwrap_or(0);
         let upstream = |rng: &mut Rng| {
-            // What holds without a rule can be said as well.
+            // A rule may also name the default upstream, the root, explicitly.
             if rng.chance(6) {
                 ROOT.clone()
             } else if rng.chance(90) && number > 0 {
@@ -117,12 +117,12 @@ impl ActionGenerator {
     }
 
     pub(crate) fn settlement(&self, rng: &mut Rng) -> Settlement {
-        let bounded = |rng: &mut Rng, most: i64| {
+        let bounded = |rng: &mut Rng, max: i64| {
             let edge = self.extreme && rng.chance(3);
             let amount = if edge {
                 MAX_SETTLEMENT + rng.between(-1, 1)
             } else {
-                rng.between(0, most)
+                rng.between(0, max)
             };
             if rng.chance(25) { -amount } else { amount }
         };
@@ -139,7 +139,7 @@ impl ActionGenerator {
         }
     }
 
-    /// Where energy is near its bounds, what it costs would mostly be beyond them, and nothing else was found out.
+    /// With extreme energies, prices are usually small. Otherwise most values would be out of range, and nothing else would be tested.
     fn price(&self, rng: &mut Rng) -> i64 {
         if self.extreme && rng.chance(75) {
             return rng.between(-900, 900);
@@ -160,7 +160,7 @@ impl ActionGenerator {
             direction: rng.pick(Direction::ALL),
             delivery: if self.extreme && rng.chance(50) {
                 Delivery::Firm
-            } else if self.is_newer(rng) && rng.chance(40) {
+            } else if self.allows_rules_2(rng) && rng.chance(40) {
                 let shares = [
                     333_333, 333_333, 500_000, 500_000, 250_000, 250_000, 1_000_000, 0, 1_000_001,
                 ];
@@ -192,7 +192,7 @@ impl ActionGenerator {
         }
     }
 
-    /// The next action, and the auditor who takes it, if one does.
+    /// Generates the next action, and the index of the auditor that must sign it, if any.
     pub fn action(&self, rng: &mut Rng) -> (Action, Option<usize>) {
         if self.audited && rng.chance(12) {
             return self.audit(rng);
@@ -202,7 +202,7 @@ impl ActionGenerator {
         }
         let action = match rng.below(100) {
             0..36 => {
-                // Now and then nothing at all.
+                // A batch is occasionally empty.
                 let count = if rng.chance(30) { rng.below(6) } else { 1 };
                 Action::Settle {
                     settlements: (0..count).map(|_| self.settlement(rng)).collect(),
@@ -248,17 +248,24 @@ impl ActionGenerator {
                 under: None,
             },
         };
-        let newer = self.is_newer(rng) && rng.chance(50);
-        (if newer { self.newer(rng, action) } else { action }, None)
+        let convert = self.allows_rules_2(rng) && rng.chance(50);
+        (
+            if convert {
+                self.to_rules_2(rng, action)
+            } else {
+                action
+            },
+            None,
+        )
     }
 
-    /// Whether something that rules 2 brought may come.
-    pub(crate) fn is_newer(&self, rng: &mut Rng) -> bool {
+    /// Whether to allow a feature of rules 2: always if they are in force, and rarely otherwise.
+    pub(crate) fn allows_rules_2(&self, rng: &mut Rng) -> bool {
         self.rules > 1 || rng.chance(1)
     }
 
-    /// The same in the words of rules 2, where they have others: dated terms, and totals.
-    pub(crate) fn newer(&self, rng: &mut Rng, action: Action) -> Action {
+    /// Converts an action to its variant of rules 2, if it has one: dated terms, or totals.
+    pub(crate) fn to_rules_2(&self, rng: &mut Rng, action: Action) -> Action {
         let valid_from = self.epoch(rng);
         match action {
             Action::Settle { settlements } => Action::SetTotals { totals: settlements },
@@ -289,7 +296,7 @@ impl ActionGenerator {
         }
     }
 
-    /// Who must approve what, and who does.
+    /// Generates an audit rule or an approval.
     fn audit(&self, rng: &mut Rng) -> (Action, Option<usize>) {
         let asset = self.asset(rng);
         if rng.chance(35) {
@@ -304,7 +311,7 @@ impl ActionGenerator {
             return (rule, None);
         }
         let auditor = usize::try_from(rng.below(self.auditors.len() as u64)).expect("small");
-        let epoch = self.approved(rng);
+        let epoch = self.epoch_to_approve(rng);
         (Action::Approve { asset, epoch }, Some(auditor))
     }
 }

@@ -1,6 +1,7 @@
 //! A ledger that evicts and loads epochs as a node does, with the archive kept in memory.
 //!
-//! It panics if the ledger is inconsistent: it can't provide an epoch it reported as evictable, or rejects one it exported.
+//! It panics if the ledger is inconsistent: if the ledger can't provide an epoch that it reported as evictable, or rejects one that it
+//! exported.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,7 +16,7 @@ const EAGER: EvictionPolicy = EvictionPolicy {
     keep_statements: usize::MAX,
 };
 
-/// What an archive's files would hold of an epoch.
+/// The content of an epoch's archive files.
 #[derive(Debug)]
 struct Stored {
     rows: Vec<(Row, Option<Label>)>,
@@ -23,14 +24,14 @@ struct Stored {
     rest: Vec<u8>,
 }
 
-/// A ledger whose epochs come and go.
+/// A ledger whose epochs are evicted to an in-memory archive and loaded back.
 #[derive(Debug, Default)]
 pub struct Archiving {
-    /// What it is about.
+    /// The ledger under test.
     pub ledger: Ledger,
-    /// How often an epoch was evicted.
+    /// The number of evictions.
     pub evicted: usize,
-    /// How often one came back.
+    /// The number of loads.
     pub loaded: usize,
     archive: BTreeMap<(Epoch, String), Stored>,
 }
@@ -43,11 +44,11 @@ impl Archiving {
             .expect("our own archive")
     }
 
-    /// Brings an epoch back into memory.
+    /// Loads an archived epoch back into memory.
     pub fn load(&mut self, epoch: Epoch) {
-        let shown = self.ledger.cached_epoch(epoch);
-        let archived = match (&shown, self.ledger.uncached_files(epoch)) {
-            (Some(shown), _) => ArchivedEpoch::clone(shown),
+        let cached = self.ledger.cached_epoch(epoch);
+        let archived = match (&cached, self.ledger.uncached_files(epoch)) {
+            (Some(cached), _) => ArchivedEpoch::clone(cached),
             (None, Some(files)) => self.read(epoch, files),
             (None, None) => panic!("{epoch} is not archived"),
         };
@@ -62,14 +63,17 @@ impl Archiving {
         let Some(epoch) = self.ledger.evictable(&EAGER) else {
             return false;
         };
-        let mut lent = self.ledger.snapshot_epoch(epoch).expect("it is evictable").scan();
-        self.ledger.add_leaves(&mut lent);
+        let mut snapshot = self.ledger.snapshot_epoch(epoch).expect("it is evictable").scan();
+        self.ledger.add_leaves(&mut snapshot);
         let files = self.ledger.unchanged_files(epoch).unwrap_or_else(|| {
             let name = format!("file {}", self.evicted);
             let stored = Stored {
-                rows: lent.rows().map(|row| (row, lent.label(&row).cloned())).collect(),
-                seals: lent.seals().collect(),
-                rest: lent.rest(),
+                rows: snapshot
+                    .rows()
+                    .map(|row| (row, snapshot.label(&row).cloned()))
+                    .collect(),
+                seals: snapshot.seals().collect(),
+                rest: snapshot.rest(),
             };
             self.archive.insert((epoch, name.clone()), stored);
             vec![ArchiveFile {
@@ -78,14 +82,14 @@ impl Archiving {
                 digest: Digest::ZERO,
             }]
         });
-        assert!(self.ledger.evict(&lent, files));
+        assert!(self.ledger.evict(&snapshot, files));
         self.evicted += 1;
         self.sweep();
         true
     }
 
-    /// Removes what the ledger refers to no more. All else is there, and of each epoch one file: of one that was written anew nobody
-    /// needs the old.
+    /// Removes the files that the ledger no longer refers to. Asserts that all files that it does refer to exist, and that each epoch
+    /// has only one, because rewriting an epoch makes its old file obsolete.
     fn sweep(&mut self) {
         let needed: BTreeSet<&str> = self.ledger.files().map(|file| &*file.name).collect();
         self.archive.retain(|(_, name), _| needed.contains(&**name));
@@ -93,7 +97,7 @@ impl Archiving {
         assert!(self.archive.keys().is_sorted_by(|(one, _), (next, _)| one < next));
     }
 
-    /// Applies an entry, once the epochs that it needs are back.
+    /// Loads the epochs that an entry needs, and applies it.
     pub fn apply(&mut self, index: u64, bytes: &[u8]) -> Applied {
         if let Ok(entry) = Entry::decode(bytes) {
             for epoch in self.ledger.needs(&entry) {
@@ -103,15 +107,15 @@ impl Archiving {
         self.ledger.apply_raw(index, bytes)
     }
 
-    /// A restart from a snapshot, after which memory holds as much as before, and the same may leave it.
+    /// Restarts the ledger from a snapshot. Its memory usage and the next evictable epoch must stay the same.
     ///
     /// # Errors
-    /// It doesn't; what is there before and after.
+    /// Returns the values before and after the restart if they differ.
     pub fn restart(&mut self) -> Result<(), String> {
-        let holds = |ledger: &Ledger| (ledger.memory_usage(), ledger.evictable(&EAGER));
-        let before = holds(&self.ledger);
+        let usage = |ledger: &Ledger| (ledger.memory_usage(), ledger.evictable(&EAGER));
+        let before = usage(&self.ledger);
         self.ledger = Ledger::restore(&self.ledger.snapshot()).map_err(|error| error.to_string())?;
-        match holds(&self.ledger) {
+        match usage(&self.ledger) {
             after if after == before => Ok(()),
             after => Err(format!(
                 "memory usage is {before:?} before a restart, but {after:?} after it"
@@ -119,7 +123,7 @@ impl Archiving {
         }
     }
 
-    /// Makes an epoch readable where it lies.
+    /// Caches an archived epoch, so that it can be read without being loaded.
     pub fn cache_archived(&mut self, epoch: Epoch) {
         if let Some(files) = self.ledger.uncached_files(epoch) {
             let files = files.to_vec();

@@ -17,7 +17,7 @@ impl ActionGenerator {
             }
             return Action::UpsertAssets { assets };
         }
-        // Most batches have ids of their own, or few would be accepted.
+        // Most batches use their own id prefix. Otherwise ids would collide, and few batches would be accepted.
         let prefix = rng.maybe(75, |rng| rng.below(1_000));
         let contracts = (0..count).map(|_| {
             let mut contract = self.new_contract(rng);
@@ -36,7 +36,7 @@ impl ActionGenerator {
         let upstream = |item: &AssetUpsert| item.rule.as_ref()?.to.clone();
         let (asset, below): (AssetId, _) = match (rng.below(10), previous) {
             (0..3, Some(previous)) => (previous.asset.clone(), None),
-            // The reverse of the previous item's rule: a cycle that neither item makes alone.
+            // Reverse the previous item's rule, which creates a cycle that neither item creates alone.
             (3, Some(previous)) => {
                 let asset = upstream(previous).unwrap_or_else(|| self.asset(rng));
                 (asset, Some(previous.asset.clone()))
@@ -59,7 +59,7 @@ impl ActionGenerator {
             kind: rng.maybe(20, |rng| rng.pick(&["pv", "meter"]).to_owned()),
             rule,
             metadata: (0..rng.below(2)).map(|_| field(rng)).collect(),
-            valid_from: (self.is_newer(rng) && rng.chance(40)).then(|| self.epoch(rng)),
+            valid_from: (self.allows_rules_2(rng) && rng.chance(40)).then(|| self.epoch(rng)),
         }
     }
 }

@@ -9,27 +9,27 @@ use ledger::{
     Statement,
 };
 
-/// The key made of this byte.
+/// The signing key whose 32 bytes all equal `seed`.
 pub fn key(seed: u8) -> SigningKey {
     SigningKey::from_bytes(&[seed; 32])
 }
 
-/// Its public half.
+/// The public key of a signing key.
 pub fn public(key: &SigningKey) -> PublicKey {
     PublicKey(key.verifying_key().to_bytes())
 }
 
-/// The admin's key is made of this byte.
+/// The seed of the admin's key.
 pub const ADMIN: u8 = 1;
-/// The gateway's key is made of this byte.
+/// The seed of the gateway's key.
 pub const GATEWAY: u8 = 2;
 
-/// The key of a node: 100 and its number.
+/// A node's key, whose seed is 100 plus the node's id.
 pub fn node_key(node: NodeId) -> SigningKey {
     key(100 + u8::try_from(node).expect("tests have few nodes"))
 }
 
-/// A cluster of nodes 1..=n.
+/// The genesis of a development cluster with nodes `1..=n`.
 pub fn genesis(n: u64) -> Genesis {
     Genesis {
         salt: [7; 32],
@@ -42,10 +42,10 @@ pub fn genesis(n: u64) -> Genesis {
     }
 }
 
-/// A ledger, and everything it was given and booked.
+/// A ledger, with the entries that it has applied and the statements that it has booked.
 #[derive(Debug)]
 pub struct Cluster {
-    /// What it is about.
+    /// The ledger under test.
     pub ledger: Ledger,
     /// The newest log index.
     pub index: u64,
@@ -55,7 +55,7 @@ pub struct Cluster {
     pub nonce: u64,
     /// Every statement, in order.
     pub booked: Vec<Statement>,
-    /// Everything applied so far, as bytes.
+    /// The encoded entries applied so far, with their indexes.
     pub log: Vec<(u64, Vec<u8>)>,
 }
 
@@ -66,12 +66,12 @@ impl Default for Cluster {
 }
 
 impl Cluster {
-    /// Three nodes.
+    /// Creates a cluster of three nodes.
     pub fn new() -> Cluster {
         Cluster::begun(genesis(3))
     }
 
-    /// One with this genesis.
+    /// Creates a cluster with this genesis.
     pub fn begun(genesis: Genesis) -> Cluster {
         let mut cluster = Cluster {
             ledger: Ledger::new(),
@@ -88,7 +88,7 @@ impl Cluster {
         cluster
     }
 
-    /// Three nodes that know these rules and have adopted them.
+    /// Creates a cluster of three nodes that has adopted this version of the rules.
     pub fn with_rules(rules: u32) -> Cluster {
         let mut cluster = Cluster::new();
         cluster.adopt(rules);
@@ -96,7 +96,7 @@ impl Cluster {
         cluster
     }
 
-    /// Three nodes say that they know these rules, and an admin adopts them: refused if others vote.
+    /// Nodes 1 to 3 announce that they support these rules, and an admin adopts them. Adoption is refused if there are other voters.
     pub fn adopt(&mut self, rules: u32) -> Outcome {
         for node in 1..=3 {
             let envelope = self.signed(&node_key(node), Action::KnowRules { node, rules });
@@ -106,14 +106,14 @@ impl Cluster {
         self.submit(envelope)
     }
 
-    /// Applies a body at the next index, through its bytes.
+    /// Encodes an entry with this body, and applies it at the next index.
     pub fn apply(&mut self, body: Body) -> Applied {
         let at = Timestamp::new(self.now).expect("in range");
         let bytes = Entry { at, body }.encode();
         self.apply_bytes(bytes)
     }
 
-    /// Applies the bytes of an entry, or any others, at the next index.
+    /// Applies bytes at the next index. They need not be a valid entry.
     pub fn apply_bytes(&mut self, bytes: Vec<u8>) -> Applied {
         self.index += 1;
         let applied = self.ledger.apply_raw(self.index, &bytes);
@@ -150,7 +150,7 @@ impl Cluster {
         sign(&self.ledger, signer, nonce, self.now + 60_000, action)
     }
 
-    /// Applies one action of the gateway's.
+    /// Applies one action, signed by the gateway.
     pub fn act(&mut self, action: Action) -> Outcome {
         let envelope = self.envelope(action);
         self.submit(envelope)
@@ -185,7 +185,7 @@ pub fn sign(
     }
 }
 
-/// What node `node` says of this header with this key.
+/// An attestation of `header` in the name of `node`, signed with `signer`.
 pub fn attestation(node: NodeId, signer: &SigningKey, header: &Header) -> Attestation {
     let input = header.signing_input(&public(signer));
     Attestation {

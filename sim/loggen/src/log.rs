@@ -12,15 +12,15 @@ use crate::actions::ActionGenerator;
 use crate::cluster::{ADMIN, Cluster, GATEWAY, attestation, genesis, key, node_key, public, sign};
 use crate::rng::Rng;
 
-/// The auditors' keys are made of these bytes; scripts call them `a1` to `a3`.
+/// The seeds of the auditors' keys. Scripts call the auditors `a1` to `a3`.
 pub const AUDITORS: [u8; 3] = [51, 52, 53];
 
-/// A log, and the ledger that it makes.
+/// A generated log, and the ledger that results from applying it.
 #[derive(Debug)]
 pub struct Log {
-    /// The ledger, and the keys that fit it.
+    /// The ledger, with the keys of its genesis.
     pub cluster: Cluster,
-    /// By index, without gaps from the genesis on.
+    /// The entries by index, without gaps from the genesis on.
     pub entries: BTreeMap<u64, Payload>,
     pub(crate) rng: Rng,
     pub(crate) generator: ActionGenerator,
@@ -28,10 +28,10 @@ pub struct Log {
 }
 
 impl Log {
-    /// The logs that one simulator run checks, each with its own seed: six general ones, two markets and two of several parties.
+    /// The logs that one simulator run checks, each with its own seed: six general logs, two market logs and two multi-party logs.
     pub fn of_run(seed: u64) -> impl Iterator<Item = (u64, Log)> {
         let mut seeds = Rng(seed);
-        (0..10).map(move |place| match (place, seeds.roll()) {
+        (0..10).map(move |index| match (index, seeds.roll()) {
             (0..6, seed) => (seed, Log::draw(seed, 60)),
             (6..8, seed) => (seed, Log::market(seed, 40)),
             (_, seed) => (seed, Log::parties(seed, 120)),
@@ -47,15 +47,17 @@ impl Log {
             ..genesis(3)
         };
         let mut log = Log::new(genesis, rng, generator);
-        // Some stay with rules 1, some begin with rules 2, and some adopt them with much sealed and booked.
-        let adopts = log.rng.pick(&[None, Some(0), Some(entries / 3)]);
-        // Half of each kind go on to rules 3.
-        let upgrades = log.rng.pick(&[None, None, adopts.or(Some(0)), Some(entries / 2)]);
-        for place in 0..entries {
-            if adopts == Some(place) {
+        // Some logs don't adopt rules 2, some adopt them at the start, and some after much has been booked and sealed.
+        let rules_2_at = log.rng.pick(&[None, Some(0), Some(entries / 3)]);
+        // Half of each kind adopt rules 3.
+        let rules_3_at = log
+            .rng
+            .pick(&[None, None, rules_2_at.or(Some(0)), Some(entries / 2)]);
+        for step in 0..entries {
+            if rules_2_at == Some(step) {
                 log.adopt();
             }
-            if upgrades == Some(place) {
+            if rules_3_at == Some(step) {
                 log.adopt_rules(3);
             }
             log.step();
@@ -63,7 +65,7 @@ impl Log {
         log.finish()
     }
 
-    /// The ledger's entries, without those of Raft.
+    /// The decoded ledger entries, without Raft's own entries.
     pub fn decoded(&self) -> impl Iterator<Item = Entry> {
         self.entries.values().filter_map(|payload| match payload {
             Payload::App(bytes) => Entry::decode(bytes).ok(),
@@ -110,18 +112,18 @@ impl Log {
             0..62 => self.act(),
             62..70 => self.resend(),
             70..76 => {
-                // Now and then past the longest life of an envelope.
-                let most = if self.rng.chance(15) { 3_000_000 } else { 300_000 };
-                self.cluster.now += self.rng.below(most);
-                // Time never runs backwards, whatever a leader says.
-                let earlier = self.rng.chance(20);
-                self.cluster.now -= u64::from(earlier) * 900;
+                // Occasionally advance by more than the maximum lifetime of an envelope.
+                let max = if self.rng.chance(15) { 3_000_000 } else { 300_000 };
+                self.cluster.now += self.rng.below(max);
+                // Sometimes step the leader's clock back; the ledger's time must not follow it.
+                let steps_back = self.rng.chance(20);
+                self.cluster.now -= u64::from(steps_back) * 900;
                 self.cluster.apply(Body::Tick {});
             }
             76..88 => self.attest(),
             88..93 => self.membership(),
             93..95 => self.endorse(),
-            _ => self.member(),
+            _ => self.change_node(),
         }
     }
 
@@ -137,7 +139,7 @@ impl Log {
             envelopes.push(envelope);
         }
         if self.rng.chance(15) {
-            let actions = self.in_bulk();
+            let actions = self.roster_actions();
             envelopes.extend(actions.into_iter().map(|action| self.cluster.envelope(action)));
         }
         if self.rng.chance(15) {
@@ -148,13 +150,13 @@ impl Log {
         self.cluster.apply(Body::Envelopes { envelopes });
     }
 
-    /// A roster and settlements of it, or of one that nobody has given, or of a place that it doesn't have.
-    pub(crate) fn in_bulk(&mut self) -> Vec<Action> {
+    /// Generates a roster and a batch of its settlements. Sometimes the roster is omitted, or a row's position is out of range.
+    pub(crate) fn roster_actions(&mut self) -> Vec<Action> {
         let names = ["a0", "a1", "a2", "a3", ROOT.as_str()];
-        let known = if self.rng.chance(90) { 4 } else { 5 };
+        let name_count = if self.rng.chance(90) { 4 } else { 5 };
         let meters: Vec<AssetId> = (0..1 + self.rng.below(4))
             .map(|_| {
-                let name = names[usize::try_from(self.rng.below(known)).expect("small")];
+                let name = names[usize::try_from(self.rng.below(name_count)).expect("small")];
                 name.try_into().expect("a name")
             })
             .collect();
@@ -173,13 +175,13 @@ impl Log {
         };
         let mut batch = Action::SettleRoster { batch };
         if self.generator.rules > 1 && self.rng.chance(50) {
-            batch = self.generator.newer(&mut self.rng, batch);
+            batch = self.generator.to_rules_2(&mut self.rng, batch);
         }
         let roster = Action::AddRoster {
             meters: meters.into(),
         };
-        let given = self.rng.chance(90).then_some(roster);
-        given.into_iter().chain([batch]).collect()
+        let added = self.rng.chance(90).then_some(roster);
+        added.into_iter().chain([batch]).collect()
     }
 
     fn with_metadata(&mut self, action: Action) -> Action {
@@ -200,13 +202,13 @@ impl Log {
         }
     }
 
-    /// Something that was sent before comes again: as it was, forged, under another's name, or with another content.
+    /// Resends an earlier envelope: unchanged, with a corrupt signature, with another signer, or with another action or expiry.
     pub(crate) fn resend(&mut self) {
         if self.sent.is_empty() {
             return;
         }
-        let place = self.rng.below(self.sent.len() as u64);
-        let mut envelope = self.sent[usize::try_from(place).expect("small")].clone();
+        let index = self.rng.below(self.sent.len() as u64);
+        let mut envelope = self.sent[usize::try_from(index).expect("small")].clone();
         match self.rng.below(8) {
             0 => envelope.signature.0[7] ^= 1,
             1 => envelope.signer = public(&key(99)),
@@ -221,7 +223,7 @@ impl Log {
                 let (nonce, action) = (envelope.nonce, envelope.action.clone());
                 envelope = sign(&self.cluster.ledger, &key(GATEWAY), nonce, until, action);
             }
-            // An auditor asks for what only others may ask for.
+            // An auditor signs an action that it usually has no right to.
             4 => envelope = self.cluster.signed(&key(AUDITORS[0]), envelope.action),
             _ => {}
         }
@@ -260,7 +262,7 @@ impl Log {
             .insert(self.cluster.index, Payload::Membership(configs));
     }
 
-    /// A node, an admin or the gateway endorses present, past or incomplete voters.
+    /// A node, an admin or the gateway endorses a current, past or incomplete set of voters.
     fn endorse(&mut self) {
         let ledger = &self.cluster.ledger;
         let sets: Vec<_> = ledger.voter_sets().collect();
@@ -280,7 +282,8 @@ impl Log {
         self.cluster.apply(Body::Envelopes { envelopes });
     }
 
-    fn member(&mut self) {
+    /// An admin or the gateway registers, promotes or revokes a node.
+    fn change_node(&mut self) {
         let node = 1 + self.rng.below(6);
         let action = match self.rng.below(4) {
             0 | 1 => Action::RegisterNode {

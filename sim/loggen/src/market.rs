@@ -1,5 +1,5 @@
 //! Market logs, which exercise the arithmetic of rules 2: a small community with pools, resellers, equal prices and priorities, and
-//! counter readings. General logs seldom hold enough contracts and values in one epoch for that.
+//! meter readings. General logs rarely have enough contracts and values in one epoch for that.
 
 use ledger::base::units::{MAX_SETTLEMENT, MicroCurrency, Timestamp, Wh};
 use ledger::model::contract::{Delivery, Direction, Status, Terms};
@@ -28,22 +28,22 @@ impl Log {
             ..genesis(3)
         };
         let mut log = Log::new(genesis, rng, ActionGenerator::community(assets));
-        // In the second case, a reading at the ledger's time is too many epochs after one in those epochs.
+        // With 20,000, a reading at the ledger's time is too many epochs after a reading in the epochs in use.
         log.cluster.now = epoch_ms * log.rng.pick(&[9, 9, 20_000]);
         if log.rng.chance(25) {
-            // An epoch may be sealed under rules 1, and readings are refused.
+            // Under rules 1, this may seal an epoch, and the reading is refused.
             let actions = vec![log.values(), log.seal_epoch(), log.reading(epoch_ms)];
             log.submit(actions);
         }
         log.adopt();
-        let mut terms: Vec<Action> = (0..assets).map(|_| log.upstreams()).collect();
+        let mut terms: Vec<Action> = (0..assets).map(|_| log.rule_change()).collect();
         while terms.len() < 24 {
             terms.extend(log.contracts(terms.len()));
         }
         log.submit(terms);
-        let upgrades = log.rng.pick(&[None, Some(0), Some(0), Some(entries / 8)]);
-        for place in 0..entries {
-            if upgrades == Some(place) {
+        let rules_3_at = log.rng.pick(&[None, Some(0), Some(0), Some(entries / 8)]);
+        for step in 0..entries {
+            if rules_3_at == Some(step) {
                 log.adopt_rules(3);
             }
             let actions = match log.rng.below(10) {
@@ -63,7 +63,7 @@ impl Log {
         log.finish()
     }
 
-    pub(crate) fn upstreams(&mut self) -> Action {
+    pub(crate) fn rule_change(&mut self) -> Action {
         let asset = self.generator.asset(&mut self.rng);
         Action::UpsertAsset {
             rule: Some(self.generator.rule(&mut self.rng, &asset)),
@@ -129,7 +129,8 @@ impl Log {
         }
     }
 
-    /// Mostly a reading that follows the meter's last one, often into a sealed epoch. The others are not newer, lower, or out of range.
+    /// Generates a reading that usually follows the meter's last one, often into a sealed epoch. Other readings are not newer than the
+    /// last one, are lower, or are out of range.
     pub(crate) fn reading(&mut self, epoch_ms: u64) -> Action {
         let (rng, now) = (&mut self.rng, self.cluster.now);
         let meter = self.generator.asset(rng);

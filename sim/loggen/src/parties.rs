@@ -1,5 +1,5 @@
-//! Logs of several parties: roles, proposals, co-signatures, and keys that are revoked or replaced, while time moves through the epochs
-//! in use. Most clusters are founded jointly; in the others the parties work beside a gateway.
+//! Multi-party logs: roles, proposals, co-signatures, and keys that are revoked or replaced, while time moves through the epochs in
+//! use. Most clusters are jointly founded; the others have a gateway as well as the parties.
 
 use ed25519_dalek::SigningKey;
 use ledger::base::units::{EPOCHS, Epoch, Timestamp};
@@ -16,22 +16,22 @@ use crate::log::{AUDITORS, Log};
 use crate::rng::Rng;
 
 const DAY_MS: u64 = 24 * 3_600_000;
-/// The bytes that the keys are made of.
+/// This and the following constants are the seeds of keys.
 const ADMINS: [u8; 5] = [ADMIN, 3, 4, 5, 6];
 const OPERATORS: [u8; 3] = [11, 12, 13];
 const METERING: u8 = 21;
-/// These begin without any right.
+/// These keys start without any rights.
 const SPARE: [u8; 4] = [31, 32, 33, 34];
 const NODES: [u8; 2] = [101, 102];
 
-/// A log in the making, and every key that may sign in it.
+/// A log under construction, and every key that may sign in it.
 struct Parties {
     log: Log,
     keys: Vec<SigningKey>,
     assets: u64,
     epoch_ms: u64,
-    /// Every action that was ever pending, to sign again after it was executed or has expired.
-    waited: Vec<Action>,
+    /// Every action that was ever pending, so that it can also be signed after it was executed or has expired.
+    ever_pending: Vec<Action>,
 }
 
 fn epoch(number: u64) -> Epoch {
@@ -43,12 +43,12 @@ fn asset(name: &str) -> AssetId {
 }
 
 fn one_of<T: Clone>(rng: &mut Rng, all: &[T]) -> Option<T> {
-    let place = rng.roll().checked_rem(all.len() as u64)?;
-    all.get(usize::try_from(place).ok()?).cloned()
+    let index = rng.roll().checked_rem(all.len() as u64)?;
+    all.get(usize::try_from(index).ok()?).cloned()
 }
 
 impl Log {
-    /// Generates a log of several parties: their grants and assets, and `entries` more steps.
+    /// Generates a multi-party log: the parties' grants and assets, and `entries` more steps.
     pub fn parties(seed: u64, entries: usize) -> Log {
         let mut rng = Rng(seed);
         let (joint, epoch_ms) = (rng.chance(80), rng.pick(&[DAY_MS / 2, DAY_MS]));
@@ -79,16 +79,16 @@ impl Log {
             keys: bytes.into_iter().map(key).collect(),
             assets,
             epoch_ms,
-            waited: Vec::new(),
+            ever_pending: Vec::new(),
         };
         parties.log.cluster.now = epoch_ms * 5;
         if !joint {
-            // Rules 1 know no roles.
+            // Rules 1 have no roles, so this grant is refused.
             let early = parties.grant();
             parties.by_admins(vec![early]);
             parties.log.adopt();
         }
-        parties.found();
+        parties.set_up();
         parties.log.cluster.now = epoch_ms * parties.log.rng.pick(&[7, 8, 9, 10, 11]);
         for entry in 0..entries {
             if !joint && entry == entries / 3 {
@@ -116,8 +116,8 @@ impl Log {
 }
 
 impl Parties {
-    /// Divides the assets among the operators, and lets them begin to trade.
-    fn found(&mut self) {
+    /// Divides the assets among the operators, and adds the first rules, contracts and values.
+    fn set_up(&mut self) {
         let grant = |holder: u8, role, scope: &str| Action::Grant {
             grant: Grant {
                 key: public(&key(holder)),
@@ -154,7 +154,7 @@ impl Parties {
                 metadata: Default::default(),
             });
             if self.log.rng.chance(50) {
-                let rule = self.log.upstreams();
+                let rule = self.log.rule_change();
                 self.submit(rule);
             }
         }
@@ -186,7 +186,7 @@ impl Parties {
             75..77 => self.log.generator.batch(&mut self.log.rng),
             77..79 => self.log.reading(self.epoch_ms),
             79 => {
-                let actions = self.log.in_bulk();
+                let actions = self.log.roster_actions();
                 return actions.into_iter().for_each(|action| self.submit(action));
             }
             80..92 => self.access(),
@@ -197,7 +197,7 @@ impl Parties {
         self.submit(action);
     }
 
-    /// The actions of rules 3, and undated changes that they may defer.
+    /// Generates an action of rules 3, or an undated change that they may defer.
     fn step_of_rules_3(&mut self) {
         let action = match (self.log.rng.below(12), self.log.reading(self.epoch_ms)) {
             (0, Action::UpdateReading { meter, .. }) => Action::SetMeterDirection {
@@ -211,8 +211,8 @@ impl Parties {
                 },
             ) => Action::ExchangeMeter { meter, time, reading },
             (2, reading) => reading,
-            (3, _) => return self.old_import(),
-            (4..7, _) => self.log.upstreams(),
+            (3, _) => return self.import_old_totals(),
+            (4..7, _) => self.log.rule_change(),
             (7, _) => {
                 let grants = self.log.cluster.ledger.access().grants().iter();
                 let members = Vec::from_iter(grants.filter(|grant| grant.role == Role::Member).cloned());
@@ -248,8 +248,8 @@ impl Parties {
         self.submit(action);
     }
 
-    /// Asks for an allowance, signs it or the totals by digest, and sends the totals twice.
-    fn old_import(&mut self) {
+    /// Requests an allowance or sends old totals, co-signs that action by its digest, and then sends the totals twice.
+    fn import_old_totals(&mut self) {
         let (Action::Settle {
             settlements: mut totals,
         }
@@ -270,18 +270,18 @@ impl Parties {
             );
         }
         let (allowances, totals) = (allowances.into_values().collect(), Action::SetTotals { totals });
-        let asked = if self.log.rng.chance(70) {
+        let request = if self.log.rng.chance(70) {
             Action::AllowValues { allowances }
         } else {
             totals.clone()
         };
-        self.submit(asked.clone());
+        self.submit(request.clone());
         for _ in 0..3 {
-            let signer = self.signer(&asked);
+            let signer = self.signer(&request);
             self.submit_by(
                 &signer,
                 Action::Cosign {
-                    action: asked.digest(),
+                    action: request.digest(),
                 },
             );
         }
@@ -290,7 +290,8 @@ impl Parties {
         }
     }
 
-    /// To the last or the first millisecond of an epoch, or seldom of a pending action.
+    /// Advances time to the last millisecond before the end of the epoch or, rarely, the expiry of a pending action, or to the one
+    /// after it.
     fn tick(&mut self) {
         let (cluster, rng) = (&mut self.log.cluster, &mut self.log.rng);
         let expiry = cluster
@@ -324,7 +325,7 @@ impl Parties {
         }
     }
 
-    /// Mostly a key that may sign the action and has not yet; otherwise any.
+    /// Picks a signer: usually a key that may sign the action and has not yet done so, otherwise any key.
     fn signer(&mut self, action: &Action) -> SigningKey {
         let (ledger, rng) = (&self.log.cluster.ledger, &mut self.log.rng);
         let pending = ledger.access().pending(&action.digest(), ledger.now());
@@ -339,20 +340,20 @@ impl Parties {
             let has_signed = pending.is_some_and(|pending| pending.signers().any(|key| *key == probe.signer));
             !has_signed && ledger.is_new_and_authorized(&probe)
         };
-        let mut fitting: Vec<&SigningKey> = self.keys.iter().filter(may_sign).collect();
-        // Otherwise gateways and admins, who are many, would take most turns.
+        let mut candidates: Vec<&SigningKey> = self.keys.iter().filter(may_sign).collect();
+        // Prefer keys with roles. Otherwise the many gateways and admins would sign most actions.
         let has_role = |key: &&SigningKey| ledger.access().has_grants(&public(key));
-        if fitting.iter().any(has_role) && rng.chance(70) {
-            fitting.retain(has_role);
+        if candidates.iter().any(has_role) && rng.chance(70) {
+            candidates.retain(has_role);
         }
-        let is_former = |key: &&SigningKey| ledger.access().revoked().contains(&public(key));
+        let is_revoked = |key: &&SigningKey| ledger.access().revoked().contains(&public(key));
         match rng.below(100) {
-            0..4 => fitting = self.keys.iter().filter(is_former).collect(),
-            4..10 => fitting = self.keys.iter().filter(has_role).collect(),
-            10..15 => fitting.clear(),
+            0..4 => candidates = self.keys.iter().filter(is_revoked).collect(),
+            4..10 => candidates = self.keys.iter().filter(has_role).collect(),
+            10..15 => candidates.clear(),
             _ => {}
         }
-        let chosen = one_of(rng, &fitting).cloned();
+        let chosen = one_of(rng, &candidates).cloned();
         chosen
             .or_else(|| one_of(rng, &self.keys))
             .expect("there are keys")
@@ -370,9 +371,9 @@ impl Parties {
         if matches!(
             outcome,
             ledger::Outcome::Pending { .. } | ledger::Outcome::Deferred { .. }
-        ) && !self.waited.contains(&action)
+        ) && !self.ever_pending.contains(&action)
         {
-            self.waited.push(action);
+            self.ever_pending.push(action);
         }
     }
 
@@ -380,13 +381,13 @@ impl Parties {
     fn cosign(&mut self) {
         let (ledger, rng) = (&self.log.cluster.ledger, &mut self.log.rng);
         let pending = |action: &Action| ledger.access().pending(&action.digest(), ledger.now());
-        let any = rng.chance(10);
+        let include_closed = rng.chance(10);
         let newest = self
-            .waited
+            .ever_pending
             .iter()
             .rev()
-            .filter(|action| any || pending(action).is_some());
-        let newest: Vec<&Action> = newest.take(if any { 20 } else { 3 }).collect();
+            .filter(|action| include_closed || pending(action).is_some());
+        let newest: Vec<&Action> = newest.take(if include_closed { 20 } else { 3 }).collect();
         let Some(action) = one_of(rng, &newest).cloned() else {
             return;
         };
@@ -395,7 +396,7 @@ impl Parties {
         }
         let signers: Vec<PublicKey> = pending(&action)
             .iter()
-            .flat_map(|own| own.signers().copied())
+            .flat_map(|entry| entry.signers().copied())
             .collect();
         let signer =
             one_of(rng, &signers).and_then(|signer| self.keys.iter().find(|key| public(key) == signer));
@@ -423,12 +424,14 @@ impl Parties {
         }
     }
 
-    /// Mostly of a proposed contract, and mostly with its terms.
+    /// Generates a confirmation, usually of a proposed contract and with the correct digest of its terms.
     fn confirmation(&mut self) -> Action {
         let (ledger, rng) = (&self.log.cluster.ledger, &mut self.log.rng);
-        let any = rng.chance(10);
+        let any_status = rng.chance(10);
         let all = ledger.assets().flat_map(|asset| ledger.merit_order(&asset.id));
-        let proposed: Vec<_> = all.filter(|own| any || own.status == Status::Proposed).collect();
+        let proposed: Vec<_> = all
+            .filter(|candidate| any_status || candidate.status == Status::Proposed)
+            .collect();
         let Some(contract) = one_of(rng, &proposed) else {
             return Action::ConfirmContract {
                 contract: "k0".parse().expect("a name"),
@@ -474,11 +477,11 @@ impl Parties {
         }
     }
 
-    /// A rule, or a contract that is often within one operator's assets, from one of the epochs in use.
+    /// Generates a rule, or a contract that is often between one operator's assets, dated from one of the epochs in use.
     fn backdated(&mut self) -> Action {
         if self.log.rng.chance(40) {
-            let rule = self.log.upstreams();
-            return self.log.generator.newer(&mut self.log.rng, rule);
+            let rule = self.log.rule_change();
+            return self.log.generator.to_rules_2(&mut self.log.rng, rule);
         }
         let (access, rng) = (self.log.cluster.ledger.access(), &mut self.log.rng);
         let mut contract = self.log.generator.new_contract(rng);
@@ -526,9 +529,9 @@ impl Parties {
         }
     }
 
-    /// Something that the admins decide.
+    /// Generates an admin action or an approval.
     fn access(&mut self) -> Action {
-        let (some, other) = (self.any_key(), self.any_key());
+        let (first_key, second_key) = (self.any_key(), self.any_key());
         let (access, rng) = (self.log.cluster.ledger.access(), &mut self.log.rng);
         match rng.below(20) {
             0..4 => {
@@ -537,33 +540,33 @@ impl Parties {
                     return self.grant();
                 };
                 if rng.chance(15) {
-                    grant.key = some;
+                    grant.key = first_key;
                 }
                 Action::Revoke { grant }
             }
             4..8 => {
                 let spare = public(&key(rng.pick(&SPARE)));
-                let new = rng.pick(&[Some(spare), Some(spare), Some(other), None]);
+                let new = rng.pick(&[Some(spare), Some(spare), Some(second_key), None]);
                 let admin = access.admins().first().filter(|_| rng.chance(20));
-                let old = admin.copied().unwrap_or(some);
+                let old = admin.copied().unwrap_or(first_key);
                 Action::ReplaceKey { old, new }
             }
             8 | 9 => {
                 let staying = access.admins().iter().copied().filter(|_| rng.chance(70));
                 let mut admins: std::collections::BTreeSet<_> = staying.collect();
-                admins.extend(rng.maybe(60, |_| some));
+                admins.extend(rng.maybe(60, |_| first_key));
                 Action::SetAdmins { admins }
             }
             10 => self.policy(),
             11 => Action::RegisterNode {
                 node: rng.pick(&[2, 4]),
-                key: some,
+                key: first_key,
                 peer: None,
             },
             12 => Action::SetAuditRule {
                 asset: asset("a1"),
                 approvals: 1,
-                auditors: [some, public(&key(AUDITORS[0]))].into(),
+                auditors: [first_key, public(&key(AUDITORS[0]))].into(),
             },
             13 => Action::Approve {
                 asset: asset("a1"),

@@ -1,4 +1,4 @@
-//! Documents and billing runs: mostly the next one, sometimes with one fault.
+//! Generates documents and billing runs: usually the valid next one, sometimes with a single defect.
 
 use ed25519_dalek::Signer as _;
 use ledger::model::record::{Document, Record, Run};
@@ -17,15 +17,15 @@ impl Log {
         let records = ledger.records(&asset).cloned().unwrap_or_default();
         let epoch = |number| Epoch::new(number).expect("in range");
         let first = records.last_run().map_or(5, |run| run.last.get() + 1);
-        let (content, fault) = (rng.roll().to_be_bytes().to_vec(), rng.below(16));
+        let (content, defect) = (rng.roll().to_be_bytes().to_vec(), rng.below(16));
         if rng.chance(50) {
-            let name = if fault == 0 {
+            let name = if defect == 0 {
                 ""
             } else {
                 rng.pick(&["terms", "prices"])
             };
             let last = records.documents().rfind(|(_, old)| old.name == name);
-            let version = last.map_or(0, |(_, old)| old.version) + u32::from(fault != 1);
+            let version = last.map_or(0, |(_, old)| old.version) + u32::from(defect != 1);
             let document = Document::new(name, version, epoch(first + rng.below(4) - 2), content);
             return Action::Record {
                 asset,
@@ -40,7 +40,7 @@ impl Log {
             Digest::ZERO,
             content,
         );
-        match fault {
+        match defect {
             0 => run.number -= 1,
             1 => run.previous = Digest([1; 32]),
             2 => run.first = epoch(first + 1),
@@ -49,7 +49,7 @@ impl Log {
             _ => {}
         }
         let message = run.header().signed_bytes(ledger.cluster(), &asset);
-        let signers = match fault {
+        let signers = match defect {
             5 => 1..=1,
             6 => 2..=4,
             _ => 1..=2,
@@ -57,7 +57,7 @@ impl Log {
         let signatures = signers
             .map(node_key)
             .map(|key| (public(&key), Signature(key.sign(&message).to_bytes())));
-        run.root.0[0] = u8::from(fault == 7);
+        run.root.0[0] = u8::from(defect == 7);
         Action::Record {
             asset,
             record: Record::Run {

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 type Set = BTreeSet<usize>;
 
-/// An amount of energy, and the CO2 in it.
+/// An amount of energy, and the CO2 that it carries.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Mix {
     /// Watt-hours.
@@ -16,14 +16,14 @@ pub struct Mix {
     pub co2: i128,
 }
 
-/// How a contract's quantity is found.
+/// How a contract's quantity is determined.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the words of the specification")]
 pub enum Delivery {
     AsAvailable,
     Matched,
     Firm,
-    /// With its share in millionths, if it has one.
+    /// A shared contract, with its share in millionths if the key is fixed.
     Shared(Option<i128>),
 }
 
@@ -46,15 +46,15 @@ pub struct Contract {
 /// An epoch's values and terms.
 #[derive(Clone, Debug, Default)]
 pub struct Community {
-    /// Which epoch.
+    /// The epoch's number.
     pub epoch: u64,
-    /// Each asset's `upstream_from`, the root being none.
+    /// Each asset's `upstream_from`; `None` is the root.
     pub upstream_from: Vec<Option<usize>>,
     /// Each asset's `upstream_to`.
     pub upstream_to: Vec<Option<usize>>,
     /// What each asset's meter fed in.
     pub made: Vec<Mix>,
-    /// What it drew.
+    /// What each asset's meter drew.
     pub used: Vec<Mix>,
     /// The valid contracts.
     pub contracts: Vec<Contract>,
@@ -63,23 +63,24 @@ pub struct Community {
 /// What a contract delivers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Delivered {
-    /// `q`, and the CO2 in it.
+    /// The quantity `q`, and its CO2.
     pub trade: Mix,
     /// The CO2 of the counter.
     pub counter_co2: i128,
-    /// Why nothing.
+    /// The reason, if the contract delivers nothing.
     pub reason: Option<&'static str>,
 }
 
 impl Mix {
-    /// Adds an amount, or with a sign of −1 takes it off. Sums wrap and products stop at the ends of 128 bits, far beyond what any ledger
-    /// may book.
-    pub(super) fn add(&mut self, sign: i128, of: Mix) {
-        self.energy = self.energy.wrapping_add(sign.wrapping_mul(of.energy));
-        self.co2 = self.co2.wrapping_add(sign.wrapping_mul(of.co2));
+    /// Adds an amount, or subtracts it if `sign` is −1. In this module, sums wrap and products saturate at 128 bits, far beyond what
+    /// any ledger may book.
+    pub(super) fn add(&mut self, sign: i128, amount: Mix) {
+        self.energy = self.energy.wrapping_add(sign.wrapping_mul(amount.energy));
+        self.co2 = self.co2.wrapping_add(sign.wrapping_mul(amount.co2));
     }
 
-    fn of(self, energy: i128) -> i128 {
+    /// The CO2 of `energy` at this flow's intensity, or 0 if the flow's energy is not positive.
+    fn co2_of(self, energy: i128) -> i128 {
         if self.energy <= 0 {
             return 0;
         }
@@ -87,23 +88,23 @@ impl Mix {
     }
 }
 
-/// Half away from zero; `by` above 0.
-pub(super) fn round_div(number: i128, by: i128) -> i128 {
-    let (whole, rest) = (number / by, number % by);
-    let up = 2 * rest.abs() >= by;
+/// Divides and rounds half away from zero. `divisor` must be positive.
+pub(super) fn round_div(number: i128, divisor: i128) -> i128 {
+    let (whole, rest) = (number / divisor, number % divisor);
+    let up = 2 * rest.abs() >= divisor;
     whole + if up { rest.signum() } else { 0 }
 }
 
-/// The four mixes of an asset.
+/// An asset's four flows: own out (`made`), own in (`used`), foreign in (`got`) and foreign out (`gave`).
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Figures {
+pub(super) struct Flows {
     pub(super) made: Mix,
     pub(super) used: Mix,
     pub(super) got: Mix,
     pub(super) gave: Mix,
 }
 
-/// What a residual moves to `upstream_to` and from `upstream_from`, netted and handed on.
+/// An asset's residual postings: the netted part (`.net`) and the part that is passed on (`.end`), for each direction.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Residual {
     /// `a → upstream_from`, `.net`.
@@ -116,7 +117,7 @@ pub(super) struct Residual {
     pub(super) end_from: Mix,
 }
 
-impl Figures {
+impl Flows {
     pub(super) fn residual(self) -> i128 {
         self.got.energy - self.gave.energy
     }
@@ -125,8 +126,8 @@ impl Figures {
         self.residual() + self.made.energy - self.used.energy
     }
 
-    /// "A mix whose energy is below 0 counts on the other side."
-    fn turned(mut self) -> Figures {
+    /// Moves a foreign flow with negative energy to the other side: first `gave`, then `got`.
+    fn normalised(mut self) -> Flows {
         if self.gave.energy < 0 {
             self.got.add(-1, self.gave);
             self.gave = Mix::default();
@@ -138,17 +139,17 @@ impl Figures {
         self
     }
 
-    pub(super) fn close(self) -> Residual {
+    pub(super) fn residual_postings(self) -> Residual {
         let r = self.residual();
-        let Figures {
+        let Flows {
             made,
             used,
             got,
             gave,
-        } = self.turned();
+        } = self.normalised();
         let part = |energy: i128, mix: Mix| Mix {
             energy,
-            co2: mix.of(energy),
+            co2: mix.co2_of(energy),
         };
         let mut residual = Residual::default();
         if r > 0 {
@@ -163,32 +164,33 @@ impl Figures {
         residual
     }
 
-    /// The CO2 that the residual takes away, less what it brings.
-    fn handed_on(self) -> i128 {
-        let residual = self.close();
-        let mut handed_on = residual.net_from;
-        handed_on.add(1, residual.end_to);
-        handed_on.add(-1, residual.net_to);
-        handed_on.add(-1, residual.end_from);
-        handed_on.co2
+    /// The net CO2 that the residual postings carry away from the asset.
+    fn co2_passed_on(self) -> i128 {
+        let residual = self.residual_postings();
+        let mut total = residual.net_from;
+        total.add(1, residual.end_to);
+        total.add(-1, residual.net_to);
+        total.add(-1, residual.end_from);
+        total.co2
     }
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-struct State {
-    /// It is there, with this energy.
+struct ContractState {
+    /// The energy allocated so far.
     energy: i128,
-    /// Not known yet for a firm contract before its owner's turn.
+    /// The CO2, which for a firm contract is unknown until its owner's turn.
     co2: Option<i128>,
-    /// Its turn is over.
+    /// Whether the contract has been served.
     served: bool,
+    /// Whether the counter is included in the flows.
     counter: bool,
     counter_co2: i128,
     reason: Option<&'static str>,
 }
 
-impl State {
-    /// What the contract moves.
+impl ContractState {
+    /// The amount of the contract posting.
     fn trade(&self) -> Mix {
         Mix {
             energy: self.energy,
@@ -196,8 +198,8 @@ impl State {
         }
     }
 
-    /// What its counter moves.
-    fn mirror(&self) -> Mix {
+    /// The amount of the counter posting.
+    fn counter_amount(&self) -> Mix {
         Mix {
             energy: self.energy,
             co2: self.counter_co2,
@@ -205,11 +207,12 @@ impl State {
     }
 }
 
-pub(super) struct Deal<'a> {
-    of: &'a Community,
-    /// From the bottom to the top.
+/// The state of an allocation in progress.
+pub(super) struct Allocator<'a> {
+    community: &'a Community,
+    /// The assets, bottom-up.
     order: Vec<usize>,
-    state: Vec<State>,
+    state: Vec<ContractState>,
     /// Under rules 3, the quantities of non-firm contracts, before `load_min` is applied.
     given: Option<Vec<i128>>,
 }
@@ -222,7 +225,7 @@ pub(super) fn buyer(c: &Contract) -> usize {
     if c.sells { c.partner } else { c.owner }
 }
 
-/// 1 for what the partner gets, −1 for what he gives.
+/// Returns 1 if the partner receives the energy, and −1 if it delivers it.
 fn sign(c: &Contract) -> i128 {
     if c.sells { 1 } else { -1 }
 }
@@ -232,42 +235,43 @@ pub(super) fn firm(c: &Contract) -> bool {
 }
 
 /// What each contract delivers under rules 2.
-pub fn deal(of: &Community) -> Vec<Delivered> {
-    take_turns(of, None)
+pub fn deal(community: &Community) -> Vec<Delivered> {
+    take_turns(community, None)
 }
 
-pub(super) fn take_turns(of: &Community, given: Option<Vec<i128>>) -> Vec<Delivered> {
-    let mut deal = Deal {
+/// Gives each owner its turn. If quantities are `given`, as under rules 3, they replace the computed ones for non-firm contracts.
+pub(super) fn take_turns(community: &Community, given: Option<Vec<i128>>) -> Vec<Delivered> {
+    let mut allocator = Allocator {
         given,
-        ..Deal::new(of)
+        ..Allocator::new(community)
     };
-    let mut to_come: Set = of.contracts.iter().map(|c| c.owner).collect();
-    while let Some(owner) = deal.next(&to_come) {
-        to_come.remove(&owner);
-        deal.turn(owner);
+    let mut remaining: Set = community.contracts.iter().map(|c| c.owner).collect();
+    while let Some(owner) = allocator.next_owner(&remaining) {
+        remaining.remove(&owner);
+        allocator.take_turn(owner);
     }
-    let delivered = |state: &State| Delivered {
+    let delivered = |state: &ContractState| Delivered {
         trade: state.trade(),
         counter_co2: state.counter_co2,
         reason: state.reason,
     };
-    deal.state.iter().map(delivered).collect()
+    allocator.state.iter().map(delivered).collect()
 }
 
-impl<'a> Deal<'a> {
-    pub(super) fn new(of: &'a Community) -> Deal<'a> {
-        // Whoever stands above another is at least one higher than he.
-        let mut height = vec![0_usize; of.made.len()];
-        let mut rises = true;
-        while rises {
-            rises = false;
+impl<'a> Allocator<'a> {
+    pub(super) fn new(community: &'a Community) -> Allocator<'a> {
+        // Every upstream gets a greater height than the assets below it.
+        let mut height = vec![0_usize; community.made.len()];
+        let mut changed = true;
+        while changed {
+            changed = false;
             for asset in 0..height.len() {
-                for up in [of.upstream_from[asset], of.upstream_to[asset]]
+                for up in [community.upstream_from[asset], community.upstream_to[asset]]
                     .into_iter()
                     .flatten()
                 {
                     if height[up] <= height[asset] {
-                        (height[up], rises) = (height[asset] + 1, true);
+                        (height[up], changed) = (height[asset] + 1, true);
                     }
                 }
             }
@@ -275,28 +279,28 @@ impl<'a> Deal<'a> {
         let mut order: Vec<usize> = (0..height.len()).collect();
         order.sort_by_key(|asset| height[*asset]);
         let state = |c: &Contract| {
-            let there = firm(c) && c.cap >= c.load_min;
-            State {
-                energy: if there { c.cap } else { 0 },
-                counter: there,
-                ..State::default()
+            let is_present = firm(c) && c.cap >= c.load_min;
+            ContractState {
+                energy: if is_present { c.cap } else { 0 },
+                counter: is_present,
+                ..ContractState::default()
             }
         };
-        Deal {
-            of,
+        Allocator {
+            community,
             order,
             given: None,
-            state: of.contracts.iter().map(state).collect(),
+            state: community.contracts.iter().map(state).collect(),
         }
     }
 
     /// Sets a contract's energy, with its counter. From then on it doesn't add to its seller's demand.
     pub(super) fn set_energy(&mut self, number: usize, energy: i128) {
-        self.state[number] = State {
+        self.state[number] = ContractState {
             energy,
             served: true,
             counter: true,
-            ..State::default()
+            ..ContractState::default()
         };
     }
 
@@ -306,22 +310,22 @@ impl<'a> Deal<'a> {
 
     /// An asset's surplus while nothing is detached.
     pub(super) fn surplus(&self, asset: usize) -> i128 {
-        self.left(&self.figures(&Set::new()), asset)
+        self.surplus_in(&self.flows(&Set::new()), asset)
     }
 
     fn contracts(&self) -> impl Iterator<Item = (usize, &'a Contract)> + use<'a> {
-        self.of.contracts.iter().enumerate()
+        self.community.contracts.iter().enumerate()
     }
 
     fn from(&self, asset: usize) -> Option<usize> {
-        self.of.upstream_from[asset]
+        self.community.upstream_from[asset]
     }
 
     fn to(&self, asset: usize) -> Option<usize> {
-        self.of.upstream_to[asset]
+        self.community.upstream_to[asset]
     }
 
-    /// Everything above, on any way up.
+    /// The assets above this one, on any upward path.
     pub(super) fn above(&self, asset: usize) -> Set {
         let mut found = Set::new();
         let mut stack = vec![asset];
@@ -335,39 +339,39 @@ impl<'a> Deal<'a> {
         found
     }
 
-    /// One way up, without the asset itself.
+    /// The chain of upstreams that `up` selects, excluding the asset itself.
     pub(super) fn chain(&self, asset: usize, up: impl Fn(usize) -> Option<usize>) -> Vec<usize> {
         std::iter::successors(up(asset), |asset| up(*asset)).collect()
     }
 
-    /// The figures of all assets while these are out.
-    fn figures(&self, out: &Set) -> Vec<Figures> {
-        let metered = self.of.made.iter().zip(&self.of.used);
-        let metered = metered.map(|(made, used)| Figures {
+    /// The flows of all assets while those in `detached` pass nothing upstream.
+    fn flows(&self, detached: &Set) -> Vec<Flows> {
+        let metered = self.community.made.iter().zip(&self.community.used);
+        let metered = metered.map(|(made, used)| Flows {
             made: *made,
             used: *used,
-            ..Figures::default()
+            ..Flows::default()
         });
-        let mut all: Vec<Figures> = metered.collect();
+        let mut all: Vec<Flows> = metered.collect();
         for (number, c) in self.contracts() {
             all[c.partner].got.add(sign(c), self.state[number].trade());
         }
         for asset in &self.order {
-            if out.contains(asset) {
+            if detached.contains(asset) {
                 continue;
             }
-            let figures = all[*asset];
-            let residual = figures.close();
+            let flows = all[*asset];
+            let residual = flows.residual_postings();
             let (from, to) = (self.from(*asset), self.to(*asset));
             if let Some(to) = to {
                 let up = &mut all[to];
-                up.got.add(1, figures.made);
+                up.got.add(1, flows.made);
                 up.got.add(1, residual.end_to);
                 up.got.add(-1, residual.net_to);
             }
             if let Some(from) = from {
                 let up = &mut all[from];
-                up.gave.add(1, figures.used);
+                up.gave.add(1, flows.used);
                 up.gave.add(1, residual.end_from);
                 up.gave.add(-1, residual.net_from);
             }
@@ -377,8 +381,8 @@ impl<'a> Deal<'a> {
                     continue;
                 }
                 match (c.sells, to, from) {
-                    (true, Some(to), _) => all[to].got.add(-1, state.mirror()),
-                    (false, _, Some(from)) => all[from].gave.add(-1, state.mirror()),
+                    (true, Some(to), _) => all[to].got.add(-1, state.counter_amount()),
+                    (false, _, Some(from)) => all[from].gave.add(-1, state.counter_amount()),
                     _ => {}
                 }
             }
@@ -386,23 +390,24 @@ impl<'a> Deal<'a> {
         all
     }
 
-    /// What the asset has left; below 0 it lacks that much.
-    fn left(&self, figures: &[Figures], asset: usize) -> i128 {
+    /// An asset's surplus under these flows. A negative surplus is a deficit.
+    fn surplus_in(&self, flows: &[Flows], asset: usize) -> i128 {
         let own = self.contracts().filter(|(_, c)| c.owner == asset);
         let sold: i128 = own.map(|(number, c)| sign(c) * self.state[number].energy).sum();
-        figures[asset].standing() - sold
+        flows[asset].standing() - sold
     }
 
-    // Whose turn it is.
+    // The order of turns.
 
-    fn next(&self, to_come: &Set) -> Option<usize> {
-        to_come
+    fn next_owner(&self, remaining: &Set) -> Option<usize> {
+        remaining
             .iter()
             .copied()
-            .min_by_key(|owner| self.questions(*owner, to_come))
+            .min_by_key(|owner| self.turn_key(*owner, remaining))
     }
 
-    pub(super) fn questions(&self, owner: usize, to_come: &Set) -> (bool, bool, bool, i64, u64) {
+    /// The sort key of an owner's turn: the tests (a), (b) and (c) of "Turns", its best priority, and the tie-breaker.
+    pub(super) fn turn_key(&self, owner: usize, remaining: &Set) -> (bool, bool, bool, i64, u64) {
         let own: Vec<&Contract> = self
             .contracts()
             .map(|(_, c)| c)
@@ -411,17 +416,17 @@ impl<'a> Deal<'a> {
         let others: Vec<&Contract> = self
             .contracts()
             .map(|(_, c)| c)
-            .filter(|c| c.owner != owner && to_come.contains(&c.owner))
+            .filter(|c| c.owner != owner && remaining.contains(&c.owner))
             .collect();
-        let delivers = |c: &&&Contract| own.iter().any(|mine| seller(mine) == buyer(c));
-        let surely = |c: &&&Contract| firm(c) || (c.delivery == Delivery::AsAvailable && c.sells);
-        let a = others.iter().filter(surely).any(|c| delivers(&c));
+        let delivers = |c: &&&Contract| own.iter().any(|contract| seller(contract) == buyer(c));
+        let is_unconditional = |c: &&&Contract| firm(c) || (c.delivery == Delivery::AsAvailable && c.sells);
+        let a = others.iter().filter(is_unconditional).any(|c| delivers(&c));
         let b = others.iter().any(|c| delivers(&c));
-        let mine: Set = own.iter().flat_map(|c| [c.owner, c.partner]).collect();
+        let own_parties: Set = own.iter().flat_map(|c| [c.owner, c.partner]).collect();
         let c = others
             .iter()
             .flat_map(|c| [c.owner, c.partner])
-            .any(|party| !mine.contains(&party) && !self.above(party).is_disjoint(&mine));
+            .any(|party| !own_parties.contains(&party) && !self.above(party).is_disjoint(&own_parties));
         let priority = own.iter().map(|c| c.priority).min().unwrap_or_default();
         let age = own
             .iter()
@@ -434,50 +439,50 @@ impl<'a> Deal<'a> {
             b,
             c,
             priority,
-            splitmix64((self.of.epoch << 32).wrapping_add(age)),
+            splitmix64((self.community.epoch << 32).wrapping_add(age)),
         )
     }
 
-    // A turn.
+    // Serving an owner's contracts.
 
-    fn turn(&mut self, owner: usize) {
+    fn take_turn(&mut self, owner: usize) {
         let mut own: Vec<usize> = self
             .contracts()
             .filter(|(_, c)| c.owner == owner)
             .map(|(number, _)| number)
             .collect();
         own.sort_by_key(|number| {
-            let c = &self.of.contracts[*number];
+            let c = &self.community.contracts[*number];
             (c.sells, c.priority, c.age)
         });
         for number in &own {
             if self.state[*number].served {
                 continue;
             }
-            let c = self.of.contracts[*number];
+            let c = self.community.contracts[*number];
             if let Delivery::Shared(share) = c.delivery {
-                let is_of_it = |other: &usize| {
-                    let other = &self.of.contracts[*other];
+                let is_in_pool = |other: &usize| {
+                    let other = &self.community.contracts[*other];
                     (other.priority, other.sells) == (c.priority, c.sells)
-                        && matches!(other.delivery, Delivery::Shared(theirs) if theirs.is_some() == share.is_some())
+                        && matches!(other.delivery, Delivery::Shared(other_share) if other_share.is_some() == share.is_some())
                 };
-                let pool: Vec<usize> = own.iter().copied().filter(is_of_it).collect();
-                self.pool(&pool);
+                let pool: Vec<usize> = own.iter().copied().filter(is_in_pool).collect();
+                self.serve_pool(&pool);
             } else {
                 self.serve(*number, None);
             }
         }
-        self.counters(owner, &own);
+        self.book_counters(owner, &own);
     }
 
     fn serve(&mut self, number: usize, part: Option<i128>) {
-        let c = self.of.contracts[number];
+        let c = self.community.contracts[number];
         let cap = c.cap;
-        let (sells, uses) = self.read(number, false);
-        let matched = sells.min(uses).min(cap);
+        let (supply, demand) = self.supply_and_demand(number, false);
+        let matched = supply.min(demand).min(cap);
         let energy = match (c.delivery, c.sells) {
             (Delivery::Firm, _) => cap,
-            (Delivery::AsAvailable, true) if !self.comes_back(&c) => sells.min(cap),
+            (Delivery::AsAvailable, true) if !self.would_sell_back(&c) => supply.min(cap),
             _ => matched,
         };
         let energy = part.map_or(energy, |part| energy.min(part));
@@ -504,8 +509,9 @@ impl<'a> Deal<'a> {
         state.reason = reason;
     }
 
-    /// "The partner's surplus reaches the owner, or the partner has sold to the owner in this deal."
-    pub(super) fn comes_back(&self, c: &Contract) -> bool {
+    /// Whether an as-available sale could sell energy back to its source: the partner's surplus reaches the owner, or the partner has
+    /// sold to the owner in this allocation.
+    pub(super) fn would_sell_back(&self, c: &Contract) -> bool {
         let reaches = self.chain(c.partner, |asset| self.to(asset)).contains(&c.owner);
         reaches
             || self.contracts().any(|(number, other)| {
@@ -513,28 +519,29 @@ impl<'a> Deal<'a> {
             })
     }
 
-    /// What the seller can sell and what the buyer can use.
-    pub(super) fn read(&self, number: usize, for_pool: bool) -> (i128, i128) {
-        let c = &self.of.contracts[number];
+    /// The seller's supply and the buyer's demand for a contract. With `for_pool`, they are evaluated for a pool's `avail`, where the
+    /// partner is detached only if precedence requires it.
+    pub(super) fn supply_and_demand(&self, number: usize, for_pool: bool) -> (i128, i128) {
+        let c = &self.community.contracts[number];
         let (seller, buyer) = (seller(c), buyer(c));
-        let mut out = Set::from([c.owner]);
+        let mut detached = Set::from([c.owner]);
         if !for_pool {
-            out.insert(c.partner);
+            detached.insert(c.partner);
         }
-        let figures = self.figures(&out);
+        let flows = self.flows(&detached);
         let count = self.order.len();
-        let (over_seller, over_buyer) = (self.above(seller), self.above(buyer));
-        let rivals: Vec<usize> = (0..count)
-            .filter(|other| !out.contains(other))
+        let (above_seller, above_buyer) = (self.above(seller), self.above(buyer));
+        let competitors: Vec<usize> = (0..count)
+            .filter(|other| !detached.contains(other))
             .filter(|other| {
-                let left = self.left(&figures, *other);
-                (over_buyer.contains(&seller) && self.from(*other) == Some(seller) && left < 0)
-                    || (over_seller.contains(&buyer) && self.to(*other) == Some(buyer) && left > 0)
+                let surplus = self.surplus_in(&flows, *other);
+                (above_buyer.contains(&seller) && self.from(*other) == Some(seller) && surplus < 0)
+                    || (above_seller.contains(&buyer) && self.to(*other) == Some(buyer) && surplus > 0)
             })
             .collect();
-        out.extend(rivals);
-        let figures = self.figures(&out);
-        let left = |asset: usize| self.left(&figures, asset);
+        detached.extend(competitors);
+        let flows = self.flows(&detached);
+        let surplus = |asset: usize| self.surplus_in(&flows, asset);
 
         let traded = |asset: usize, side: fn(&Contract) -> usize| -> i128 {
             self.contracts()
@@ -546,16 +553,16 @@ impl<'a> Deal<'a> {
             |chain: Vec<usize>, other: usize| chain.into_iter().take_while(move |asset| *asset != other);
 
         let sold_above = until(self.chain(seller, |asset| self.to(asset)), buyer)
-            .map(|asset| traded(asset, self::seller).min((-left(asset)).max(0)))
+            .map(|asset| traded(asset, self::seller).min((-surplus(asset)).max(0)))
             .max()
             .unwrap_or(0);
-        let sells = (left(seller) - sold_above).max(0);
+        let supply = (surplus(seller) - sold_above).max(0);
 
         let bought_above = until(self.chain(buyer, |asset| self.from(asset)), seller)
-            .map(|asset| traded(asset, self::buyer).min(left(asset).max(0)))
+            .map(|asset| traded(asset, self::buyer).min(surplus(asset).max(0)))
             .max()
             .unwrap_or(0);
-        let mut uses = -left(buyer);
+        let mut demand = -surplus(buyer);
         for other in 0..count {
             if (other == seller && !for_pool) || self.chain(other, |asset| self.from(asset)).contains(&buyer)
             {
@@ -563,33 +570,33 @@ impl<'a> Deal<'a> {
             }
             let caps: i128 = self
                 .contracts()
-                .filter(|(number, theirs)| {
-                    self::seller(theirs) == buyer
-                        && self::buyer(theirs) == other
+                .filter(|(number, sale)| {
+                    self::seller(sale) == buyer
+                        && self::buyer(sale) == other
                         && !self.state[*number].served
-                        && !firm(theirs)
-                        && theirs.price >= c.price
+                        && !firm(sale)
+                        && sale.price >= c.price
                 })
-                .map(|(_, theirs)| theirs.cap)
+                .map(|(_, sale)| sale.cap)
                 .sum();
-            uses += caps.min((-left(other)).max(0));
+            demand += caps.min((-surplus(other)).max(0));
         }
-        (sells, (uses.max(0) - bought_above).max(0))
+        (supply, (demand.max(0) - bought_above).max(0))
     }
 
-    fn pool(&mut self, pool: &[usize]) {
-        let owner_sells = self.of.contracts[pool[0]].sells;
+    fn serve_pool(&mut self, pool: &[usize]) {
+        let owner_sells = self.community.contracts[pool[0]].sells;
         let avail = pool
             .iter()
             .map(|number| {
-                let (sells, uses) = self.read(*number, true);
-                if owner_sells { sells } else { uses }
+                let (supply, demand) = self.supply_and_demand(*number, true);
+                if owner_sells { supply } else { demand }
             })
             .max()
             .unwrap_or(0);
         let shares: Option<Vec<i128>> = pool
             .iter()
-            .map(|number| match self.of.contracts[*number].delivery {
+            .map(|number| match self.community.contracts[*number].delivery {
                 Delivery::Shared(share) => share,
                 _ => None,
             })
@@ -597,22 +604,22 @@ impl<'a> Deal<'a> {
         let (total, weights) = match shares {
             Some(shares) => {
                 let sum: i128 = shares.iter().sum();
-                let all = sum > 1_000_000 || 1_000_000 - sum < pool.len() as i128;
-                (if all { avail } else { avail * sum / 1_000_000 }, shares)
+                let is_whole = sum > 1_000_000 || 1_000_000 - sum < pool.len() as i128;
+                (if is_whole { avail } else { avail * sum / 1_000_000 }, shares)
             }
             None => {
                 let needs: Vec<i128> = pool
                     .iter()
                     .map(|number| {
-                        let (sells, uses) = self.read(*number, false);
-                        let theirs = if owner_sells { uses } else { sells };
-                        theirs.min(self.of.contracts[*number].cap)
+                        let (supply, demand) = self.supply_and_demand(*number, false);
+                        let need = if owner_sells { demand } else { supply };
+                        need.min(self.community.contracts[*number].cap)
                     })
                     .collect();
                 (avail.min(needs.iter().sum()), needs)
             }
         };
-        let parts = apportion(total, &weights, self.of.epoch);
+        let parts = apportion(total, &weights, self.community.epoch);
         for (number, part) in pool.iter().zip(parts) {
             self.serve(*number, Some(part));
         }
@@ -622,54 +629,56 @@ impl<'a> Deal<'a> {
 
     fn co2(&self, c: &Contract, energy: i128) -> i128 {
         let (seller, buyer) = (seller(c), buyer(c));
-        let out = Set::from([c.owner]);
-        let figures = self.figures(&out);
-        let mut mine = figures[seller];
+        let detached = Set::from([c.owner]);
+        let flows = self.flows(&detached);
+        let mut seller_flows = flows[seller];
         for (number, other) in self.contracts() {
             let state = self.state[number];
             match state.co2 {
-                Some(_) if other.owner == seller => mine.got.add(-sign(other), state.trade()),
-                None if other.partner == seller => mine.got.add(-sign(other), state.trade()),
+                Some(_) if other.owner == seller => seller_flows.got.add(-sign(other), state.trade()),
+                None if other.partner == seller => seller_flows.got.add(-sign(other), state.trade()),
                 _ => {}
             }
         }
-        if mine.gave.energy < 0 {
-            mine.got.add(-1, mine.gave);
+        if seller_flows.gave.energy < 0 {
+            seller_flows.got.add(-1, seller_flows.gave);
         }
-        if mine.got.energy < 0 {
-            mine.made.add(1, mine.got);
-            mine.got = Mix::default();
+        if seller_flows.got.energy < 0 {
+            seller_flows.made.add(1, seller_flows.got);
+            seller_flows.got = Mix::default();
         }
-        let from_got = energy.min(mine.got.energy);
-        let from_made = (energy - from_got).min(mine.made.energy).max(0);
-        let theirs = figures[buyer].turned();
-        let mut empty = theirs.used;
-        empty.add(1, theirs.gave);
+        let from_got = energy.min(seller_flows.got.energy);
+        let from_made = (energy - from_got).min(seller_flows.made.energy).max(0);
+        let buyer_flows = flows[buyer].normalised();
+        let mut buyer_mix = buyer_flows.used;
+        buyer_mix.add(1, buyer_flows.gave);
         let parts = [
-            mine.got.of(from_got),
-            mine.made.of(from_made),
-            empty.of(energy - from_got - from_made),
+            seller_flows.got.co2_of(from_got),
+            seller_flows.made.co2_of(from_made),
+            buyer_mix.co2_of(energy - from_got - from_made),
         ];
         parts.into_iter().fold(0, i128::wrapping_add)
     }
 
-    fn counters(&mut self, owner: usize, own: &[usize]) {
+    /// Includes the counters of an owner's contracts in the flows, and assigns their CO2.
+    fn book_counters(&mut self, owner: usize, own: &[usize]) {
         for number in own {
             self.state[*number].counter = true;
         }
-        let mut figures = self.figures(&Set::new())[owner];
-        let mut before = figures.handed_on();
+        let mut flows = self.flows(&Set::new())[owner];
+        let mut before = flows.co2_passed_on();
         for number in own {
-            let sign = -sign(&self.of.contracts[*number]);
+            let sign = -sign(&self.community.contracts[*number]);
             let state = &mut self.state[*number];
-            figures.got.add(sign, state.trade());
-            let after = figures.handed_on();
+            flows.got.add(sign, state.trade());
+            let after = flows.co2_passed_on();
             state.counter_co2 = sign.wrapping_mul(after.wrapping_sub(before));
             before = after;
         }
     }
 }
 
+/// Divides `total` by `weights` with the largest remainder method. Ties rotate with the epoch.
 pub(super) fn apportion(total: i128, weights: &[i128], epoch: u64) -> Vec<i128> {
     let sum: i128 = weights.iter().sum();
     if sum == 0 {
@@ -679,16 +688,16 @@ pub(super) fn apportion(total: i128, weights: &[i128], epoch: u64) -> Vec<i128> 
     let count = weights.len();
     let first = (epoch % count as u64) as usize;
     let mut order: Vec<usize> = (0..count).collect();
-    order.sort_by_key(|place| {
+    order.sort_by_key(|index| {
         (
-            std::cmp::Reverse(total * weights[*place] % sum),
-            (place + count - first) % count,
+            std::cmp::Reverse(total * weights[*index] % sum),
+            (index + count - first) % count,
         )
     });
-    let left = total - parts.iter().sum::<i128>();
-    // There are fewer than there are parts.
-    for (place, _) in order.iter().zip(0..left) {
-        parts[*place] += 1;
+    let remaining = total - parts.iter().sum::<i128>();
+    // Fewer units remain than there are parts, so each part gets at most one.
+    for (index, _) in order.iter().zip(0..remaining) {
+        parts[*index] += 1;
     }
     parts
 }

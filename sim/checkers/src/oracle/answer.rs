@@ -6,44 +6,44 @@ use super::allocation::Mix;
 use super::entry::{Action, Key, Settlement};
 use super::model::{self, Oracle, Reading, Rule, Rules, Seal};
 
-/// An answer.
+/// The outcome of an action.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Answer {
-    /// Done, and there is nothing more to say.
+    /// The action succeeded, and has no further result.
     Done,
-    /// Under rules 2: terms changed from this epoch on.
+    /// From rules 2 on: the terms changed from this epoch on.
     From(u64),
-    /// Totals were taken in.
+    /// The totals were accepted.
     Totals {
-        /// How many statements that booked.
+        /// How many statements were booked.
         statements: u64,
-        /// How many totals differed from what was there.
+        /// How many totals booked something.
         booked: u64,
         /// How many of those were late for a side.
         late: u64,
     },
     /// A meter's last reading, and whether the one submitted was processed.
     Reading(Reading, bool),
-    /// These rules are in force.
+    /// The version of the rules in force.
     Rules(u64),
-    /// Refused, with the specification's code, and what it names.
+    /// The action was refused, with the specification's code followed by its details.
     Refused(String),
-    /// Booked; what became of each `autoseal`.
+    /// The settlements were booked, with the result of each `autoseal`.
     Settled(Vec<Result<Seal, String>>),
-    /// Sealed or corrected.
+    /// An asset was sealed or corrected.
     Sealed(Box<Seal>),
-    /// An epoch was sealed: the seals in order, and what is held with its code.
+    /// An epoch was sealed: the seals in order, and the held assets with their refusal codes.
     Epoch(Vec<Seal>, Vec<(String, String)>),
-    /// Approved; how many approvals there are now.
+    /// The approval was recorded, and the next seal now has this many.
     Approved(usize),
-    /// Not done yet: the assets whose operators have to sign, and how many admins would do instead.
+    /// The action is pending: the assets whose operators must still sign, and how many more admins would complete it instead.
     Pending(Vec<String>, usize),
-    /// Done from this epoch on, and earlier if the operators of these assets sign.
+    /// The action is deferred to this epoch. The operators of these assets can bring it forward by signing.
     Deferred(Vec<String>, u64),
 }
 
 impl Answer {
-    /// The code of a refusal alone, without what it names.
+    /// The refusal's code without its details, if this is a refusal.
     pub fn code(&self) -> Option<&str> {
         match self {
             Answer::Refused(code) => code.split(' ').next(),
@@ -51,19 +51,22 @@ impl Answer {
         }
     }
 
-    /// The same as it is shown, but without what a refusal names: as answers over HTTP tell it ([`crate::history::write_response`]).
+    /// Formats the outcome as far as an HTTP response reveals it ([`crate::history::write_response`]). Unlike `Display`, this omits
+    /// the details of refused autoseals and held assets, and shows some successes only as `done`.
     pub fn heard(&self) -> String {
         let code = |code: &String| code.split(' ').next().unwrap_or_default().to_owned();
         match self {
             Answer::Settled(autoseals) => {
                 let brief = autoseals
                     .iter()
-                    .map(|result| result.clone().map_err(|why| code(&why)));
+                    .map(|result| result.clone().map_err(|refusal| code(&refusal)));
                 Answer::Settled(brief.collect()).to_string()
             }
             Answer::Epoch(seals, held) => {
-                let seals: Vec<String> = seals.iter().map(name).collect();
-                let held = held.iter().map(|(asset, why)| format!("{asset} {}", code(why)));
+                let seals: Vec<String> = seals.iter().map(seal_name).collect();
+                let held = held
+                    .iter()
+                    .map(|(asset, refusal)| format!("{asset} {}", code(refusal)));
                 format!("sealed: {seals:?}, held: {:?}", held.collect::<Vec<_>>())
             }
             Answer::From(_) | Answer::Totals { .. } | Answer::Reading(..) | Answer::Rules(_) => {
@@ -73,7 +76,7 @@ impl Answer {
         }
     }
 
-    /// The seals that it made, in order.
+    /// The seals that the action created, in order.
     pub fn seals(&self) -> Vec<&Seal> {
         match self {
             Answer::Sealed(seal) => vec![seal],
@@ -84,7 +87,7 @@ impl Answer {
     }
 }
 
-fn name(seal: &Seal) -> String {
+fn seal_name(seal: &Seal) -> String {
     format!("{}/{} v{}", seal.asset, seal.epoch, seal.version)
 }
 
@@ -103,14 +106,14 @@ impl fmt::Display for Answer {
             Answer::Refused(code) => write!(f, "refused: {code}"),
             Answer::Settled(autoseals) => {
                 let codes = autoseals.iter().map(|result| match result {
-                    Ok(seal) => name(seal),
+                    Ok(seal) => seal_name(seal),
                     Err(code) => code.clone(),
                 });
                 write!(f, "settled: {:?}", codes.collect::<Vec<_>>())
             }
-            Answer::Sealed(seal) => write!(f, "sealed: {}", name(seal)),
+            Answer::Sealed(seal) => write!(f, "sealed: {}", seal_name(seal)),
             Answer::Epoch(seals, held) => {
-                let seals: Vec<String> = seals.iter().map(name).collect();
+                let seals: Vec<String> = seals.iter().map(seal_name).collect();
                 write!(f, "sealed: {seals:?}, held: {held:?}")
             }
             Answer::Deferred(parties, from) => write!(f, "pending: {parties:?} or from {from}"),
@@ -128,10 +131,10 @@ fn refused(code: &str) -> Answer {
 
 /// Executes an action and returns its answer. Batches and actions on nodes, keys and proposals are handled by [`super::book`].
 pub(super) fn answer(oracle: &mut Oracle, action: &Action, signer: &Key) -> Answer {
-    let by_two = oracle.in_force >= Rules::Two;
+    let has_dated_terms = oracle.in_force >= Rules::Two;
     let changed = |result: Result<u64, String>| match result {
         Err(code) => Answer::Refused(code),
-        Ok(valid_from) if by_two => Answer::From(valid_from),
+        Ok(valid_from) if has_dated_terms => Answer::From(valid_from),
         Ok(_) => Answer::Done,
     };
     let sealed = |result: Result<Seal, String>| {
@@ -178,7 +181,7 @@ pub(super) fn answer(oracle: &mut Oracle, action: &Action, signer: &Key) -> Answ
             oracle.rosters.insert(*roster, meters.clone());
             Answer::Done
         }
-        // The same as its settlements one by one.
+        // A roster batch is equivalent to the list of its settlements.
         Action::SettleRoster {
             roster,
             epoch,
@@ -194,9 +197,9 @@ pub(super) fn answer(oracle: &mut Oracle, action: &Action, signer: &Key) -> Answ
             }
             let settlements: Option<Vec<Settlement>> = rows
                 .iter()
-                .map(|(place, consumption, co2eq)| {
+                .map(|(position, consumption, co2eq)| {
                     Some(Settlement {
-                        meter: meters.get(usize::try_from(*place).ok()?)?.clone(),
+                        meter: meters.get(usize::try_from(*position).ok()?)?.clone(),
                         epoch: *epoch,
                         consumption: *consumption,
                         label: label.clone(),
@@ -324,7 +327,7 @@ fn settle(oracle: &mut Oracle, settlements: &[Settlement]) -> Answer {
     let autoseals = settlements.iter().filter_map(|s| Some((s, s.autoseal?)));
     Answer::Settled(
         autoseals
-            .map(|(s, back)| match s.epoch.checked_sub(back) {
+            .map(|(s, offset)| match s.epoch.checked_sub(offset) {
                 Some(epoch) => oracle.seal(&s.meter, epoch),
                 None => Err("out_of_range".to_owned()),
             })
@@ -342,10 +345,10 @@ fn approve(oracle: &mut Oracle, asset: &str, epoch: u64, signer: &Key) -> Answer
         return refused("not_auditor");
     }
     oracle.approvals.insert((asset.to_owned(), epoch, signer));
-    let given = |auditor: &&String| {
+    let has_approved = |auditor: &&String| {
         oracle
             .approvals
             .contains(&(asset.to_owned(), epoch, (*auditor).clone()))
     };
-    Answer::Approved(auditors.iter().filter(given).count())
+    Answer::Approved(auditors.iter().filter(has_approved).count())
 }

@@ -12,26 +12,26 @@ use super::grant::AccessChange;
 use super::model::{Oracle, Rules, Seal, Statement};
 use super::parties::{Allowed, Decision, Parties, Past, View};
 
-/// `not_after` may lie at most this far ahead, in milliseconds.
+/// How far ahead `not_after` may be, in milliseconds.
 const LIFETIME_MS: u64 = 15 * 60 * 1_000;
-/// Metadata of an asset has at most so many bytes.
+/// The maximum size of an asset's metadata, in bytes.
 const MAX_METADATA: usize = 4_096;
 
 /// The oracle's ledger.
 #[derive(Clone, Default)]
 pub struct Book {
-    /// What there is.
+    /// Assets, terms, statements and seals.
     pub oracle: Oracle,
-    /// The cluster's id, once it has begun.
+    /// The cluster's id, once the genesis is applied.
     pub cluster: Option<Hash>,
     /// The ledger's time.
     pub now: u64,
     /// Keys, roles and pending actions.
     pub parties: Parties,
-    /// Deliveries of the past that an action changed without the signatures of both sides.
+    /// Describes each past delivery that an action changed without the signatures of both sides.
     pub unconsented: Vec<String>,
     genesis: Option<Genesis>,
-    nonces: BTreeMap<(Key, Nonce), Remembered>,
+    nonces: BTreeMap<(Key, Nonce), NonceEntry>,
     metadata: BTreeMap<String, BTreeMap<String, String>>,
     types: BTreeMap<String, String>,
     journals: BTreeMap<(String, u64), Vec<Hash>>,
@@ -43,18 +43,18 @@ pub struct Book {
     revoked: BTreeSet<Key>,
     removed: BTreeSet<u64>,
     voters: BTreeSet<u64>,
-    /// The newest rules that nodes have said they know.
+    /// The newest version of the rules that each node has announced.
     known_rules: BTreeMap<u64, u64>,
-    /// From which epoch on each rule that was set holds, and how many statements there were.
+    /// For each change of a balancing rule: its first epoch, and the number of statements at that time.
     rule_changes: Vec<(u64, usize)>,
-    /// The entry that last booked on each asset.
+    /// For each asset, the index of the last entry that booked a statement on it.
     pub booked_last: BTreeMap<String, u64>,
-    /// The blocks.
+    /// The seal blocks, by log index.
     pub blocks: BTreeMap<u64, Block>,
 }
 
 #[derive(Clone)]
-struct Remembered {
+struct NonceEntry {
     not_after: u64,
     action: Hash,
     answer: Answer,
@@ -66,58 +66,58 @@ struct Remembered {
 pub struct Block {
     /// The header's bytes, as they are signed.
     pub header: String,
-    /// Their digest.
+    /// The header's digest.
     pub digest: Hash,
     /// The digests of its seals.
     pub seals: Vec<Hash>,
-    /// Who voted at its index, in each configuration, with which key.
+    /// The voters at its index and their keys, for each configuration.
     pub voters: Vec<Vec<(u64, Option<Key>)>>,
-    /// Whose signatures count.
+    /// The nodes whose signatures count.
     pub signers: BTreeSet<u64>,
-    /// Whether it is final.
+    /// Whether it is certified, which makes its seals final.
     pub certified: bool,
 }
 
-/// What became of an envelope.
+/// The outcome of an envelope.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Answered {
-    /// Whose.
+    /// The envelope's signer.
     pub signer: Key,
-    /// Which of theirs.
+    /// The envelope's nonce.
     pub nonce: Nonce,
-    /// What it got.
+    /// The outcome of its action.
     pub answer: Answer,
-    /// The entry at which this was first answered.
+    /// The index of the entry that first produced this outcome.
     pub index: u64,
-    /// Whether it is a retry, which does nothing.
+    /// Whether it is a retry, which has no effect.
     pub duplicate: bool,
-    /// Whether it was let in: what wasn't may come again.
+    /// Whether it was admitted. A rejected envelope doesn't use up its nonce, and may be sent again.
     pub let_in: bool,
 }
 
-/// What an entry did.
+/// The effects of an entry on the oracle.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Applied {
-    /// One an envelope.
+    /// One outcome per envelope.
     pub answers: Vec<Answered>,
-    /// What they asked.
+    /// The action of each envelope.
     pub asked: Vec<Action>,
-    /// What was booked, with its position in the entry.
+    /// The booked statements, each with its position in the entry.
     pub booked: Vec<(u64, Statement)>,
-    /// The digests of the seals that it made, in order.
+    /// The digests of the created seals, in order.
     pub seals: Vec<Hash>,
-    /// One an attestation: `None` if it counts, else the code of its refusal.
+    /// One result per attestation: `None` if it counts, else its refusal code.
     pub attested: Vec<Option<&'static str>>,
     /// The blocks that it certified.
     pub certified: Vec<u64>,
-    /// Signatures that were under way when their node's key was replaced.
+    /// The number of attestations that were refused because their node's key was replaced while they were in flight.
     pub overtaken: u64,
-    /// What it reached of section 8, for coverage.
+    /// The cases of section 8 that the entry exercised, for coverage counters.
     pub reached: Vec<&'static str>,
 }
 
 impl Book {
-    /// An entry that holds these bytes; `state` is the ledger's running digest after it.
+    /// Applies an encoded entry. `state` is the ledger's running digest after that entry.
     pub fn apply(&mut self, index: u64, bytes: &[u8], state: Hash) -> Applied {
         let mut applied = Applied::default();
         let Some(entry) = entry::decode(bytes) else {
@@ -125,16 +125,16 @@ impl Book {
         };
         if entry.body == Body::Jump {
             let skipped = entry.at.saturating_sub(self.now);
-            for known in self.nonces.values_mut() {
-                known.not_after += skipped;
+            for remembered in self.nonces.values_mut() {
+                remembered.not_after += skipped;
             }
         }
         self.now = self.now.max(entry.at);
         let now = self.now;
-        self.nonces.retain(|_, known| known.not_after >= now);
+        self.nonces.retain(|_, remembered| remembered.not_after >= now);
         self.oracle.clock.0 = now;
         match entry.body {
-            Body::Genesis(genesis) => self.begin(genesis),
+            Body::Genesis(genesis) => self.apply_genesis(genesis),
             Body::Envelopes(envelopes) => {
                 for envelope in &envelopes {
                     let answered = self.envelope(index, envelope, &mut applied);
@@ -142,7 +142,7 @@ impl Book {
                 }
                 applied.asked = envelopes.into_iter().map(|envelope| envelope.action).collect();
                 if !applied.seals.is_empty() {
-                    self.block(index, applied.seals.clone(), state);
+                    self.create_block(index, applied.seals.clone(), state);
                 }
             }
             Body::Attestations(attestations) => {
@@ -169,20 +169,22 @@ impl Book {
     pub fn rules_changed_since(&self, epoch: u64) -> bool {
         let first = self.oracle.statements.iter().position(|s| s.epoch == epoch);
         let mut changes = self.rule_changes.iter();
-        changes.any(|(from, before)| *from <= epoch && first.is_some_and(|first| first < *before))
+        changes.any(|(from, statements_before)| {
+            *from <= epoch && first.is_some_and(|first| first < *statements_before)
+        })
     }
 
-    /// Raft's membership changes.
+    /// Applies a Raft membership change.
     pub fn membership(&mut self, configs: Vec<BTreeSet<u64>>) {
         self.configs = configs;
     }
 
-    /// Who votes: one configuration, or two while they change.
+    /// The voters: one configuration, or two during a joint configuration.
     pub fn configs(&self) -> &[BTreeSet<u64>] {
         &self.configs
     }
 
-    /// Of which envelopes the first answer is remembered now.
+    /// The (signer, nonce) pairs that are currently in the nonce table.
     pub fn nonces(&self) -> impl Iterator<Item = &(Key, Nonce)> {
         self.nonces.keys()
     }
@@ -194,13 +196,13 @@ impl Book {
             .map_or(&[], Vec::as_slice)
     }
 
-    /// An asset's other fields, as they were given.
+    /// An asset's metadata fields, as they were given.
     pub fn metadata(&self, asset: &str) -> impl Iterator<Item = (&str, &str)> {
         let fields = self.metadata.get(asset).into_iter().flatten();
         fields.map(|(name, text)| (name.as_str(), text.as_str()))
     }
 
-    /// What an asset is, if anybody ever said so.
+    /// An asset's type, if one was ever set.
     pub fn type_of(&self, asset: &str) -> Option<&str> {
         self.types.get(asset).map(String::as_str)
     }
@@ -210,7 +212,7 @@ impl Book {
         epoch * self.genesis.as_ref().map_or(0, |genesis| genesis.epoch_ms)
     }
 
-    fn begin(&mut self, genesis: Genesis) {
+    fn apply_genesis(&mut self, genesis: Genesis) {
         if self.genesis.is_some() {
             return;
         }
@@ -240,23 +242,23 @@ impl Book {
             duplicate,
             let_in: true,
         };
-        let turned_away = |code: &str| Answered {
+        let rejected = |code: &str| Answered {
             let_in: false,
             ..answered(Answer::Refused(code.to_owned()), index, false)
         };
         if let Err(code) = self.admissible(envelope) {
-            return turned_away(&code);
+            return rejected(&code);
         }
         let action = digest::digest("action", &envelope.action_bytes);
-        if let Some(known) = self.nonces.get_mut(&(envelope.signer, envelope.nonce)) {
-            if known.action != action {
-                return turned_away("nonce_reused");
+        if let Some(previous) = self.nonces.get_mut(&(envelope.signer, envelope.nonce)) {
+            if previous.action != action {
+                return rejected("nonce_reused");
             }
-            known.not_after = known.not_after.max(envelope.not_after);
-            return answered(known.answer.clone(), known.index, true);
+            previous.not_after = previous.not_after.max(envelope.not_after);
+            return answered(previous.answer.clone(), previous.index, true);
         }
         let answer = self.perform(index, envelope, &action, applied);
-        let remembered = Remembered {
+        let remembered = NonceEntry {
             not_after: envelope.not_after,
             action,
             answer: answer.clone(),
@@ -266,7 +268,8 @@ impl Book {
         answered(answer, index, false)
     }
 
-    /// Whether an envelope is let in: known signer (or name), right signature, in time.
+    /// Checks that an envelope may be admitted: its signer (or its nonce) is known, the rules in force support its action, its
+    /// signature is valid, and `not_after` is in range.
     fn admissible(&self, envelope: &Envelope) -> Result<(), String> {
         let Some(cluster) = &self.cluster else {
             return Err("no_genesis".into());
@@ -276,15 +279,15 @@ impl Book {
             let message = [b"gridseal/envelope/v1\0", &cluster[..], &envelope.signed].concat();
             digest::verifies(signer, &message, &envelope.signature)
         };
-        // A signer who has lost its rights since still learns what became of its request.
-        if !view.knows(signer, &envelope.action) && !self.nonces.contains_key(&(*signer, envelope.nonce)) {
-            return Err(view.refuse_stranger(signer, &envelope.action, is_signed));
+        // A signer that has since lost its rights still gets the original outcome when it retries.
+        if !view.admits(signer, &envelope.action) && !self.nonces.contains_key(&(*signer, envelope.nonce)) {
+            return Err(view.refuse_unknown_key(signer, &envelope.action, is_signed));
         }
-        let prepares = matches!(
+        let is_exempt = matches!(
             envelope.action,
             Action::KnowRules { .. } | Action::AdoptRules { .. } | Action::Endorse { .. }
         );
-        if envelope.newer && !prepares && self.oracle.in_force == Rules::One {
+        if envelope.newer && !is_exempt && self.oracle.in_force == Rules::One {
             return Err("rules_too_old".into());
         }
         if envelope.action_bytes[0] >= 34 && self.oracle.in_force <= Rules::Two {
@@ -336,10 +339,10 @@ impl Book {
         );
         let has_metering = self.parties.grants.iter().any(|grant| grant.role == "metering");
         self.oracle.fixes_directions = rules > Rules::Two && (self.parties.joint || has_metering);
-        let mut answer = self.execute_on_time(index, &allowed, applied);
+        let mut answer = self.execute_with_deferral(index, &allowed, applied);
         if answer.code().is_none() {
             self.parties
-                .follow(&envelope.action, &lapsing, self.oracle.in_force > rules, self.now);
+                .after_execution(&envelope.action, &lapsing, self.oracle.in_force > rules, self.now);
             if let Action::Confirm { contract, .. } = &envelope.action {
                 self.parties.confirmed(contract, allowed.author);
             }
@@ -349,24 +352,24 @@ impl Book {
                         .defer(action, (from - 1).saturating_mul(self.oracle.clock.1));
                     answer = Answer::Deferred(parties, from);
                 }
-                _ => self.parties.forget(action),
+                _ => self.parties.remove_pending(action),
             }
             applied.reached.extend(&allowed.reached);
             for (contract, unsigned) in past.changed(&self.view(), &allowed) {
                 applied.reached.push("a past delivery changed");
-                let told = |side| {
+                let describe = |side| {
                     format!(
                         "entry {index} changes a past delivery of {contract} without the operator of {side}"
                     )
                 };
-                self.unconsented.extend(unsigned.map(told));
+                self.unconsented.extend(unsigned.map(describe));
             }
         }
         answer
     }
 
     fn cosign(&mut self, envelope: &Envelope, digest: &Hash) -> Result<Answer, String> {
-        let action = match self.parties.waiting(digest, self.now) {
+        let action = match self.parties.pending_action(digest, self.now) {
             Some(
                 action @ (Action::Settle { .. }
                 | Action::SetTotals { .. }
@@ -380,7 +383,7 @@ impl Book {
             (Decision::Wait(parties, admins), _) => Answer::Pending(parties, admins),
             (_, Action::Allow(all)) => {
                 self.parties.allowances.grant(all, self.now)?;
-                self.parties.forget(digest);
+                self.parties.remove_pending(digest);
                 return Ok(Answer::Done);
             }
             _ => Answer::Pending(Vec::new(), 0),
@@ -389,7 +392,7 @@ impl Book {
     }
 
     /// Executes an action that may be deferred, or brought forward.
-    fn execute_on_time(&mut self, index: u64, allowed: &Allowed, applied: &mut Applied) -> Answer {
+    fn execute_with_deferral(&mut self, index: u64, allowed: &Allowed, applied: &mut Applied) -> Answer {
         let (later, next) = (
             allowed.deferral.as_ref().map(|(_, from)| *from),
             self.now / self.oracle.clock.1 + 1,
@@ -400,7 +403,7 @@ impl Book {
                 .change_contract(contract, "confirm", later)
                 .map_or_else(Answer::Refused, Answer::From),
             (action @ Action::Access(AccessChange::Revoke(grant)), _) => {
-                let answer = if allowed.advances {
+                let answer = if allowed.brought_forward {
                     Answer::Done
                 } else {
                     self.execute(index, action, &allowed.author, applied)
@@ -417,13 +420,13 @@ impl Book {
                 }
                 answer
             }
-            (action, items @ [Action::AddContract { .. }, ..]) if allowed.advances => {
+            (action, items @ [Action::AddContract { .. }, ..]) if allowed.brought_forward => {
                 for item in items {
                     if let Action::AddContract { terms, .. } = item {
                         self.oracle
                             .contracts
                             .entry(terms.id.clone())
-                            .and_modify(|known| known.terms = terms.clone());
+                            .and_modify(|contract_entry| contract_entry.terms = terms.clone());
                     }
                 }
                 if matches!(action, Action::Batch { .. }) {
@@ -440,10 +443,10 @@ impl Book {
         let refused = |code: &str| Answer::Refused(code.to_owned());
         match action {
             Action::Access(change) => {
-                let of_nodes = self.all_keys.iter().map(|(_, key)| *key).collect();
+                let node_keys = self.all_keys.iter().map(|(_, key)| *key).collect();
                 let changed = self
                     .parties
-                    .change(change, signer, &of_nodes, self.oracle.in_force, self.now);
+                    .change(change, signer, &node_keys, self.oracle.in_force, self.now);
                 return changed.map_or_else(Answer::Refused, |()| Answer::Done);
             }
             Action::Propose {
@@ -484,14 +487,14 @@ impl Book {
                 return Answer::Done;
             }
             Action::RevokeNode { node } => return self.revoke(*node),
-            Action::KnowRules { node, rules } => return self.know(*node, *rules, signer),
+            Action::KnowRules { node, rules } => return self.announce_rules(*node, *rules, signer),
             Action::Endorse { voters, admins } => return self.endorse(voters, admins, signer),
             Action::AdoptRules { rules } => return self.adopt(*rules),
             Action::Batch { items } => return self.batch(index, items, signer, applied),
             _ => {}
         }
-        let before = self.oracle.statements.len();
-        let known_seals = self.oracle.seals.len();
+        let statements_before = self.oracle.statements.len();
+        let seals_before = self.oracle.seals.len();
         let oracle = &mut self.oracle;
         let answer = match action {
             Action::UpsertAsset {
@@ -506,17 +509,17 @@ impl Book {
                 merged.extend(metadata.clone());
                 let fields: usize = merged.iter().map(|(name, value)| name.len() + value.len()).sum();
                 let too_large = fields + kind.as_ref().map_or(0, String::len) > MAX_METADATA;
-                // A bad rule is told first.
-                let mut tried = oracle.clone();
-                let answer = answer::answer(&mut tried, action, signer);
+                // The refusal of an invalid rule takes precedence over `metadata_too_large`.
+                let mut draft = oracle.clone();
+                let answer = answer::answer(&mut draft, action, signer);
                 match answer {
                     Answer::Refused(_) if rule.is_some() => answer,
                     _ if too_large => refused("metadata_too_large"),
                     _ => {
                         if rule.is_some() {
-                            self.rule_changes.push((valid_from, before));
+                            self.rule_changes.push((valid_from, statements_before));
                         }
-                        *oracle = tried;
+                        *oracle = draft;
                         self.metadata.insert(asset.clone(), merged);
                         self.types.extend(kind.clone().map(|kind| (asset.clone(), kind)));
                         answer
@@ -525,7 +528,7 @@ impl Book {
             }
             action => answer::answer(oracle, action, signer),
         };
-        self.note(index, before, known_seals, applied);
+        self.record_digests(index, statements_before, seals_before, applied);
         answer
     }
 
@@ -564,19 +567,25 @@ impl Book {
 
     /// Executes the items one by one on a copy, which replaces the book if none is refused.
     fn batch(&mut self, index: u64, items: &[Action], signer: &Key, applied: &mut Applied) -> Answer {
-        let mut tried = self.clone();
+        let mut draft = self.clone();
         for (position, item) in items.iter().enumerate() {
-            if let Answer::Refused(code) = tried.execute(index, item, signer, applied) {
+            if let Answer::Refused(code) = draft.execute(index, item, signer, applied) {
                 return Answer::Refused(format!("{code} in item {position}"));
             }
         }
-        *self = tried;
+        *self = draft;
         Answer::Done
     }
 
-    /// Digests what was booked and sealed.
-    fn note(&mut self, index: u64, before: usize, known_seals: usize, applied: &mut Applied) {
-        for s in &self.oracle.statements[before..] {
+    /// Records the digests of the statements and seals that an action added.
+    fn record_digests(
+        &mut self,
+        index: u64,
+        statements_before: usize,
+        seals_before: usize,
+        applied: &mut Applied,
+    ) {
+        for s in &self.oracle.statements[statements_before..] {
             let position = applied.booked.len() as u64;
             let hash = digest::statement(index, position, s);
             for side in [&s.from, &s.to] {
@@ -591,7 +600,7 @@ impl Book {
             }
             applied.booked.push((position, s.clone()));
         }
-        for seal in &self.oracle.seals[known_seals..] {
+        for seal in &self.oracle.seals[seals_before..] {
             let hash = self.seal_digest(seal);
             self.seals
                 .entry((seal.asset.clone(), seal.epoch))
@@ -634,11 +643,11 @@ impl Book {
         if self.removed.contains(&node) {
             return Answer::Refused("node_removed".to_owned());
         }
-        let anothers = self
+        let belongs_to_other = self
             .keys
             .iter()
-            .any(|(other, theirs)| *other != node && *theirs == key);
-        if anothers || self.revoked.contains(&key) {
+            .any(|(other, other_key)| *other != node && *other_key == key);
+        if belongs_to_other || self.revoked.contains(&key) {
             return Answer::Refused("key_taken".to_owned());
         }
         self.all_keys.insert((node, key));
@@ -667,22 +676,22 @@ impl Book {
             return Answer::Refused("not_admin".to_owned());
         }
         let keyed = |node: &u64| (*node, self.keys.get(node).copied());
-        let vote_now = self
+        let are_current = self
             .configs
             .iter()
             .any(|nodes| nodes.iter().map(keyed).eq(voters.iter().copied()));
-        let voted = self
+        let are_of_a_block = self
             .blocks
             .values()
             .flat_map(|block| &block.voters)
             .any(|config| config == voters);
-        match (vote_now || voted) && self.parties.admins.iter().eq(admins) {
+        match (are_current || are_of_a_block) && self.parties.admins.iter().eq(admins) {
             true => Answer::Done,
             false => Answer::Refused("not_in_force".to_owned()),
         }
     }
 
-    fn know(&mut self, node: u64, rules: u64, signer: &Key) -> Answer {
+    fn announce_rules(&mut self, node: u64, rules: u64, signer: &Key) -> Answer {
         match self.keys.get(&node) {
             None => Answer::Refused("unknown_node".to_owned()),
             Some(key) if key != signer => Answer::Refused("bad_signature".to_owned()),
@@ -694,26 +703,26 @@ impl Book {
     }
 
     fn adopt(&mut self, rules: u64) -> Answer {
-        let wanted = match rules {
+        let requested = match rules {
             1 => Rules::One,
             2 => Rules::Two,
             3 => Rules::Three,
             _ => return Answer::Refused("out_of_range".to_owned()),
         };
-        if wanted < self.oracle.in_force {
+        if requested < self.oracle.in_force {
             return Answer::Refused("rules_go_forward".to_owned());
         }
         let mut voters = self.configs.iter().flatten();
-        let unaware = |node: &u64| self.known_rules.get(node).is_none_or(|known| *known < rules);
-        if wanted > self.oracle.in_force && voters.any(unaware) {
-            let code = if wanted == Rules::Two {
+        let lacks_support = |node: &u64| self.known_rules.get(node).is_none_or(|known| *known < rules);
+        if requested > self.oracle.in_force && voters.any(lacks_support) {
+            let code = if requested == Rules::Two {
                 "rules_unknown_to"
             } else {
                 "out_of_range"
             };
             return Answer::Refused(code.to_owned());
         }
-        self.oracle.in_force = wanted;
+        self.oracle.in_force = requested;
         self.in_force()
     }
 
@@ -725,7 +734,7 @@ impl Book {
         })
     }
 
-    fn block(&mut self, index: u64, seals: Vec<Hash>, state: Hash) {
+    fn create_block(&mut self, index: u64, seals: Vec<Hash>, state: Hash) {
         let previous = self
             .blocks
             .last_key_value()
@@ -818,9 +827,9 @@ impl Block {
     }
 }
 
-/// How many of `n` voters certify: the least number such that two of that size have more than the third in common
-/// that may lie.
+/// The number of signatures that certify a block among `n` voters. It is the smallest size at which any two quorums share more voters
+/// than can be Byzantine, which is fewer than a third of `n`.
 pub fn quorum(n: usize) -> usize {
-    let liars = n.saturating_sub(1) / 3;
-    (0..=n).find(|q| 2 * q > n + liars).unwrap_or(n)
+    let byzantine = n.saturating_sub(1) / 3;
+    (0..=n).find(|q| 2 * q > n + byzantine).unwrap_or(n)
 }

@@ -11,32 +11,32 @@ use super::entry::{Action, Nonce};
 use super::parties::Parties;
 use crate::oracle::subject::{Applied, Subject};
 
-/// What a committed log entry holds.
+/// The content of a committed log entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Payload {
-    /// Nothing: a leader began.
+    /// The blank entry of a new leader.
     Blank,
     /// An entry of the ledger.
     App(Bytes),
-    /// Who votes from here on: one configuration, or two while they change.
+    /// The voters from this entry on: one configuration, or two during a joint configuration.
     Membership(Vec<BTreeSet<u64>>),
 }
 
-/// Which promise a difference breaks.
+/// The guarantee that a difference violates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
-    /// What was booked, sealed or answered.
+    /// Statements, seals and outcomes are correct.
     Result,
-    /// Who may do what, and until when.
+    /// Authorization and expiry are enforced.
     Authority,
-    /// What happens once.
+    /// Actions take effect exactly once.
     Once,
-    /// Which signatures count, and what they make final.
+    /// Only valid signatures count, and they certify the right blocks.
     Certificate,
 }
 
 impl Kind {
-    /// The checker that complains.
+    /// The name of the checker that reports the violation.
     pub fn checker(self) -> &'static str {
         match self {
             Kind::Result => "oracle",
@@ -47,37 +47,37 @@ impl Kind {
     }
 }
 
-/// Where the ledger and the oracle part.
+/// A difference between the ledger and the oracle.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Difference {
-    /// At which entry.
+    /// The log index at which it occurred.
     pub index: u64,
-    /// What about.
+    /// The guarantee that it violates.
     pub kind: Kind,
-    /// In words.
+    /// A description of the difference.
     pub what: String,
 }
 
-/// What became of what was asked under a nonce.
+/// The outcome of the first admitted envelope with a nonce.
 #[derive(Clone, Debug)]
 pub struct FirstAnswer {
     /// The nonce.
     pub nonce: Nonce,
-    /// By which entry.
+    /// The index of the entry that produced the outcome.
     pub index: u64,
     /// The code, if it was refused.
     pub code: Option<String>,
-    /// All that a client may be told of it; see [`super::answer::Answer::heard`].
+    /// The outcome as far as a client can see it; see [`super::answer::Answer::heard`].
     pub words: String,
-    /// What was asked.
+    /// The requested action.
     pub asked: Action,
 }
 
-/// Both after the whole log.
+/// A ledger and the oracle that have applied the same log, and the results of comparing them.
 pub struct Comparison<S> {
-    /// The ledger that is judged, fresh, with the whole log applied.
+    /// The ledger under test: a fresh instance that has applied the whole log.
     pub ledger: S,
-    /// The oracle's.
+    /// The oracle's state.
     pub book: Book,
     /// The ledger's running digest after each entry.
     pub states: BTreeMap<u64, String>,
@@ -85,18 +85,18 @@ pub struct Comparison<S> {
     pub times: BTreeMap<u64, u64>,
     /// The keys' rights after the genesis, and after each entry that may have changed them.
     pub rights: BTreeMap<u64, Parties>,
-    /// What the ledger did with the newest entry.
+    /// The effects of the newest entry on the ledger.
     pub newest: Applied,
-    /// Where they part, in log order.
+    /// The differences, in log order.
     pub differences: Vec<Difference>,
-    /// What was done, or refused for what it asked, under each nonce; retries aside.
+    /// The outcomes of all admitted envelopes, whether executed or refused, excluding retries.
     pub first_answers: Vec<FirstAnswer>,
-    /// How often what occurred: states that a run should reach now and then.
+    /// Coverage counters: how often each situation that runs should reach has occurred.
     pub seen: BTreeMap<&'static str, u64>,
 }
 
 impl<S: Subject> Comparison<S> {
-    /// A ledger and an oracle before all entries.
+    /// Creates a ledger and an oracle that have applied no entry.
     pub fn new() -> Self {
         Comparison {
             ledger: S::new(),
@@ -111,7 +111,7 @@ impl<S: Subject> Comparison<S> {
         }
     }
 
-    /// Both take the whole log, which begins with its first entry and has no gap.
+    /// Applies a whole log to both. The log must start at its first entry and have no gaps.
     pub fn of<'a>(log: impl IntoIterator<Item = (&'a u64, &'a Payload)>) -> Self {
         let mut comparison = Comparison::new();
         for (index, payload) in log {
@@ -120,7 +120,7 @@ impl<S: Subject> Comparison<S> {
         comparison
     }
 
-    /// Both take the next entry.
+    /// Applies the next entry to both, and compares the results.
     pub fn apply(&mut self, index: u64, payload: &Payload) {
         self.newest = Applied::default();
         match payload {
@@ -136,16 +136,16 @@ impl<S: Subject> Comparison<S> {
                 }
             }
             Payload::App(bytes) => {
-                let ours = self.ledger.apply(index, bytes);
-                let sealed = self.book.oracle.seals.len();
-                let theirs = self.book.apply(index, bytes, self.ledger.state());
-                self.compare(index, &ours, &theirs);
-                let is_of_access = |asked: &Action| matches!(asked, Action::Access(_));
-                if self.rights.is_empty() || theirs.asked.iter().any(is_of_access) {
+                let actual = self.ledger.apply(index, bytes);
+                let seals_before = self.book.oracle.seals.len();
+                let expected = self.book.apply(index, bytes, self.ledger.state());
+                self.compare(index, &actual, &expected);
+                let changes_access = |asked: &Action| matches!(asked, Action::Access(_));
+                if self.rights.is_empty() || expected.asked.iter().any(changes_access) {
                     self.rights.insert(index, self.book.parties.clone());
                 }
-                self.note(index, theirs, sealed);
-                self.newest = ours;
+                self.record_entry(index, expected, seals_before);
+                self.newest = actual;
             }
         }
         self.states.insert(index, hex(&self.ledger.state()));
@@ -156,103 +156,101 @@ impl<S: Subject> Comparison<S> {
         *self.seen.entry(what).or_default() += 1;
     }
 
-    fn differ(&mut self, index: u64, kind: Kind, what: String) {
+    fn report(&mut self, index: u64, kind: Kind, what: String) {
         if self.differences.len() < 100 {
             self.differences.push(Difference { index, kind, what });
         }
     }
 
-    fn compare(&mut self, index: u64, ours: &Applied, theirs: &book::Applied) {
-        if ours.answers.len() != theirs.answers.len() {
+    fn compare(&mut self, index: u64, actual: &Applied, expected: &book::Applied) {
+        if actual.answers.len() != expected.answers.len() {
             let what = format!(
                 "{} answers, the oracle gives {}",
-                ours.answers.len(),
-                theirs.answers.len()
+                actual.answers.len(),
+                expected.answers.len()
             );
-            self.differ(index, Kind::Result, what);
+            self.report(index, Kind::Result, what);
         }
-        for (a, b) in ours.answers.iter().zip(&theirs.answers) {
-            let (told, expected) = (&a.answer, b.answer.to_string());
+        for (a, b) in actual.answers.iter().zip(&expected.answers) {
+            let (actual_answer, expected_answer) = (&a.answer, b.answer.to_string());
             let who = format!("{}/{}", hex(&b.signer[..4]), hex(&b.nonce[..4]));
             if a.duplicate != b.duplicate {
                 let what = format!(
                     "{who} is a retry: {}; the oracle says {}",
                     a.duplicate, b.duplicate
                 );
-                self.differ(index, Kind::Once, what);
-            } else if *told != expected {
-                let kind = kind_of(told).max(kind_of(&expected)).max(if a.duplicate {
-                    Kind::Once
-                } else {
-                    Kind::Result
-                });
-                self.differ(
+                self.report(index, Kind::Once, what);
+            } else if *actual_answer != expected_answer {
+                let kind = kind_of(actual_answer)
+                    .max(kind_of(&expected_answer))
+                    .max(if a.duplicate { Kind::Once } else { Kind::Result });
+                self.report(
                     index,
                     kind,
-                    format!("{who} is answered \"{told}\"; the oracle says \"{expected}\""),
+                    format!("{who} is answered \"{actual_answer}\"; the oracle says \"{expected_answer}\""),
                 );
             }
         }
-        self.compare_bookings(index, ours, theirs);
-        self.compare_blocks(index, ours, theirs);
+        self.compare_bookings(index, actual, expected);
+        self.compare_blocks(index, actual, expected);
     }
 
-    fn compare_bookings(&mut self, index: u64, ours: &Applied, theirs: &book::Applied) {
-        if ours.booked != theirs.booked {
-            let at = ours
+    fn compare_bookings(&mut self, index: u64, actual: &Applied, expected: &book::Applied) {
+        if actual.booked != expected.booked {
+            let at = actual
                 .booked
                 .iter()
-                .zip(&theirs.booked)
+                .zip(&expected.booked)
                 .position(|(a, b)| a != b)
-                .unwrap_or(ours.booked.len().min(theirs.booked.len()));
+                .unwrap_or(actual.booked.len().min(expected.booked.len()));
             let what = format!(
                 "booked {:?}; the oracle books {:?}",
-                ours.booked.get(at),
-                theirs.booked.get(at)
+                actual.booked.get(at),
+                expected.booked.get(at)
             );
-            self.differ(index, Kind::Result, what);
-        } else if ours.seals != theirs.seals {
-            let at = ours.seals.iter().zip(&theirs.seals).position(|(a, b)| a != b);
+            self.report(index, Kind::Result, what);
+        } else if actual.seals != expected.seals {
+            let at = actual.seals.iter().zip(&expected.seals).position(|(a, b)| a != b);
             let what = format!(
                 "{} seals, the oracle makes {}; first difference at {at:?}",
-                ours.seals.len(),
-                theirs.seals.len()
+                actual.seals.len(),
+                expected.seals.len()
             );
-            self.differ(index, Kind::Result, what);
+            self.report(index, Kind::Result, what);
         }
     }
 
-    fn compare_blocks(&mut self, index: u64, ours: &Applied, theirs: &book::Applied) {
-        let (made, expected) = (
-            &ours.block,
+    fn compare_blocks(&mut self, index: u64, actual: &Applied, expected: &book::Applied) {
+        let (actual_header, expected_header) = (
+            &actual.block,
             self.book.blocks.get(&index).map(|block| block.header.clone()),
         );
-        if *made != expected {
-            self.differ(
+        if *actual_header != expected_header {
+            self.report(
                 index,
                 Kind::Certificate,
-                format!("the block is {made:?}; the oracle's is {expected:?}"),
+                format!("the block is {actual_header:?}; the oracle's is {expected_header:?}"),
             );
         }
-        let codes: Vec<Option<&str>> = ours.attested.iter().map(Option::as_deref).collect();
-        if codes != theirs.attested {
+        let codes: Vec<Option<&str>> = actual.attested.iter().map(Option::as_deref).collect();
+        if codes != expected.attested {
             let what = format!(
                 "signatures are answered {codes:?}; the oracle says {:?}",
-                theirs.attested
+                expected.attested
             );
-            self.differ(index, Kind::Certificate, what);
+            self.report(index, Kind::Certificate, what);
         }
-        if ours.certified != theirs.certified {
+        if actual.certified != expected.certified {
             let what = format!(
                 "certifies the blocks {:?}; the oracle {:?}",
-                ours.certified, theirs.certified
+                actual.certified, expected.certified
             );
-            self.differ(index, Kind::Certificate, what);
+            self.report(index, Kind::Certificate, what);
         }
     }
 
-    /// Counts what a run should reach now and then at an entry; there were so many seals before.
-    fn note(&mut self, index: u64, applied: book::Applied, sealed: usize) {
+    /// Records an entry's first answers and updates the coverage counters. `seals_before` is the number of seals before the entry.
+    fn record_entry(&mut self, index: u64, applied: book::Applied, seals_before: usize) {
         applied.reached.iter().for_each(|what| self.count(what));
         for (answered, asked) in applied.answers.iter().zip(applied.asked) {
             if answered.duplicate {
@@ -321,7 +319,7 @@ impl<S: Subject> Comparison<S> {
             }
         }
         for (_, s) in &applied.booked {
-            let before = &self.book.oracle.seals[..sealed];
+            let before = &self.book.oracle.seals[..seals_before];
             let late = |meter: &String| {
                 before
                     .iter()
@@ -339,7 +337,7 @@ impl<S: Subject> Comparison<S> {
             });
         }
         let joint = |block: &book::Block| block.voters.len() > 1;
-        let made = self.book.blocks.get(&index).is_some_and(joint);
+        let created = self.book.blocks.get(&index).is_some_and(joint);
         let certified = applied
             .certified
             .iter()
@@ -350,7 +348,7 @@ impl<S: Subject> Comparison<S> {
                 self.book.configs().len() > 1 && !applied.answers.is_empty(),
                 "a batch ordered in a joint configuration",
             ),
-            (made, "a block made in a joint configuration"),
+            (created, "a block made in a joint configuration"),
             (certified, "a block of a joint configuration certified"),
             (
                 applied.overtaken > 0,
@@ -373,12 +371,12 @@ impl<S: Subject> Default for Comparison<S> {
     }
 }
 
-/// What about an answer of this code is.
-fn kind_of(told: &str) -> Kind {
-    if told.starts_with("pending: ") {
+/// The guarantee that is violated if this answer is wrong.
+fn kind_of(answer: &str) -> Kind {
+    if answer.starts_with("pending: ") {
         return Kind::Authority;
     }
-    match told
+    match answer
         .strip_prefix("refused: ")
         .and_then(|rest| rest.split(' ').next())
     {

@@ -14,7 +14,7 @@ pub type Hash = [u8; 32];
 /// An Ed25519 public key.
 pub type Key = [u8; 32];
 
-/// SHA-256 over the domain of a kind of thing and its bytes.
+/// SHA-256 over the domain prefix for `kind`, followed by `bytes`.
 pub fn digest(kind: &str, bytes: &[u8]) -> Hash {
     digest_of_version(kind, 1, bytes)
 }
@@ -26,7 +26,7 @@ pub(super) fn digest_of_version(kind: &str, version: u8, bytes: &[u8]) -> Hash {
     hash.finalize().into()
 }
 
-/// The RFC 6962 root: the empty list is the hash of nothing.
+/// The RFC 6962 Merkle root. The root of an empty list is the hash of the empty string.
 pub fn root(leaves: &[Hash]) -> Hash {
     match leaves {
         [] => Sha256::digest([]).into(),
@@ -54,19 +54,20 @@ pub fn node(left: &Hash, right: &Hash) -> Hash {
 }
 
 thread_local! {
-    /// Signatures found good, by a digest of all that was asked: a certificate is shown with every seal of its blocks.
-    static GOOD: RefCell<BTreeSet<Hash>> = const { RefCell::new(BTreeSet::new()) };
+    /// Caches valid signatures by a digest of key, signature and message, because a certificate is verified for every seal of its
+    /// blocks.
+    static VERIFIED: RefCell<BTreeSet<Hash>> = const { RefCell::new(BTreeSet::new()) };
 }
 
-/// Whether a signature is this key's, by the strict rules that all nodes must share.
+/// Whether `key` signed `message`, by the strict Ed25519 verification that all nodes must use.
 pub fn verifies(key: &Key, message: &[u8], signature: &[u8; 64]) -> bool {
-    let asked: Hash = Sha256::new()
+    let cache_key: Hash = Sha256::new()
         .chain_update(key)
         .chain_update(signature)
         .chain_update(message)
         .finalize()
         .into();
-    if GOOD.with_borrow(|good| good.contains(&asked)) {
+    if VERIFIED.with_borrow(|cache| cache.contains(&cache_key)) {
         return true;
     }
     let verified = VerifyingKey::from_bytes(key).is_ok_and(|key| {
@@ -74,7 +75,7 @@ pub fn verifies(key: &Key, message: &[u8], signature: &[u8; 64]) -> bool {
             .is_ok()
     });
     if verified {
-        GOOD.with_borrow_mut(|good| good.insert(asked));
+        VERIFIED.with_borrow_mut(|cache| cache.insert(cache_key));
     }
     verified
 }
@@ -83,22 +84,22 @@ pub fn verifies(key: &Key, message: &[u8], signature: &[u8; 64]) -> bool {
 pub fn base64url(bytes: &[u8]) -> String {
     const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
     let mut out = String::new();
-    let (mut bits, mut have) = (0_u32, 0);
+    let (mut bits, mut bit_count) = (0_u32, 0);
     for byte in bytes {
         bits = (bits << 8) | u32::from(*byte);
-        have += 8;
-        while have >= 6 {
-            have -= 6;
-            out.push(ALPHABET[((bits >> have) & 63) as usize].into());
+        bit_count += 8;
+        while bit_count >= 6 {
+            bit_count -= 6;
+            out.push(ALPHABET[((bits >> bit_count) & 63) as usize].into());
         }
     }
-    if have > 0 {
-        out.push(ALPHABET[((bits << (6 - have)) & 63) as usize].into());
+    if bit_count > 0 {
+        out.push(ALPHABET[((bits << (6 - bit_count)) & 63) as usize].into());
     }
     out
 }
 
-/// The bytes of base64url without padding; `None` where other text would give the same bytes.
+/// Decodes base64url without padding. Returns `None` if the text is invalid or not canonical.
 pub fn from_base64url(text: &str) -> Option<Vec<u8>> {
     let value = |c: u8| match c {
         b'A'..=b'Z' => Some(u32::from(c - b'A')),
@@ -109,13 +110,13 @@ pub fn from_base64url(text: &str) -> Option<Vec<u8>> {
         _ => None,
     };
     let mut bytes = Vec::new();
-    let (mut bits, mut have) = (0_u32, 0);
+    let (mut bits, mut bit_count) = (0_u32, 0);
     for c in text.bytes() {
         bits = (bits << 6) | value(c)?;
-        have += 6;
-        if have >= 8 {
-            have -= 8;
-            bytes.push(((bits >> have) & 0xff) as u8);
+        bit_count += 6;
+        if bit_count >= 8 {
+            bit_count -= 8;
+            bytes.push(((bits >> bit_count) & 0xff) as u8);
         }
     }
     (base64url(&bytes) == text).then_some(bytes)
@@ -127,7 +128,7 @@ pub fn thumbprint(key: &Key) -> String {
     base64url(&Sha256::digest(jwk))
 }
 
-/// The protected header under which a node signs something of this `typ`.
+/// The JWS protected header for a node's signature of type `typ`.
 pub fn protected(key: &Key, typ: &str) -> String {
     let kid = thumbprint(key);
     format!(r#"{{"alg":"EdDSA","kid":"{kid}","typ":"{typ}"}}"#)
@@ -225,8 +226,8 @@ pub fn seal(cluster: &Hash, previous: &Hash, journal: &Hash, s: &Seal, approvals
     out.raw(cluster)
         .name(&s.asset)
         .int(s.epoch.into())
-        .int(wide(s.version))
-        .int(wide(s.watermark));
+        .int(to_i128(s.version))
+        .int(to_i128(s.watermark));
     out.raw(previous)
         .raw(journal)
         .name(&s.upstream_from)
@@ -287,7 +288,7 @@ pub fn terms(terms: &Terms, notice: u64) -> Hash {
     digest("terms", &out.0)
 }
 
-/// The digest of the voters in force: configurations, each a list of nodes and their keys.
+/// The digest of the voters in force, given as configurations that each list nodes and their keys.
 pub fn voters(configs: &[Vec<(u64, Option<Key>)>]) -> Hash {
     let mut out = Bytes::default();
     out.count(configs.len());
@@ -302,7 +303,7 @@ pub fn voters(configs: &[Vec<(u64, Option<Key>)>]) -> Hash {
     digest("voters", &out.0)
 }
 
-fn wide(n: usize) -> i128 {
+fn to_i128(n: usize) -> i128 {
     i128::try_from(n).unwrap_or(i128::MAX)
 }
 
@@ -316,7 +317,7 @@ mod tests {
             hex(&root(&[])),
             "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
         );
-        // RFC 6962's tree of one empty leaf's hash would hash bytes, ours hashes digests: leaf(0^32).
+        // Our leaves are digests, so the root of one all-zero leaf is the hash of the 0x00 prefix and 32 zero bytes.
         assert_eq!(root(&[[0; 32]]), <Hash>::from(Sha256::digest([0; 33])));
         assert_eq!(base64url(b"any carnal pleas"), "YW55IGNhcm5hbCBwbGVhcw");
         assert_eq!(base64url(&[0xfb, 0xff]), "-_8");
@@ -329,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tree_of_three_leans_left() {
+    fn a_tree_of_three_leaves_has_two_in_its_left_subtree() {
         let node = |a: Hash, b: Hash| -> Hash {
             Sha256::new()
                 .chain_update([1])

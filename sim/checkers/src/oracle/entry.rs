@@ -10,39 +10,39 @@ use super::digest::{Hash, digest};
 use super::grant::{AccessChange, Grant, Policy, Scope};
 use super::model::Terms;
 
-/// What makes an envelope of a signer the same one.
+/// Identifies an envelope among those of its signer, so that retries are recognized.
 pub type Nonce = [u8; 16];
 
 /// An entry of the log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
-    /// The leader's time stamp, in milliseconds.
+    /// The leader's timestamp, in milliseconds.
     pub at: u64,
-    /// What happened.
+    /// The entry's content.
     pub body: Body,
 }
 
-/// What can happen.
+/// The content of a log entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Body {
-    /// The cluster begins.
+    /// Founds the cluster.
     Genesis(Genesis),
-    /// Clients ask.
+    /// Signed actions.
     Envelopes(Vec<Envelope>),
-    /// Nodes sign blocks.
+    /// Nodes' signatures of block headers.
     Attestations(Vec<Attestation>),
-    /// Time passes.
+    /// Advances the ledger's time.
     Tick,
-    /// Time catches up after an outage.
+    /// Advances the ledger's time across an outage.
     Jump,
 }
 
-/// What a cluster begins with.
+/// A cluster's initial configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Genesis {
-    /// Its own bytes, whose digest is the cluster's id.
+    /// Its canonical bytes, whose digest is the cluster's id.
     pub bytes: Vec<u8>,
-    /// How long an epoch is, in milliseconds.
+    /// The length of an epoch, in milliseconds.
     pub epoch_ms: u64,
     /// Nodes and their keys.
     pub nodes: Vec<(u64, Key)>,
@@ -50,39 +50,39 @@ pub struct Genesis {
     pub admins: Vec<Key>,
     /// Keys of gateways.
     pub gateways: Vec<Key>,
-    /// Whether gateways have every role.
+    /// Whether this is a development cluster, in which gateways may also sign admin actions.
     pub development: bool,
-    /// Whether several parties founded it.
+    /// Whether the cluster is jointly founded.
     pub joint: bool,
-    /// The version of the rules that it begins with.
+    /// The initial version of the rules.
     pub rules: u64,
 }
 
 /// A signed action.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Envelope {
-    /// Who asks.
+    /// The signer's public key.
     pub signer: Key,
-    /// Once.
+    /// The nonce by which retries are deduplicated.
     pub nonce: Nonce,
-    /// Until when, in milliseconds.
+    /// The expiry time, in milliseconds.
     pub not_after: u64,
-    /// What.
+    /// The decoded action.
     pub action: Action,
-    /// The action's own bytes.
+    /// The action's canonical bytes.
     pub action_bytes: Vec<u8>,
-    /// Whether only rules 2 know of it.
+    /// Whether it uses an action, field or value that was introduced after rules 1.
     pub newer: bool,
-    /// All that the signature covers, but for the domain and the cluster.
+    /// The bytes that the signature covers, except for the domain prefix and the cluster id.
     pub signed: Vec<u8>,
     /// The signature.
     pub signature: [u8; 64],
 }
 
-/// A node's signature under the header of a block.
+/// A node's signature of a block header.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Attestation {
-    /// Who signs.
+    /// The signing node.
     pub node: u64,
     /// The index of the block.
     pub index: u64,
@@ -95,32 +95,32 @@ pub struct Attestation {
 /// A settlement.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settlement {
-    /// Whose.
+    /// The meter's id.
     pub meter: String,
-    /// When.
+    /// The epoch of the value.
     pub epoch: u64,
-    /// Watt-hours.
+    /// The energy, in watt-hours.
     pub consumption: i64,
-    /// As given.
+    /// The meter operator's label.
     pub label: String,
-    /// Grams.
+    /// The CO2 equivalent, in grams.
     pub co2eq: i64,
-    /// Seal the meter's epoch so many epochs earlier.
+    /// If set, the meter is also sealed in the epoch this many epochs earlier.
     pub autoseal: Option<u64>,
 }
 
-/// Bounds on the old totals that a meter may get.
+/// Bounds on the totals older than the correction window that may be set for a meter without further consent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Allowance {
     pub(super) meter: String,
     pub(super) first: u64,
     pub(super) last: u64,
     pub(super) count: u64,
-    /// Drawn, and fed in.
+    /// The sums drawn and fed in.
     pub(super) sums: [u64; 2],
 }
 
-/// What clients can ask.
+/// An action that an envelope can carry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the words of the specification")]
 pub enum Action {
@@ -149,7 +149,7 @@ pub enum Action {
     Settle {
         settlements: Vec<Settlement>,
     },
-    /// What is drawn stands where settlements have their consumption.
+    /// Each total's `consumption` holds the amount drawn.
     SetTotals {
         totals: Vec<Settlement>,
     },
@@ -194,7 +194,7 @@ pub enum Action {
         epoch: u64,
         label: String,
         rows: Vec<(u32, i64, i64)>,
-        /// Whether they are totals.
+        /// Whether the rows are totals rather than added settlements.
         totals: bool,
     },
     UpdateReading {
@@ -210,7 +210,7 @@ pub enum Action {
     AdoptRules {
         rules: u64,
     },
-    /// Assets or contracts, all or none.
+    /// An atomic batch of assets or contracts.
     Batch {
         items: Vec<Action>,
     },
@@ -242,7 +242,7 @@ pub enum Action {
     Record(String, Record),
 }
 
-/// A record. Of its content only the length matters.
+/// A document or a billing run. The oracle doesn't keep the content itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[allow(missing_docs, reason = "the fields of docs/reference/rules.md")]
 pub enum Record {
@@ -285,21 +285,21 @@ impl Action {
     }
 }
 
-/// The entry of these bytes; `None` if they are none.
+/// Decodes a log entry. Returns `None` if the bytes are not exactly one valid entry.
 pub fn decode(bytes: &[u8]) -> Option<Entry> {
-    let mut from = Reader {
+    let mut reader = Reader {
         bytes,
         at: 0,
         newer: false,
     };
-    let entry = from.entry()?;
-    (from.at == bytes.len()).then_some(entry)
+    let entry = reader.entry()?;
+    (reader.at == bytes.len()).then_some(entry)
 }
 
 struct Reader<'a> {
     bytes: &'a [u8],
     at: usize,
-    /// Whether what was read last holds something that rules 1 don't know.
+    /// Whether the action read last uses something that was introduced after rules 1.
     newer: bool,
 }
 
@@ -354,14 +354,14 @@ impl Reader<'_> {
 
     fn list<T>(&mut self, mut read: impl FnMut(&mut Self) -> Option<T>) -> Option<Vec<T>> {
         let count = u32::from_be_bytes(self.array()?);
-        // Every element has a byte at least: more than there are bytes is a lie.
+        // Every element takes at least one byte, so a count above the number of remaining bytes is invalid.
         if usize::try_from(count).ok()? > self.bytes.len() - self.at {
             return None;
         }
         (0..count).map(|_| read(self)).collect()
     }
 
-    /// The bytes between here and where `read` ends, and what it read.
+    /// Calls `read`, and returns the range of bytes that it consumed along with its result.
     fn spanned<T>(&mut self, read: impl FnOnce(&mut Self) -> Option<T>) -> Option<(Range<usize>, T)> {
         let start = self.at;
         let value = read(self)?;
@@ -386,13 +386,13 @@ impl Reader<'_> {
             5 => return (version == 3).then_some(Entry { at, body: Body::Jump }),
             _ => return None,
         };
-        // What is new stands under a higher version, and nothing else does.
+        // The version must be exactly the lowest that supports the entry's content.
         let newer = matches!(&body, Body::Envelopes(all) if all.iter().any(|envelope| envelope.newer));
         let is_batch = |envelope: &Envelope| matches!(envelope.action, Action::Batch { .. });
-        let of_parties = |envelope: &Envelope| envelope.action_bytes[0] >= 25;
+        let needs_version_4 = |envelope: &Envelope| envelope.action_bytes[0] >= 25;
         let expected = match &body {
             Body::Envelopes(all) if all.iter().any(|envelope| envelope.action_bytes[0] >= 34) => 5,
-            Body::Envelopes(all) if all.iter().any(of_parties) => 4,
+            Body::Envelopes(all) if all.iter().any(needs_version_4) => 4,
             Body::Envelopes(all) if all.iter().any(is_batch) => 3,
             _ => 1 + u8::from(newer),
         };
@@ -400,15 +400,15 @@ impl Reader<'_> {
     }
 
     fn genesis(&mut self) -> Option<Genesis> {
-        let (span, mut genesis) = self.spanned(|from| {
-            let (salt, _created, epoch_ms) = (from.array::<32>()?, from.uint()?, from.uint()?);
+        let (span, mut genesis) = self.spanned(|reader| {
+            let (salt, _created, epoch_ms) = (reader.array::<32>()?, reader.uint()?, reader.uint()?);
             Some(Genesis {
                 bytes: Vec::new(),
                 epoch_ms,
-                nodes: from.list(|from| Some((from.uint()?, from.array()?)))?,
-                admins: from.list(Self::array)?,
-                gateways: from.list(Self::array)?,
-                development: from.flag()?,
+                nodes: reader.list(|reader| Some((reader.uint()?, reader.array()?)))?,
+                admins: reader.list(Self::array)?,
+                gateways: reader.list(Self::array)?,
+                development: reader.flag()?,
                 joint: salt.starts_with(b"gs:rules") && salt[12..].starts_with(b"gs:joint"),
                 rules: 1,
             })
@@ -445,9 +445,9 @@ impl Reader<'_> {
         })
     }
 
-    /// The epoch that stands behind what is dated, which has a number of its own.
-    fn dated(&mut self, number: u8, plain: u8) -> Option<Option<u64>> {
-        if number == plain {
+    /// Reads the trailing `valid_from` of an action's dated variant, which has its own tag. The undated variant has none.
+    fn dated(&mut self, tag: u8, undated_tag: u8) -> Option<Option<u64>> {
+        if tag == undated_tag {
             Some(None)
         } else {
             self.uint().map(Some)
@@ -455,22 +455,22 @@ impl Reader<'_> {
     }
 
     fn action(&mut self) -> Option<Action> {
-        let number = self.byte()?;
-        self.newer = number >= 15;
-        Some(match number {
-            0 | 15 => self.upsert(|from| from.dated(number, 0))?,
+        let tag = self.byte()?;
+        self.newer = tag >= 15;
+        Some(match tag {
+            0 | 15 => self.upsert(|reader| reader.dated(tag, 0))?,
             1 => self.contract()?,
-            23 => self.batch(|from| from.upsert(|from| from.option(Self::uint)))?,
+            23 => self.batch(|reader| reader.upsert(|reader| reader.option(Self::uint)))?,
             24 => self.batch(Self::contract)?,
             2 | 16 => Action::ChangeContract {
                 contract: self.name()?,
                 change: self.name()?,
-                valid_from: self.dated(number, 2)?,
+                valid_from: self.dated(tag, 2)?,
             },
             3 | 17 => Action::SetMeritOrder {
                 asset: self.name()?,
                 contracts: self.list(Self::name)?,
-                valid_from: self.dated(number, 3)?,
+                valid_from: self.dated(tag, 3)?,
             },
             4 => Action::Settle {
                 settlements: self.list(Self::settlement)?,
@@ -504,7 +504,7 @@ impl Reader<'_> {
             11 => Action::RevokeNode { node: self.uint()? },
             12 => Action::PromoteNode { node: self.uint()? },
             13 => {
-                let (span, meters) = self.spanned(|from| from.list(Self::name))?;
+                let (span, meters) = self.spanned(|reader| reader.list(Self::name))?;
                 Action::AddRoster {
                     roster: digest("roster", &self.bytes[span]),
                     meters,
@@ -514,11 +514,11 @@ impl Reader<'_> {
                 roster: self.array()?,
                 epoch: self.uint()?,
                 label: self.name()?,
-                rows: self.list(|from| {
-                    let place = u32::from_be_bytes(from.array()?);
-                    Some((place, from.int()?, from.int()?))
+                rows: self.list(|reader| {
+                    let position = u32::from_be_bytes(reader.array()?);
+                    Some((position, reader.int()?, reader.int()?))
                 })?,
-                totals: number == 21,
+                totals: tag == 21,
             },
             18 => Action::SetTotals {
                 totals: self.list(Self::settlement)?,
@@ -558,7 +558,7 @@ impl Reader<'_> {
             })),
             32 => Action::Access(AccessChange::Withdraw(self.array()?)),
             33 => Action::Endorse {
-                voters: self.list(|from| Some((from.uint()?, from.option(Self::array)?)))?,
+                voters: self.list(|reader| Some((reader.uint()?, reader.option(Self::array)?)))?,
                 admins: self.list(Self::array)?,
             },
             34 => Action::SetDirection {
@@ -570,9 +570,10 @@ impl Reader<'_> {
                 time: self.option(Self::uint)?,
                 reading: self.int()?,
             },
-            36 => Action::Allow(self.list(|from| {
-                let (meter, first, last, count) = (from.name()?, from.uint()?, from.uint()?, from.uint()?);
-                let (_old, sums) = ([from.uint()?, from.uint()?], [from.uint()?, from.uint()?]);
+            36 => Action::Allow(self.list(|reader| {
+                let (meter, first, last, count) =
+                    (reader.name()?, reader.uint()?, reader.uint()?, reader.uint()?);
+                let (_old, sums) = ([reader.uint()?, reader.uint()?], [reader.uint()?, reader.uint()?]);
                 Some(Allowance {
                     meter,
                     first,
@@ -602,7 +603,7 @@ impl Reader<'_> {
         let mut header = self.bytes[start..self.at].to_vec();
         let content = self.list(Self::byte)?;
         header.extend(digest("record", &content));
-        let signatures = self.list(|from| Some((from.array()?, from.array()?)))?;
+        let signatures = self.list(|reader| Some((reader.array()?, reader.array()?)))?;
         Some(Record::Run(Run {
             number,
             previous,
@@ -632,9 +633,9 @@ impl Reader<'_> {
         Some(Action::UpsertAsset {
             asset: self.name()?,
             kind: self.option(Self::text)?,
-            rule: self.option(|from| Some([from.option(Self::name)?, from.option(Self::name)?]))?,
+            rule: self.option(|reader| Some([reader.option(Self::name)?, reader.option(Self::name)?]))?,
             metadata: self
-                .list(|from| Some((from.text()?, from.text()?)))?
+                .list(|reader| Some((reader.text()?, reader.text()?)))?
                 .into_iter()
                 .collect(),
             valid_from: valid_from(self)?,

@@ -9,7 +9,7 @@ use super::digest::{Hash, Key};
 pub enum Scope {
     /// Every asset.
     All,
-    /// The ids that begin with this.
+    /// The ids with this prefix.
     Prefix(String),
     /// One asset.
     Asset(String),
@@ -39,20 +39,20 @@ impl fmt::Display for Scope {
 /// A role that a key holds.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Grant {
-    /// Who holds it.
+    /// The key that holds the role.
     pub key: Key,
     /// `operator`, `metering`, `member`, `reader` or `auditor`.
     pub role: String,
-    /// On which assets.
+    /// The assets that the role applies to.
     pub scope: Scope,
 }
 
 /// The sealing policy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Policy {
-    /// Whether nodes seal.
+    /// Whether nodes seal epochs automatically.
     pub auto: bool,
-    /// How many epochs they wait.
+    /// The grace period before nodes seal, in epochs.
     pub grace: u64,
     /// The correction window, in epochs.
     pub window: u64,
@@ -63,7 +63,7 @@ pub struct Policy {
 pub enum AccessChange {
     /// Adds a grant.
     Grant(Grant),
-    /// Removes one.
+    /// Removes a grant.
     Revoke(Grant),
     /// Replaces the admins.
     SetAdmins(Vec<Key>),

@@ -7,18 +7,19 @@ use crate::oracle::book::Book;
 use crate::oracle::by_epoch::ByEpoch;
 use crate::oracle::model::{Oracle, ROOT, Statement};
 
-/// What does not hold, and by the name of which promise.
+/// Returns the violations, each with the name of the guarantee that it violates.
 pub fn check(book: &Book) -> Vec<(&'static str, String)> {
-    let found = |checker, what: Vec<String>| what.into_iter().map(move |what| (checker, what));
-    found("conservation", conservation(&book.oracle))
-        .chain(found("contract caps", caps(&book.oracle)))
-        .chain(found("laws", book.oracle.broken_laws.clone()))
-        .chain(found("upstream", upstream(book)))
-        .chain(found("authority", book.unconsented.clone()))
+    let labelled =
+        |checker, messages: Vec<String>| messages.into_iter().map(move |message| (checker, message));
+    labelled("conservation", conservation(&book.oracle))
+        .chain(labelled("contract caps", caps(&book.oracle)))
+        .chain(labelled("laws", book.oracle.law_violations.clone()))
+        .chain(labelled("upstream", upstream(book)))
+        .chain(labelled("authority", book.unconsented.clone()))
         .collect()
 }
 
-/// I3: what a sealed asset passes on is what came in, its own metered statements aside.
+/// I3: a sealed asset's inflow equals its outflow, excluding its own metered statements.
 fn conservation(oracle: &Oracle) -> Vec<String> {
     let mut journals: BTreeMap<(&str, u64), Vec<&Statement>> = BTreeMap::new();
     for s in &oracle.statements {
@@ -26,22 +27,22 @@ fn conservation(oracle: &Oracle) -> Vec<String> {
             journals.entry((side, s.epoch)).or_default().push(s);
         }
     }
-    let keeps = oracle.seals.iter().filter_map(|seal| {
+    let violations = oracle.seals.iter().filter_map(|seal| {
         let sealed = journals.get(&(&*seal.asset, seal.epoch))?.get(..seal.watermark)?;
         let passed = sealed.iter().filter(|s| s.meter.as_ref() != Some(&seal.asset));
         let (energy, co2) = passed.fold((0, 0), |(energy, co2), s| match s.to == seal.asset {
             true => (energy + s.energy, co2 + s.co2),
             false => (energy - s.energy, co2 - s.co2),
         });
-        // Under rules 2, whose seals have a standing, what an asset keeps is its footprint.
-        let is_whole = energy == 0 && (co2 == 0 || seal.standing.is_some());
+        // From rules 2 on (where seals have a `standing`), the CO2 that an asset keeps is its footprint, and need not be 0.
+        let is_conserved = energy == 0 && (co2 == 0 || seal.standing.is_some());
         let (asset, epoch) = (&seal.asset, seal.epoch);
-        (!is_whole).then(|| format!("sealed {asset} in {epoch} keeps {energy} Wh and {co2} g"))
+        (!is_conserved).then(|| format!("sealed {asset} in {epoch} keeps {energy} Wh and {co2} g"))
     });
-    keeps.collect()
+    violations.collect()
 }
 
-/// I5: a contract never books more than it may in an epoch, nor in its life.
+/// I5: a contract never exceeds its cap per epoch or over its lifetime.
 fn caps(oracle: &Oracle) -> Vec<String> {
     let mut booked: BTreeMap<&String, BTreeMap<u64, i128>> = BTreeMap::new();
     for s in oracle.statements.iter().filter(|s| s.kind == "contract") {
@@ -49,33 +50,33 @@ fn caps(oracle: &Oracle) -> Vec<String> {
             *booked.entry(id).or_default().entry(s.epoch).or_default() += s.counts().2;
         }
     }
-    let mut found = Vec::new();
+    let mut violations = Vec::new();
     for (id, epochs) in booked {
         let Some(terms) = oracle.contracts.get(id).map(|contract| &contract.terms) else {
-            found.push(format!("unknown contract {id} booked {epochs:?}"));
+            violations.push(format!("unknown contract {id} booked {epochs:?}"));
             continue;
         };
         let cap = terms.energy.min(terms.load_max.unwrap_or(i64::MAX)).into();
-        let of_life: i128 = epochs.values().sum();
+        let lifetime: i128 = epochs.values().sum();
         let total = terms.energy_total.map_or(i128::MAX, i128::from);
-        if of_life > total || epochs.values().any(|energy| *energy > cap) {
-            found.push(format!(
+        if lifetime > total || epochs.values().any(|energy| *energy > cap) {
+            violations.push(format!(
                 "{id} booked {epochs:?}, but its caps are {cap} per epoch and {total} in total"
             ));
         }
     }
-    found
+    violations
 }
 
-/// I4: contracts move nobody's upstream. What a sealed group passes up is what its meters measured, and what it traded with those
-/// outside it.
+/// I4: contracts don't distort an upstream's balance. A sealed group passes upstream its metered net, plus its net purchases from
+/// outside the group.
 ///
-/// Asked of an asset whose descendants all have both upstreams within the group, once they are sealed with nothing
-/// late, and of epochs in which no rule changed. What is taken back runs the other way, and so counts against what it undoes.
+/// This is checked for an asset whose descendants all have both upstreams within the group and are sealed with nothing late, in epochs
+/// in which no rule changed. A reversal runs in the opposite direction, so it offsets the amount that it reverses.
 fn upstream(book: &Book) -> Vec<String> {
     let oracle = &book.oracle;
     let epochs: BTreeSet<u64> = oracle.statements.iter().map(|s| s.epoch).collect();
-    let mut found = Vec::new();
+    let mut violations = Vec::new();
     let rules = oracle.rules.values().flat_map(ByEpoch::values);
     let heads: BTreeSet<&String> = rules.flat_map(|(_, rule)| rule.names()).collect();
     for head in heads.into_iter().filter(|head| *head != ROOT) {
@@ -88,16 +89,16 @@ fn upstream(book: &Book) -> Vec<String> {
             }
             let (passed, expected) = flows(head, &members, oracle.of_epoch(*epoch));
             if passed != expected {
-                found.push(format!(
+                violations.push(format!(
                     "in {epoch} {passed} Wh went from {members:?} to {head}; meters and contracts give {expected}"
                 ));
             }
         }
     }
-    found
+    violations
 }
 
-/// Everyone below an asset; none if one of them has an upstream elsewhere.
+/// The assets below `head`, or `None` if one of them has an upstream outside the group.
 fn descendants(oracle: &Oracle, head: &str, epoch: u64) -> Option<BTreeSet<String>> {
     let mut members = BTreeSet::new();
     let mut next = oracle.downstream(head, epoch);
@@ -114,7 +115,7 @@ fn descendants(oracle: &Oracle, head: &str, epoch: u64) -> Option<BTreeSet<Strin
     closed.then_some(members)
 }
 
-/// What flowed into the head from below, and what should have.
+/// The actual and the expected net flow into `head` from its descendants.
 fn flows<'a>(
     head: &str,
     members: &BTreeSet<String>,

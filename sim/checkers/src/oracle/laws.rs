@@ -1,40 +1,46 @@
-//! The four laws of docs/reference/rules.md. They follow from what a contract means, so this module uses no allocation's code, only its input.
+//! The four laws of docs/reference/rules.md. They follow from what a contract means, so this module uses only the allocation's input
+//! types, and none of its code.
 
 use super::allocation::{Community, Contract, Delivery};
 
-/// Returns the number of each law that these deliveries break, and how.
+/// Returns the violations by these deliveries, each as the law's number and a description.
 ///
 /// For law 4, `allocate` is given the community without the non-firm contracts of the worst priority, and returns its deliveries.
 pub fn check(
-    of: &Community,
+    community: &Community,
     energy: &[i128],
     allocate: impl FnOnce(&Community) -> Vec<i128>,
 ) -> Vec<(u8, String)> {
-    let market = Market { of, energy };
-    let mut broken = Vec::new();
-    let mut ends = vec![None; of.made.len()];
+    let market = Market { community, energy };
+    let mut violations = Vec::new();
+    let mut ends = vec![None; community.made.len()];
     for (party, end) in ends.iter_mut().enumerate() {
         let Some(net) = market.net(party) else { continue };
         let sold = market.sum(|c| sides(c).0 == party);
         let bought = |kind: fn(&Contract) -> bool| market.sum(|c| sides(c).1 == party && kind(c));
         let end = *end.insert(net + bought(|_| true) - sold);
         if end < 0 && market.sum(|c| sides(c).0 == party && !is_firm(c)) > 0 {
-            broken.push((1, format!("asset {party} sells, and ends with {end} Wh")));
+            violations.push((1, format!("asset {party} sells, and ends with {end} Wh")));
         }
         let by_need = bought(|c| !(is_firm(c) || (c.sells && c.delivery == Delivery::AsAvailable)));
         let need = (sold - net - bought(is_firm)).max(0);
         if by_need > need {
-            broken.push((2, format!("asset {party} buys {by_need} Wh, but needs {need}")));
+            violations.push((2, format!("asset {party} buys {by_need} Wh, but needs {need}")));
         }
     }
-    for (number, c) in of.contracts.iter().enumerate().filter(|(_, c)| !is_firm(c)) {
+    for (number, c) in community
+        .contracts
+        .iter()
+        .enumerate()
+        .filter(|(_, c)| !is_firm(c))
+    {
         let (Some(seller), Some(buyer)) = (ends[sides(c).0], ends[sides(c).1]) else {
             continue;
         };
         let limit = market.limit(c, if c.sells { seller } else { -buyer });
         let possible = limit.min(energy[number] + seller.min(-buyer));
         if possible > energy[number] && possible >= c.load_min {
-            broken.push((
+            violations.push((
                 3,
                 format!(
                     "contract {number} delivers {} Wh of a possible {possible}",
@@ -43,13 +49,13 @@ pub fn check(
             ));
         }
     }
-    let worst = of
+    let worst = community
         .contracts
         .iter()
         .filter(|c| !is_firm(c))
         .map(|c| c.priority)
         .max();
-    let kept = of
+    let kept = community
         .contracts
         .iter()
         .copied()
@@ -58,10 +64,10 @@ pub fn check(
     let (numbers, contracts): (Vec<usize>, _) = kept.unzip();
     for (number, without) in numbers.into_iter().zip(allocate(&Community {
         contracts,
-        ..of.clone()
+        ..community.clone()
     })) {
         if without > energy[number] {
-            broken.push((
+            violations.push((
                 4,
                 format!(
                     "contract {number} loses {} Wh to a worse priority",
@@ -70,7 +76,7 @@ pub fn check(
             ));
         }
     }
-    broken
+    violations
 }
 
 /// The seller and the buyer.
@@ -87,36 +93,41 @@ fn is_firm(c: &Contract) -> bool {
 }
 
 struct Market<'a> {
-    of: &'a Community,
+    community: &'a Community,
     energy: &'a [i128],
 }
 
 impl Market<'_> {
-    fn sum(&self, counts: impl Fn(&Contract) -> bool) -> i128 {
-        let all = self.of.contracts.iter().zip(self.energy);
-        all.filter(|(c, _)| counts(c)).map(|(_, energy)| energy).sum()
+    fn sum(&self, include: impl Fn(&Contract) -> bool) -> i128 {
+        let all = self.community.contracts.iter().zip(self.energy);
+        all.filter(|(c, _)| include(c)).map(|(_, energy)| energy).sum()
     }
 
     fn is_party(&self, asset: usize) -> bool {
-        self.of
+        self.community
             .contracts
             .iter()
             .any(|c| c.owner == asset || c.partner == asset)
     }
 
     fn is_below(&self, asset: usize, upper: usize) -> bool {
-        let (from, to) = (self.of.upstream_from[asset], self.of.upstream_to[asset]);
+        let (from, to) = (
+            self.community.upstream_from[asset],
+            self.community.upstream_to[asset],
+        );
         let reaches = |up: usize| up == upper || self.is_below(up, upper);
         from.is_some_and(reaches) || (to != from && to.is_some_and(reaches))
     }
 
-    /// A party's net. It has none if another party is above or below it, or if an asset below it has two different upstreams.
+    /// A party's net. Returns `None` if another party is above or below it, or if an asset below it has two different upstreams.
     fn net(&self, party: usize) -> Option<i128> {
-        let metered = |asset: usize| self.of.made[asset].energy - self.of.used[asset].energy;
+        let metered = |asset: usize| self.community.made[asset].energy - self.community.used[asset].energy;
         let mut net = self.is_party(party).then(|| metered(party))?;
-        for asset in 0..self.of.made.len() {
+        for asset in 0..self.community.made.len() {
             if self.is_below(asset, party) {
-                if self.is_party(asset) || self.of.upstream_from[asset] != self.of.upstream_to[asset] {
+                if self.is_party(asset)
+                    || self.community.upstream_from[asset] != self.community.upstream_to[asset]
+                {
                     return None;
                 }
                 net += metered(asset);
@@ -127,7 +138,8 @@ impl Market<'_> {
         Some(net)
     }
 
-    /// The cap, or if that is less the fixed share of what the pool delivered and its owner has `left`, less 1 Wh for rounding.
+    /// The lesser of the contract's cap and its fixed share. The share is taken of what the pool delivered plus what its owner has
+    /// `left`, less 1 Wh for rounding.
     fn limit(&self, c: &Contract, left: i128) -> i128 {
         let share = |other: &Contract| match other.delivery {
             Delivery::Shared(share)
@@ -138,7 +150,7 @@ impl Market<'_> {
             _ => None,
         };
         let Some(own) = share(c) else { return c.cap };
-        let shares: i128 = self.of.contracts.iter().filter_map(share).sum();
+        let shares: i128 = self.community.contracts.iter().filter_map(share).sum();
         let base = left + self.sum(|other| share(other).is_some());
         c.cap.min(base * own / shares.max(1_000_000) - 1)
     }

@@ -9,8 +9,9 @@ use super::by_epoch::ByEpoch;
 
 /// The root of the upstream relation.
 pub const ROOT: &str = "eaf_generic_balancegroup";
+/// The largest magnitude of any figure: 2^53 − 1.
 pub(super) const LIMIT: i128 = 9_007_199_254_740_991;
-/// Readings come so late, in milliseconds: 45 days.
+/// How late readings may arrive, in milliseconds: 45 days.
 const LATE_MS: u64 = 45 * 24 * 3_600_000;
 
 /// A version of the rules.
@@ -28,83 +29,83 @@ pub enum Rules {
 /// One booking.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Statement {
-    /// Where the energy comes from.
+    /// The asset that the energy comes from.
     pub from: String,
-    /// Where it goes.
+    /// The asset that the energy goes to.
     pub to: String,
-    /// When.
+    /// The epoch that it is booked in.
     pub epoch: u64,
-    /// Watt-hours.
+    /// The energy, in watt-hours.
     pub energy: i128,
-    /// Grams.
+    /// The CO2 equivalent, in grams.
     pub co2: i128,
-    /// Whether it takes back what was booked the other way.
+    /// Whether it reverses an amount that was booked in the opposite direction.
     pub back: bool,
     /// `metered`, `residual`, `contract` or `counter`.
     pub kind: &'static str,
-    /// As given, `.end`, `.net` or `.ppa`.
+    /// The meter operator's label, or `.end`, `.net` or `.ppa`.
     pub label: String,
-    /// Whose own it is, if it is metered.
+    /// The meter, for a metered statement.
     pub meter: Option<String>,
-    /// Whose closing booked it, if it is a residual of rules 2.
+    /// The asset whose sealing booked it, for a residual under rules 2 or later.
     pub closing: Option<String>,
-    /// Of which contract, if of one.
+    /// The contract's id, for a contract or counter statement.
     pub contract: Option<String>,
-    /// What it costs, if it is of a contract.
+    /// The monetary value, for a contract or counter statement.
     pub value: Option<i128>,
 }
 
-/// What a contract did in a seal.
+/// A contract's entry in a seal.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Served {
-    /// Which.
+    /// The contract's id.
     pub contract: String,
-    /// What was booked since the version before.
+    /// The energy booked since the previous version.
     pub energy: i128,
-    /// Under rules 2: what it delivers in the epoch.
+    /// From rules 2 on, the contract's total delivery in the epoch.
     pub total: Option<i128>,
-    /// Why nothing.
+    /// The reason, if the contract delivers nothing.
     pub reason: Option<&'static str>,
 }
 
 /// An immutable balance.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Seal {
-    /// Whose.
+    /// The sealed asset.
     pub asset: String,
-    /// When.
+    /// The sealed epoch.
     pub epoch: u64,
-    /// 0, then one more with each correction.
+    /// Starts at 0, and increases with each correction.
     pub version: usize,
     /// How many statements of the journal it covers.
     pub watermark: usize,
-    /// What others moved, of what came since the version before.
+    /// The residual `R` (foreign inflow minus foreign outflow) of the statements since the previous version.
     pub residual: i128,
-    /// What there was to sell or to buy, likewise.
+    /// What the asset could sell (+) or had to buy (−), over the same statements.
     pub position: i128,
-    /// Under rules 2: the same over all.
+    /// From rules 2 on, the position over the whole journal.
     pub standing: Option<i128>,
-    /// What came in over the whole watermark, in watt-hours.
+    /// The incoming energy up to the watermark, in watt-hours.
     pub energy_in: i128,
-    /// What went out.
+    /// The outgoing energy up to the watermark, in watt-hours.
     pub energy_out: i128,
-    /// What came in, in grams.
+    /// The incoming CO2 up to the watermark, in grams.
     pub co2_in: i128,
-    /// What went out.
+    /// The outgoing CO2 up to the watermark, in grams.
     pub co2_out: i128,
-    /// Whom a deficit is drawn from.
+    /// The upstream that a deficit is drawn from.
     pub upstream_from: String,
-    /// Whom a surplus is delivered to.
+    /// The upstream that a surplus is delivered to.
     pub upstream_to: String,
-    /// The contracts walked, in order.
+    /// The visited contracts, in order.
     pub contracts: Vec<Served>,
     /// The auditors who approved.
     pub approvals: Vec<String>,
-    /// How many statements its closing booked, the last of the watermark.
+    /// How many statements sealing booked. They are the last ones before the watermark.
     pub booked: usize,
 }
 
-/// What is agreed in a contract.
+/// A contract's terms.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Terms {
     /// Its id.
@@ -117,35 +118,35 @@ pub struct Terms {
     pub direction: String,
     /// `as_available`, `matched`, `firm` or `shared`.
     pub delivery: String,
-    /// In millionths, if it is shared by a key.
+    /// The share in millionths, for a shared contract with a fixed key.
     pub share: Option<u64>,
-    /// Watt-hours an epoch.
+    /// The energy per epoch, in watt-hours.
     pub energy: i64,
-    /// The least of one booking.
+    /// The minimum delivery, in watt-hours.
     pub load_min: i64,
-    /// The most of one epoch.
+    /// The maximum delivery per epoch, in watt-hours.
     pub load_max: Option<i64>,
-    /// The most of its life.
+    /// The maximum delivery over the contract's lifetime, in watt-hours.
     pub energy_total: Option<i64>,
-    /// The first epoch.
+    /// The first epoch in which it can be valid.
     pub valid_from: Option<u64>,
-    /// The last epoch.
+    /// The last epoch in which it can be valid.
     pub valid_until: Option<u64>,
-    /// Millionths of the currency per kWh.
+    /// The price, in millionths of the currency per kWh.
     pub price: i64,
 }
 
-/// A trade that no meter sees.
+/// An unmetered trade between an asset and a partner.
 #[derive(Clone, Debug)]
 pub struct Contract {
-    /// What was agreed.
+    /// The agreed terms.
     pub terms: Terms,
-    /// Its number in the order in which contracts were added.
+    /// Its sequence number in order of creation.
     pub age: u64,
-    /// Its place in the merit order.
+    /// Its priority in the merit order.
     pub priority: ByEpoch<i64>,
     status: ByEpoch<String>,
-    /// From here on it is cancelled.
+    /// The first epoch in which it is cancelled.
     end: Option<u64>,
 }
 
@@ -189,7 +190,7 @@ impl Contract {
             .max()
     }
 
-    /// Its end, if it would be active after that once it is cancelled from this epoch instead.
+    /// Returns the current end, if moving it to `cancellation` would revive the contract in some epoch.
     pub(super) fn revived_by(&self, cancellation: u64) -> Option<u64> {
         self.end.filter(|end| {
             self.status
@@ -202,31 +203,33 @@ impl Contract {
         self.terms.direction == "to"
     }
 
-    /// The most that it may deliver in an epoch, with what counts against the least of `energy` and `load_max`, and against its total.
-    pub(super) fn cap(&self, of_epoch: i128, of_total: i128) -> i128 {
+    /// The contract's cap in an epoch. `used_in_epoch` counts against the lesser of `energy` and `load_max`, and `used_of_total`
+    /// against `energy_total`.
+    pub(super) fn cap(&self, used_in_epoch: i128, used_of_total: i128) -> i128 {
         let terms = &self.terms;
-        let most = i128::from(terms.energy.min(terms.load_max.unwrap_or(terms.energy))) - of_epoch;
-        let left = terms.energy_total.map(|total| i128::from(total) - of_total);
-        most.min(left.unwrap_or(most)).max(0)
+        let per_epoch = i128::from(terms.energy.min(terms.load_max.unwrap_or(terms.energy))) - used_in_epoch;
+        let remaining = terms.energy_total.map(|total| i128::from(total) - used_of_total);
+        per_epoch.min(remaining.unwrap_or(per_epoch)).max(0)
     }
 
-    /// What so much of it costs.
+    /// The value of `energy` at the contract's price.
     pub(super) fn value(&self, energy: i128) -> i128 {
         round_div(energy * i128::from(self.terms.price), 1000)
     }
 }
 
-/// An asset's upstreams.
+/// An asset's balancing rule.
 #[derive(Clone, Debug, Default)]
 pub struct Rule {
-    /// Whom it draws a deficit from.
+    /// The upstream that the asset draws a deficit from.
     pub from: Option<String>,
-    /// Whom it delivers a surplus to.
+    /// The upstream that the asset delivers a surplus to.
     pub to: Option<String>,
 }
 
 impl Statement {
-    /// From whom to whom it counts, with energy and CO2: what takes back is less of what went the other way.
+    /// Returns (from, to, energy, CO2) in the posting's direction: a statement marked `back` counts as a negative amount the other
+    /// way.
     pub fn counts(&self) -> (&str, &str, i128, i128) {
         match self.back {
             false => (&self.from, &self.to, self.energy, self.co2),
@@ -236,19 +239,19 @@ impl Statement {
 }
 
 impl Rule {
-    /// Whom it names.
+    /// The upstreams that the rule names.
     pub fn names(&self) -> impl Iterator<Item = &String> {
         [&self.from, &self.to].into_iter().flatten()
     }
 }
 
-/// A refusal's code, with what it names.
+/// A refusal's code, followed by its details.
 pub type Refused = String;
 
-/// The seals of a whole epoch in order, and what is held with its code.
+/// The result of sealing a whole epoch: the seals in order, and the held assets with their refusal codes.
 pub type Sealed = (Vec<Seal>, Vec<(String, String)>);
 
-/// What an epoch's contracts deliver, by name; none under rules 1, which find that as each asset is sealed.
+/// An epoch's deliveries by contract id. It is `None` under rules 1, which compute deliveries as each asset is sealed.
 pub(super) type Allocation = Option<BTreeMap<String, Delivered>>;
 
 /// A meter's last accepted reading.
@@ -256,7 +259,7 @@ pub(super) type Allocation = Option<BTreeMap<String, Delivered>>;
 pub struct Reading {
     /// Milliseconds since 1970.
     pub time: u64,
-    /// The counter's value, in watt-hours.
+    /// The register's value, in watt-hours.
     pub value: i128,
     /// Watt-hours since the first reading, by day and by night.
     pub totals: [i128; 2],
@@ -268,16 +271,16 @@ pub struct Reading {
     pub stage: bool,
 }
 
-/// All there is.
+/// The oracle's settlement state: assets, terms, statements and seals.
 #[derive(Clone, Default)]
 pub struct Oracle {
     /// The rules for epochs without a seal.
     pub in_force: Rules,
-    /// The ledger's time, and how long an epoch is, in milliseconds.
+    /// The ledger's time and the length of an epoch, both in milliseconds.
     pub clock: (u64, u64),
-    /// The assets, the root aside.
+    /// All assets except the root.
     pub assets: BTreeSet<String>,
-    /// Their rules.
+    /// The balancing rules, by asset.
     pub rules: BTreeMap<String, ByEpoch<Rule>>,
     /// The contracts, by id.
     pub contracts: BTreeMap<String, Contract>,
@@ -287,23 +290,23 @@ pub struct Oracle {
     pub(super) readings: BTreeMap<String, Reading>,
     /// For a meter whose direction is fixed: a rule that has this direction.
     pub(super) directions: BTreeMap<String, Rule>,
-    /// Whether a meter's first value fixes it.
+    /// Whether a meter's first value fixes its direction.
     pub(super) fixes_directions: bool,
-    /// In booking order.
+    /// All statements, in booking order.
     pub statements: Vec<Statement>,
-    /// In the order in which they were made.
+    /// All seals, in order of creation.
     pub seals: Vec<Seal>,
-    /// How many of which auditors must approve an asset's next seal.
+    /// Each asset's audit rule: the number of approvals that a seal needs, and the auditors.
     pub audit: BTreeMap<String, (usize, BTreeSet<String>)>,
-    /// Who has approved what.
+    /// The approvals that no seal has used yet, as (asset, epoch, auditor).
     pub approvals: BTreeSet<(String, u64, String)>,
     /// The rules that were in force at each epoch's first seal.
     epoch_rules: BTreeMap<u64, Rules>,
     /// Violations of the [laws](super::laws), found as epochs were sealed.
-    pub(super) broken_laws: Vec<String>,
-    /// The places of an epoch's statements in the list.
+    pub(super) law_violations: Vec<String>,
+    /// Indexes into `statements`, by epoch.
     by_epoch: BTreeMap<u64, Vec<usize>>,
-    /// The places of an epoch's seals in their list, by asset.
+    /// Indexes into `seals`, by epoch and asset.
     sealed: BTreeMap<u64, BTreeMap<String, Vec<usize>>>,
 }
 
@@ -320,7 +323,7 @@ impl Oracle {
         dated.map(|dated| dated.at(epoch).clone()).unwrap_or_default()
     }
 
-    /// Whom an asset draws from in an epoch, and whom it delivers to.
+    /// An asset's `upstream_from` and `upstream_to` in an epoch.
     pub fn upstreams(&self, asset: &str, epoch: u64) -> (String, String) {
         let Rule { from, to } = self.rule(asset, epoch);
         let (from, to) = match self.rules_of(epoch) {
@@ -338,6 +341,7 @@ impl Oracle {
         below.map(|(id, _)| id.clone()).collect()
     }
 
+    /// Whether `target` is `asset` itself or above it in an epoch.
     pub(super) fn leads_to(&self, asset: &str, target: &str, epoch: u64) -> bool {
         let is_target = |upstream: &String| self.leads_to(upstream, target, epoch);
         asset == target || self.rule(asset, epoch).names().any(is_target)
@@ -348,14 +352,14 @@ impl Oracle {
         asset == ROOT || self.assets.contains(asset)
     }
 
-    /// An asset was named.
+    /// Creates the asset if this is the first time that its id is named.
     pub fn name(&mut self, asset: &str) {
         if asset != ROOT {
             self.assets.insert(asset.to_owned());
         }
     }
 
-    /// From when on something new of an asset holds, if nothing is said.
+    /// The default `valid_from` of a new contract or a first rule: the epoch after the newest that the asset has sealed, else 0.
     pub fn after_sealed(&self, asset: &str) -> u64 {
         let newest = self
             .sealed
@@ -365,26 +369,27 @@ impl Oracle {
         newest.map_or(0, |(epoch, _)| epoch + 1)
     }
 
-    /// From when on a change of an asset holds, if nothing is said.
+    /// The default `valid_from` of an update: the epoch after the asset's newest with a statement, else 0. It is not before the
+    /// current epoch if the asset has statements in the last 45 days.
     pub fn after_booked(&self, asset: &str) -> u64 {
-        let has_any = |epoch: &&u64| self.of_epoch(**epoch).any(|s| s.from == asset || s.to == asset);
-        let Some(newest) = self.by_epoch.keys().rev().find(has_any) else {
+        let has_statement = |epoch: &&u64| self.of_epoch(**epoch).any(|s| s.from == asset || s.to == asset);
+        let Some(newest) = self.by_epoch.keys().rev().find(has_statement) else {
             return 0;
         };
         let (now, epoch_ms) = self.clock;
-        let is_late = *newest >= now.saturating_sub(LATE_MS) / epoch_ms;
-        (newest + 1).max(if is_late { now / epoch_ms } else { 0 })
+        let is_recent = *newest >= now.saturating_sub(LATE_MS) / epoch_ms;
+        (newest + 1).max(if is_recent { now / epoch_ms } else { 0 })
     }
 
-    /// From when on what is said of terms holds: under rules 1 for all epochs.
-    pub(super) fn valid_from(&self, given: Option<u64>, usual: impl FnOnce(&Self) -> u64) -> u64 {
+    /// The first epoch to which a change of terms applies. Under rules 1, changes apply to all epochs.
+    pub(super) fn valid_from(&self, given: Option<u64>, default: impl FnOnce(&Self) -> u64) -> u64 {
         match self.in_force {
             Rules::One => 0,
-            Rules::Two | Rules::Three => given.unwrap_or_else(|| usual(self)),
+            Rules::Two | Rules::Three => given.unwrap_or_else(|| default(self)),
         }
     }
 
-    /// From when on another rule of an asset holds.
+    /// The first epoch to which a new rule of the asset applies.
     pub fn rule_from(&self, asset: &str, given: Option<u64>) -> u64 {
         let rules = self.rules.get(asset).into_iter().flat_map(ByEpoch::values);
         let is_first = rules.flat_map(|(_, rule)| rule.names()).next().is_none();
@@ -402,7 +407,7 @@ impl Oracle {
         if asset == ROOT {
             return Err("root_has_no_rule".into());
         }
-        // Between these epochs no rule changes.
+        // Rules change only at these epochs, so it is enough to look for cycles in them.
         let changes = self
             .rules
             .values()
@@ -419,14 +424,14 @@ impl Oracle {
         }
         self.name(asset);
         rule.names().for_each(|upstream| self.name(upstream));
-        let known = self.rules.entry(asset.to_owned());
-        known
+        let entry = self.rules.entry(asset.to_owned());
+        entry
             .or_insert_with(|| ByEpoch::always(Rule::default()))
             .set(valid_from, rule);
         Ok(())
     }
 
-    /// Puts the root in the place of an upstream, from an epoch on.
+    /// Replaces an upstream with the root in an asset's rules, from an epoch on.
     pub(super) fn unlink(&mut self, asset: &str, upstream: &str, valid_from: u64) {
         let Some(dated) = self.rules.get_mut(asset) else {
             return;
@@ -440,7 +445,7 @@ impl Oracle {
         }
     }
 
-    /// Adds a contract; the answer is from when on it holds.
+    /// Adds a contract, and returns the first epoch to which it applies.
     ///
     /// # Errors
     /// `root_is_no_party`, `contract_exists`, `same_party`, `out_of_range`.
@@ -476,7 +481,7 @@ impl Oracle {
         let contract = Contract {
             age: self.contracts.len() as u64,
             priority: ByEpoch::always(priority),
-            // Should its end ever be moved, it isn't served before that either.
+            // A contract that is added as cancelled must stay inactive if its end is moved later.
             status: ByEpoch::always(if cancelled { "suspended" } else { status }.to_owned()),
             end: cancelled.then_some(0),
             terms,
@@ -485,34 +490,34 @@ impl Oracle {
         Ok(valid_from)
     }
 
-    /// Confirms, suspends, activates or cancels a contract; the answer is from when on that holds.
+    /// Confirms, suspends, activates or cancels a contract, and returns the first epoch to which the change applies.
     ///
     /// # Errors
     /// `unknown_contract`, `contract_status`.
     pub fn change_contract(&mut self, id: &str, change: &str, given: Option<u64>) -> Result<u64, Refused> {
-        let known = self.contracts.get(id).ok_or("unknown_contract")?;
-        let valid_from = self.valid_from(given, |oracle| oracle.after_booked(&known.terms.asset));
-        let status = match (change, known.status(valid_from)) {
+        let contract = self.contracts.get(id).ok_or("unknown_contract")?;
+        let valid_from = self.valid_from(given, |oracle| oracle.after_booked(&contract.terms.asset));
+        let status = match (change, contract.status(valid_from)) {
             ("confirm", "proposed" | "active") | ("activate", "suspended" | "active") => "active",
             ("suspend", "active" | "suspended") => "suspended",
             ("cancel", _) => "cancelled",
             _ => return Err("contract_status".into()),
         };
-        let for_ever = self.in_force == Rules::One;
-        if let Some(known) = self.contracts.get_mut(id) {
+        let for_all_epochs = self.in_force == Rules::One;
+        if let Some(contract) = self.contracts.get_mut(id) {
             if status != "cancelled" {
-                known.status.set(valid_from, status.to_owned());
+                contract.status.set(valid_from, status.to_owned());
             } else {
-                known.end = Some(valid_from);
-                if for_ever {
-                    known.status.set(0, "suspended".to_owned());
+                contract.end = Some(valid_from);
+                if for_all_epochs {
+                    contract.status.set(0, "suspended".to_owned());
                 }
             }
         }
         Ok(valid_from)
     }
 
-    /// Sets a merit order; the answer is from when on it holds.
+    /// Sets a merit order, and returns the first epoch to which it applies.
     ///
     /// # Errors
     /// `unknown_asset`, `unknown_contract`, `foreign_contract`, `repeated_contract`.
@@ -525,18 +530,18 @@ impl Oracle {
         if !self.known(asset) {
             return Err("unknown_asset".into());
         }
-        for (place, id) in contracts.iter().enumerate() {
+        for (position, id) in contracts.iter().enumerate() {
             match self.contracts.get(id) {
                 None => return Err("unknown_contract".into()),
                 Some(contract) if contract.terms.asset != asset => return Err("foreign_contract".into()),
-                Some(_) if contracts[..place].contains(id) => return Err("repeated_contract".into()),
+                Some(_) if contracts[..position].contains(id) => return Err("repeated_contract".into()),
                 Some(_) => {}
             }
         }
         let valid_from = self.valid_from(given, |oracle| oracle.after_booked(asset));
-        for (id, place) in contracts.iter().zip(1..) {
+        for (id, position) in contracts.iter().zip(1..) {
             if let Some(contract) = self.contracts.get_mut(id) {
-                contract.priority.set(valid_from, place);
+                contract.priority.set(valid_from, position);
             }
         }
         Ok(valid_from)
@@ -547,15 +552,15 @@ impl Oracle {
         let all = self.contracts.values();
         let mut order: Vec<&Contract> = all.filter(|c| c.terms.asset == owner).collect();
         match self.rules_of(epoch) {
-            // They stand in the order of their names.
+            // The sort is stable, so ties stay ordered by id.
             Rules::One => order.sort_by_key(|c| *c.priority.at(epoch)),
             Rules::Two | Rules::Three => order.sort_by_key(|c| (c.sells(), *c.priority.at(epoch), c.age)),
         }
         order
     }
 
-    /// Those that are valid.
-    pub(super) fn served(&self, owner: &str, epoch: u64) -> Vec<&Contract> {
+    /// An asset's valid contracts in merit order.
+    pub(super) fn valid_merit_order(&self, owner: &str, epoch: u64) -> Vec<&Contract> {
         let mut order = self.merit_order(owner, epoch);
         order.retain(|c| c.is_valid(epoch));
         order
@@ -565,15 +570,15 @@ impl Oracle {
 /// Journals.
 impl Oracle {
     pub(super) fn append(&mut self, statement: Statement) {
-        let places = self.by_epoch.entry(statement.epoch).or_default();
-        places.push(self.statements.len());
+        let indexes = self.by_epoch.entry(statement.epoch).or_default();
+        indexes.push(self.statements.len());
         self.statements.push(statement);
     }
 
-    /// Takes back what was booked since there were so many statements.
-    fn take_back(&mut self, len: usize) {
-        for gone in self.statements.drain(len..) {
-            self.by_epoch.entry(gone.epoch).or_default().pop();
+    /// Removes all statements after the first `len`.
+    fn truncate_statements(&mut self, len: usize) {
+        for removed in self.statements.drain(len..) {
+            self.by_epoch.entry(removed.epoch).or_default().pop();
         }
     }
 
@@ -584,20 +589,20 @@ impl Oracle {
 
     /// The statements of an epoch, in booking order.
     pub fn of_epoch(&self, epoch: u64) -> impl Iterator<Item = &Statement> {
-        let places = self.by_epoch.get(&epoch).into_iter().flatten();
-        places.map(|place| &self.statements[*place])
+        let indexes = self.by_epoch.get(&epoch).into_iter().flatten();
+        indexes.map(|index| &self.statements[*index])
     }
 
     /// The statements that have an asset on either side.
     pub fn journal(&self, asset: &str, epoch: u64) -> Vec<Statement> {
-        let has_it = |s: &&Statement| s.from == asset || s.to == asset;
-        self.of_epoch(epoch).filter(has_it).cloned().collect()
+        let involves_asset = |s: &&Statement| s.from == asset || s.to == asset;
+        self.of_epoch(epoch).filter(involves_asset).cloned().collect()
     }
 
     pub(super) fn versions(&self, asset: &str, epoch: u64) -> Vec<&Seal> {
-        let places = self.sealed.get(&epoch).and_then(|by_asset| by_asset.get(asset));
-        let places = places.into_iter().flatten();
-        places.map(|place| &self.seals[*place]).collect()
+        let indexes = self.sealed.get(&epoch).and_then(|by_asset| by_asset.get(asset));
+        let indexes = indexes.into_iter().flatten();
+        indexes.map(|index| &self.seals[*index]).collect()
     }
 
     fn watermark(&self, asset: &str, epoch: u64) -> usize {
@@ -605,17 +610,18 @@ impl Oracle {
         versions.last().map_or(0, |seal| seal.watermark)
     }
 
-    /// Those past the watermark.
+    /// The statements of a journal that are past its watermark.
     pub fn unsealed(&self, asset: &str, epoch: u64) -> Vec<Statement> {
         self.journal(asset, epoch).split_off(self.watermark(asset, epoch))
     }
 
-    /// Whether there are any past the watermark.
+    /// Whether a journal has statements past its watermark.
     pub fn is_open(&self, asset: &str, epoch: u64) -> bool {
         let all = self.of_epoch(epoch).filter(|s| s.from == asset || s.to == asset);
         all.count() > self.watermark(asset, epoch)
     }
 
+    /// The net energy that a contract has booked in an epoch, or in all epochs if `epoch` is `None`.
     pub(super) fn booked(&self, contract: &str, epoch: Option<u64>) -> i128 {
         let signed = |s: &Statement| match s.kind == "contract" && s.contract.as_deref() == Some(contract) {
             true if s.back => -s.energy,
@@ -628,7 +634,7 @@ impl Oracle {
         }
     }
 
-    /// What a contract booked in its life.
+    /// The energy that a contract has booked over its lifetime.
     pub fn balanced(&self, contract: &str) -> i128 {
         self.booked(contract, None)
     }
@@ -657,7 +663,7 @@ impl Oracle {
             _ if self.directions.contains_key(meter) => {
                 self.flow(meter, epoch, rule.to.is_some() == (consumption >= 0))
             }
-            // A deficit comes from the same upstream to which a surplus would go.
+            // Under rules 1, a negative consumption only swaps the sides, so both directions use the same upstream.
             Rules::One => {
                 let (from, to) = match (rule.to, rule.from) {
                     (Some(to), _) => (meter.to_owned(), to),
@@ -683,10 +689,10 @@ impl Oracle {
         });
     }
 
-    /// Makes version 0.
+    /// Creates version 0 of a seal.
     ///
     /// # Errors
-    /// The refusals of a first seal, in order.
+    /// Returns the first refusal that applies, in the order of section 6.
     pub fn seal(&mut self, asset: &str, epoch: u64) -> Result<Seal, Refused> {
         self.sealable(asset)?;
         if !self.versions(asset, epoch).is_empty() {
@@ -695,10 +701,10 @@ impl Oracle {
         self.close_due(asset, epoch, "nothing_to_seal")
     }
 
-    /// Makes the next version.
+    /// Creates the next version of a seal.
     ///
     /// # Errors
-    /// The refusals of a correction, in order.
+    /// Returns the first refusal that applies, in the order of section 6.
     pub fn correct(&mut self, asset: &str, epoch: u64) -> Result<Seal, Refused> {
         self.sealable(asset)?;
         if self.versions(asset, epoch).is_empty() {
@@ -715,10 +721,10 @@ impl Oracle {
         }
     }
 
-    fn close_due(&mut self, asset: &str, epoch: u64, otherwise: &str) -> Result<Seal, Refused> {
+    fn close_due(&mut self, asset: &str, epoch: u64, not_due_code: &str) -> Result<Seal, Refused> {
         let allocated = self.allocated(epoch);
         if !self.is_due(asset, epoch, &allocated) {
-            return Err(otherwise.into());
+            return Err(not_due_code.into());
         }
         self.close(asset, epoch, &allocated)
     }
@@ -728,19 +734,19 @@ impl Oracle {
     /// # Errors
     /// `approval_missing`.
     pub(super) fn approved(&self, asset: &str, epoch: u64) -> Result<Vec<String>, Refused> {
-        let (wanted, auditors) = self.audit.get(asset).cloned().unwrap_or_default();
-        let has = |auditor: &String| {
+        let (required, auditors) = self.audit.get(asset).cloned().unwrap_or_default();
+        let has_approved = |auditor: &String| {
             let approval = (asset.to_owned(), epoch, auditor.clone());
             self.approvals.contains(&approval)
         };
-        let approvals: Vec<String> = auditors.into_iter().filter(has).collect();
-        match approvals.len() < wanted {
+        let approvals: Vec<String> = auditors.into_iter().filter(has_approved).collect();
+        match approvals.len() < required {
             true => Err("approval_missing".into()),
             false => Ok(approvals),
         }
     }
 
-    /// Closes a balance and seals it, all or nothing.
+    /// Books the statements that close an asset's balance, and seals it. A refusal has no effect.
     pub(super) fn close(&mut self, asset: &str, epoch: u64, allocated: &Allocation) -> Result<Seal, Refused> {
         let below = self.downstream(asset, epoch).into_iter();
         let open: Vec<String> = below.filter(|d| self.is_open(d, epoch)).take(16).collect();
@@ -759,16 +765,16 @@ impl Oracle {
             booked,
             ..closed
         };
-        let made = closed.and_then(|closed| self.make(asset, epoch, sealed(closed)));
-        made.inspect_err(|_| self.take_back(before))
+        let result = closed.and_then(|closed| self.create_seal(asset, epoch, sealed(closed)));
+        result.inspect_err(|_| self.truncate_statements(before))
     }
 
-    /// Seals all of the journal, which is closed.
-    fn make(&mut self, asset: &str, epoch: u64, closed: Seal) -> Result<Seal, Refused> {
+    /// Creates a seal over the whole journal, whose closing statements are already booked.
+    fn create_seal(&mut self, asset: &str, epoch: u64, closed: Seal) -> Result<Seal, Refused> {
         let journal = self.journal(asset, epoch);
         let sum = |incoming: bool, figure: fn(&Statement) -> i128| -> i128 {
-            let these = journal.iter().filter(|s| (s.to == asset) == incoming);
-            these.map(figure).sum()
+            let matching = journal.iter().filter(|s| (s.to == asset) == incoming);
+            matching.map(figure).sum()
         };
         let (upstream_from, upstream_to) = self.upstreams(asset, epoch);
         let seal = Seal {
@@ -804,8 +810,8 @@ impl Oracle {
         self.approvals
             .retain(|(a, e, _)| (a.as_str(), *e) != (asset, epoch));
         self.epoch_rules.entry(epoch).or_insert(self.in_force);
-        let of_epoch = self.sealed.entry(epoch).or_default();
-        of_epoch
+        let by_asset = self.sealed.entry(epoch).or_default();
+        by_asset
             .entry(asset.to_owned())
             .or_default()
             .push(self.seals.len());
@@ -813,7 +819,7 @@ impl Oracle {
         Ok(seal)
     }
 
-    /// Seals all that an epoch has open: the seals in order, and what is held with its code.
+    /// Seals everything that is due in an epoch. Returns the seals in order, and the held assets with their refusal codes.
     ///
     /// # Errors
     /// `unknown_asset`.
@@ -827,7 +833,7 @@ impl Oracle {
         })
     }
 
-    /// Whether a whole-epoch sealing under an asset may touch this one.
+    /// Whether `asset` is in the scope of sealing an epoch under `under`.
     pub(super) fn is_inside(&self, asset: &str, under: Option<&str>, epoch: u64) -> bool {
         asset != ROOT && under.is_none_or(|under| under == ROOT || self.leads_to(asset, under, epoch))
     }

@@ -8,14 +8,14 @@ use super::book::quorum;
 use super::digest::{self, Bytes, Hash, TYP_BLOCK, base64url, from_base64url, protected, verifies};
 use super::entry::Key;
 
-/// What a proof proves.
+/// The result of verifying a proof.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Proven {
     /// The seal's digest.
     pub digest: Hash,
-    /// The header that was signed, as it was signed.
+    /// The signed header, byte for byte.
     pub header: String,
-    /// Who signed it.
+    /// The nodes that signed the header.
     pub signers: BTreeSet<u64>,
 }
 
@@ -24,7 +24,7 @@ type Voters = Vec<Vec<(u64, Option<Key>)>>;
 /// Verifies a proof against the verifier's own list of nodes and keys.
 ///
 /// # Errors
-/// Why it proves nothing.
+/// Returns the reason if the proof is invalid.
 pub fn verify(proof: &Value, trusted: &[(u64, Key)]) -> Result<Proven, String> {
     let digest = seal_digest(&proof["seal"]).ok_or("invalid seal")?;
     let header = &proof["header"];
@@ -55,7 +55,8 @@ pub fn verify(proof: &Value, trusted: &[(u64, Key)]) -> Result<Proven, String> {
     if signed["voters"] != digest::hex(&digest::voters(&voters)) {
         return Err("the voters do not match the last header".to_owned());
     }
-    // The list must be the voters', or a single one of them could make up a header in which it votes alone.
+    // The trusted list must equal a configuration of the voters. Otherwise one node could forge a header that names it as the only
+    // voter.
     let listed: BTreeSet<(u64, Key)> = trusted.iter().copied().collect();
     let is_listed = |config: &Vec<(u64, Option<Key>)>| {
         let keyed: Vec<(u64, Key)> = config
@@ -78,7 +79,7 @@ pub fn verify(proof: &Value, trusted: &[(u64, Key)]) -> Result<Proven, String> {
         return Err("nobody votes".to_owned());
     }
     for config in &voters {
-        // With the very key that it has here.
+        // A signature counts only if it was made with the key that the node has in this configuration.
         let signed = config
             .iter()
             .filter(|(node, key)| key.is_some() && signers.get(node) == key.as_ref())
@@ -97,19 +98,19 @@ pub fn verify(proof: &Value, trusted: &[(u64, Key)]) -> Result<Proven, String> {
     })
 }
 
-/// Whose signature this is, if it is one, and by which key.
+/// Verifies a signature, and returns the voter that made it and its key.
 fn signer(signature: &Value, payload: &str, voters: &Voters) -> Result<(u64, Key), String> {
-    let head = |key: &Key| base64url(protected(key, TYP_BLOCK).as_bytes());
+    let protected_header = |key: &Key| base64url(protected(key, TYP_BLOCK).as_bytes());
     let claimed = voters.iter().flatten().find_map(|(node, key)| {
         let key = (*key)?;
-        (signature["protected"] == head(&key)).then_some((*node, key))
+        (signature["protected"] == protected_header(&key)).then_some((*node, key))
     });
     let (node, key) = claimed.ok_or("a signature is not from a voter at the block's index")?;
     let bytes: Option<[u8; 64]> = signature["signature"]
         .as_str()
         .and_then(from_base64url)
         .and_then(|bytes| bytes.try_into().ok());
-    let input = format!("{}.{payload}", head(&key));
+    let input = format!("{}.{payload}", protected_header(&key));
     if bytes.is_some_and(|bytes| verifies(&key, input.as_bytes(), &bytes)) {
         Ok((node, key))
     } else {
@@ -117,7 +118,7 @@ fn signer(signature: &Value, payload: &str, voters: &Voters) -> Result<(u64, Key
     }
 }
 
-/// A header as it is signed: RFC 8785, its members in the order of their names.
+/// The signed form of a header: RFC 8785 canonical JSON, with the members sorted by name.
 fn header_text(header: &Value) -> Result<String, String> {
     let text = |name: &str| header[name].as_str().ok_or(format!("a header without {name}"));
     let number = |name: &str| header[name].as_u64().ok_or(format!("a header without {name}"));
@@ -137,29 +138,29 @@ fn header_digest(header: &Value) -> Result<Hash, String> {
     Ok(digest::digest("header", header_text(header)?.as_bytes()))
 }
 
-/// Bytes in hexadecimal.
-fn hash<const N: usize>(value: &Value) -> Option<[u8; N]> {
+/// Decodes `N` bytes from a hexadecimal JSON string.
+fn from_hex<const N: usize>(value: &Value) -> Option<[u8; N]> {
     hex::decode(value.as_str()?).ok()?.try_into().ok()
 }
 
-/// The root that a leaf's path leads to, in a tree of so many leaves.
+/// Computes the Merkle root from a leaf and its path, in a tree of `count` leaves.
 fn path_root(leaf: &Hash, path: &Value, count: Option<u64>) -> Option<Hash> {
-    let hashes: Option<Vec<Hash>> = path["hashes"].as_array()?.iter().map(hash).collect();
+    let hashes: Option<Vec<Hash>> = path["hashes"].as_array()?.iter().map(from_hex).collect();
     let (index, count) = (path["leaf_index"].as_u64()?, count?);
-    (index < count).then(|| climb(leaf, index, count, &hashes?))?
+    (index < count).then(|| subtree_root(leaf, index, count, &hashes?))?
 }
 
-/// The path's last hash is that of the other half of the tree, the ones before it lead to the root of our half.
-fn climb(leaf: &Hash, index: u64, count: u64, hashes: &[Hash]) -> Option<Hash> {
+/// Computes the root recursively. The last hash is the root of the sibling subtree; the others are the path within the leaf's subtree.
+fn subtree_root(leaf: &Hash, index: u64, count: u64, hashes: &[Hash]) -> Option<Hash> {
     if count == 1 {
         return hashes.is_empty().then(|| digest::root(&[*leaf]));
     }
-    let (other, inner) = hashes.split_last()?;
+    let (sibling, inner) = hashes.split_last()?;
     let left = count.next_power_of_two() / 2;
     Some(if index < left {
-        digest::node(&climb(leaf, index, left, inner)?, other)
+        digest::node(&subtree_root(leaf, index, left, inner)?, sibling)
     } else {
-        digest::node(other, &climb(leaf, index - left, count - left, inner)?)
+        digest::node(sibling, &subtree_root(leaf, index - left, count - left, inner)?)
     })
 }
 
@@ -167,17 +168,17 @@ fn climb(leaf: &Hash, index: u64, count: u64, hashes: &[Hash]) -> Option<Hash> {
 pub(crate) fn seal_digest(seal: &Value) -> Option<Hash> {
     let number = |name: &str| seal[name].as_i64().map(i128::from);
     let mut out = Bytes::default();
-    out.raw(&hash::<32>(&seal["cluster"])?)
+    out.raw(&from_hex::<32>(&seal["cluster"])?)
         .name(seal["asset"].as_str()?);
     for name in ["epoch", "version", "watermark"] {
         out.int(number(name)?);
     }
-    out.raw(&hash::<32>(&seal["previous"])?)
-        .raw(&hash::<32>(&seal["root"])?);
+    out.raw(&from_hex::<32>(&seal["previous"])?)
+        .raw(&from_hex::<32>(&seal["root"])?);
     out.name(seal["upstream_from"].as_str()?)
         .name(seal["upstream_to"].as_str()?);
-    // Under rules 2 there are more figures, and another domain.
-    let by_two = !seal["standing"].is_null();
+    // From rules 2 on, a seal has more fields and a different digest domain.
+    let is_v2 = !seal["standing"].is_null();
     for name in [
         "residual",
         "position",
@@ -187,33 +188,33 @@ pub(crate) fn seal_digest(seal: &Value) -> Option<Hash> {
         "co2_in",
         "co2_out",
     ] {
-        if by_two || name != "standing" {
+        if is_v2 || name != "standing" {
             out.int(number(name)?);
         }
     }
     let contracts = seal["contracts"].as_array()?;
     out.count(contracts.len());
-    for walked in contracts {
-        out.name(walked["contract"].as_str()?);
-        for name in if by_two {
+    for contract in contracts {
+        out.name(contract["contract"].as_str()?);
+        for name in if is_v2 {
             &["energy", "total"][..]
         } else {
             &["energy"]
         } {
-            out.int(walked[name].as_i64()?.into());
+            out.int(contract[name].as_i64()?.into());
         }
-        out.option(walked["reason"].as_str(), |out, reason| {
+        out.option(contract["reason"].as_str(), |out, reason| {
             out.name(reason);
         });
     }
     let approvals = seal["approvals"].as_array()?;
     out.count(approvals.len());
     for key in approvals {
-        out.raw(&hash::<32>(key)?);
+        out.raw(&from_hex::<32>(key)?);
     }
     Some(digest::digest_of_version(
         "seal",
-        1 + u8::from(by_two),
+        1 + u8::from(is_v2),
         out.as_slice(),
     ))
 }
@@ -222,7 +223,7 @@ fn voters(configs: &Value) -> Option<Voters> {
     let voter = |voter: &Value| {
         let key = match &voter["key"] {
             Value::Null => None,
-            key => Some(hash(key)?),
+            key => Some(from_hex(key)?),
         };
         Some((voter["node"].as_u64()?, key))
     };

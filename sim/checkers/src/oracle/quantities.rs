@@ -4,37 +4,39 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use super::allocation::{
-    Community, Contract, Deal, Delivered, Delivery, apportion, buyer, firm, seller, splitmix64, take_turns,
+    Allocator, Community, Contract, Delivered, Delivery, apportion, buyer, firm, seller, splitmix64,
+    take_turns,
 };
 
 /// What each contract delivers under rules 3.
-pub fn allocate(of: &Community) -> Vec<Delivered> {
-    let count = of.contracts.len();
-    let mut ranked: Vec<usize> = (0..count).filter(|n| !firm(&of.contracts[*n])).collect();
-    ranked.sort_by_key(|n| (of.contracts[*n].priority, of.contracts[*n].age));
+pub fn allocate(community: &Community) -> Vec<Delivered> {
+    let count = community.contracts.len();
+    let mut ranked: Vec<usize> = (0..count).filter(|n| !firm(&community.contracts[*n])).collect();
+    ranked.sort_by_key(|n| (community.contracts[*n].priority, community.contracts[*n].age));
     let mut state = State {
-        of,
-        deal: Deal::new(of),
+        community,
+        allocator: Allocator::new(community),
         open: Vec::new(),
         parts: vec![0; count],
         refused: vec![0; count],
     };
-    ranked.iter().for_each(|n| state.deal.set_energy(*n, 0));
-    for level in ranked.chunk_by(|a, b| of.contracts[*a].priority == of.contracts[*b].priority) {
-        state.priority(level);
+    ranked.iter().for_each(|n| state.allocator.set_energy(*n, 0));
+    for level in ranked.chunk_by(|a, b| community.contracts[*a].priority == community.contracts[*b].priority)
+    {
+        state.serve_priority(level);
     }
-    let given = (0..count).map(|n| state.deal.energy(n).max(state.refused[n]));
-    take_turns(of, Some(given.collect()))
+    let given = (0..count).map(|n| state.allocator.energy(n).max(state.refused[n]));
+    take_turns(community, Some(given.collect()))
 }
 
 struct State<'a> {
-    of: &'a Community,
-    deal: Deal<'a>,
-    /// By priority and age.
+    community: &'a Community,
+    allocator: Allocator<'a>,
+    /// The open contracts, by priority and age.
     open: Vec<usize>,
-    /// Of the contracts with a fixed key.
+    /// For each contract under a fixed key, the largest part that it has had.
     parts: Vec<i128>,
-    /// An amount that was below `load_min`.
+    /// For each contract, the largest quantity that was refused for being below `load_min`.
     refused: Vec<i128>,
 }
 
@@ -46,35 +48,35 @@ struct Batch {
     demand: i128,
     purchases: VecDeque<usize>,
     taken: i128,
-    most: i128,
+    max: i128,
     ran_out: bool,
 }
 
 /// Definitions. `n` is a contract's index, and `asset` the side from which it is seen.
 impl State<'_> {
-    fn c(&self, n: usize) -> &Contract {
-        &self.of.contracts[n]
+    fn contract(&self, n: usize) -> &Contract {
+        &self.community.contracts[n]
     }
 
     fn energies(&self) -> Vec<i128> {
-        (0..self.parts.len()).map(|n| self.deal.energy(n)).collect()
+        (0..self.parts.len()).map(|n| self.allocator.energy(n)).collect()
     }
 
     fn other(&self, n: usize, asset: usize) -> usize {
-        self.c(n).owner + self.c(n).partner - asset
+        self.contract(n).owner + self.contract(n).partner - asset
     }
 
     fn share(&self, n: usize) -> Option<i128> {
-        match self.c(n).delivery {
+        match self.contract(n).delivery {
             Delivery::Shared(share) => share,
             _ => None,
         }
     }
 
-    /// The asset's own pool that has this contract; empty if there is none.
+    /// The asset's own pool that contains this contract; empty if there is none.
     fn pool(&self, n: usize, asset: usize) -> Vec<usize> {
         let key = |n: usize| {
-            let c = self.c(n);
+            let c = self.contract(n);
             let is_shared = c.owner == asset && matches!(c.delivery, Delivery::Shared(_));
             is_shared.then(|| (c.sells, c.priority, self.share(n).is_some()))
         };
@@ -86,33 +88,33 @@ impl State<'_> {
     }
 
     /// The asset's open sales or purchases, in order.
-    fn list(&self, asset: usize, side: fn(&Contract) -> usize) -> VecDeque<usize> {
+    fn open_contracts(&self, asset: usize, side: fn(&Contract) -> usize) -> VecDeque<usize> {
         let mut list: Vec<usize> = self
             .open
             .iter()
             .copied()
-            .filter(|n| side(self.c(*n)) == asset)
+            .filter(|n| side(self.contract(*n)) == asset)
             .collect();
         list.sort_by_cached_key(|n| {
-            let first = self.c(*self.pool(*n, asset).first().unwrap_or(n));
+            let first = self.contract(*self.pool(*n, asset).first().unwrap_or(n));
             (first.priority, first.age)
         });
         list.into()
     }
 
     fn is_with_member(&self, n: usize, asset: usize) -> bool {
-        let upstream = if seller(self.c(n)) == asset {
-            &self.of.upstream_from
+        let upstream = if seller(self.contract(n)) == asset {
+            &self.community.upstream_from
         } else {
-            &self.of.upstream_to
+            &self.community.upstream_to
         };
-        self.deal
+        self.allocator
             .chain(self.other(n, asset), |below| upstream[below])
             .contains(&asset)
     }
 
     fn is_upward(&self, n: usize, asset: usize) -> bool {
-        self.deal.above(asset).contains(&self.other(n, asset))
+        self.allocator.above(asset).contains(&self.other(n, asset))
     }
 
     fn is_outside(&self, n: usize, asset: usize) -> bool {
@@ -121,24 +123,31 @@ impl State<'_> {
 
     fn room(&self, n: usize, part: i128) -> i128 {
         let limit = self.share(n).map_or(i128::MAX, |_| part.max(self.parts[n]));
-        (limit.min(self.c(n).cap) - self.deal.energy(n)).max(0)
+        (limit.min(self.contract(n).cap) - self.allocator.energy(n)).max(0)
     }
 
     fn room_for(&self, n: usize, asset: usize) -> i128 {
-        self.room(n, if self.c(n).owner == asset { i128::MAX } else { 0 })
+        self.room(
+            n,
+            if self.contract(n).owner == asset {
+                i128::MAX
+            } else {
+                0
+            },
+        )
     }
 
     fn is_unmet(&self, n: usize, asset: usize) -> bool {
-        let least = (self.c(n).load_min - self.deal.energy(n)).max(1);
-        let sign = if seller(self.c(n)) == asset { -1 } else { 1 };
-        self.room_for(n, asset) >= least
-            && (self.is_upward(n, asset) || sign * self.deal.surplus(self.other(n, asset)) >= least)
+        let min = (self.contract(n).load_min - self.allocator.energy(n)).max(1);
+        let sign = if seller(self.contract(n)) == asset { -1 } else { 1 };
+        self.room_for(n, asset) >= min
+            && (self.is_upward(n, asset) || sign * self.allocator.surplus(self.other(n, asset)) >= min)
     }
 
     /// The asset's supply or demand.
-    fn has(&self, n: usize, asset: usize, for_pool: bool) -> i128 {
-        let (supply, demand) = self.deal.read(n, for_pool);
-        if seller(self.c(n)) == asset {
+    fn supply_or_demand(&self, n: usize, asset: usize, for_pool: bool) -> i128 {
+        let (supply, demand) = self.allocator.supply_and_demand(n, for_pool);
+        if seller(self.contract(n)) == asset {
             supply
         } else {
             demand
@@ -146,7 +155,10 @@ impl State<'_> {
     }
 
     fn depth(&self, asset: usize) -> usize {
-        let upstreams = BTreeSet::from([self.of.upstream_from[asset], self.of.upstream_to[asset]]);
+        let upstreams = BTreeSet::from([
+            self.community.upstream_from[asset],
+            self.community.upstream_to[asset],
+        ]);
         upstreams
             .into_iter()
             .flatten()
@@ -158,66 +170,62 @@ impl State<'_> {
 
 /// Contracts and pools.
 impl State<'_> {
-    fn deliver(&mut self, n: usize, most: i128, matched: bool) -> i128 {
-        if most == 0 {
+    /// Adds up to `max` to a contract's quantity, limited by supply and, if `matched`, by demand. Returns the amount added.
+    fn deliver(&mut self, n: usize, max: i128, matched: bool) -> i128 {
+        if max == 0 {
             return 0;
         }
-        let (supply, demand) = self.deal.read(n, false);
-        let more = supply.min(if matched { demand.min(most) } else { most });
-        let total = self.deal.energy(n) + more;
-        if total < self.c(n).load_min {
+        let (supply, demand) = self.allocator.supply_and_demand(n, false);
+        let more = supply.min(if matched { demand.min(max) } else { max });
+        let total = self.allocator.energy(n) + more;
+        if total < self.contract(n).load_min {
             self.refused[n] = self.refused[n].max(total);
             return 0;
         }
-        self.deal.set_energy(n, total);
+        self.allocator.set_energy(n, total);
         more
     }
 
     /// The parts under a fixed key; zeros under a dynamic one.
     fn fixed_parts(&self, pool: &[usize], avail: i128) -> Vec<i128> {
-        let base = avail + pool.iter().map(|n| self.deal.energy(*n)).sum::<i128>();
+        let base = avail + pool.iter().map(|n| self.allocator.energy(*n)).sum::<i128>();
         let shares: Vec<i128> = pool.iter().map(|n| self.share(*n).unwrap_or(0)).collect();
         let sum: i128 = shares.iter().sum();
         let is_whole = sum + pool.len() as i128 > 1_000_000;
         apportion(
             if is_whole { base } else { base * sum / 1_000_000 },
             &shares,
-            self.of.epoch,
+            self.community.epoch,
         )
     }
 
-    /// Divides up to `most` by what the partners of the `served` contracts can take or give.
-    fn divide(
-        &mut self,
-        pool: &[usize],
-        served: &[usize],
-        fixed: &[i128],
-        most: i128,
-        matched: bool,
-    ) -> i128 {
+    /// Divides up to `max` among the `served` contracts by their partners' demand or supply, and returns the amount delivered.
+    fn divide(&mut self, pool: &[usize], served: &[usize], fixed: &[i128], max: i128, matched: bool) -> i128 {
         let need = |(n, part): (&usize, &i128)| match served.contains(n) {
-            true => self.has(*n, self.c(*n).partner, false).min(self.room(*n, *part)),
+            true => self
+                .supply_or_demand(*n, self.contract(*n).partner, false)
+                .min(self.room(*n, *part)),
             false => 0,
         };
         let needs: Vec<i128> = pool.iter().zip(fixed).map(need).collect();
-        let total = most.min(needs.iter().sum());
-        let parts = apportion(total, &needs, self.of.epoch);
-        let mut got: Vec<i128> = pool
+        let total = max.min(needs.iter().sum());
+        let parts = apportion(total, &needs, self.community.epoch);
+        let mut delivered: Vec<i128> = pool
             .iter()
             .zip(parts)
             .map(|(n, part)| self.deliver(*n, part, matched))
             .collect();
-        for (place, n) in pool.iter().enumerate() {
-            let unused = total - got.iter().sum::<i128>();
-            got[place] += self.deliver(*n, unused.min(needs[place] - got[place]), matched);
+        for (index, n) in pool.iter().enumerate() {
+            let unused = total - delivered.iter().sum::<i128>();
+            delivered[index] += self.deliver(*n, unused.min(needs[index] - delivered[index]), matched);
         }
-        got.iter().sum()
+        delivered.iter().sum()
     }
 
     fn serve_pool(&mut self, pool: &[usize], served: &[usize], keep_parts: bool) {
         let avail = served
             .iter()
-            .map(|n| self.has(*n, self.c(*n).owner, true))
+            .map(|n| self.supply_or_demand(*n, self.contract(*n).owner, true))
             .max()
             .unwrap_or(0);
         let parts = self.fixed_parts(pool, avail);
@@ -238,46 +246,48 @@ impl State<'_> {
 
 /// The steps of a priority.
 impl State<'_> {
-    fn priority(&mut self, level: &[usize]) {
+    /// Runs the four steps for the contracts of one priority.
+    fn serve_priority(&mut self, level: &[usize]) {
         let before = self.energies();
         self.open.extend(level);
         self.direct_trades(level);
 
         let mut seen = BTreeSet::new();
-        let sellers = self.open.iter().map(|n| seller(self.c(*n)));
+        let sellers = self.open.iter().map(|n| seller(self.contract(*n)));
         let sellers: Vec<usize> = sellers.filter(|asset| seen.insert(*asset)).collect();
         let mut top_down = sellers.clone();
         top_down.sort_by_cached_key(|asset| self.depth(*asset));
         let mut supplied = Vec::new();
         for &asset in &top_down {
             if self
-                .list(asset, buyer)
+                .open_contracts(asset, buyer)
                 .iter()
-                .any(|n| self.deal.energy(*n) > before[*n])
+                .any(|n| self.allocator.energy(*n) > before[*n])
             {
-                self.serve_again(asset, self.list(asset, seller));
+                self.serve_again(asset, self.open_contracts(asset, seller));
                 supplied.push(asset);
             }
         }
 
-        supplied.retain(|asset| self.deal.surplus(*asset) > 0);
+        supplied.retain(|asset| self.allocator.surplus(*asset) > 0);
         for asset in sellers {
             if level
                 .iter()
-                .any(|n| self.c(*n).owner == asset || self.c(*n).partner == asset)
+                .any(|n| self.contract(*n).owner == asset || self.contract(*n).partner == asset)
                 || self
-                    .list(asset, buyer)
+                    .open_contracts(asset, buyer)
                     .iter()
-                    .any(|n| supplied.contains(&seller(self.c(*n))))
+                    .any(|n| supplied.contains(&seller(self.contract(*n))))
             {
                 self.resell(asset);
             }
         }
 
         for asset in top_down {
-            let has_sold = |n: &usize| self.deal.energy(*n) > before[*n] && !self.is_with_member(*n, asset);
-            if self.list(asset, seller).iter().any(has_sold) {
-                let mut purchases = self.list(asset, buyer);
+            let has_sold =
+                |n: &usize| self.allocator.energy(*n) > before[*n] && !self.is_with_member(*n, asset);
+            if self.open_contracts(asset, seller).iter().any(has_sold) {
+                let mut purchases = self.open_contracts(asset, buyer);
                 purchases.retain(|n| self.is_with_member(*n, asset));
                 self.serve_again(asset, purchases);
             }
@@ -285,35 +295,39 @@ impl State<'_> {
     }
 
     fn direct_trades(&mut self, level: &[usize]) {
-        let of = self.of;
-        let alone = Community {
-            contracts: level.iter().map(|n| *self.c(*n)).collect(),
-            ..of.clone()
+        let community = self.community;
+        let level_only = Community {
+            contracts: level.iter().map(|n| *self.contract(*n)).collect(),
+            ..community.clone()
         };
-        let tests = Deal::new(&alone);
-        let key = |owner: usize, to_come: &BTreeSet<usize>| {
-            let (a, b, c, priority, _) = tests.questions(owner, to_come);
-            let own = of
+        let level_allocator = Allocator::new(&level_only);
+        let key = |owner: usize, remaining: &BTreeSet<usize>| {
+            let (a, b, c, priority, _) = level_allocator.turn_key(owner, remaining);
+            let own = community
                 .contracts
                 .iter()
                 .filter(|c| (c.owner, c.priority) == (owner, priority));
             let age = own.map(|c| c.age).min().unwrap_or(0);
-            (a, b, c, splitmix64((of.epoch << 32).wrapping_add(age)))
+            (a, b, c, splitmix64((community.epoch << 32).wrapping_add(age)))
         };
-        let mut to_come: BTreeSet<usize> = alone.contracts.iter().map(|c| c.owner).collect();
-        while let Some(owner) = to_come.iter().copied().min_by_key(|owner| key(*owner, &to_come)) {
-            to_come.remove(&owner);
+        let mut remaining: BTreeSet<usize> = level_only.contracts.iter().map(|c| c.owner).collect();
+        while let Some(owner) = remaining
+            .iter()
+            .copied()
+            .min_by_key(|owner| key(*owner, &remaining))
+        {
+            remaining.remove(&owner);
             let mut own: Vec<usize> = level
                 .iter()
                 .copied()
-                .filter(|n| self.c(*n).owner == owner)
+                .filter(|n| self.contract(*n).owner == owner)
                 .collect();
-            own.sort_by_key(|n| self.c(*n).sells);
+            own.sort_by_key(|n| self.contract(*n).sells);
             for n in own {
-                let (c, pool) = (*self.c(n), self.pool(n, owner));
+                let (c, pool) = (*self.contract(n), self.pool(n, owner));
                 if pool.is_empty() {
                     let takes_all =
-                        c.sells && c.delivery == Delivery::AsAvailable && !self.deal.comes_back(&c);
+                        c.sells && c.delivery == Delivery::AsAvailable && !self.allocator.would_sell_back(&c);
                     self.deliver(n, c.cap, !takes_all);
                 } else if pool[0] == n {
                     self.serve_pool(&pool, &pool, true);
@@ -331,7 +345,7 @@ impl State<'_> {
         let mut rest = all.clone();
         while let Some(n) = self.next_unmet(&mut rest, asset) {
             let pool = self.pool(n, asset);
-            if self.has(n, asset, false) == 0 {
+            if self.supply_or_demand(n, asset, false) == 0 {
                 if self.is_with_member(n, asset) {
                     return;
                 }
@@ -348,22 +362,23 @@ impl State<'_> {
 
 /// Resale.
 impl State<'_> {
+    /// The trader's open outside sales or purchases whose prices pass the `price` filter, in order.
     fn outside(
         &self,
         trader: usize,
         side: fn(&Contract) -> usize,
         price: impl Fn(i128) -> bool,
     ) -> VecDeque<usize> {
-        let mut list = self.list(trader, side);
-        list.retain(|n| self.is_outside(*n, trader) && price(self.c(*n).price));
+        let mut list = self.open_contracts(trader, side);
+        list.retain(|n| self.is_outside(*n, trader) && price(self.contract(*n).price));
         list
     }
 
     fn price_limit(&self, sale: usize, trader: usize) -> Option<i128> {
-        let covered = self.outside(trader, buyer, |price| price <= self.c(sale).price);
+        let covered = self.outside(trader, buyer, |price| price <= self.contract(sale).price);
         covered
             .iter()
-            .map(|n| self.c(*n).price)
+            .map(|n| self.contract(*n).price)
             .max()
             .filter(|_| self.is_outside(sale, trader))
     }
@@ -399,13 +414,13 @@ impl State<'_> {
         purchases.push_front(first);
         let mut sales = self.outside(trader, seller, |price| price >= limit);
         sales.retain(|n| self.is_unmet(*n, trader));
-        let mut demand = -self.deal.surplus(trader);
-        for customer in BTreeSet::from_iter(sales.iter().map(|n| buyer(self.c(*n)))) {
-            let theirs = sales.iter().filter(|n| buyer(self.c(**n)) == customer);
-            demand += theirs
+        let mut demand = -self.allocator.surplus(trader);
+        for customer in BTreeSet::from_iter(sales.iter().map(|n| buyer(self.contract(*n)))) {
+            let customer_sales = sales.iter().filter(|n| buyer(self.contract(**n)) == customer);
+            demand += customer_sales
                 .map(|n| self.room_for(*n, trader))
                 .sum::<i128>()
-                .min(-self.deal.surplus(customer));
+                .min(-self.allocator.surplus(customer));
         }
         Some(Batch {
             trader,
@@ -413,23 +428,26 @@ impl State<'_> {
             demand,
             purchases,
             taken: 0,
-            most: i128::MAX,
+            max: i128::MAX,
             ran_out: false,
         })
     }
 
     fn need(&self, sale: usize) -> i128 {
-        self.deal.read(sale, false).1.min(self.room(sale, 0))
+        self.allocator
+            .supply_and_demand(sale, false)
+            .1
+            .min(self.room(sale, 0))
     }
 
     fn resell_singles(&mut self, start: &Batch, first: usize, following: &mut VecDeque<usize>) -> bool {
         let (trader, mut sales, mut is_retry) = (start.trader, vec![first], false);
         self.attempts(start, first, |state, batch| {
-            let mut place = 0;
-            while let Some(&sale) = sales.get(place) {
+            let mut index = 0;
+            while let Some(&sale) = sales.get(index) {
                 state.borrow(batch, sale, state.need(sale));
                 state.deliver(sale, state.room(sale, 0), true);
-                place += 1;
+                index += 1;
                 let mut ahead = following.clone();
                 if !is_retry
                     && !state.is_exhausted(batch, first)
@@ -462,36 +480,34 @@ impl State<'_> {
     }
 
     fn is_exhausted(&self, batch: &Batch, first: usize) -> bool {
-        batch.ran_out && self.has(first, batch.trader, false) == 0
+        batch.ran_out && self.supply_or_demand(first, batch.trader, false) == 0
     }
 
     /// Sells and buys. Returns whether the first attempt exhausted the purchases.
     fn attempts(&mut self, start: &Batch, first: usize, mut sell: impl FnMut(&mut Self, &mut Batch)) -> bool {
         let (before, trader) = (self.energies(), start.trader);
         let undo = |state: &mut Self, side: fn(&Contract) -> usize| {
-            for n in state.list(trader, side) {
-                state.deal.set_energy(n, before[n]);
+            for n in state.open_contracts(trader, side) {
+                state.allocator.set_energy(n, before[n]);
             }
         };
-        let (mut most, mut is_exhausted) = (i128::MAX, false);
+        let (mut max, mut is_exhausted) = (i128::MAX, false);
         for attempt in 0..4 {
-            let mut borrowed = Batch {
-                most,
-                ..start.clone()
-            };
+            let mut borrowed = Batch { max, ..start.clone() };
             sell(self, &mut borrowed);
             is_exhausted |= attempt == 0 && self.is_exhausted(&borrowed, first);
             let has_sold = self
-                .list(trader, seller)
+                .open_contracts(trader, seller)
                 .iter()
-                .any(|n| self.deal.energy(*n) > before[*n]);
-            let used = i128::from(has_sold) * (borrowed.taken - self.has(first, trader, false)).max(0);
+                .any(|n| self.allocator.energy(*n) > before[*n]);
+            let used =
+                i128::from(has_sold) * (borrowed.taken - self.supply_or_demand(first, trader, false)).max(0);
             if used == borrowed.taken {
                 break;
             }
             undo(self, buyer);
             let mut bought = Batch {
-                most: used,
+                max: used,
                 ..start.clone()
             };
             while self.take(&mut bought) {}
@@ -500,19 +516,20 @@ impl State<'_> {
             }
             undo(self, buyer);
             undo(self, seller);
-            most = bought.taken;
+            max = bought.taken;
         }
         is_exhausted
     }
 
+    /// Takes from the batch's purchases until the trader's supply covers `need`, or nothing more can be taken.
     fn borrow(&mut self, batch: &mut Batch, sale: usize, need: i128) {
-        while self.has(sale, batch.trader, false) < need && self.take(batch) {}
+        while self.supply_or_demand(sale, batch.trader, false) < need && self.take(batch) {}
     }
 
     /// Takes from the next purchase or pool, if there is one and more may be taken.
     fn take(&mut self, batch: &mut Batch) -> bool {
-        let most = batch.most - batch.taken;
-        if most == 0 {
+        let max = batch.max - batch.taken;
+        if max == 0 {
             return false;
         }
         let Some(n) = self.next_unmet(&mut batch.purchases, batch.trader) else {
@@ -522,11 +539,11 @@ impl State<'_> {
         let pool = self.pool(n, batch.trader);
         batch.purchases.retain(|n| !pool.contains(n));
         batch.taken += if pool.is_empty() {
-            self.deliver(n, self.room(n, 0).min(most), false)
+            self.deliver(n, self.room(n, 0).min(max), false)
         } else {
             let served = Vec::from(self.outside(batch.trader, buyer, |price| price <= batch.limit));
             let parts = self.fixed_parts(&pool, (batch.demand - batch.taken).max(0));
-            self.divide(&pool, &served, &parts, most, false)
+            self.divide(&pool, &served, &parts, max, false)
         };
         true
     }

@@ -1,4 +1,4 @@
-//! Counter readings (docs/reference/rules.md, section 4): the difference between two readings is booked per epoch and tariff.
+//! Meter readings (docs/reference/rules.md, section 4): the difference between two readings is booked per epoch and tariff.
 
 use super::allocation::round_div;
 use super::model::{Oracle, ROOT, Reading, Refused};
@@ -64,7 +64,7 @@ impl Oracle {
         Ok((next, true))
     }
 
-    /// Makes a new device's register the baseline.
+    /// Handles a meter exchange: the new device's reading becomes the baseline.
     pub(super) fn exchange(
         &mut self,
         meter: &str,
@@ -88,8 +88,8 @@ impl Oracle {
     /// Spreads `energy` over `from..to`. Returns the energy of each tariff, and the CO2 booked.
     fn book_difference(&mut self, meter: &str, from: u64, to: u64, energy: i128) -> ([i128; 2], i128) {
         let epoch_ms = self.clock.1;
-        let whole = durations(from, to);
-        let by_day = round_div(energy * whole[0], whole[0] + whole[1]);
+        let total_ms = durations(from, to);
+        let by_day = round_div(energy * total_ms[0], total_ms[0] + total_ms[1]);
         let by_tariff = [by_day, energy - by_day];
         let co2_of = |drawn: i128| round_div(drawn * GRAMS_PER_KWH, 1000);
         let mut drawn = 0;
@@ -98,7 +98,7 @@ impl Oracle {
             let after = durations(from, to.min((epoch + 1) * epoch_ms));
             let rule = self.direction(meter, epoch);
             for tariff in (0..2).filter(|tariff| after[*tariff] > before[*tariff]) {
-                let until = |elapsed: [i128; 2]| by_tariff[tariff] * elapsed[tariff] / whole[tariff];
+                let until = |elapsed: [i128; 2]| by_tariff[tariff] * elapsed[tariff] / total_ms[tariff];
                 let part = until(after) - until(before);
                 if rule.to.is_some() && rule.from.is_none() {
                     self.settle(meter, epoch, part, 0, LABELS[tariff]);

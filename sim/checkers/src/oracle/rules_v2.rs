@@ -1,27 +1,32 @@
-//! Sealing under rules 2 and 3 (docs/reference/rules.md, section 6): computes each line's target and books the difference.
+//! Sealing under rules 2 and 3 (docs/reference/rules.md, section 6): computes each posting's target and books the difference.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::allocation::{self, Community, Delivered, Delivery, Figures, Mix};
+use super::allocation::{self, Community, Delivered, Delivery, Flows, Mix};
 use super::model::{
     Allocation, Contract, LIMIT, Oracle, ROOT, Refused, Rules, Seal, Sealed, Served, Statement,
 };
 use super::{laws, quantities};
 
-/// What one side delivers to the other, of what one asset booked in an epoch.
+/// Identifies one of an asset's postings in an epoch: the net delivery from one side to the other under one label or contract.
 #[derive(Clone, Debug, PartialEq)]
-struct Line {
+struct Posting {
     from: String,
     to: String,
     kind: &'static str,
-    /// Its label, or the contract's name.
-    of: String,
+    /// The label, or the contract's id.
+    label_or_id: String,
 }
 
-impl Line {
-    fn new(from: &str, to: &str, kind: &'static str, of: &str) -> Line {
-        let [from, to, of] = [from, to, of].map(str::to_owned);
-        Line { from, to, kind, of }
+impl Posting {
+    fn new(from: &str, to: &str, kind: &'static str, label_or_id: &str) -> Posting {
+        let [from, to, label_or_id] = [from, to, label_or_id].map(str::to_owned);
+        Posting {
+            from,
+            to,
+            kind,
+            label_or_id,
+        }
     }
 
     fn is_trade(&self) -> bool {
@@ -29,8 +34,8 @@ impl Line {
     }
 }
 
-/// Lines with what they have, or should have.
-type Lines = Vec<(Line, Mix)>;
+/// Postings with their booked amounts, or with their targets.
+type Postings = Vec<(Posting, Mix)>;
 
 fn amount(s: &Statement) -> Mix {
     Mix {
@@ -39,16 +44,17 @@ fn amount(s: &Statement) -> Mix {
     }
 }
 
-fn of<'a>(lines: &'a mut Lines, line: &Line) -> &'a mut Mix {
-    let known = lines.iter().position(|(known, _)| known == line);
-    let place = known.unwrap_or_else(|| {
-        lines.push((line.clone(), Mix::default()));
-        lines.len() - 1
+/// A posting's amount in the list. A missing posting is appended with amount 0.
+fn amount_mut<'a>(postings: &'a mut Postings, posting: &Posting) -> &'a mut Mix {
+    let existing = postings.iter().position(|(existing, _)| existing == posting);
+    let index = existing.unwrap_or_else(|| {
+        postings.push((posting.clone(), Mix::default()));
+        postings.len() - 1
     });
-    &mut lines[place].1
+    &mut postings[index].1
 }
 
-/// Which lines are looked at.
+/// Selects all postings, or only the contract and counter postings.
 #[derive(Clone, Copy, PartialEq)]
 enum Part {
     All,
@@ -58,47 +64,58 @@ enum Part {
 type Deliveries = BTreeMap<String, Delivered>;
 
 impl Oracle {
-    /// Who booked a statement: the meter, or the asset whose closing it was.
-    fn by<'a>(&'a self, s: &'a Statement) -> Option<&'a str> {
+    /// The asset that booked a statement: the meter, or the asset whose sealing booked it.
+    fn booked_by<'a>(&'a self, s: &'a Statement) -> Option<&'a str> {
         let owner = |id: &String| Some(self.contracts.get(id)?.terms.asset.as_str());
         let meter = s.meter.as_deref().or(s.closing.as_deref());
         meter.or_else(|| s.contract.as_ref().and_then(owner))
     }
 
-    /// An asset's lines in the order of their first statements.
-    fn lines(&self, asset: &str, epoch: u64) -> Lines {
-        let mut lines = Lines::new();
-        for s in self.of_epoch(epoch).filter(|s| self.by(s) == Some(asset)) {
+    /// An asset's postings with their booked amounts, in the order of their first statements.
+    fn postings(&self, asset: &str, epoch: u64) -> Postings {
+        let mut postings = Postings::new();
+        for s in self.of_epoch(epoch).filter(|s| self.booked_by(s) == Some(asset)) {
             let (from, to, sign) = if s.back {
                 (&s.to, &s.from, -1)
             } else {
                 (&s.from, &s.to, 1)
             };
-            let line = Line::new(from, to, s.kind, s.contract.as_ref().unwrap_or(&s.label));
-            of(&mut lines, &line).add(sign, amount(s));
+            let posting = Posting::new(from, to, s.kind, s.contract.as_ref().unwrap_or(&s.label));
+            amount_mut(&mut postings, &posting).add(sign, amount(s));
         }
-        lines
+        postings
     }
 
-    /// What books the difference between what a line has and should have, if there is one.
-    fn lack(&self, by: &str, epoch: u64, line: &Line, has: Mix, should: Mix) -> Option<Statement> {
-        (has != should).then(|| self.difference(by, epoch, line, has, should))
+    /// The adjustment that brings a posting to its target, or `None` if it is there already.
+    fn adjustment(
+        &self,
+        by: &str,
+        epoch: u64,
+        posting: &Posting,
+        current: Mix,
+        target: Mix,
+    ) -> Option<Statement> {
+        (current != target).then(|| self.difference(by, epoch, posting, current, target))
     }
 
-    fn difference(&self, by: &str, epoch: u64, line: &Line, has: Mix, should: Mix) -> Statement {
-        let mut lacking = should;
-        lacking.add(-1, has);
-        let Mix { energy, co2 } = lacking;
+    /// The statement that books the difference between a posting's target and its current amount.
+    fn difference(&self, by: &str, epoch: u64, posting: &Posting, current: Mix, target: Mix) -> Statement {
+        let mut delta = target;
+        delta.add(-1, current);
+        let Mix { energy, co2 } = delta;
         let back = energy < 0;
-        let contract = self.contracts.get(&line.of).filter(|_| line.is_trade());
-        let value = |c: &Contract| match line.kind {
-            "contract" => c.value(should.energy) - c.value(has.energy),
+        let contract = self
+            .contracts
+            .get(&posting.label_or_id)
+            .filter(|_| posting.is_trade());
+        let value = |c: &Contract| match posting.kind {
+            "contract" => c.value(target.energy) - c.value(current.energy),
             _ => 0,
         };
         let (from, to) = if back {
-            (&line.to, &line.from)
+            (&posting.to, &posting.from)
         } else {
-            (&line.from, &line.to)
+            (&posting.from, &posting.to)
         };
         Statement {
             from: from.clone(),
@@ -107,10 +124,12 @@ impl Oracle {
             energy: energy.abs(),
             co2: if back { co2.wrapping_neg() } else { co2 },
             back,
-            kind: line.kind,
-            label: contract.map_or(line.of.as_str(), |_| ".ppa").to_owned(),
-            meter: (line.kind == "metered").then(|| by.to_owned()),
-            closing: (line.kind == "residual").then(|| by.to_owned()),
+            kind: posting.kind,
+            label: contract
+                .map_or(posting.label_or_id.as_str(), |_| ".ppa")
+                .to_owned(),
+            meter: (posting.kind == "metered").then(|| by.to_owned()),
+            closing: (posting.kind == "residual").then(|| by.to_owned()),
             contract: contract.map(|c| c.terms.id.clone()),
             value: contract.map(value),
         }
@@ -122,7 +141,7 @@ impl Oracle {
 
     // Totals.
 
-    /// From whom to whom a meter's energy goes, fed in or drawn.
+    /// The (from, to) sides of a meter's statement, for energy that is fed in or drawn.
     pub(super) fn flow(&self, meter: &str, epoch: u64, fed_in: bool) -> (String, String) {
         let (from, to) = self.upstreams(meter, epoch);
         match fed_in {
@@ -131,27 +150,30 @@ impl Oracle {
         }
     }
 
-    /// What a meter drew under a label. The answer is how many statements that booked, and whether one is late for a side.
+    /// Sets the total that a meter drew under a label. Returns the number of booked statements, and whether one is late for a side.
     pub(super) fn set_total(&mut self, meter: &str, epoch: u64, drawn: Mix, label: &str) -> (u64, bool) {
         self.name(meter);
         let (from, to) = self.flow(meter, epoch, drawn.energy < 0);
-        let line = Line::new(&from, &to, "metered", label);
-        let should = Mix {
+        let posting = Posting::new(&from, &to, "metered", label);
+        let target = Mix {
             energy: drawn.energy.abs(),
             co2: drawn.co2,
         };
-        let mut known = self.lines(meter, epoch);
-        known.retain(|(known, _)| (known.kind, known.of.as_str()) == ("metered", label));
-        let is_first = known.is_empty();
-        let has = *of(&mut known, &line);
-        known.retain(|(other, _)| *other != line);
-        let others = known.iter().map(|(other, has)| (other, *has, Mix::default()));
-        let lacks = others.chain([(&line, has, should)]);
-        let lacks = lacks.filter_map(|(line, has, should)| self.lack(meter, epoch, line, has, should));
-        let mut booked: Vec<Statement> = lacks.collect();
+        let mut existing = self.postings(meter, epoch);
+        existing.retain(|(existing, _)| (existing.kind, existing.label_or_id.as_str()) == ("metered", label));
+        let is_first = existing.is_empty();
+        let current = *amount_mut(&mut existing, &posting);
+        existing.retain(|(other, _)| *other != posting);
+        let others = existing
+            .iter()
+            .map(|(other, current)| (other, *current, Mix::default()));
+        let adjustments = others.chain([(&posting, current, target)]);
+        let adjustments = adjustments
+            .filter_map(|(posting, current, target)| self.adjustment(meter, epoch, posting, current, target));
+        let mut booked: Vec<Statement> = adjustments.collect();
         if is_first && booked.is_empty() {
             // A first 0 under a label is booked as 0.
-            booked.push(self.difference(meter, epoch, &line, has, should));
+            booked.push(self.difference(meter, epoch, &posting, current, target));
         }
         let is_sealed = |side: &String| !self.versions(side, epoch).is_empty();
         let is_late = booked.iter().any(|s| is_sealed(&s.from) || is_sealed(&s.to));
@@ -160,38 +182,38 @@ impl Oracle {
         (count, is_late)
     }
 
-    // Figures.
+    // Flows and allocation.
 
-    /// The figures of an asset over some of its statements.
-    fn mixes(&self, asset: &str, statements: &[Statement]) -> Figures {
-        let mut mixes = Figures::default();
+    /// An asset's four flows over the given statements.
+    fn flows(&self, asset: &str, statements: &[Statement]) -> Flows {
+        let mut flows = Flows::default();
         for s in statements {
             let own = s.meter.as_deref() == Some(asset);
-            if !own && self.by(s) == Some(asset) {
+            if !own && self.booked_by(s) == Some(asset) {
                 continue;
             }
-            let comes_in = s.to == asset;
+            let is_incoming = s.to == asset;
             if s.kind == "contract" {
-                let sign = if comes_in { 1 } else { -1 };
-                mixes.got.add(sign, amount(s));
+                let sign = if is_incoming { 1 } else { -1 };
+                flows.got.add(sign, amount(s));
                 continue;
             }
-            let undoes = (s.kind == "counter" || s.label == ".net") != s.back;
+            let is_reversal = (s.kind == "counter" || s.label == ".net") != s.back;
             let (inward, outward) = match own {
-                true => (&mut mixes.used, &mut mixes.made),
-                false => (&mut mixes.got, &mut mixes.gave),
+                true => (&mut flows.used, &mut flows.made),
+                false => (&mut flows.got, &mut flows.gave),
             };
-            match (undoes, comes_in) {
+            match (is_reversal, is_incoming) {
                 (false, true) => inward.add(1, amount(s)),
                 (false, false) => outward.add(1, amount(s)),
                 (true, true) => outward.add(-1, amount(s)),
                 (true, false) => inward.add(-1, amount(s)),
             }
         }
-        mixes
+        flows
     }
 
-    /// What the epoch's contracts deliver, if its rules deal.
+    /// The epoch's allocation, or `None` under rules 1.
     pub(super) fn allocated(&self, epoch: u64) -> Allocation {
         if self.rules_of(epoch) == Rules::One {
             return None;
@@ -217,26 +239,27 @@ impl Oracle {
         let valid = self.valid_contracts(epoch);
         let ids: Vec<&String> = valid.iter().map(|c| &c.terms.id).collect();
         let booked: Vec<i128> = ids.iter().map(|id| self.booked(id, Some(epoch))).collect();
-        let allocate = |of: &Community| {
-            quantities::allocate(of)
+        let allocate = |community: &Community| {
+            quantities::allocate(community)
                 .iter()
                 .map(|delivered| delivered.trade.energy)
                 .collect()
         };
-        let broken = laws::check(&self.community(epoch, &valid), &booked, allocate).into_iter();
+        let violations = laws::check(&self.community(epoch, &valid), &booked, allocate).into_iter();
         let describe = |(law, what)| {
             format!(
                 "epoch {epoch} breaks law {law}: {what}, of assets {:?} and contracts {ids:?}",
                 self.assets
             )
         };
-        let broken: Vec<String> = broken.map(describe).collect();
-        self.broken_laws.extend(broken);
+        let violations: Vec<String> = violations.map(describe).collect();
+        self.law_violations.extend(violations);
     }
 
+    /// Builds the allocation's input for an epoch.
     fn community(&self, epoch: u64, valid: &[&Contract]) -> Community {
         let assets: Vec<&String> = self.assets.iter().collect();
-        let place = |asset: &String| assets.binary_search(&asset).ok();
+        let index_of = |asset: &String| assets.binary_search(&asset).ok();
         let mut community = Community {
             epoch,
             made: vec![Mix::default(); assets.len()],
@@ -245,14 +268,14 @@ impl Oracle {
         };
         for asset in &assets {
             let (from, to) = self.upstreams(asset, epoch);
-            community.upstream_from.push(place(&from));
-            community.upstream_to.push(place(&to));
+            community.upstream_from.push(index_of(&from));
+            community.upstream_to.push(index_of(&to));
         }
         for s in self.of_epoch(epoch) {
-            let Some(meter) = s.meter.as_ref().and_then(place) else {
+            let Some(meter) = s.meter.as_ref().and_then(index_of) else {
                 continue;
             };
-            // What is taken back was fed in if it comes in.
+            // An incoming statement that is marked `back` reverses feed-in.
             let fed_in = (s.from == *assets[meter]) != s.back;
             let sign = if s.back { -1 } else { 1 };
             let column = if fed_in {
@@ -263,7 +286,7 @@ impl Oracle {
             column[meter].add(sign, amount(s));
         }
         for c in valid {
-            let (Some(owner), Some(partner)) = (place(&c.terms.asset), place(&c.terms.partner)) else {
+            let (Some(owner), Some(partner)) = (index_of(&c.terms.asset), index_of(&c.terms.partner)) else {
                 continue;
             };
             let elsewhere = self.booked(&c.terms.id, None) - self.booked(&c.terms.id, Some(epoch));
@@ -287,29 +310,38 @@ impl Oracle {
         community
     }
 
-    // Closing.
+    // Sealing.
 
-    /// What an asset's lines should have, in this order.
-    fn should(&self, asset: &str, epoch: u64, allocated: &Deliveries, has: &Lines, part: Part) -> Lines {
+    /// The targets of an asset's postings, in booking order.
+    fn targets(
+        &self,
+        asset: &str,
+        epoch: u64,
+        allocated: &Deliveries,
+        booked: &Postings,
+        part: Part,
+    ) -> Postings {
         let (upstream_from, upstream_to) = self.upstreams(asset, epoch);
-        let mut should = Lines::new();
+        let mut targets = Postings::new();
         if part == Part::All {
-            for (line, mix) in has.iter().filter(|(line, _)| line.kind == "metered") {
-                let (from, to) = self.flow(asset, epoch, line.from == asset);
-                let line = Line::new(&from, &to, line.kind, &line.of);
-                of(&mut should, &line).add(1, *mix);
+            for (posting, mix) in booked.iter().filter(|(posting, _)| posting.kind == "metered") {
+                let (from, to) = self.flow(asset, epoch, posting.from == asset);
+                let posting = Posting::new(&from, &to, posting.kind, &posting.label_or_id);
+                amount_mut(&mut targets, &posting).add(1, *mix);
             }
-            let residual = self.mixes(asset, &self.journal(asset, epoch)).close();
+            let residual = self.flows(asset, &self.journal(asset, epoch)).residual_postings();
             let residual = [
                 (asset, upstream_from.as_str(), ".net", residual.net_from),
                 (asset, &upstream_to, ".end", residual.end_to),
                 (&upstream_to, asset, ".net", residual.net_to),
                 (&upstream_from, asset, ".end", residual.end_from),
             ];
-            let lines = residual.into_iter().filter(|(.., mix)| mix.energy != 0);
-            should.extend(lines.map(|(from, to, label, mix)| (Line::new(from, to, "residual", label), mix)));
+            let postings = residual.into_iter().filter(|(.., mix)| mix.energy != 0);
+            targets.extend(
+                postings.map(|(from, to, label, mix)| (Posting::new(from, to, "residual", label), mix)),
+            );
         }
-        for c in self.served(asset, epoch) {
+        for c in self.valid_merit_order(asset, epoch) {
             let (id, partner) = (c.terms.id.as_str(), c.terms.partner.as_str());
             let Some(delivered) = allocated.get(id).filter(|delivered| delivered.trade.energy != 0) else {
                 continue;
@@ -318,75 +350,84 @@ impl Oracle {
                 co2: delivered.counter_co2,
                 ..delivered.trade
             };
-            let [trade, mirror] = match c.sells() {
+            let [trade_sides, counter_sides] = match c.sells() {
                 true => [(asset, partner), (&upstream_to, asset)],
                 false => [(partner, asset), (asset, &upstream_from)],
             };
-            should.push((Line::new(trade.0, trade.1, "contract", id), delivered.trade));
-            should.push((Line::new(mirror.0, mirror.1, "counter", id), counter));
+            targets.push((
+                Posting::new(trade_sides.0, trade_sides.1, "contract", id),
+                delivered.trade,
+            ));
+            targets.push((
+                Posting::new(counter_sides.0, counter_sides.1, "counter", id),
+                counter,
+            ));
         }
-        should
+        targets
     }
 
-    /// What an asset's lines lack: those first that should no longer be there.
-    fn lacks(
+    /// The adjustments that bring an asset's postings to their targets, those of obsolete postings first.
+    fn adjustments(
         &self,
         asset: &str,
         epoch: u64,
         allocated: &Deliveries,
         part: Part,
     ) -> Result<Vec<Statement>, Refused> {
-        let mut has = self.lines(asset, epoch);
-        has.retain(|(line, _)| part == Part::All || line.is_trade());
-        let should = self.should(asset, epoch, allocated, &has, part);
-        let stays = |line: &Line| should.iter().any(|(known, _)| known == line);
-        let gone = has.iter().filter(|(line, _)| !stays(line));
-        let gone = gone.map(|(line, has)| self.lack(asset, epoch, line, *has, Mix::default()));
-        let others = should.iter().map(|(line, should)| {
-            let has = has.iter().find(|(known, _)| known == line);
-            let has = has.map(|(_, mix)| *mix).unwrap_or_default();
-            self.lack(asset, epoch, line, has, *should)
+        let mut booked = self.postings(asset, epoch);
+        booked.retain(|(posting, _)| part == Part::All || posting.is_trade());
+        let targets = self.targets(asset, epoch, allocated, &booked, part);
+        let has_target = |posting: &Posting| targets.iter().any(|(other, _)| other == posting);
+        let obsolete = booked.iter().filter(|(posting, _)| !has_target(posting));
+        let obsolete = obsolete
+            .map(|(posting, current)| self.adjustment(asset, epoch, posting, *current, Mix::default()));
+        let others = targets.iter().map(|(posting, target)| {
+            let current = booked.iter().find(|(other, _)| other == posting);
+            let current = current.map(|(_, mix)| *mix).unwrap_or_default();
+            self.adjustment(asset, epoch, posting, current, *target)
         });
-        let lacks: Vec<Statement> = gone.chain(others).flatten().collect();
+        let adjustments: Vec<Statement> = obsolete.chain(others).flatten().collect();
         let figures = |s: &Statement| [s.energy, s.co2, s.value.unwrap_or(0)];
-        if lacks
+        if adjustments
             .iter()
             .flat_map(figures)
             .any(|figure| figure.unsigned_abs() > LIMIT.unsigned_abs())
         {
             return Err("out_of_range".into());
         }
-        Ok(lacks)
+        Ok(adjustments)
     }
 
-    /// Whether an asset has anything to be closed.
+    /// Whether an asset is due: it has statements past its watermark, or a posting differs from its target.
     pub(super) fn is_due(&self, asset: &str, epoch: u64, allocated: &Allocation) -> bool {
-        let lacks = |allocated| self.lacks(asset, epoch, allocated, Part::All);
-        let lacks_any = |allocated| lacks(allocated).map_or(true, |lacks| !lacks.is_empty());
-        self.is_open(asset, epoch) || allocated.as_ref().is_some_and(lacks_any)
+        let adjustments = |allocated| self.adjustments(asset, epoch, allocated, Part::All);
+        let needs_adjustment =
+            |allocated| adjustments(allocated).map_or(true, |adjustments| !adjustments.is_empty());
+        self.is_open(asset, epoch) || allocated.as_ref().is_some_and(needs_adjustment)
     }
 
+    /// Books an asset's adjustments, and returns a seal in which only the residual, position, standing and contracts are set.
     pub(super) fn close_v2(
         &mut self,
         asset: &str,
         epoch: u64,
         allocated: &Deliveries,
     ) -> Result<Seal, Refused> {
-        let newer = self.mixes(asset, &self.unsealed(asset, epoch));
-        let standing = self.mixes(asset, &self.journal(asset, epoch)).standing();
-        self.book_all(self.lacks(asset, epoch, allocated, Part::All)?);
+        let unsealed_flows = self.flows(asset, &self.unsealed(asset, epoch));
+        let standing = self.flows(asset, &self.journal(asset, epoch)).standing();
+        self.book_all(self.adjustments(asset, epoch, allocated, Part::All)?);
         let mut booked: BTreeMap<String, i128> = BTreeMap::new();
         for s in self.unsealed(asset, epoch) {
             if let Some(id) = s
                 .contract
                 .clone()
-                .filter(|_| s.kind == "contract" && self.by(&s) == Some(asset))
+                .filter(|_| s.kind == "contract" && self.booked_by(&s) == Some(asset))
             {
                 *booked.entry(id).or_default() += if s.back { -s.energy } else { s.energy };
             }
         }
         let mut contracts: Vec<Served> = Vec::new();
-        for c in self.served(asset, epoch) {
+        for c in self.valid_merit_order(asset, epoch) {
             let delivered = allocated.get(&c.terms.id);
             contracts.push(Served {
                 contract: c.terms.id.clone(),
@@ -404,8 +445,8 @@ impl Oracle {
             reason: Some("ended"),
         }));
         Ok(Seal {
-            residual: newer.residual(),
-            position: newer.standing(),
+            residual: unsealed_flows.residual(),
+            position: unsealed_flows.standing(),
             standing: Some(standing),
             contracts,
             ..Seal::default()
@@ -421,22 +462,26 @@ impl Oracle {
         self.book_trades(epoch, under, allocated);
         let mut seals = Vec::new();
         loop {
-            let (mut made, mut held) = (Vec::new(), BTreeMap::new());
-            let mut undone = self.due_and_above(epoch, under, allocated);
-            let ready = |oracle: &Oracle, undone: &BTreeSet<String>, asset: &String| {
+            let (mut created, mut held) = (Vec::new(), BTreeMap::new());
+            let mut remaining = self.due_and_above(epoch, under, allocated);
+            let ready = |oracle: &Oracle, remaining: &BTreeSet<String>, asset: &String| {
                 let below = oracle.downstream(asset, epoch);
-                !below.iter().any(|below| undone.contains(below))
+                !below.iter().any(|below| remaining.contains(below))
             };
-            while let Some(next) = undone.iter().find(|asset| ready(self, &undone, asset)).cloned() {
-                undone.remove(&next);
+            while let Some(next) = remaining
+                .iter()
+                .find(|asset| ready(self, &remaining, asset))
+                .cloned()
+            {
+                remaining.remove(&next);
                 if self.is_due(&next, epoch, allocated) {
                     match self.close(&next, epoch, allocated) {
-                        Ok(seal) => made.push(seal),
+                        Ok(seal) => created.push(seal),
                         Err(code) => drop(held.insert(next, code)),
                     }
                 }
             }
-            if made.is_empty() {
+            if created.is_empty() {
                 if under.is_none()
                     && held.is_empty()
                     && !seals.is_empty()
@@ -446,11 +491,11 @@ impl Oracle {
                 }
                 return (seals, held.into_iter().collect());
             }
-            seals.extend(made);
+            seals.extend(created);
         }
     }
 
-    /// Step 1: owner by owner, whose oldest contract is the oldest first.
+    /// Step 1 of sealing an epoch: books each owner's trades, in order of the age of its oldest contract.
     fn book_trades(&mut self, epoch: u64, under: Option<&str>, allocated: &Allocation) {
         let mut by_age: Vec<&Contract> = self.contracts.values().collect();
         by_age.sort_by_key(|c| c.age);
@@ -467,12 +512,13 @@ impl Oracle {
             else {
                 continue;
             };
-            // What is out of range is held when it is closed.
-            let lacks = self.lacks(&owner, epoch, allocated, Part::Trades);
-            self.book_all(lacks.unwrap_or_default());
+            // If an adjustment is out of range, nothing is booked here, and the owner is held when its turn to be sealed comes.
+            let adjustments = self.adjustments(&owner, epoch, allocated, Part::Trades);
+            self.book_all(adjustments.unwrap_or_default());
         }
     }
 
+    /// The due assets and all their upstreams, restricted to the scope of `under`.
     fn due_and_above(&self, epoch: u64, under: Option<&str>, allocated: &Allocation) -> BTreeSet<String> {
         let inside = |asset: &String| self.is_inside(asset, under, epoch);
         let due = self

@@ -11,87 +11,87 @@ use crate::oracle::digest::Hash;
 use crate::oracle::entry::{Key, Nonce};
 use crate::oracle::model::Statement;
 
-/// What a ledger did with an entry.
+/// The effects of an entry on the ledger under test.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Applied {
-    /// One an envelope.
+    /// One result per envelope.
     pub answers: Vec<EnvelopeResult>,
-    /// What was booked, with its position in the entry, in order.
+    /// The booked statements in order, each with its position in the entry.
     pub booked: Vec<(u64, Statement)>,
-    /// The digests of the seals that were made, in order.
+    /// The digests of the created seals, in order.
     pub seals: Vec<Hash>,
-    /// The header of the block that was made, as it is signed.
+    /// The header of the created block, in the form that is signed.
     pub block: Option<String>,
-    /// One an attestation: `None` if it counts, else the code of its refusal.
+    /// One result per attestation: `None` if it counts, else its refusal code.
     pub attested: Vec<Option<String>>,
     /// The blocks that were certified.
     pub certified: Vec<u64>,
 }
 
-/// What an envelope was answered.
+/// The outcome of an envelope.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EnvelopeResult {
-    /// As [`crate::oracle::answer::Answer`] is shown.
+    /// The outcome, in the `Display` format of [`crate::oracle::answer::Answer`].
     pub answer: String,
-    /// Whether it is a retry, which did nothing.
+    /// Whether the envelope was a retry, which has no effect.
     pub duplicate: bool,
 }
 
-/// A ledger.
+/// The ledger under test.
 pub trait Subject: Sized {
-    /// One before all entries.
+    /// Creates a ledger that has applied no entry.
     fn new() -> Self;
 
-    /// The one that a snapshot holds.
+    /// Restores a ledger from a snapshot.
     ///
     /// # Errors
-    /// The bytes are no snapshot; why.
+    /// Returns the reason if the snapshot is invalid.
     fn restore(snapshot: &[u8]) -> Result<Self, String>;
 
-    /// The same, where the snapshot may refer to files, by their names.
+    /// Restores a ledger from a snapshot that may refer to files, which `file` looks up by name.
     ///
     /// # Errors
-    /// The bytes are no snapshot, or a file is missing or wrong; why.
+    /// Returns the reason if the snapshot is invalid, or if a file is missing or wrong.
     fn restore_with(snapshot: &[u8], file: &dyn Fn(&str) -> Option<Bytes>) -> Result<Self, String> {
         let _ = file;
         Self::restore(snapshot)
     }
 
-    /// A leader began.
+    /// Applies the blank entry of a new leader.
     fn apply_blank(&mut self, index: u64);
 
-    /// Raft's membership changes.
+    /// Applies a Raft membership change.
     fn apply_membership(&mut self, index: u64, configs: &[BTreeSet<u64>]);
 
-    /// An entry with these bytes.
+    /// Applies an encoded entry.
     fn apply(&mut self, index: u64, bytes: &[u8]) -> Applied;
 
-    /// Its running digest.
+    /// The ledger's running digest.
     fn state(&self) -> Hash;
 
-    /// All of it as bytes, wherever it lies.
+    /// Serializes the ledger as a snapshot.
     fn snapshot(&self) -> Vec<u8>;
 
-    /// Whether it remembers something of an envelope, and the same as another.
+    /// Checks that the ledger remembers an envelope's outcome, and that `other` remembers the same.
     ///
     /// # Errors
-    /// It doesn't; what each remembers, in any words.
+    /// Otherwise returns a free-form description of what each ledger remembers.
     fn remembers_like(&self, other: &Self, signer: &Key, nonce: &Nonce) -> Result<(), String>;
 
-    /// In what it differs from another, as far as it can be asked; what it remembers of envelopes aside.
+    /// Describes a difference from `other` that queries can observe. Remembered outcomes of envelopes are not compared.
     fn difference(&self, other: &Self) -> Option<String>;
 
-    /// The rows of a table in its archive, as programs read them that know nothing of ledgers.
+    /// Reads the rows of an archive table as a generic tool would, without knowledge of the ledger.
     ///
     /// # Errors
-    /// The bytes are no table; why.
+    /// Returns the reason if the table is invalid.
     fn rows(table: &Bytes) -> Result<Vec<Value>, String> {
         Err(format!("this ledger cannot read tables ({} bytes)", table.len()))
     }
 
-    /// The digest of the seal that a proof proves, by the ledger's own verifier, to someone who has a list of keys.
+    /// Verifies a proof against a list of trusted keys with the ledger's own verifier, and returns the seal's digest.
     ///
     /// # Errors
-    /// It proves nothing; why.
+    /// Returns the reason if the proof is invalid.
     fn verify(proof: &Value, keys: &[(u64, Key)]) -> Result<Hash, String>;
 }

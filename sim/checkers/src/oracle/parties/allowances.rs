@@ -3,7 +3,7 @@
 use crate::oracle::entry::{Allowance, Settlement};
 use crate::oracle::model::Refused;
 
-/// What is left of each, and when it was granted.
+/// The unused remainder of each allowance, and the time at which it was granted.
 #[derive(Clone, Debug, Default)]
 pub(in crate::oracle) struct Allowances(Vec<(Allowance, u64)>);
 
@@ -20,19 +20,23 @@ impl Allowances {
         Ok(())
     }
 
-    /// What these totals leave, if all of them are covered.
+    /// The allowances that remain after deducting these totals, or `None` if a total is not covered.
     pub(in crate::oracle) fn after(&self, totals: &[Settlement], now: u64) -> Option<Allowances> {
-        let mut left = self.clone();
-        left.0.retain(|(_, granted)| now <= granted + 30 * 24 * 3_600_000);
+        let mut remaining = self.clone();
+        remaining
+            .0
+            .retain(|(_, granted)| now <= granted + 30 * 24 * 3_600_000);
         for total in totals {
-            let mut all = left.0.iter_mut().map(|(own, _)| own);
-            let own = all.find(|own| {
-                own.meter == total.meter && (own.first..=own.last).contains(&total.epoch) && total.co2eq == 0
+            let mut all = remaining.0.iter_mut().map(|(allowance, _)| allowance);
+            let allowance = all.find(|allowance| {
+                allowance.meter == total.meter
+                    && (allowance.first..=allowance.last).contains(&total.epoch)
+                    && total.co2eq == 0
             })?;
-            own.count = own.count.checked_sub(1)?;
-            let sum = &mut own.sums[usize::from(total.consumption < 0)];
+            allowance.count = allowance.count.checked_sub(1)?;
+            let sum = &mut allowance.sums[usize::from(total.consumption < 0)];
             *sum = sum.checked_sub(total.consumption.unsigned_abs())?;
         }
-        Some(left)
+        Some(remaining)
     }
 }

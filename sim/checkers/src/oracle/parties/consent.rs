@@ -8,39 +8,39 @@ use crate::oracle::digest::{self, Hash, Key};
 use crate::oracle::entry::Action;
 use crate::oracle::model::{Contract, Refused, Rules, Terms};
 
-/// What an action needs.
+/// The consent that an action needs.
 pub(super) struct Needs {
-    /// The sides of a contract, for which nobody can stand in.
+    /// The sides of a contract that must sign. Admins can't sign in their place.
     pub(super) sides: BTreeSet<String>,
-    /// Those whose past it touches, for which the admins can.
+    /// The counterparties whose past the action touches. Admins can sign in their place.
     pub(super) counterparties: BTreeSet<String>,
     /// The action, with the `valid_from` that applies.
     pub(super) action: Action,
 }
 
-/// Assets that a change starts from.
+/// The assets from which a change spreads along links.
 #[derive(Default)]
 struct Start {
     alone: BTreeSet<String>,
-    with_those_below: BTreeSet<String>,
+    with_downstream: BTreeSet<String>,
 }
 
 impl Start {
     fn of_contract(terms: &Terms) -> Start {
         Start {
-            with_those_below: [terms.asset.clone(), terms.partner.clone()].into(),
+            with_downstream: [terms.asset.clone(), terms.partner.clone()].into(),
             ..Start::default()
         }
     }
 
     fn add(&mut self, other: Start) {
         self.alone.extend(other.alone);
-        self.with_those_below.extend(other.with_those_below);
+        self.with_downstream.extend(other.with_downstream);
     }
 }
 
-/// Gives the changes of an action this `valid_from` where they have none.
-pub(super) fn date(action: &mut Action, from: u64) {
+/// Sets `valid_from` on each change of an action that has none.
+pub(super) fn set_default_valid_from(action: &mut Action, from: u64) {
     if let Action::ChangeContract { valid_from, .. } = action {
         valid_from.get_or_insert(from);
     }
@@ -49,7 +49,7 @@ pub(super) fn date(action: &mut Action, from: u64) {
     }
 }
 
-/// For an asset, a merit order or a new contract: what it changes of the terms, if anything, and its `valid_from`.
+/// For an asset, a merit order or a new contract, returns the assets whose terms it changes, if any, and its `valid_from`.
 fn terms_of(item: &mut Action) -> Option<(Option<Start>, &mut Option<u64>)> {
     Some(match item {
         Action::UpsertAsset {
@@ -60,7 +60,7 @@ fn terms_of(item: &mut Action) -> Option<(Option<Start>, &mut Option<u64>)> {
         } => {
             let start = rule.as_ref().map(|rule| Start {
                 alone: rule.iter().flatten().cloned().collect(),
-                with_those_below: [asset.clone()].into(),
+                with_downstream: [asset.clone()].into(),
             });
             (start, valid_from)
         }
@@ -79,12 +79,12 @@ fn terms_of(item: &mut Action) -> Option<(Option<Start>, &mut Option<u64>)> {
 }
 
 impl View<'_> {
-    /// What an action needs that its author's roles allow.
+    /// The consent that an action needs, given that its author's roles allow it.
     pub(super) fn needs(&self, author: &Key, action: &Action) -> Result<Needs, Refused> {
         let current = current_epoch(self.oracle);
         let mut action = action.clone();
         let mut sides = BTreeSet::new();
-        // What it changes in epochs that have begun, and from when.
+        // The candidates for changes to epochs that have begun: their starting assets and first epochs.
         let mut past: Vec<(Start, u64)> = Vec::new();
         match &mut action {
             Action::Confirm { contract, terms } => {
@@ -104,7 +104,7 @@ impl View<'_> {
                     *valid_from = Some(from);
                     let start = Start::of_contract(&contract.terms);
                     if needs_both {
-                        sides.clone_from(&start.with_those_below);
+                        sides.clone_from(&start.with_downstream);
                     }
                     let revived = contract
                         .revived_by(from)
@@ -114,11 +114,13 @@ impl View<'_> {
             }
             Action::Allow(all) => {
                 let start = Start {
-                    alone: all.iter().map(|own| own.meter.clone()).collect(),
+                    alone: all.iter().map(|allowance| allowance.meter.clone()).collect(),
                     ..Start::default()
                 };
-                let counterparties =
-                    self.counterparties(start, all.iter().map(|own| own.first).min().unwrap_or(0));
+                let counterparties = self.counterparties(
+                    start,
+                    all.iter().map(|allowance| allowance.first).min().unwrap_or(0),
+                );
                 return Ok(Needs {
                     sides,
                     counterparties,
@@ -159,7 +161,7 @@ impl View<'_> {
         }
         let is_foreign = |party: &String| !self.parties.operates(author, party);
         if self.counterparties(undated, 0).iter().any(is_foreign) {
-            date(&mut action, current + 1);
+            set_default_valid_from(&mut action, current + 1);
         }
         let (mut all, mut since) = (Start::default(), current);
         for (start, from) in past.into_iter().filter(|(_, from)| *from <= current) {
@@ -205,7 +207,7 @@ impl View<'_> {
         proposal.map_or(0, |proposal| proposal.notice)
     }
 
-    /// From when a change of a contract applies, and whether it needs both sides.
+    /// The first epoch to which a change of a contract applies, and whether it needs both sides.
     fn change(&self, contract: &Contract, change: &str, given: Option<u64>) -> Result<(u64, bool), Refused> {
         let activates = change == "activate" || change == "confirm";
         let notice = if activates { 0 } else { self.notice(contract) };
@@ -230,7 +232,7 @@ impl View<'_> {
 
     /// The sides of contracts that a chain of links reaches.
     fn counterparties(&self, start: Start, since: u64) -> BTreeSet<String> {
-        if start.alone.is_empty() && start.with_those_below.is_empty() {
+        if start.alone.is_empty() && start.with_downstream.is_empty() {
             return BTreeSet::new();
         }
         let rules = self.links(since);
@@ -244,7 +246,7 @@ impl View<'_> {
             .collect();
 
         let mut reached: BTreeSet<&String> = start.alone.iter().collect();
-        let mut heads: BTreeSet<&String> = start.with_those_below.iter().collect();
+        let mut heads: BTreeSet<&String> = start.with_downstream.iter().collect();
         let mut sides = BTreeSet::new();
         loop {
             let before = reached.len() + heads.len();

@@ -1,4 +1,4 @@
-//! Consent for the future (rules 3): which contracts an action touches, and whose signatures that calls for.
+//! Consent for the future (rules 3): which contracts an action touches, and whose signatures it therefore needs.
 
 use std::collections::BTreeSet;
 
@@ -18,18 +18,18 @@ struct Change<'a> {
     from: u64,
     until: u64,
     dated: bool,
-    /// The contract with another party that it puts in force.
+    /// The contract with another party that the change puts in force.
     trade: Option<&'a Contract>,
-    /// Whether it consists of first rules.
-    joins: bool,
+    /// Whether the change only gives assets their first rules.
+    only_first_rules: bool,
 }
 
-/// The unsigned sides of the contracts that an action touches during their notice.
+/// The sides that have not signed, of the protected contracts that an action's dated and undated items touch.
 #[derive(Default)]
 pub(super) struct Touched {
     pub(super) by_dated: BTreeSet<String>,
     pub(super) by_undated: BTreeSet<String>,
-    /// From here on, the undated part touches none of them.
+    /// The first epoch from which the undated items touch none of these contracts.
     pub(super) free_from: Option<u64>,
 }
 
@@ -37,16 +37,17 @@ pub(super) fn sides(contract: &Contract) -> [&String; 2] {
     [&contract.terms.asset, &contract.terms.partner]
 }
 
-/// The best and the worst.
+/// A contract's best and worst priority from epoch `since` on.
 pub(super) fn priorities(contract: &Contract, since: u64) -> (i64, i64) {
     let all = contract.priority.since(since);
-    all.fold((i64::MAX, i64::MIN), |(best, worst), (_, own)| {
-        (best.min(*own), worst.max(*own))
+    all.fold((i64::MAX, i64::MIN), |(best, worst), (_, priority)| {
+        (best.min(*priority), worst.max(*priority))
     })
 }
 
 impl<'a> View<'a> {
-    pub(super) fn one_has(&self, keys: &[Key], assets: &[&String]) -> bool {
+    /// Whether one of the keys operates all the assets.
+    pub(super) fn any_operates_all(&self, keys: &[Key], assets: &[&String]) -> bool {
         keys.iter()
             .any(|key| assets.iter().all(|asset| self.parties.operates(key, asset)))
     }
@@ -88,14 +89,15 @@ impl<'a> View<'a> {
             .collect()
     }
 
+    /// The contracts whose priority this merit order changes, from epoch `from` on.
     fn reordered(&self, order: &[String], from: u64) -> Vec<&'a Contract> {
         let known = order
             .iter()
             .zip(1..)
-            .filter_map(|(id, place)| Some((self.oracle.contracts.get(id)?, place)));
+            .filter_map(|(id, priority)| Some((self.oracle.contracts.get(id)?, priority)));
         known
-            .filter(|(own, place)| priorities(own, from) != (*place, *place))
-            .map(|(own, _)| own)
+            .filter(|(contract, priority)| priorities(contract, from) != (*priority, *priority))
+            .map(|(contract, _)| contract)
             .collect()
     }
 
@@ -111,7 +113,7 @@ impl<'a> View<'a> {
         let of_contract = |contract: &'a Contract, change: Change<'a>| Change {
             assets: sides(contract).map(String::clone).into(),
             until: contract.terms.valid_until.unwrap_or(u64::MAX),
-            trade: Some(contract).filter(|_| !self.one_has(&change.authors, &sides(contract))),
+            trade: Some(contract).filter(|_| !self.any_operates_all(&change.authors, &sides(contract))),
             ..change
         };
         match item {
@@ -122,22 +124,24 @@ impl<'a> View<'a> {
                 ..
             } => {
                 let mut change = new(*valid_from);
-                let known = |since| {
+                let rules_since = |since| {
                     self.oracle
                         .rules
                         .get(asset)
                         .into_iter()
                         .flat_map(move |dated| dated.since(since))
                 };
-                let mut epochs = known(change.from).map(|(from, _)| from).chain([change.from]);
+                let mut epochs = rules_since(change.from)
+                    .map(|(from, _)| from)
+                    .chain([change.from]);
                 let differs = epochs.any(|epoch| {
                     let old = self.oracle.rule(asset, epoch);
                     [old.from, old.to] != *rule
                 });
                 change.assets.insert(asset.clone());
                 change.upstreams.extend(rule.iter().flatten().cloned());
-                change.joins =
-                    !change.upstreams.is_empty() && known(0).all(|(_, old)| old.names().next().is_none());
+                change.only_first_rules = !change.upstreams.is_empty()
+                    && rules_since(0).all(|(_, old)| old.names().next().is_none());
                 (differs || !self.oracle.known(asset)).then_some(change)
             }
             Action::AddContract { terms, status, .. } if status == "active" => Some(Change {
@@ -196,8 +200,9 @@ impl<'a> View<'a> {
         }
     }
 
+    /// Whether two keys proposed and confirmed the contract, of which at least one doesn't operate both sides.
     fn has_two_parties(&self, contract: &Contract) -> bool {
-        let has_both = |key: Key| self.one_has(&[key], &sides(contract));
+        let has_both = |key: Key| self.any_operates_all(&[key], &sides(contract));
         self.parties
             .proposals
             .get(&contract.terms.id)
@@ -225,7 +230,7 @@ impl<'a> View<'a> {
                     upstreams: &all.upstreams | &one.upstreams,
                     from: all.from.min(one.from),
                     until: all.until.max(one.until),
-                    joins: all.joins && one.joins,
+                    only_first_rules: all.only_first_rules && one.only_first_rules,
                     ..all
                 })
         };
@@ -237,7 +242,7 @@ impl<'a> View<'a> {
         &self,
         [mut rising, mut falling]: [BTreeSet<String>; 2],
         since: u64,
-        own: impl Fn(&[&String]) -> bool,
+        is_own: impl Fn(&[&String]) -> bool,
     ) -> BTreeSet<String> {
         let links = self.links(since);
         loop {
@@ -249,10 +254,10 @@ impl<'a> View<'a> {
                 .filter(|contract| contract.is_valid_since(since));
             let linked = valid
                 .map(sides)
-                .filter(|pair| pair.iter().any(|side| reached.contains(*side)) && own(pair));
+                .filter(|pair| pair.iter().any(|side| reached.contains(*side)) && is_own(pair));
             for asset in linked
                 .flatten()
-                .chain(reached.iter().filter(|asset| own(&[*asset])))
+                .chain(reached.iter().filter(|asset| is_own(&[*asset])))
             {
                 rising.insert(asset.clone());
                 falling.insert(asset.clone());
@@ -267,47 +272,50 @@ impl<'a> View<'a> {
         }
     }
 
+    /// Whether the change counts as ordinary business, and so doesn't touch the contract `old`.
     fn is_ordinary(&self, change: &Change<'_>, old: &Contract) -> bool {
         let is_shared = |contract: &Contract| contract.terms.delivery == "shared";
         let Some(new) = change.trade.filter(|new| new.terms.delivery != "firm") else {
             let is_party = sides(old)
                 .iter()
-                .any(|side| self.one_has(&change.authors, &[*side]));
-            return change.joins
+                .any(|side| self.any_operates_all(&change.authors, &[*side]));
+            return change.only_first_rules
                 && is_shared(old)
                 && change.upstreams.iter().eq([&old.terms.asset])
                 && !is_party;
         };
         let of_owner =
             |other: &Contract| is_shared(new) && is_shared(other) && other.terms.asset == new.terms.asset;
-        let place = |own: &Contract| {
+        let pool_key = |contract: &Contract| {
             (
-                own.sells(),
-                own.terms.share.is_some(),
-                priorities(own, change.from),
+                contract.sells(),
+                contract.terms.share.is_some(),
+                priorities(contract, change.from),
             )
         };
         let pool = self.oracle.contracts.values().filter(|other| {
             of_owner(other)
-                && place(other) == place(new)
+                && pool_key(other) == pool_key(new)
                 && (other.age == new.age || other.is_valid_since(change.from))
         });
         let fits = pool.filter_map(|other| other.terms.share).sum::<u64>() <= 1_000_000;
         old.age == new.age
             || priorities(new, change.from).0 > priorities(old, change.from).1
-            || (fits && of_owner(old) && (place(old) == place(new) || old.sells() != new.sells()))
+            || (fits && of_owner(old) && (pool_key(old) == pool_key(new) || old.sells() != new.sells()))
     }
 
     fn touches(&self, change: &Change<'_>, since: u64) -> Vec<&'a Contract> {
         let start = [&change.assets | &change.upstreams, change.assets.clone()];
-        let reach = self.reach(start, since, |assets| self.one_has(&change.authors, assets));
-        let brings_firm = change.joins
-            && self.oracle.contracts.values().any(|own| {
-                own.terms.delivery == "firm"
-                    && own.is_valid_since(since)
-                    && sides(own)
+        let reach = self.reach(start, since, |assets| {
+            self.any_operates_all(&change.authors, assets)
+        });
+        let brings_firm = change.only_first_rules
+            && self.oracle.contracts.values().any(|contract| {
+                contract.terms.delivery == "firm"
+                    && contract.is_valid_since(since)
+                    && sides(contract)
                         .iter()
-                        .any(|side| reach.contains(*side) && self.one_has(&change.authors, &[*side]))
+                        .any(|side| reach.contains(*side) && self.any_operates_all(&change.authors, &[*side]))
             });
         let near = self
             .oracle
@@ -318,7 +326,7 @@ impl<'a> View<'a> {
             .collect()
     }
 
-    /// Whether the key's signature says that the meters of these rules have moved.
+    /// Whether the key's signature attests that the meters in these rules have moved.
     pub(super) fn attests(&self, key: &Key, action: &Action) -> bool {
         let meters = |item: &Action| match item {
             Action::UpsertAsset { rule: None, .. } => true,
@@ -351,7 +359,7 @@ impl<'a> View<'a> {
                     .filter(|last| from <= change.until.min(*last));
                 for side in sides(old)
                     .into_iter()
-                    .filter(|side| last.is_some() && !self.one_has(&keys, &[*side]))
+                    .filter(|side| last.is_some() && !self.any_operates_all(&keys, &[*side]))
                 {
                     if change.dated {
                         touched.by_dated.insert(side.clone());
@@ -384,7 +392,7 @@ impl<'a> View<'a> {
                 lapsing.extend(self.reordered(contracts, change.from));
             }
         }
-        lapsing.retain(|old| !self.one_has(&[*author], &sides(old)));
+        lapsing.retain(|old| !self.any_operates_all(&[*author], &sides(old)));
         lapsing.iter().map(|old| old.terms.id.clone()).collect()
     }
 }

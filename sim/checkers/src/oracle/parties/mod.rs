@@ -1,8 +1,8 @@
-//! Several parties (docs/reference/rules.md, section 8).
+//! Authorization and consent among several parties (docs/reference/rules.md, section 8).
 //!
-//! `state` holds keys, grants, proposals and pending actions. `roles` says what a key may ask for, `consent` who else has to sign, and
-//! `decision` combines both. `past` checks by allocation that the rules on consent are sufficient.
-//! `future`, `new_contracts`, `allowances` and `records` are what rules 3 add.
+//! `state` holds keys, grants, proposals and pending actions. `roles` decides which actions a key may sign, `consent` who else must
+//! sign, and `decision` combines both. `past` compares allocations to check that the consent rules are sufficient. `future`,
+//! `new_contracts`, `allowances` and `records` implement the additions of rules 3.
 
 mod allowances;
 mod consent;

@@ -1,4 +1,4 @@
-//! What rules 3 add to a new contract: bounds on its id and size, and the last priority.
+//! The additions of rules 3 for new contracts: bounds on id and size, and the `last` priority.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use crate::oracle::grant::Scope;
 use crate::oracle::model::{Contract, LIMIT, Refused, Rules, Terms};
 
 /// The seller and the buyer.
-fn flow(contract: &Contract) -> [&String; 2] {
+fn seller_and_buyer(contract: &Contract) -> [&String; 2] {
     let [owner, partner] = sides(contract);
     if contract.sells() {
         [owner, partner]
@@ -21,27 +21,27 @@ fn flow(contract: &Contract) -> [&String; 2] {
     }
 }
 
-fn energy(terms: &Terms) -> i128 {
+fn size(terms: &Terms) -> i128 {
     let caps = [terms.load_max, terms.energy_total].into_iter().flatten();
     caps.fold(terms.energy, i64::min).clamp(0, 1 << 41).into()
 }
 
 fn value(terms: &Terms) -> i128 {
-    round_div(energy(terms) * i128::from(terms.price), 1000).abs()
+    round_div(size(terms) * i128::from(terms.price), 1000).abs()
 }
 
 impl View<'_> {
-    /// Checks an action whose changes of contracts have their dates.
+    /// Checks "Bounds on contracts". The action's contract changes must already have their `valid_from`.
     pub(super) fn check_bounds(&self, author: &Key, action: &Action) -> Result<(), Refused> {
         if self.oracle.in_force <= Rules::Two {
             return Ok(());
         }
         let mut new = Vec::new();
-        for (place, item) in action.items().iter().enumerate() {
+        for (position, item) in action.items().iter().enumerate() {
             match item {
                 Action::AddContract { terms, .. } | Action::Propose { terms, .. } => {
                     match (self.is_foreign(author, terms), action) {
-                        (true, Action::Batch { .. }) => return Err(format!("foreign_id in item {place}")),
+                        (true, Action::Batch { .. }) => return Err(format!("foreign_id in item {position}")),
                         (true, _) => return Err("foreign_id".into()),
                         (false, _) => new.push(terms),
                     }
@@ -72,25 +72,27 @@ impl View<'_> {
         }
     }
 
+    /// Whether confirming `sale` is refused with `undisclosed_supply`.
     fn hides_supply(&self, author: &Key, sale: &Contract) -> bool {
-        let (since, [seller, buyer]) = (sale.terms.valid_from.unwrap_or(0), flow(sale));
+        let (since, [seller, buyer]) = (sale.terms.valid_from.unwrap_or(0), seller_and_buyer(sale));
         let start = BTreeSet::from([seller.clone()]);
         let reach = self.reach([start.clone(), start], since, |assets| {
-            self.one_has(&[*author], assets)
+            self.any_operates_all(&[*author], assets)
         });
-        let supplies = |own: &Contract| {
-            let [from, to] = flow(own);
-            own.terms.delivery == "firm"
-                && own.is_valid_since(since)
+        let supplies = |contract: &Contract| {
+            let [from, to] = seller_and_buyer(contract);
+            contract.terms.delivery == "firm"
+                && contract.is_valid_since(since)
                 && from != seller
                 && reach.contains(to)
-                && self.one_has(&[*author], &[from, to])
+                && self.any_operates_all(&[*author], &[from, to])
         };
         sale.terms.delivery != "firm"
             && !self.parties.operates(author, buyer)
             && self.oracle.contracts.values().any(supplies)
     }
 
+    /// Whether the contract's id is refused with `foreign_id`.
     fn is_foreign(&self, author: &Key, terms: &Terms) -> bool {
         self.parties.grants.iter().any(|grant| match &grant.scope {
             Scope::Prefix(prefix) if grant.role == "operator" && terms.id.starts_with(prefix) => {
@@ -137,23 +139,23 @@ impl View<'_> {
             sum(new) > 0 && sum(new) + sum(&old) > bound
         };
         new.iter().any(|terms| value(terms) > 1 << 52)
-            || exceeds("firm", 1, energy, 1 << 40)
+            || exceeds("firm", 1, size, 1 << 40)
             || exceeds("firm", 1, value, 1 << 52)
-            || exceeds("as_available", 2, energy, 1 << 50)
+            || exceeds("as_available", 2, size, 1 << 50)
     }
 
-    /// Replaces each priority of 2^63 − 1 with the last one.
-    pub(super) fn ranked(&self, mut action: Action) -> Action {
-        let (mut start, mut asked) = (BTreeSet::new(), Vec::new());
+    /// Replaces each priority of 2^63 − 1 (`last` in the API) with one more than the worst among the connected contracts.
+    pub(super) fn resolve_last_priority(&self, mut action: Action) -> Action {
+        let (mut start, mut requested) = (BTreeSet::new(), Vec::new());
         for item in action.items_mut() {
             if let Action::AddContract { terms, priority, .. } | Action::Propose { terms, priority, .. } =
                 item
             {
                 start.extend([terms.asset.clone(), terms.partner.clone()]);
-                asked.push(priority);
+                requested.push(priority);
             }
         }
-        if self.oracle.in_force > Rules::Two && asked.iter().any(|priority| **priority == i64::MAX) {
+        if self.oracle.in_force > Rules::Two && requested.iter().any(|priority| **priority == i64::MAX) {
             let next = current_epoch(self.oracle) + 1;
             let connected = self.reach([start.clone(), start], next, |_| true);
             let live = self
@@ -163,7 +165,7 @@ impl View<'_> {
                 .filter(|old| old.status(next) != "cancelled");
             let near = live.filter(|old| sides(old).iter().any(|side| connected.contains(*side)));
             let mut worst = near.map(|old| priorities(old, next).1).fold(0, i64::max);
-            for priority in asked {
+            for priority in requested {
                 if *priority == i64::MAX {
                     *priority = worst + i64::from(i128::from(worst) < LIMIT);
                 }

@@ -1,7 +1,7 @@
-//! Checks that nobody changes another party's past alone.
+//! Checks that no party changes another party's past deliveries without consent.
 //!
-//! The specification decides who must consent by following links. This allocates the epochs that have begun before and after an action,
-//! and so finds what those links miss, even if the ledger and the oracle agree.
+//! The specification determines who must consent by following links. This module instead compares the allocations of past and current
+//! epochs before and after an action. It therefore finds effects that the links miss, even if the ledger and the oracle agree.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,7 +20,7 @@ fn deliveries(view: &View<'_>, epoch: u64) -> BTreeMap<String, i128> {
 }
 
 impl Past {
-    /// Before an action is executed.
+    /// Records the deliveries before an action is executed.
     pub(in crate::oracle) fn before(view: &View<'_>, allowed: &Allowed) -> Past {
         let current = current_epoch(view.oracle);
         let is_protected = |epoch: &u64| match &allowed.action {
@@ -55,7 +55,7 @@ impl Past {
         Past(epochs.map(|epoch| (epoch, deliveries(view, epoch))).collect())
     }
 
-    /// Afterwards: the contracts whose deliveries changed, each with a side that has not consented, if there is one.
+    /// Returns the contracts whose deliveries the executed action changed, each with a side that has not consented, if there is one.
     pub(in crate::oracle) fn changed(
         &self,
         view: &View<'_>,
@@ -67,7 +67,7 @@ impl Past {
             let contracts = before.keys().chain(after.keys());
             changed.extend(contracts.filter(|id| before.get(*id) != after.get(*id)).cloned());
         }
-        let by_admins = view.parties.admins_lacking(&allowed.signers) == 0;
+        let by_admins = view.parties.admins_missing(&allowed.signers) == 0;
         let unsigned = |id: &String| {
             // The other side has signed the proposal.
             let confirmed = matches!(&allowed.action, Action::Confirm { contract, .. } if contract == id);

@@ -23,7 +23,7 @@ impl Records {
             if self.runs(asset).iter().any(|run| *valid_from <= run.last))
     }
 
-    /// Adds a record. `is_confirmed` tells whether a quorum signed it, if it is a run.
+    /// Adds a record. For a run, `is_confirmed` is whether a quorum signed it.
     pub(in crate::oracle) fn add(
         &mut self,
         index: u64,
@@ -41,7 +41,7 @@ impl Records {
             _ => None,
         });
         let documents: Vec<_> = documents.collect();
-        let (fits, follows) = match new {
+        let (in_range, is_next) = match new {
             Record::Document {
                 name, version, bytes, ..
             } => {
@@ -71,12 +71,12 @@ impl Records {
                 )
             }
         };
-        for (holds, code) in [
-            (fits, "out_of_range"),
-            (follows, "record_conflict"),
+        for (passed, code) in [
+            (in_range, "out_of_range"),
+            (is_next, "record_conflict"),
             (is_confirmed, "run_unconfirmed"),
         ] {
-            holds.then_some(()).ok_or(code)?;
+            passed.then_some(()).ok_or(code)?;
         }
         self.0.push((asset.to_owned(), index, new.clone()));
         Ok(())

@@ -1,4 +1,4 @@
-//! What a key's own roles allow.
+//! Decides which actions a key's own roles allow.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use crate::oracle::entry::Action;
 use crate::oracle::grant::{AccessChange, Scope};
 use crate::oracle::model::{Contract, Oracle, ROOT, Refused, Terms};
 
-/// All that authorization depends on.
+/// The state that authorization depends on.
 pub(in crate::oracle) struct View<'a> {
     pub(in crate::oracle) parties: &'a Parties,
     pub(in crate::oracle) oracle: &'a Oracle,
@@ -31,19 +31,19 @@ pub(super) fn is_for_admins(action: &Action) -> bool {
 
 impl View<'_> {
     /// Whether an envelope of this key with this action may reach the log.
-    pub(in crate::oracle) fn knows(&self, key: &Key, action: &Action) -> bool {
-        let for_this = match action {
+    pub(in crate::oracle) fn admits(&self, key: &Key, action: &Action) -> bool {
+        let allowed_for_action = match action {
             Action::Approve { asset, .. } => self.audits(key, asset),
             Action::KnowRules { node, .. } => self.nodes.get(node) == Some(key),
             Action::Endorse { .. } => self.is_node(key),
             Action::SealEpoch { under: None, .. } => self.is_node(key) && self.parties.policy.is_some(),
             _ => false,
         };
-        (for_this || self.parties.has_rights(key)) && !self.parties.revoked.contains(key)
+        (allowed_for_action || self.parties.has_rights(key)) && !self.parties.revoked.contains(key)
     }
 
-    /// The refusal of a key that isn't known. Only its holder learns which role it lacks.
-    pub(in crate::oracle) fn refuse_stranger(
+    /// The refusal for an unknown key. The missing role is revealed only if the signature is valid.
+    pub(in crate::oracle) fn refuse_unknown_key(
         &self,
         key: &Key,
         action: &Action,
@@ -52,7 +52,7 @@ impl View<'_> {
         match self.may(key, action) {
             _ if self.parties.revoked.contains(key) => "signer_revoked".into(),
             _ if self.parties.joint && !is_signed() => "bad_signature".into(),
-            Err(lacking) if self.parties.joint => lacking,
+            Err(refusal) if self.parties.joint => refusal,
             _ => "unknown_signer".into(),
         }
     }
@@ -60,7 +60,7 @@ impl View<'_> {
     /// Whether a key's roles allow an action.
     pub(super) fn may(&self, key: &Key, action: &Action) -> Result<(), Refused> {
         let on = |role: &str, asset: &str| self.role(key, role, Scope::Asset(asset.to_owned()));
-        let seals = |asset: &str, epoch: u64| on("operator", asset).and(self.has_ended(epoch));
+        let may_seal = |asset: &str, epoch: u64| on("operator", asset).and(self.has_ended(epoch));
         let sides =
             |terms: &Terms| [&terms.asset, &terms.partner].map(|side| self.parties.operates(key, side));
         let both = |terms: &Terms| match sides(terms) {
@@ -68,9 +68,9 @@ impl View<'_> {
             _ => Err("needs_both_sides".to_owned()),
         };
         match action {
-            Action::Batch { items } => items.iter().enumerate().try_for_each(|(place, item)| {
+            Action::Batch { items } => items.iter().enumerate().try_for_each(|(position, item)| {
                 self.may(key, item)
-                    .map_err(|code| format!("{code} in item {place}"))
+                    .map_err(|code| format!("{code} in item {position}"))
             }),
             Action::UpsertAsset { asset, rule, .. } => {
                 on("operator", asset)?;
@@ -88,7 +88,7 @@ impl View<'_> {
             Action::ChangeContract { contract, .. } | Action::Confirm { contract, .. } => {
                 let terms = &self.contract(contract)?.terms;
                 if sides(terms) == [false; 2] {
-                    // It names no side, which is not the signer's business.
+                    // The refusal names no side, because the signer may not learn the contract's parties.
                     return Err("missing_role".into());
                 }
                 match (action, self.parties.proposals.get(contract)) {
@@ -104,8 +104,8 @@ impl View<'_> {
             Action::Settle { settlements: values } | Action::SetTotals { totals: values } => {
                 values.iter().try_for_each(|value| {
                     on("metering", &value.meter)?;
-                    let sealed = value.autoseal.and_then(|back| value.epoch.checked_sub(back));
-                    sealed.map_or(Ok(()), |epoch| seals(&value.meter, epoch))
+                    let sealed = value.autoseal.and_then(|offset| value.epoch.checked_sub(offset));
+                    sealed.map_or(Ok(()), |epoch| may_seal(&value.meter, epoch))
                 })
             }
             Action::AddRoster { meters, .. } => meters.iter().try_for_each(|meter| on("metering", meter)),
@@ -116,12 +116,14 @@ impl View<'_> {
             Action::UpdateReading { meter, .. }
             | Action::SetDirection { meter, .. }
             | Action::Exchange { meter, .. } => on("metering", meter),
-            Action::Allow(all) => all.iter().try_for_each(|own| on("metering", &own.meter)),
-            Action::Seal { asset, epoch } | Action::Correct { asset, epoch } => seals(asset, *epoch),
+            Action::Allow(all) => all
+                .iter()
+                .try_for_each(|allowance| on("metering", &allowance.meter)),
+            Action::Seal { asset, epoch } | Action::Correct { asset, epoch } => may_seal(asset, *epoch),
             Action::SealEpoch { epoch, under } => match under.as_deref() {
                 None if self.is_node(key) => self.is_due(*epoch),
                 None | Some(ROOT) => self.role(key, "operator", Scope::All).and(self.has_ended(*epoch)),
-                Some(asset) => seals(asset, *epoch),
+                Some(asset) => may_seal(asset, *epoch),
             },
             Action::Approve { asset, .. } if self.audits(key, asset) => Ok(()),
             Action::Approve { .. } => Err("not_auditor".into()),
@@ -143,7 +145,7 @@ impl View<'_> {
         }
     }
 
-    /// The meters for which an action books values, each with the epoch from which it does.
+    /// The meters for which an action books values, each with the first epoch that it affects.
     pub(super) fn values(&self, action: &Action) -> Vec<(String, u64)> {
         match action {
             Action::Settle { settlements: values } | Action::SetTotals { totals: values } => values
@@ -153,8 +155,8 @@ impl View<'_> {
             Action::SettleRoster {
                 roster, epoch, rows, ..
             } => {
-                let meter = |place: u32| self.oracle.rosters.get(roster)?.get(place as usize);
-                let meters = rows.iter().filter_map(|(place, ..)| meter(*place));
+                let meter = |position: u32| self.oracle.rosters.get(roster)?.get(position as usize);
+                let meters = rows.iter().filter_map(|(position, ..)| meter(*position));
                 meters.map(|meter| (meter.clone(), *epoch)).collect()
             }
             Action::UpdateReading { meter, .. } => {
@@ -174,7 +176,7 @@ impl View<'_> {
     }
 
     pub(super) fn is_node(&self, key: &Key) -> bool {
-        self.nodes.values().any(|own| own == key)
+        self.nodes.values().any(|node_key| node_key == key)
     }
 
     fn audits(&self, key: &Key, asset: &str) -> bool {

@@ -11,10 +11,10 @@ use crate::oracle::model::{Oracle, Refused, Rules, Terms};
 
 const HOUR_MS: u64 = 3_600_000;
 const DAY_MS: u64 = 24 * HOUR_MS;
-/// Epochs and notice periods are below this.
+/// The exclusive upper bound of epochs and notice periods.
 pub(super) const EPOCHS: u64 = 1 << 40;
 
-/// Who has which rights.
+/// The keys' rights, and the proposals, pending actions, allowances and records.
 #[derive(Clone, Debug, Default)]
 pub struct Parties {
     /// Whether the cluster was founded jointly.
@@ -36,7 +36,7 @@ pub struct Parties {
     pub(in crate::oracle) records: Records,
 }
 
-/// What a proposal adds to its contract.
+/// The state of a proposal, beyond that of its contract.
 #[derive(Clone, Debug)]
 pub(super) struct Proposal {
     pub(super) notice: u64,
@@ -91,8 +91,8 @@ fn subjects(action: &Action) -> BTreeSet<(&'static str, String)> {
     action.items().iter().flat_map(of_item).collect()
 }
 
-fn require(holds: bool, otherwise: &str) -> Result<(), Refused> {
-    holds.then_some(()).ok_or_else(|| otherwise.to_owned())
+fn require(condition: bool, code: &str) -> Result<(), Refused> {
+    condition.then_some(()).ok_or_else(|| code.to_owned())
 }
 
 impl Parties {
@@ -139,8 +139,8 @@ impl Parties {
         self.gateways.contains(key) || (!self.joint && self.admins.contains(key))
     }
 
-    /// How many admins besides these signers an admin action needs.
-    pub(super) fn admins_lacking(&self, signers: &BTreeSet<Key>) -> usize {
+    /// How many more admins must sign an admin action that has these signers.
+    pub(super) fn admins_missing(&self, signers: &BTreeSet<Key>) -> usize {
         let signed = signers.iter().filter(|key| self.admins.contains(*key)).count();
         let enough = |count: usize| count > 0 && (!self.joint || 2 * count > self.admins.len());
         (0..).find(|more| enough(signed + more)).unwrap_or_default()
@@ -152,7 +152,7 @@ impl Parties {
         epoch.saturating_add(window) < current
     }
 
-    /// Who has signed the pending action with this digest.
+    /// The signers of the pending action with this digest.
     pub(super) fn signers(&self, action: &Hash, now: u64) -> BTreeSet<Key> {
         let open = self.pending.get(action).filter(|pending| pending.is_open(now));
         open.map(|pending| pending.signers.clone()).unwrap_or_default()
@@ -183,8 +183,8 @@ impl Parties {
         Ok(())
     }
 
-    /// An action was executed, so its signatures are used up.
-    pub(in crate::oracle) fn forget(&mut self, action: &Hash) {
+    /// Removes an executed action from the pending ones, which uses up its signatures.
+    pub(in crate::oracle) fn remove_pending(&mut self, action: &Hash) {
         self.pending.remove(action);
     }
 
@@ -196,7 +196,7 @@ impl Parties {
     }
 
     /// The pending action with this digest.
-    pub(in crate::oracle) fn waiting(&self, action: &Hash, now: u64) -> Option<&Action> {
+    pub(in crate::oracle) fn pending_action(&self, action: &Hash, now: u64) -> Option<&Action> {
         let open = self.pending.get(action).filter(|pending| pending.is_open(now));
         open.map(|pending| &pending.action)
     }
@@ -207,15 +207,21 @@ impl Parties {
             .any(|pending| pending.deferred && pending.is_open(now) && pending.action == *action)
     }
 
-    /// Marks a pending action as deferred. It can be brought forward before this time.
+    /// Marks a pending action as deferred. It can be brought forward until the time `before`, exclusive.
     pub(in crate::oracle) fn defer(&mut self, action: &Hash, before: u64) {
         if let Some(pending) = self.pending.get_mut(action) {
             (pending.deferred, pending.expires) = (true, pending.expires.min(before - 1));
         }
     }
 
-    /// What an executed action does to proposals, allowances and deferred actions. `adopted`: it put rules 3 in force.
-    pub(in crate::oracle) fn follow(&mut self, action: &Action, lapsing: &[String], adopted: bool, now: u64) {
+    /// Updates proposals, allowances and deferred actions after an action was executed. `adopted` is true if it put rules 3 in force.
+    pub(in crate::oracle) fn after_execution(
+        &mut self,
+        action: &Action,
+        lapsing: &[String],
+        adopted: bool,
+        now: u64,
+    ) {
         let mut proposals = std::mem::take(&mut self.proposals);
         for (id, proposal) in &mut proposals {
             if lapsing.contains(id)
@@ -237,7 +243,7 @@ impl Parties {
         }
     }
 
-    /// Whether a key's grants keep it from becoming a successor or a node's key.
+    /// Whether a key's grants prevent it from replacing another key or becoming a node's key.
     pub(in crate::oracle) fn is_taken(&self, key: &Key, rules: Rules) -> bool {
         let counts = |role: &str| rules <= Rules::Two || !["member", "reader"].contains(&role);
         self.grants
@@ -245,16 +251,16 @@ impl Parties {
             .any(|grant| grant.key == *key && counts(&grant.role))
     }
 
-    /// Executes a change. `of_nodes` has every key that a node ever had.
+    /// Executes a change. `node_keys` contains every key that a node ever had.
     pub(in crate::oracle) fn change(
         &mut self,
         change: &AccessChange,
         signer: &Key,
-        of_nodes: &BTreeSet<Key>,
+        node_keys: &BTreeSet<Key>,
         rules: Rules,
         now: u64,
     ) -> Result<(), Refused> {
-        let is_free = |key: &Key| !self.revoked.contains(key) && !of_nodes.contains(key);
+        let is_free = |key: &Key| !self.revoked.contains(key) && !node_keys.contains(key);
         match change {
             AccessChange::Grant(grant) => {
                 require(is_free(&grant.key), "key_taken")?;
@@ -330,11 +336,11 @@ impl Parties {
             valid_from: terms.valid_from.or(Some(current_epoch(oracle) + 1)),
             ..terms.clone()
         };
-        let mut tried = oracle.clone();
-        let valid_from = tried.add_contract(stored, "proposed", priority)?;
+        let mut draft = oracle.clone();
+        let valid_from = draft.add_contract(stored, "proposed", priority)?;
         require(notice < EPOCHS, "out_of_range")?;
         require(oracle.known(offered_to), "unknown_asset")?;
-        *oracle = tried;
+        *oracle = draft;
         let proposal = Proposal {
             notice,
             offered_to: offered_to.clone(),
