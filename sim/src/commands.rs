@@ -135,10 +135,16 @@ pub struct ScenarioArgs {
     pub community: community::Options,
 }
 
-/// Runs a case and writes the HTML report if requested.
-fn run_case(case: &Case, awaited: &[&str], output: &OutputArgs, html: Option<&Path>) -> io::Result<Report> {
+/// Runs a case and writes the HTML report if requested. After a violation, the run continues for a while so that one of
+/// `expected_checkers` can fire.
+fn run_case(
+    case: &Case,
+    expected_checkers: &[&str],
+    output: &OutputArgs,
+    html: Option<&Path>,
+) -> io::Result<Report> {
     can_write(html)?;
-    let report = output.run(case.seed, || scenario::run(case, awaited))?;
+    let report = output.run(case.seed, || scenario::run(case, expected_checkers))?;
     if let Some(path) = html {
         std::fs::write(path, html::page(case, &report)).map_err(|e| named(path, &e))?;
     }
@@ -154,7 +160,7 @@ fn print(report: &Report, json: bool) -> bool {
     report.ok
 }
 
-/// Plants a bug, and says who should notice.
+/// Enables the named planted bug, if any, and returns the checkers that should detect it.
 fn plant(name: Option<&String>) -> io::Result<&'static [&'static str]> {
     let planted = name.map(|name| mutants::plant(name)).transpose();
     let planted = planted.map_err(io::Error::other)?;
@@ -175,9 +181,9 @@ pub fn run(args: &RunArgs) -> io::Result<bool> {
         }
         case.steps = plan.steps;
     }
-    let awaited = plant(args.plant.as_ref())?;
+    let expected_checkers = plant(args.plant.as_ref())?;
     let output = &args.seed.output;
-    let report = run_case(&case, awaited, output, args.html.as_deref())?;
+    let report = run_case(&case, expected_checkers, output, args.html.as_deref())?;
     Ok(print(&report, output.json))
 }
 
@@ -240,26 +246,26 @@ pub fn explore(args: &ExploreArgs) -> io::Result<bool> {
     Ok(found.ok)
 }
 
-/// `sim shrink`: fails if it does what it is for, as the result still fails.
+/// `sim shrink`. Returns `false` after a successful shrink, because the minimized case still fails.
 pub fn shrink(args: &ShrinkArgs) -> io::Result<bool> {
     if args.file.as_deref().is_some_and(community::is_scenario) {
         let what =
             "a scenario with a [community] can't be shrunk; narrow its `hours` and remove faults instead";
         return Err(io::Error::other(what));
     }
-    let Some((small, out)) = args.run()? else {
+    let Some((minimized, out)) = args.run()? else {
         outln!("all checks passed: nothing to shrink");
         return Ok(true);
     };
-    let report = OutputArgs::default().run(small.seed, || small.run())?;
-    outln!("{}", text_report::render(&small, &report));
+    let report = OutputArgs::default().run(minimized.seed, || minimized.run())?;
+    outln!("{}", text_report::render(&minimized, &report));
     outln!(
         "\nwritten to {}; run it again with `{} replay {}`",
         out.display(),
         program::name(),
         program::quoted(&out.display().to_string())
     );
-    Ok(report.ok && small.unmet(&report).is_empty())
+    Ok(report.ok && minimized.unmet(&report).is_empty())
 }
 
 /// `sim replay`.
@@ -274,8 +280,8 @@ pub fn replay(args: &ReplayArgs) -> io::Result<bool> {
         return community::execute(&args.file, &args.community, &output);
     }
     let case = load(&args.file, &args.community)?;
-    let awaited = plant(args.plant.as_ref())?;
-    let report = run_case(&case, awaited, &args.output, args.html.as_deref())?;
+    let expected_checkers = plant(args.plant.as_ref())?;
+    let report = run_case(&case, expected_checkers, &args.output, args.html.as_deref())?;
     let unmet = case.unmet(&report);
     let ok = report.ok && unmet.is_empty();
     if args.output.json {
@@ -289,7 +295,7 @@ pub fn replay(args: &ReplayArgs) -> io::Result<bool> {
     Ok(ok)
 }
 
-/// `sim scenario`: every file must be understood before the first is run.
+/// `sim scenario`. All files are validated before the first one runs.
 pub fn scenario(args: &ScenarioArgs) -> io::Result<bool> {
     if let [file] = &args.files[..] {
         let output = community::Output {
@@ -299,7 +305,7 @@ pub fn scenario(args: &ScenarioArgs) -> io::Result<bool> {
         };
         return match community::is_scenario(file) {
             true => community::execute(file, &args.community, &output),
-            false => one_scenario(file, &load(file, &args.community)?, args),
+            false => run_scenario(file, &load(file, &args.community)?, args),
         };
     }
     if args.community != community::Options::default() {
@@ -319,7 +325,7 @@ pub fn scenario(args: &ScenarioArgs) -> io::Result<bool> {
     }
     let mut failed = Vec::new();
     for file in &args.files {
-        // A process each, so that every one runs as it does alone.
+        // Each scenario gets its own process, so that it runs exactly as it would alone.
         let mut child = Command::new(std::env::current_exe()?);
         child
             .arg("scenario")
@@ -342,7 +348,7 @@ pub fn scenario(args: &ScenarioArgs) -> io::Result<bool> {
     Ok(failed.is_empty())
 }
 
-fn one_scenario(file: &Path, case: &Case, args: &ScenarioArgs) -> io::Result<bool> {
+fn run_scenario(file: &Path, case: &Case, args: &ScenarioArgs) -> io::Result<bool> {
     let report = run_case(case, &[], &OutputArgs::with_json(args.json), args.html.as_deref())?;
     let verdicts = case.judge(&report);
     let ok = verdicts.iter().all(|(_, met)| met.is_ok());

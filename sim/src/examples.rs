@@ -39,7 +39,7 @@ fn files(name: &str) -> Option<Vec<(String, String)>> {
     Some(files)
 }
 
-fn listed(examples: &[(&str, &str)]) -> String {
+fn format_list(examples: &[(&str, &str)]) -> String {
     let line = |(name, text): &(&str, &str)| {
         let table: toml::Table = text.parse().unwrap_or_default();
         let title = table.get("title").and_then(toml::Value::as_str);
@@ -48,14 +48,14 @@ fn listed(examples: &[(&str, &str)]) -> String {
     examples.iter().map(line).collect()
 }
 
-/// Writes an example. It changes no existing file.
+/// Writes an example's files. Fails instead of overwriting a file with different content.
 pub fn write(name: &str) -> io::Result<bool> {
     let Some(files) = files(name) else {
         let problem = match name {
             "" => "--example needs a name".to_owned(),
             _ => format!("unknown example {name:?}"),
         };
-        let (communities, scenarios) = (listed(COMMUNITIES), listed(SCENARIOS));
+        let (communities, scenarios) = (format_list(COMMUNITIES), format_list(SCENARIOS));
         return Err(io::Error::other(format!(
             "{problem}.\nA community of twenty houses under faults:{communities}\nThe built-in workload under faults:{scenarios}"
         )));
@@ -92,7 +92,10 @@ mod tests {
     fn every_example_is_valid() {
         assert!(SCENARIOS.len() > 30 && find(COMMUNITIES, "outage").is_some());
         for (name, text) in SCENARIOS {
-            assert!(find(COMMUNITIES, name).is_none(), "{name} is there twice");
+            assert!(
+                find(COMMUNITIES, name).is_none(),
+                "{name} is both a scenario and a community"
+            );
             crate::case::parse(name, text).unwrap();
         }
         let folder = tempfile::tempdir().unwrap();

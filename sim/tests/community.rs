@@ -6,7 +6,7 @@ use std::process::Command;
 use serde_json::Value;
 use study::{MemberBill, Replay, Study};
 
-/// The first two have solar panels.
+/// A community of four houses, of which the first two have solar panels.
 const COMMUNITY: &str = r#"
 name = "Four <houses>"
 time_zone = "Europe/Berlin"
@@ -44,7 +44,8 @@ quarter_hour = "2s"
 members = { House_12 = 2 }
 "#;
 
-/// Node 1 can't report the quarter-hour from 12:00 before its seal, which is due at 12:30, nor bid for those from 12:30.
+/// Isolates node 1. Its member can't report the quarter-hour from 12:00 before the seal, which is due at 12:30, and can't bid for the
+/// quarter-hours from 12:30.
 const PARTITION: &str = "[[fault]]\nat = \"12:10 to 12:55\"\ndo = \"partition\"\nnodes = [1]\n";
 /// 9 June 2016, 12:00 in Berlin.
 const NOON: u64 = 1_465_466_400 / 900;
@@ -72,7 +73,7 @@ impl Folder {
         std::fs::read_to_string(self.path(name)).expect(name)
     }
 
-    /// Runs a program in this folder, and returns all that it prints.
+    /// Runs a program in this folder, asserts its exit code, and returns its standard output and standard error.
     #[track_caller]
     fn call(&self, program: &Path, args: &str, code: i32) -> String {
         let mut command = Command::new(program);
@@ -146,7 +147,7 @@ fn a_partition_distorts_the_first_bills_and_corrections_restore_them() {
             .contains(&format!("\n'=Roof,1,{late},"))
     );
 
-    // The first seals are those of a study in which the late member's meters stood still.
+    // The first seals equal those of a study in which the late member's meters recorded zero.
     let mut rows: Vec<Vec<&str>> = study::EXAMPLE[1]
         .1
         .lines()
@@ -170,15 +171,18 @@ fn a_partition_distorts_the_first_bills_and_corrections_restore_them() {
 }
 
 #[test]
-fn bids_that_miss_the_gate_change_the_bills_for_good() {
+fn bids_that_miss_the_gate_change_the_bills_permanently() {
     let scenario = SCENARIO.replace("as agreed", "auction");
-    let calm = Folder::with(&scenario).members("--json");
-    assert_eq!(column(&calm, "missed_bids"), json([0; 4]));
-    assert_eq!(column(&calm, "first_seal"), column(&calm, "fault_free"));
+    let fault_free = Folder::with(&scenario).members("--json");
+    assert_eq!(column(&fault_free, "missed_bids"), json([0; 4]));
+    assert_eq!(
+        column(&fault_free, "first_seal"),
+        column(&fault_free, "fault_free")
+    );
 
     let members = Folder::with(&format!("{scenario}{PARTITION}")).members("--json");
     assert_eq!(column(&members, "missed_bids"), json([2, 0, 0, 0]));
-    // With one seller less the price rises, which the largest buyer pays although its own node was fine.
+    // With one seller fewer the price rises, and the largest buyer pays it although its own node had no fault.
     let bill = |stage: &str| members[2][stage]["amount"].as_i64().unwrap();
     assert!(bill("corrected") > bill("fault_free"), "{}", members[2]);
 }
@@ -209,19 +213,19 @@ fn a_sweep_shows_that_waiting_avoids_corrections_and_delays_certificates() {
         .skip(1)
         .map(|row| row.split(',').map(number).collect())
         .collect();
-    let [hasty, patient] = &rows[..] else {
+    let [no_grace, long_grace] = &rows[..] else {
         panic!("{table}")
     };
     assert_eq!(
-        (&hasty[..3], &patient[..3]),
+        (&no_grace[..3], &long_grace[..3]),
         (&[3., 0., 4.][..], &[3., 60., 4.][..])
     );
     assert!(
-        hasty[3] >= 2. && hasty[5] > 0. && hasty[7] < patient[7],
+        no_grace[3] >= 2. && no_grace[5] > 0. && no_grace[7] < long_grace[7],
         "{table}"
     );
     assert!(
-        patient[3] == 0. && patient[5] == 0. && patient[7] >= 3_600.,
+        long_grace[3] == 0. && long_grace[5] == 0. && long_grace[7] >= 3_600.,
         "{table}"
     );
     assert!(folder.read("noon-sweep/sweep.svg").contains(">3 nodes<"));
@@ -236,9 +240,9 @@ fn a_sweep_shows_that_waiting_avoids_corrections_and_delays_certificates() {
 }
 
 #[test]
-fn mistakes_are_reported_with_the_line_and_the_remedy() {
+fn errors_are_reported_with_the_line_and_the_remedy() {
     let folder = Folder::with("");
-    for (right, wrong, line, says) in [
+    for (valid, invalid, line, message) in [
         (
             "community.toml",
             "none.toml",
@@ -303,12 +307,12 @@ fn mistakes_are_reported_with_the_line_and_the_remedy() {
     ] {
         folder.write(
             "noon.toml",
-            &format!("{SCENARIO}{PARTITION}").replace(right, wrong),
+            &format!("{SCENARIO}{PARTITION}").replace(valid, invalid),
         );
         let error = folder.sim("scenario noon.toml", 2);
         assert!(
-            error.contains(&format!("noon.toml:{line}: ")) && error.contains(says),
-            "{wrong}: {error}"
+            error.contains(&format!("noon.toml:{line}: ")) && error.contains(message),
+            "{invalid}: {error}"
         );
     }
     assert!(!folder.path("noon-results").exists());
@@ -317,7 +321,8 @@ fn mistakes_are_reported_with_the_line_and_the_remedy() {
 #[test]
 fn an_installed_program_writes_examples_and_knows_its_name() {
     let folder = Folder::with("");
-    // Not a link, which would lead into the checkout; and not by this process, whose other threads' children would keep it open.
+    // The program is a copy because a link would resolve into the checkout. `cp` makes the copy because, if this process wrote it,
+    // children spawned by other threads could inherit the open file and keep it from being executed.
     let program = folder.path("gridseal-sim");
     assert!(
         Command::new("cp")

@@ -11,7 +11,7 @@ use sim::support::child;
 /// The simulator that was built with the tests.
 const SIM: &str = env!("CARGO_BIN_EXE_sim");
 
-/// What a simulator says the trace of this seed is.
+/// Runs a seed with the simulator binary `sim` and returns the digest of its trace.
 fn trace(sim: &str, command: &str, seed: u64) -> String {
     let seed = seed.to_string();
     let args = command
@@ -24,8 +24,8 @@ fn trace(sim: &str, command: &str, seed: u64) -> String {
 
 #[test]
 #[ignore = "slow: run by `.ci/release sim`"]
-fn one_seed_is_one_run_in_one_process() {
-    let _alone = crate::SIMULATING.lock();
+fn a_seed_gives_the_same_trace_twice_in_one_process() {
+    let _guard = crate::SIMULATING.lock();
     let output = OutputArgs::default();
     for seed in [1, 2] {
         let case = Case::of_seed(seed, 5, 12_000);
@@ -44,13 +44,13 @@ fn one_seed_is_one_run_in_one_process() {
 }
 
 #[test]
-fn one_seed_is_one_run_in_two_processes_and_two_seeds_are_two() {
+fn a_seed_gives_the_same_trace_in_two_processes_and_other_seeds_differ() {
     compare([SIM, SIM], 2, 1);
 }
 
 #[test]
 #[ignore = "needs the simulator that `.ci/release sim` builds"]
-fn the_optimised_simulator_runs_as_this_one_and_repeats_many_seeds() {
+fn the_optimised_simulator_matches_this_build_and_repeats_many_seeds() {
     let optimised = &*std::env::var("GRIDSEAL_SIM").expect("GRIDSEAL_SIM names the optimised simulator");
     compare([SIM, optimised], 1, 1);
     compare([optimised, optimised], 24, 12);
@@ -63,11 +63,12 @@ fn planted_bugs_change_no_trace_while_disabled() {
     compare([SIM, with_bugs], 1, 2);
 }
 
-/// Has both run so many seeds of replicas alone, and so many of the product with one party and with three.
+/// Asserts that both simulators give the same trace for each seed, and that no two seeds share a trace. It runs `replicas` seeds with
+/// Raft only, and `product` seeds with the whole product, once with one party and once with three.
 fn compare(sims: [&str; 2], replicas: u64, product: u64) {
     let seeds = (0..replicas).map(|seed| ("raft", seed));
     let seeds = seeds.chain((0..product).map(|seed| ("run", seed)));
-    // Keys of TLS sessions don't come from the seed.
+    // TLS session keys don't come from the seed, so this checks that they don't affect the trace.
     let seeds = seeds.chain((0..product).map(|seed| ("run --parties", seed)));
     let traces = child::each(seeds, 2, |(command, seed)| {
         let [first, second] = sims.map(|sim| trace(sim, command, seed));
@@ -78,6 +79,6 @@ fn compare(sims: [&str; 2], replicas: u64, product: u64) {
     assert_eq!(
         traces.len() as u64,
         replicas + 2 * product,
-        "two seeds are one run"
+        "two seeds gave the same trace"
     );
 }

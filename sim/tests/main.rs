@@ -6,6 +6,6 @@ mod determinism;
 mod promises;
 mod scenarios;
 
-/// Held by whoever simulates in this process. Two runs of a seed are equal only if they begin with equal remainders of tokio's task ids,
-/// which another run at the same time would shift (see `sim::env::world`).
+/// A test holds this lock while it runs a simulation in this process. Two runs of a seed are only equal if tokio's task ids start at the
+/// same remainder, and a concurrent run would shift those ids (see `sim::env::world`).
 static SIMULATING: parking_lot::Mutex<()> = parking_lot::Mutex::new(());

@@ -6,17 +6,17 @@ use sim::faults::Plan;
 use sim::harness::raft_only;
 use sim::harness::run::OutputArgs;
 
-fn replicas(seed: u64, duration_ms: u64, lying_disks: bool) -> Report {
+fn run_raft_only(seed: u64, duration_ms: u64, lying_disks: bool) -> Report {
     let case = Case {
         lying_disks,
         ..Case::of_seed(seed, 5, duration_ms)
     };
-    let _alone = crate::SIMULATING.lock();
+    let _guard = crate::SIMULATING.lock();
     let run = OutputArgs::default().run(seed, || raft_only::run(&case));
     run.expect("a run")
 }
 
-/// The product through a blackout of all machines.
+/// Runs the whole product while all machines lose power at once.
 fn blackout(seed: u64, lying_disks: bool) -> Report {
     let case = Case {
         seed,
@@ -27,12 +27,12 @@ fn blackout(seed: u64, lying_disks: bool) -> Report {
         steps: Plan::blackout(3, 5_000, 8_000).steps,
         ..Case::default()
     };
-    let _alone = crate::SIMULATING.lock();
+    let _guard = crate::SIMULATING.lock();
     let run = OutputArgs::default().run(seed, || case.run());
     run.expect("a run")
 }
 
-fn noticed_by(report: &Report) -> Vec<&'static str> {
+fn fired_checkers(report: &Report) -> Vec<&'static str> {
     report
         .violations
         .iter()
@@ -42,9 +42,9 @@ fn noticed_by(report: &Report) -> Vec<&'static str> {
 
 #[test]
 #[ignore = "slow: run by `.ci/release sim`"]
-fn replicas_keep_their_promises() {
+fn raft_only_runs_pass_all_checks() {
     for seed in 1..=4 {
-        let report = replicas(seed, 20_000, false);
+        let report = run_raft_only(seed, 20_000, false);
         assert!(report.ok, "{}", report.to_text());
         assert!(report.counts["acknowledged"] > 500, "{:?}", report.counts);
     }
@@ -52,23 +52,23 @@ fn replicas_keep_their_promises() {
 
 #[test]
 #[ignore = "slow: run by `.ci/release sim`"]
-fn replicas_on_lying_disks_are_noticed() {
+fn raft_only_runs_detect_lying_disks() {
     for seed in 1..=4 {
-        let report = replicas(seed, 15_000, true);
-        let by = noticed_by(&report);
+        let report = run_raft_only(seed, 15_000, true);
+        let checkers = fired_checkers(&report);
         assert!(
-            by.contains(&"durability") || by.contains(&"agreement"),
-            "seed {seed}: {by:?}"
+            checkers.contains(&"durability") || checkers.contains(&"agreement"),
+            "seed {seed}: {checkers:?}"
         );
     }
 }
 
 #[test]
 #[ignore = "slow: run by `.ci/release sim`"]
-fn the_product_survives_a_blackout_and_lying_disks_are_noticed() {
+fn the_product_survives_a_blackout_and_lying_disks_are_detected() {
     let honest = blackout(1, false);
     assert!(honest.ok, "{}", honest.to_text());
     assert!(honest.counts["done"] > 100, "{:?}", honest.counts);
-    let lied = blackout(1, true);
-    assert!(!lied.ok, "no checker detected the skipped syncs");
+    let lying = blackout(1, true);
+    assert!(!lying.ok, "no checker detected the skipped syncs");
 }

@@ -21,7 +21,7 @@ fn dir() -> tempfile::TempDir {
 }
 
 #[test]
-fn a_mistake_in_a_file_is_said_with_its_line() {
+fn an_error_in_a_file_is_reported_with_its_line() {
     let dir = dir();
     let file = dir.path().join("mine.toml");
     std::fs::write(
@@ -31,35 +31,35 @@ fn a_mistake_in_a_file_is_said_with_its_line() {
     .expect("a file");
     let out = sim(&["scenario", &file.display().to_string()]);
     assert_eq!(out.status.code(), Some(2));
-    let said = text(&out.stderr);
+    let stderr = text(&out.stderr);
     assert!(
-        said.contains("mine.toml:3: `do` is `kil`; expected one of partition"),
-        "{said}"
+        stderr.contains("mine.toml:3: `do` is `kil`; expected one of partition"),
+        "{stderr}"
     );
 }
 
 #[test]
 #[ignore = "slow: run by `.ci/release sim`"]
-fn a_failing_run_is_shrunk_replayed_and_drawn() {
+fn a_failing_run_is_shrunk_replayed_and_rendered() {
     let dir = dir();
     let path = |name: &str| dir.path().join(name).display().to_string();
-    let (small, html) = (path("small.toml"), path("small.html"));
-    let all_lie = path("lie.toml");
-    // All nodes lose power, and no disk has what it said it synced. The cut between two of them has no part in it.
+    let (minimized, html) = (path("small.toml"), path("small.html"));
+    let original = path("lie.toml");
+    // All nodes lose power, and every disk loses data that it claimed to have synced. The cut between two nodes is irrelevant.
     std::fs::write(
-        &all_lie,
+        &original,
         "title = \"lies\"\nseed = 3\nnodes = 3\nclients = 2\nduration = \"4s\"\nlying_disks = true\n\
          [[fault]]\nat = \"1500ms\"\ndo = \"cut\"\nnode = 1\nother = 2\nfor = \"200ms\"\n\
          [[fault]]\nat = \"3s\"\ndo = \"power-cut\"\nnodes = [1, 2, 3]\nfor = \"100ms\"\n",
     )
     .expect("a file");
-    let out = sim(&["shrink", &all_lie, "--out", &small, "--tries", "12"]);
-    let told = text(&out.stdout) + &text(&out.stderr);
-    assert_eq!(out.status.code(), Some(1), "{told}");
+    let out = sim(&["shrink", &original, "--out", &minimized, "--tries", "12"]);
+    let printed = text(&out.stdout) + &text(&out.stderr);
+    assert_eq!(out.status.code(), Some(1), "{printed}");
     for part in ["Timeline", "\nNodes\n", "Violations", "loses power"] {
-        assert!(told.contains(part), "`{part}` in {told}");
+        assert!(printed.contains(part), "`{part}` in {printed}");
     }
-    let case = sim::case::load(Path::new(&small)).expect("what was written reads back");
+    let case = sim::case::load(Path::new(&minimized)).expect("the minimized case is valid");
     assert!(
         case.steps.iter().all(|(_, fault)| fault.name() != "cut"),
         "{:?}",
@@ -68,31 +68,31 @@ fn a_failing_run_is_shrunk_replayed_and_drawn() {
 
     let replays: Vec<Value> = (0..2)
         .map(|_| {
-            let out = sim(&["replay", &small, "--json", "--html", &html]);
+            let out = sim(&["replay", &minimized, "--json", "--html", &html]);
             assert_eq!(out.status.code(), Some(1));
             serde_json::from_slice(&out.stdout).expect("one JSON object")
         })
         .collect();
     assert_eq!(replays[0]["trace"], replays[1]["trace"]);
     assert_eq!(
-        sim(&["scenario", &small]).status.code(),
+        sim(&["scenario", &minimized]).status.code(),
         Some(0),
-        "it is expected to break what it breaks"
+        "the minimized case expects its violation"
     );
 
     let page = std::fs::read_to_string(&html).expect("the report");
     for part in ["a check failed", "<svg", ">n1</text>", "is down", "Violations"] {
         assert!(page.contains(part), "`{part}` in the report");
     }
-    let outside = page.replace("http://www.w3.org/2000/svg", "");
+    let without_namespace = page.replace("http://www.w3.org/2000/svg", "");
     assert!(
-        !outside.contains("http") && !outside.contains("<script"),
-        "it needs nothing but itself"
+        !without_namespace.contains("http") && !without_namespace.contains("<script"),
+        "the page is self-contained"
     );
 }
 
 #[test]
-fn what_is_not_as_expected_is_said_by_whatever_runs_it() {
+fn replay_reports_an_unmet_expectation_and_a_passing_case_is_not_shrunk() {
     let dir = dir();
     let path = |name: &str| dir.path().join(name).display().to_string();
     let (file, html) = (path("mine.toml"), path("mine.html"));
@@ -100,28 +100,29 @@ fn what_is_not_as_expected_is_said_by_whatever_runs_it() {
         "title = \"mine\"\nnodes = 1\nclients = 1\nduration = \"1s\"\nexpect = [\"alarm on node 1\"]\n";
     std::fs::write(&file, case).expect("a file");
     let out = sim(&["replay", &file, "--html", &html]);
-    let told = text(&out.stdout);
-    assert_eq!(out.status.code(), Some(1), "{told}");
+    let printed = text(&out.stdout);
+    assert_eq!(out.status.code(), Some(1), "{printed}");
     assert!(
-        told.contains("✗ alarm on node 1: the node raised no alarm"),
-        "{told}"
+        printed.contains("✗ alarm on node 1: the node raised no alarm"),
+        "{printed}"
     );
     let page = std::fs::read_to_string(&html).expect("the report");
     assert!(page.contains("all checks passed, but an expectation is not met"));
 
     // Without a failure there is nothing to shrink, and no file is left behind.
     std::fs::write(&file, case.replace("alarm on node 1", "every promise holds")).expect("a file");
-    let small = path("small.toml");
-    let out = sim(&["shrink", &file, "--out", &small]);
+    let minimized = path("small.toml");
+    let out = sim(&["shrink", &file, "--out", &minimized]);
     assert_eq!(out.status.code(), Some(0), "{}", text(&out.stderr));
-    assert!(!Path::new(&small).exists());
+    assert!(!Path::new(&minimized).exists());
 }
 
 #[test]
 #[ignore = "slow: run by `.ci/release sim`"]
 fn shrinking_keeps_a_failed_expectation_and_its_cause() {
     let dir = dir();
-    let [file, small] = ["mine.toml", "small.toml"].map(|name| dir.path().join(name).display().to_string());
+    let [file, minimized] =
+        ["mine.toml", "small.toml"].map(|name| dir.path().join(name).display().to_string());
     let failing = "node 1 acknowledges writes between 1s and 2s";
     let case = format!(
         "title = 'mine'\nnodes = 1\nclients = 1\nduration = '2s'\nexpect = ['every node shows the same', '{failing}']\n\
@@ -129,9 +130,9 @@ fn shrinking_keeps_a_failed_expectation_and_its_cause() {
          [[fault]]\nat = '900ms'\ndo = 'kill'\nnode = 1\n"
     );
     std::fs::write(&file, case).expect("a file");
-    let out = sim(&["shrink", &file, "--out", &small, "--tries", "8"]);
+    let out = sim(&["shrink", &file, "--out", &minimized, "--tries", "8"]);
     assert_eq!(out.status.code(), Some(1), "{}", text(&out.stderr));
-    let case = sim::case::load(Path::new(&small)).expect("it reads back");
+    let case = sim::case::load(Path::new(&minimized)).expect("the minimized case is valid");
     assert_eq!(
         Vec::from_iter(case.expect.iter().map(ToString::to_string)),
         [failing]
@@ -140,9 +141,9 @@ fn shrinking_keeps_a_failed_expectation_and_its_cause() {
         Vec::from_iter(case.steps.iter().map(|(_, fault)| fault.name())),
         ["kill"]
     );
-    assert_eq!(sim(&["scenario", &small]).status.code(), Some(1));
+    assert_eq!(sim(&["scenario", &minimized]).status.code(), Some(1));
 
-    let stopped = sim(&["shrink", &file, "--out", &small, "--tries", "0"]);
+    let stopped = sim(&["shrink", &file, "--out", &minimized, "--tries", "0"]);
     assert!(text(&stopped.stderr).contains("stopped by --budget-s or --tries"));
 }
 
@@ -174,7 +175,7 @@ fn the_seed_option_replaces_the_seed_of_a_scenario() {
 }
 
 #[test]
-fn replicas_alone_take_no_option_that_needs_the_ledger() {
+fn raft_only_runs_reject_options_that_need_the_ledger() {
     for option in [
         &["--joiner"][..],
         &["--plant", "lease-read"],
@@ -188,7 +189,7 @@ fn replicas_alone_take_no_option_that_needs_the_ledger() {
 
 #[test]
 #[ignore = "slow: run by `.ci/release sim`"]
-fn exploring_says_what_was_seen() {
+fn explore_reports_failures_and_coverage() {
     let out = sim(&[
         "explore",
         "--seeds",
@@ -201,16 +202,18 @@ fn exploring_says_what_was_seen() {
         "5",
         "--json",
     ]);
-    let found: Value = serde_json::from_slice(&out.stdout).expect("one JSON object");
-    assert_eq!(found["seeds"], 2, "{found}");
-    let failed = found["failed"].as_array().expect("a list");
+    let result: Value = serde_json::from_slice(&out.stdout).expect("one JSON object");
+    assert_eq!(result["seeds"], 2, "{result}");
+    let failed = result["failed"].as_array().expect("a list");
     assert_eq!(
-        (out.status.success(), found["ok"] == true),
+        (out.status.success(), result["ok"] == true),
         (failed.is_empty(), failed.is_empty()),
-        "{found}"
+        "{result}"
     );
     assert!(
-        found["faults"].as_object().is_some_and(|faults| faults.len() > 3),
-        "{found}"
+        result["faults"]
+            .as_object()
+            .is_some_and(|faults| faults.len() > 3),
+        "{result}"
     );
 }

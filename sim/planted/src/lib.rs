@@ -14,17 +14,17 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
 static PLANTED: OnceLock<String> = OnceLock::new();
-static ASKED: Mutex<BTreeMap<&'static str, u64>> = Mutex::new(BTreeMap::new());
+static REACHED: Mutex<BTreeMap<&'static str, u64>> = Mutex::new(BTreeMap::new());
 static TURNS: AtomicU64 = AtomicU64::new(0);
 
-/// Plants a bug in this process. `false` if one was planted before, or this build has none.
+/// Enables a bug in this process. Returns `false` if a bug is already enabled, or if this build has no planted bugs.
 pub fn plant(name: &str) -> bool {
     cfg!(feature = "applied") && PLANTED.set(name.to_owned()).is_ok()
 }
 
-/// Whether this bug is planted here; the wrong code asks, and it is counted.
+/// Whether the named bug is enabled. The patched code calls this, and each call is counted for [`reached`].
 pub fn is(name: &'static str) -> bool {
-    *ASKED
+    *REACHED
         .lock()
         .unwrap_or_else(PoisonError::into_inner)
         .entry(name)
@@ -32,14 +32,14 @@ pub fn is(name: &'static str) -> bool {
     PLANTED.get().is_some_and(|planted| planted == name)
 }
 
-/// How often the code of each bug was reached, planted or not. A run that never reaches a bug's code is the same
-/// with the bug as without.
+/// Returns how often the code of each bug was reached, whether or not it was enabled. A run that never reaches a bug's code is the same
+/// with and without the bug.
 pub fn reached() -> BTreeMap<&'static str, u64> {
-    ASKED.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    REACHED.lock().unwrap_or_else(PoisonError::into_inner).clone()
 }
 
-/// A number that is another one each time, in an order that repeats: for bugs that do it a little differently
-/// on each node, as a hash map does that draws its keys at random.
+/// Returns a different number on each call, in a reproducible sequence. It serves bugs that must behave slightly differently on each
+/// node, as a randomly keyed hash map would.
 pub fn turn() -> u64 {
     TURNS.fetch_add(1, Ordering::Relaxed)
 }

@@ -15,10 +15,10 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
 
-/// Sources with all bugs in them: what each file becomes, by its path from the root.
+/// Applies all patches in memory, and returns the new text of each patched file by its path relative to `root`.
 ///
 /// # Errors
-/// What can't be read, and each change that does not fit, with what to do about it.
+/// A patch can't be read, or some hunks don't apply. The error lists each such hunk and explains how to fix it.
 pub fn apply(root: &Path) -> Result<BTreeMap<String, String>, String> {
     let mut bugs = BTreeMap::new();
     let dir = root.join("sim/planted/bugs");
@@ -42,25 +42,25 @@ fn apply_to(
     read: impl Fn(&str) -> String,
 ) -> Result<BTreeMap<String, String>, String> {
     let mut sources: BTreeMap<&str, Source> = BTreeMap::new();
-    let mut wrong = String::new();
+    let mut errors = String::new();
     for (bug, diff) in bugs {
-        for change in diff.trim_start_matches("--- ").split("\n--- ") {
-            let (file, lines) = change.split_once('\n').unwrap_or((change, ""));
+        for hunk in diff.trim_start_matches("--- ").split("\n--- ") {
+            let (file, lines) = hunk.split_once('\n').unwrap_or((hunk, ""));
             let source = sources.entry(file).or_insert_with(|| Source::new(&read(file)));
-            if let Err(why) = source.change(bug, lines) {
+            if let Err(why) = source.apply_hunk(bug, lines) {
                 let _ = writeln!(
-                    wrong,
+                    errors,
                     "\nsim/planted/bugs/{bug}.diff does not fit {file}: {why}\n{lines}"
                 );
             }
         }
     }
-    match wrong.is_empty() {
+    match errors.is_empty() {
         true => Ok(sources
             .into_iter()
             .map(|(file, source)| (file.to_owned(), source.text()))
             .collect()),
-        false => Err(format!("{wrong}\n{HELP}")),
+        false => Err(format!("{errors}\n{HELP}")),
     }
 }
 
@@ -68,12 +68,12 @@ const HELP: &str = "A planted bug's patch no longer matches the source. Copy the
 replaces with `-`, and context with a space. Prefix the buggy lines with `+`, guarded by `planted::is(\"NAME\")`. If the bug is no longer \
 possible, delete the file and its entries in sim/src/mutants.";
 
-/// A file's lines, and what bugs do to them.
+/// A source file's lines, with the changes that patches make to them.
 struct Source {
     lines: Vec<Line>,
 }
 
-/// A line, with what is added before it.
+/// A source line, with the lines that are added before it and the name of the bug that removes it, if any.
 #[derive(Default)]
 struct Line {
     text: String,
@@ -92,30 +92,30 @@ impl Source {
         }
     }
 
-    fn change(&mut self, bug: &str, change: &str) -> Result<(), String> {
-        let old: Vec<&str> = change
+    fn apply_hunk(&mut self, bug: &str, hunk: &str) -> Result<(), String> {
+        let old: Vec<&str> = hunk
             .lines()
             .filter(|line| !line.starts_with('+'))
             .map(|line| line.get(1..).unwrap_or_default().trim())
             .collect();
-        let places: Vec<usize> = (0..self.lines.len())
+        let positions: Vec<usize> = (0..self.lines.len())
             .filter(|at| {
-                let here = self.lines[*at..].iter().map(|line| line.text.trim());
-                !old.is_empty() && here.take(old.len()).eq(old.iter().copied())
+                let following = self.lines[*at..].iter().map(|line| line.text.trim());
+                !old.is_empty() && following.take(old.len()).eq(old.iter().copied())
             })
             .collect();
-        let mut at = match places[..] {
+        let mut at = match positions[..] {
             [at] => at,
             [] if self.lines.len() == 1 => return Err("there is no such file".to_owned()),
             [] => return Err("these lines are not in the file".to_owned()),
             _ => {
                 return Err(format!(
                     "these lines match {} times; add a line of context",
-                    places.len()
+                    positions.len()
                 ));
             }
         };
-        for line in change.lines() {
+        for line in hunk.lines() {
             match line.strip_prefix('+') {
                 Some(added) => self.lines[at].added.push(added.to_owned()),
                 None => {
@@ -154,37 +154,37 @@ mod tests {
             .map(|(name, diff)| ((*name).to_owned(), format!("--- a.rs\n{diff}")));
         Ok(apply_to(&bugs.collect(), |_| SOURCE.to_owned())?
             .remove("a.rs")
-            .expect("it is changed"))
+            .expect("the file is patched"))
     }
 
     #[test]
-    fn lines_go_and_come_where_the_others_stand() {
-        let two = [
+    fn hunks_are_located_by_their_context() {
+        let patches = [
             ("b", " fn two() {\n-go();\n+    stop();\n"),
             ("a", "+// first\n fn one() {\n"),
             ("c", " fn two() {\n+    wait();\n"),
         ];
         let expected = "// first\nfn one() {\n    go();\n}\nfn two() {\n    wait();\n    stop();\n}\n";
-        assert_eq!(applied(&two).as_deref(), Ok(expected));
+        assert_eq!(applied(&patches).as_deref(), Ok(expected));
     }
 
     #[test]
-    fn what_does_not_fit_is_told_by_name() {
-        let error = |bugs: &[(&str, &str)]| applied(bugs).expect_err("it does not fit");
-        let gone = error(&[("old", "-    halt();\n"), ("good", " fn one() {\n+    stop();\n")]);
+    fn errors_name_the_patch_that_does_not_apply() {
+        let error = |bugs: &[(&str, &str)]| applied(bugs).expect_err("a patch does not apply");
+        let missing = error(&[("old", "-    halt();\n"), ("good", " fn one() {\n+    stop();\n")]);
         assert!(
-            gone.contains("old.diff does not fit a.rs: these lines are not in the file"),
-            "{gone}"
+            missing.contains("old.diff does not fit a.rs: these lines are not in the file"),
+            "{missing}"
         );
-        assert!(!gone.contains("good.diff"), "{gone}");
+        assert!(!missing.contains("good.diff"), "{missing}");
         assert!(error(&[("vague", "-    go();\n")]).contains("match 2 times"));
-        let both = error(&[
+        let conflict = error(&[
             ("x", "-fn one() {\n+fn x() {\n"),
             ("y", "-fn one() {\n+fn y() {\n"),
         ]);
         assert!(
-            both.contains("y.diff does not fit a.rs: x replaces the same line"),
-            "{both}"
+            conflict.contains("y.diff does not fit a.rs: x replaces the same line"),
+            "{conflict}"
         );
         assert!(error(&[("empty", "")]).contains("empty.diff"));
     }

@@ -6,7 +6,7 @@ use std::path::Path;
 #[ignore = "run by `.ci/release planted`"]
 fn planted_patches_apply_to_the_sources() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    if let Err(misfits) = planted::patch::apply(&root) {
-        panic!("{misfits}");
+    if let Err(errors) = planted::patch::apply(&root) {
+        panic!("{errors}");
     }
 }

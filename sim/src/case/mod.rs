@@ -18,43 +18,43 @@ use crate::faults::{Fault, Plan};
 use crate::support::rng::{PerMillion, Rng};
 use crate::workload::Mix;
 
-/// One run, and what is expected of it.
+/// The input of one run, and the expectations for it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Case {
-    /// What it shows, in a few words.
+    /// A short description of what the case tests.
     pub title: String,
-    /// What one should know about it.
+    /// A longer explanation for the reader.
     pub about: String,
-    /// Decides everything that the rest leaves open.
+    /// The seed, which determines everything that the other fields leave open.
     pub seed: u64,
-    /// How many nodes.
+    /// The number of founding nodes.
     pub nodes: u64,
-    /// How many clients work at once.
+    /// The number of concurrent clients.
     pub clients: u64,
-    /// Virtual milliseconds until the clients end their work and all faults are over.
+    /// Virtual milliseconds until the workload and all faults end.
     pub duration_ms: u64,
-    /// Whether links and clocks are as the seed draws them; else perfect.
+    /// Whether the seed chooses link quality and clock skew. Otherwise links and clocks are perfect.
     pub rough: bool,
-    /// Whether the seed draws faults as well.
+    /// Whether faults generated from the seed are added to `steps`.
     pub drawn: bool,
-    /// Every disk says that it synced, and did not.
+    /// Whether every disk acknowledges syncs without performing them.
     pub lying_disks: bool,
     /// Whether three parties found the cluster jointly. Its clients sign, and `mix` doesn't apply.
     pub parties: bool,
-    /// Nodes that are wrong, each in what, and from which log index on.
+    /// The Byzantine nodes, each with its misbehaviour and the log index at which that starts.
     pub corrupt: BTreeMap<u64, ByzantineConfig>,
-    /// How often clients do what.
+    /// The relative frequency of each kind of client operation.
     pub mix: Mix,
-    /// Operations that are left out, by their key.
+    /// The keys of the client operations to skip.
     pub mute: BTreeSet<String>,
-    /// What goes wrong, and when in virtual milliseconds; in order of time.
+    /// The faults, each with its time in virtual milliseconds, in chronological order.
     pub steps: Vec<(u64, Fault)>,
-    /// What it is expected to show, beside that every promise holds.
+    /// The expectations, in addition to the implicit one that all guarantees hold.
     pub expect: Vec<Expect>,
 }
 
 impl Default for Case {
-    /// Half a virtual minute in which nothing goes wrong.
+    /// Returns a case of 30 virtual seconds without faults.
     fn default() -> Self {
         Case {
             title: String::new(),
@@ -77,7 +77,7 @@ impl Default for Case {
 }
 
 impl Case {
-    /// How many founders a seed draws where nobody says it: five, or in two of five seeds three to seven.
+    /// Returns the default number of founding nodes for a seed: five in 60 % of seeds, otherwise three, four, six or seven.
     pub fn founders(seed: u64) -> u64 {
         let rng = &mut Rng::fork(seed, "founders");
         match rng.chance(PerMillion::percent(60)) {
@@ -86,7 +86,8 @@ impl Case {
         }
     }
 
-    /// How many of `nodes` may be Byzantine: `b` in docs/reference/rules.md, section 7, and one of three, where two are a quorum.
+    /// Returns how many of `nodes` may be Byzantine. This is `b` in docs/reference/rules.md, section 7, except that three nodes tolerate
+    /// one, because two of them are a quorum.
     pub(crate) fn tolerated_faulty(nodes: u64) -> usize {
         match nodes {
             ..3 => 0,
@@ -95,19 +96,23 @@ impl Case {
         }
     }
 
-    /// All that a seed draws for so many nodes and so long a time, written out, so that parts can be taken away.
+    /// Generates the case for a seed, with every fault listed explicitly so that shrinking can remove it.
     pub fn of_seed(seed: u64, nodes: u64, duration_ms: u64) -> Self {
         let rng = &mut Rng::fork(seed, "a wrong ledger");
         let plan = Plan::draw_with_operations(seed, nodes, duration_ms);
-        let leaves = |(_, order): &&(u64, Fault)| match order {
+        let is_removal = |(_, command): &&(u64, Fault)| match command {
             Fault::Remove(node) => *node <= nodes,
-            order => *order == Fault::RemoveLeader,
+            command => *command == Fault::RemoveLeader,
         };
-        let left = nodes.saturating_sub(plan.orders().iter().filter(leaves).count() as u64);
-        let drawn = rng.chance(PerMillion::percent(40)) && plan.at_risk().is_empty();
-        let many = if drawn { Self::tolerated_faulty(left) } else { 0 };
+        let remaining = nodes.saturating_sub(plan.orders().iter().filter(is_removal).count() as u64);
+        let has_byzantine = rng.chance(PerMillion::percent(40)) && plan.at_risk().is_empty();
+        let byzantine_count = if has_byzantine {
+            Self::tolerated_faulty(remaining)
+        } else {
+            0
+        };
         let mut corrupt = BTreeMap::new();
-        while corrupt.len() < many {
+        while corrupt.len() < byzantine_count {
             let (node, from) = (rng.within(1..=nodes), rng.within(20..=200));
             let what = *rng.pick(&[
                 Misbehaviour::Books,
@@ -130,11 +135,11 @@ impl Case {
         }
     }
 
-    /// The same for a jointly founded cluster. Without a number of nodes, the seed draws three to five.
+    /// Like [`Case::of_seed`], for a jointly founded cluster. If `nodes` is `None`, the seed chooses three to five.
     pub fn of_parties(seed: u64, nodes: Option<u64>, duration_ms: u64) -> Self {
         let nodes = nodes.unwrap_or_else(|| *Rng::fork(seed, "founders").pick(&[3, 3, 3, 4, 5]));
         let mut steps = Plan::draw_with_operations(seed, nodes, duration_ms).steps;
-        // Under TLS a node with a key that its peers don't know is cut off, which the checkers of progress don't model.
+        // Under TLS, a node whose key its peers don't know is cut off, which the liveness checkers don't model.
         steps.retain(|(_, fault)| !matches!(fault, Fault::RotateKey(_)));
         Case {
             title: format!("seed {seed} with several parties"),
@@ -149,19 +154,19 @@ impl Case {
         }
     }
 
-    /// Whether it describes lines between sites, so that its cluster runs with `network = "wan"`.
+    /// Whether the case describes links between sites, in which case its cluster runs with `network = "wan"`.
     pub(crate) fn is_wide_area(&self) -> bool {
         self.steps
             .iter()
             .any(|(_, fault)| matches!(fault, Fault::Line(..)))
     }
 
-    /// Nodes that are no founders.
+    /// Returns the nodes that join after the cluster was founded.
     pub(crate) fn joiners(&self) -> BTreeSet<u64> {
         crate::faults::joiners(&self.steps)
     }
 
-    /// All that goes wrong: its own steps, what the seed draws beside them, and what makes everything well at the end.
+    /// Returns the complete fault plan: the case's own steps, those generated from the seed, and the final steps that heal all faults.
     pub(crate) fn plan(&self) -> Plan {
         let mut plan = Plan {
             steps: self.steps.clone(),
@@ -169,7 +174,7 @@ impl Case {
         };
         if self.drawn {
             let mut drawn = Plan::draw_with_operations(self.seed, self.nodes, self.duration_ms);
-            // A second node that is lost, or can't sign, would be more than a quorum does without.
+            // The quorum may not survive a second node that is lost or can't sign.
             if !self.corrupt.is_empty() || !plan.at_risk().is_empty() {
                 drawn.steps.retain(|(_, fault)| fault.risks().is_none());
             }
@@ -179,7 +184,7 @@ impl Case {
         plan
     }
 
-    /// The expectations that are not met, each with the reason; promises, which are expected always, aside.
+    /// Returns the unmet expectations, each with its reason. The implicit expectation that all guarantees hold is left out.
     pub fn unmet(&self, report: &Report) -> Vec<String> {
         let verdicts = self.judge(report).into_iter().skip(1);
         verdicts
@@ -187,23 +192,23 @@ impl Case {
             .collect()
     }
 
-    /// What became of each expectation: itself, and why it is not met, if it isn't.
+    /// Returns the text and the verdict of each expectation. The first is the implicit one, that no unexpected violation occurred.
     pub fn judge(&self, report: &Report) -> Vec<(String, Result<(), String>)> {
-        let breaks: Vec<&str> = self.expect.iter().filter_map(Expect::broken).collect();
+        let expected_violations: Vec<&str> = self.expect.iter().filter_map(Expect::broken).collect();
         let mut verdicts = Vec::new();
         let unexpected: Vec<String> = report
             .violations
             .iter()
-            .filter(|violation| !breaks.contains(&violation.checker))
+            .filter(|violation| !expected_violations.contains(&violation.checker))
             .map(|violation| format!("{}: {}", violation.checker, violation.what))
             .collect();
-        let promises = if breaks.is_empty() {
+        let implicit = if expected_violations.is_empty() {
             "every promise holds"
         } else {
             "every other promise holds"
         };
         verdicts.push((
-            promises.to_owned(),
+            implicit.to_owned(),
             unexpected.first().map_or(Ok(()), |why| Err(why.clone())),
         ));
         verdicts.extend(
@@ -220,7 +225,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_seed_written_out_reads_back_as_itself() {
+    fn a_generated_case_round_trips_through_toml() {
         for seed in 0..50 {
             let all = [
                 Misbehaviour::Books,
@@ -228,10 +233,10 @@ mod tests {
                 Misbehaviour::Signs,
                 Misbehaviour::Withholds,
             ];
-            let wrong = (2..).zip(all.map(|what| ByzantineConfig { from: 77, what }));
+            let byzantine = (2..).zip(all.map(|what| ByzantineConfig { from: 77, what }));
             let case = Case {
                 about: "Two lines,\nand a \"quote\".".into(),
-                corrupt: wrong.take(seed as usize % 5).collect(),
+                corrupt: byzantine.take(seed as usize % 5).collect(),
                 mute: [format!("c1-{seed}")].into(),
                 expect: vec![Expect::Breaks("durability".into()), Expect::Alarm(2)],
                 ..Case::of_seed(seed, 5, 30_000)
@@ -245,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn clusters_of_three_to_seven_are_founded_and_most_are_of_five() {
+    fn clusters_have_three_to_seven_founders_and_usually_five() {
         let drawn: Vec<u64> = (0..200).map(Case::founders).collect();
         let count = |nodes| drawn.iter().filter(|drawn| **drawn == nodes).count();
         assert_eq!((3..=7).map(count).sum::<usize>(), drawn.len());

@@ -13,14 +13,14 @@ use crate::faults::duration::{DurationText, duration, read_duration};
 use crate::faults::syntax::{self, Step};
 use crate::workload::Mix;
 
-/// What is wrong with a file.
+/// An error in a case file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CaseError {
-    /// Which file.
+    /// The file's name.
     pub file: String,
-    /// Which line, from 1; 0 if it is the file as a whole.
+    /// The line number, starting at 1, or 0 if the error concerns the whole file.
     pub line: usize,
-    /// What, and what was expected.
+    /// What is wrong, and what was expected instead.
     pub what: String,
 }
 
@@ -35,7 +35,7 @@ impl fmt::Display for CaseError {
 
 impl std::error::Error for CaseError {}
 
-/// A file as written.
+/// The deserialized file, before validation.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Raw {
@@ -76,7 +76,7 @@ struct Corrupt {
     what: Misbehaviour,
 }
 
-/// Reads a file.
+/// Reads and parses a case file.
 pub fn load(path: &Path) -> Result<Case, CaseError> {
     let file = path.display().to_string();
     match std::fs::read_to_string(path) {
@@ -89,26 +89,26 @@ pub fn load(path: &Path) -> Result<Case, CaseError> {
     }
 }
 
-/// Reads the text of a file of this name.
+/// Parses a case from `text`. `file` is the name to use in errors.
 pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
-    let wrong = |at: usize, what: String| CaseError {
+    let error_at = |at: usize, what: String| CaseError {
         file: file.to_owned(),
-        line: line(text, at),
+        line: line_number(text, at),
         what,
     };
     let raw: Raw = toml::from_str(text)
-        .map_err(|e| wrong(e.span().map_or(0, |span| span.start), e.message().to_owned()))?;
-    let within = |value: Option<&Spanned<u64>>, field: &str, default: u64, most: u64| match value {
+        .map_err(|e| error_at(e.span().map_or(0, |span| span.start), e.message().to_owned()))?;
+    let in_range = |value: Option<&Spanned<u64>>, field: &str, default: u64, max: u64| match value {
         None => Ok(default),
-        Some(value) if (1..=most).contains(value.get_ref()) => Ok(*value.get_ref()),
-        Some(value) => Err(wrong(
+        Some(value) if (1..=max).contains(value.get_ref()) => Ok(*value.get_ref()),
+        Some(value) => Err(error_at(
             value.span().start,
-            format!("`{field}` is {}; expected 1 to {most}", value.get_ref()),
+            format!("`{field}` is {}; expected 1 to {max}", value.get_ref()),
         )),
     };
     let defaults = Case::default();
-    let nodes = within(raw.nodes.as_ref(), "nodes", defaults.nodes, 9)?;
-    let clients = within(raw.clients.as_ref(), "clients", defaults.clients, 64)?;
+    let nodes = in_range(raw.nodes.as_ref(), "nodes", defaults.nodes, 9)?;
+    let clients = in_range(raw.clients.as_ref(), "clients", defaults.clients, 64)?;
     let duration_ms = match &raw.duration {
         None => defaults.duration_ms,
         Some(duration) => read_duration(&duration.get_ref().0)
@@ -119,43 +119,43 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
                     "`duration` is `{}`; expected a time from `1s` to `24h`",
                     duration.get_ref().0
                 );
-                wrong(duration.span().start, what)
+                error_at(duration.span().start, what)
             })?,
     };
     let mut corrupt = BTreeMap::new();
-    for one in &raw.corrupt {
+    for entry in &raw.corrupt {
         let &Corrupt {
             node,
             from_entry: from,
             what,
-        } = one.get_ref();
+        } = entry.get_ref();
         if !(1..=nodes).contains(&node) || corrupt.insert(node, ByzantineConfig { from, what }).is_some() {
             let what = format!("`node` is {node}; expected one from 1 to {nodes}, each once");
-            return Err(wrong(one.span().start, what));
+            return Err(error_at(entry.span().start, what));
         }
     }
-    if let Some(one) = raw.corrupt.first().filter(|_| raw.parties) {
+    if let Some(entry) = raw.corrupt.first().filter(|_| raw.parties) {
         let what =
             "`corrupt` needs a gateway key, which a cluster with `parties` doesn't have; remove one of them";
-        return Err(wrong(one.span().start, what.to_owned()));
+        return Err(error_at(entry.span().start, what.to_owned()));
     }
     let joiners: BTreeSet<u64> = raw
         .faults
         .iter()
         .flat_map(|step| step.get_ref().joiners())
         .collect();
-    if let Some(key) = raw.mute.iter().find(|key| !is_key(key.get_ref())) {
+    if let Some(key) = raw.mute.iter().find(|key| !is_operation_key(key.get_ref())) {
         let what = format!(
             "invalid operation key `{}`; expected the form `c1-17`",
             key.get_ref()
         );
-        return Err(wrong(key.span().start, what));
+        return Err(error_at(key.span().start, what));
     }
     let known = |node: u64| (1..=nodes).contains(&node) || joiners.contains(&node);
     let mut timed = Vec::new();
     for step in &raw.faults {
-        let here = |what| wrong(step.span().start, what);
-        for fault in step.get_ref().read(nodes, &joiners).map_err(here)? {
+        let error_here = |what| error_at(step.span().start, what);
+        for fault in step.get_ref().read(nodes, &joiners).map_err(error_here)? {
             for (ends, at_ms) in [("begins", Some(fault.at_ms)), ("ends", fault.until_ms)] {
                 if let Some(at_ms) = at_ms.filter(|at_ms| *at_ms > duration_ms) {
                     let what = format!(
@@ -164,7 +164,7 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
                         duration(at_ms),
                         duration(duration_ms)
                     );
-                    return Err(here(what));
+                    return Err(error_here(what));
                 }
             }
             timed.push(fault);
@@ -173,17 +173,17 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
     let steps = syntax::steps(&timed);
     let mut expect = Vec::new();
     for sentence in &raw.expect {
-        let here = |what| wrong(sentence.span().start, what);
-        let read = Expect::read(sentence.get_ref(), nodes, &known).map_err(here)?;
-        if read.begins_ms() >= duration_ms {
+        let error_here = |what| error_at(sentence.span().start, what);
+        let expectation = Expect::read(sentence.get_ref(), nodes, &known).map_err(error_here)?;
+        if expectation.begins_ms() >= duration_ms {
             let what = format!(
-                "`{read}` refers to {}, after the end; expected a time before `duration`, {}",
-                duration(read.begins_ms()),
+                "`{expectation}` refers to {}, after the end; expected a time before `duration`, {}",
+                duration(expectation.begins_ms()),
                 duration(duration_ms)
             );
-            return Err(here(what));
+            return Err(error_here(what));
         }
-        expect.push(read);
+        expect.push(expectation);
     }
     Ok(Case {
         title: raw.title,
@@ -204,14 +204,14 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
     })
 }
 
-/// Whether an operation can be called so: by its client, and its number among that one's.
-fn is_key(key: &str) -> bool {
+/// Whether `key` has the form `cCLIENT-N`, where `N` numbers that client's operations.
+fn is_operation_key(key: &str) -> bool {
     let parts = key.strip_prefix('c').and_then(|rest| rest.split_once('-'));
     parts.is_some_and(|(client, n)| client.parse::<u64>().is_ok() && n.parse::<u64>().is_ok())
 }
 
-/// The line that this byte is in, from 1.
-fn line(text: &str, at: usize) -> usize {
+/// Returns the number, starting at 1, of the line that contains the byte offset `at`.
+fn line_number(text: &str, at: usize) -> usize {
     1 + text.bytes().take(at).filter(|byte| *byte == b'\n').count()
 }
 
@@ -220,8 +220,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn mistakes_name_file_line_and_what_was_expected() {
-        for (text, line, says) in [
+    fn errors_give_the_file_the_line_and_the_expected_value() {
+        for (text, line, message) in [
             ("", 1, "missing field `title`"),
             (
                 "title = \"x\"\nnode = 3",
@@ -283,12 +283,12 @@ mod tests {
                 ("my.toml", line),
                 "{text}\n{error}"
             );
-            assert!(error.to_string().contains(says), "{text}\n{error}");
+            assert!(error.to_string().contains(message), "{text}\n{error}");
         }
     }
 
     #[test]
-    fn a_file_that_says_little_means_the_defaults() {
+    fn omitted_fields_get_their_defaults() {
         let case = parse("my.toml", "title = \"calm\"").unwrap();
         assert_eq!(
             case,

@@ -11,44 +11,44 @@ use crate::faults::timeline::Timeline;
 use crate::mutants;
 use crate::support::trace;
 
-/// What a run found.
+/// The result of a run.
 #[derive(Clone, Debug, Serialize)]
 pub struct Report {
     /// The run's seed.
     pub seed: u64,
-    /// Whether every promise held.
+    /// Whether all checks passed.
     pub ok: bool,
-    /// SHA-256 over all events.
+    /// The SHA-256 digest of all trace events.
     pub trace: String,
-    /// Events in the trace.
+    /// The number of events in the trace.
     pub events: u64,
-    /// Virtual seconds that passed.
+    /// The elapsed virtual time, in seconds.
     pub virtual_s: f64,
-    /// Seconds that really passed. The one figure that differs between two runs of a seed.
+    /// The elapsed real time, in seconds. This is the only field that differs between two runs of a seed.
     pub wall_s: f64,
-    /// Promises that were broken, in the order noticed.
+    /// The violations, in the order in which they were detected.
     pub violations: Vec<Violation>,
-    /// What there was of what: work done, states reached.
+    /// Named counters of the work done and the states reached.
     pub counts: BTreeMap<&'static str, u64>,
-    /// The faults that struck: virtual milliseconds, and what.
+    /// The injected faults: the virtual time in milliseconds, and a description.
     pub story: Vec<(u64, String)>,
     /// How often each state of [`checkers::coverage::STATES`] was reached.
     pub reached: BTreeMap<&'static str, u64>,
-    /// How often each kind of fault struck.
+    /// How often each kind of fault was injected.
     pub faults: BTreeMap<&'static str, u64>,
-    /// How often the code of each planted bug was reached, planted or not; nothing in a simulator without bugs.
+    /// How often the code of each planted bug was reached, whether or not it was enabled. Empty in a build without planted bugs.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub bugs: BTreeMap<&'static str, u64>,
-    /// What is worth drawing and telling.
+    /// The events that the text and HTML reports show.
     #[serde(skip)]
     pub timeline: Timeline,
-    /// The last events before the end.
+    /// The last lines of the trace.
     #[serde(skip)]
     pub recent: Vec<String>,
 }
 
 impl Report {
-    /// A report of a world as it stands, to which checkers add what they found.
+    /// Creates a report from the current state of `world`. The caller adds the checkers' violations.
     pub fn new(seed: u64, world: &World) -> Self {
         let (segments, bytes) = world.net().work();
         let mut report = Report {
@@ -81,27 +81,27 @@ impl Report {
             ("a crash amid a change to the snapshots", "snapshot"),
             ("a crash amid a change of voters", AMID_CHANGE),
         ] {
-            let there = world.cut_short().iter().filter(|path| path.starts_with(dir));
-            report.count(state, there.count() as u64);
+            let interrupted = world.cut_short().iter().filter(|path| path.starts_with(dir));
+            report.count(state, interrupted.count() as u64);
         }
         for fault_stats in world.nodes().iter().map(|host| host.disk().fault_stats()) {
-            let beside = fault_stats
+            let outside_log = fault_stats
                 .unsynced
                 .iter()
                 .filter(|path| !path.starts_with("log"));
-            report.count("a sync beside the log failed", beside.count() as u64);
+            report.count("a sync beside the log failed", outside_log.count() as u64);
             report.count("a full disk had no room", fault_stats.full);
             report.count("a write went astray", fault_stats.astray);
         }
         report
     }
 
-    /// Adds to a figure.
+    /// Adds `n` to the counter named `what`.
     pub fn count(&mut self, what: &'static str, n: u64) {
         *self.counts.entry(what).or_default() += n;
     }
 
-    /// Completes it with what the trace says, and how long it took.
+    /// Completes the report with the trace's summary and the elapsed real time, and sets `ok`.
     pub fn finish(&mut self, summary: trace::Summary, wall_s: f64) {
         self.trace = summary.digest;
         self.events = summary.events;

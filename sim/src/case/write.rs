@@ -9,7 +9,7 @@ use crate::faults::duration::duration;
 use crate::workload::Mix;
 
 impl Case {
-    /// The file.
+    /// Returns the case as the text of a TOML file.
     pub fn to_toml(&self) -> String {
         let mut out = String::new();
         let mut line = |args: std::fmt::Arguments<'_>| {
@@ -72,7 +72,7 @@ impl Case {
     }
 }
 
-/// A basic string of TOML.
+/// Formats `text` as a TOML string.
 fn quoted(text: &str) -> String {
     toml::Value::String(text.to_owned()).to_string()
 }

@@ -16,18 +16,18 @@ enum Step {
 }
 
 impl Cleanup {
-    /// Runs this command at the end.
+    /// Registers a command to run on drop.
     pub(super) fn run(&mut self, command: &[&str]) {
         self.steps
             .push(Step::Run(command.iter().map(|&word| word.to_owned()).collect()));
     }
 
-    /// Removes this directory, with all that is in it, at the end.
+    /// Registers a directory to remove recursively on drop.
     pub(super) fn remove(&mut self, directory: PathBuf) {
         self.steps.push(Step::Remove(directory));
     }
 
-    /// Keeps all directories after all.
+    /// Cancels the removal of all registered directories. The commands still run.
     pub(super) fn keep(&mut self) {
         self.steps.retain(|step| matches!(step, Step::Run(_)));
     }
@@ -37,18 +37,18 @@ impl Drop for Cleanup {
     fn drop(&mut self) {
         for step in self.steps.drain(..).rev() {
             match step {
-                // It may have been undone already: a namespace takes its interfaces with it.
+                // Failures are ignored because the resource may already be gone: deleting a namespace also deletes its interfaces.
                 Step::Run(words) => {
                     let [program, arguments @ ..] = words.as_slice() else {
                         continue;
                     };
-                    let quiet = Command::new(program)
+                    let status = Command::new(program)
                         .args(arguments)
                         .stdin(Stdio::null())
                         .stdout(Stdio::null())
                         .stderr(Stdio::null())
                         .status();
-                    drop(quiet);
+                    drop(status);
                 }
                 Step::Remove(directory) => {
                     if let Err(e) = std::fs::remove_dir_all(&directory) {
@@ -65,14 +65,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn steps_are_taken_back_in_reverse_even_after_a_panic() {
+    fn steps_run_in_reverse_order_even_after_a_panic() {
         let dir = std::env::temp_dir().join(format!("gridseal-undo-{}", std::process::id()));
         std::fs::create_dir_all(dir.join("inner")).expect("a directory");
         let (inner, outer) = (dir.join("inner"), dir.clone());
         let result = std::panic::catch_unwind(move || {
             let mut cleanup = Cleanup::default();
             cleanup.remove(outer);
-            // Works only while the directory is still there; a file in it would be removed with it.
+            // This only succeeds if it runs before the outer directory is removed.
             cleanup.run(&["rmdir", &inner.display().to_string()]);
             panic!("a bug");
         });
@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_kept_stays_and_commands_run_all_the_same() {
+    fn kept_directories_remain_and_commands_still_run() {
         let dir = std::env::temp_dir().join(format!("gridseal-kept-{}", std::process::id()));
         std::fs::create_dir_all(dir.join("inner")).expect("a directory");
         let mut cleanup = Cleanup::default();
@@ -90,6 +90,6 @@ mod tests {
         cleanup.keep();
         drop(cleanup);
         assert!(dir.exists() && !dir.join("inner").exists());
-        std::fs::remove_dir(&dir).expect("empty");
+        std::fs::remove_dir(&dir).expect("the directory is empty");
     }
 }

@@ -11,7 +11,7 @@ use raft::{BoxStream, Listener, Network, TcpNetwork};
 use crate::env::host::ip;
 use crate::workload::http::API_PORT;
 
-/// TCP, under the addresses of the simulation.
+/// Real TCP connections, dialled by the nodes' simulated addresses.
 #[derive(Debug)]
 pub(super) struct ClientNetwork {
     real: BTreeMap<String, String>,

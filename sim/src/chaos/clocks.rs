@@ -14,25 +14,25 @@ use super::layout::Layout;
 /// The clocks of all nodes.
 #[derive(Clone, Debug)]
 pub(super) struct Clocks {
-    /// What the loader is to load before the C library.
+    /// The value of `LD_PRELOAD` that loads libfaketime.
     library: String,
     data: PathBuf,
 }
 
 impl Clocks {
-    /// Clocks that are right so far.
+    /// Finds libfaketime and checks that it works. No clock has an offset yet.
     pub(super) async fn make(layout: &Layout) -> io::Result<Self> {
-        // Where the library lies is known to the program that comes with it.
-        let shown = command::run(&["faketime", "-m", "-f", "+0", "printenv", "LD_PRELOAD"]).await?;
+        // The `faketime` program knows where its library is installed.
+        let preload = command::run(&["faketime", "-m", "-f", "+0", "printenv", "LD_PRELOAD"]).await?;
         let clocks = Clocks {
-            library: shown.trim().to_owned(),
+            library: preload.trim().to_owned(),
             data: layout.data.clone(),
         };
         clocks.self_test(&layout.gridseal)?;
         Ok(clocks)
     }
 
-    /// Checks that this very program sees the offset: it founds a cluster, whose genesis has its time.
+    /// Checks that this `gridseal` binary sees the offset, by having it found a cluster and reading the creation time in the genesis.
     fn self_test(&self, gridseal: &Path) -> io::Result<()> {
         let folder = self.data.join("clock-test");
         let file = folder.join("offset");
@@ -45,9 +45,9 @@ impl Clocks {
             .output()?;
         let genesis = identity::load_genesis(&folder.join("data"));
         fs::remove_dir_all(&folder)?;
-        let shown = (genesis.map_err(io::Error::other)?.created.get() / 1000).cast_signed();
+        let created_s = (genesis.map_err(io::Error::other)?.created.get() / 1000).cast_signed();
         let now = std::time::UNIX_EPOCH.elapsed().map_err(io::Error::other)?;
-        let ahead = shown - now.as_secs().cast_signed();
+        let ahead = created_s - now.as_secs().cast_signed();
         if (86_000..87_000).contains(&ahead) {
             return Ok(());
         }
@@ -66,7 +66,7 @@ impl Clocks {
         Ok(self.env(&file))
     }
 
-    /// The clock of a node is so many milliseconds ahead from now on.
+    /// Sets a node's clock `ahead_ms` ahead of real time.
     pub(super) fn set(&self, id: u64, ahead_ms: i64) -> io::Result<()> {
         set(&self.file(id), ahead_ms)
     }
@@ -83,14 +83,14 @@ impl Clocks {
             ("FAKETIME_NO_CACHE", "1".as_ref()),
             ("FAKETIME_DONT_FAKE_MONOTONIC", "1".as_ref()),
             ("NO_FAKE_STAT", "1".as_ref()),
-            // A killed process would leak it.
+            // A killed process would leak the shared memory.
             ("FAKETIME_DISABLE_SHM", "1".as_ref()),
         ];
         variables.map(|(name, value)| (name.into(), value.into())).into()
     }
 }
 
-/// A reader finds the old time or the new one, never half of it.
+/// Writes an offset file atomically, so that a reader sees either the old offset or the new one.
 fn set(file: &Path, ahead_ms: i64) -> io::Result<()> {
     let (sign, ms) = (if ahead_ms < 0 { '-' } else { '+' }, ahead_ms.unsigned_abs());
     let new = file.with_extension("new");
@@ -103,17 +103,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_clock_is_set_in_seconds_with_their_sign() {
+    fn an_offset_is_written_as_signed_seconds() {
         let dir = tempfile::tempdir().expect("a directory");
         let file = dir.path().join("node-1.clock");
         for (ahead_ms, written) in [(0, "+0.000"), (-300, "-0.300"), (3_600_000, "+3600.000")] {
-            set(&file, ahead_ms).expect("written");
-            assert_eq!(fs::read_to_string(&file).expect("there").trim_end(), written);
+            set(&file, ahead_ms).expect("the offset is written");
+            assert_eq!(
+                fs::read_to_string(&file).expect("the file exists").trim_end(),
+                written
+            );
         }
         assert_eq!(
-            fs::read_dir(&dir).expect("there").count(),
+            fs::read_dir(&dir).expect("the directory exists").count(),
             1,
-            "nothing else stays"
+            "no temporary file remains"
         );
     }
 }

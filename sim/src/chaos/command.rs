@@ -8,18 +8,18 @@ use std::time::Duration;
 use tokio::process::Command;
 use tokio::time::timeout;
 
-/// Tools that take longer hang.
+/// A command that takes longer than this is considered hung.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Runs a command to its end and returns what it printed.
+/// Runs a command to completion and returns its standard output.
 ///
 /// # Errors
-/// It can't be started, hangs, or fails; with what it complained of.
+/// The command can't be started, times out, or fails. In the last case the error includes its standard error.
 pub(super) async fn run<S: AsRef<OsStr>>(words: &[S]) -> io::Result<String> {
     let [program, arguments @ ..] = words else {
         return Err(io::Error::other("no command"));
     };
-    let shown = || {
+    let command_line = || {
         words
             .iter()
             .map(|word| word.as_ref().to_string_lossy())
@@ -33,22 +33,28 @@ pub(super) async fn run<S: AsRef<OsStr>>(words: &[S]) -> io::Result<String> {
         .output();
     let output = timeout(TIMEOUT, child)
         .await
-        .map_err(|_| io::Error::other(format!("{}: timed out after {} s", shown(), TIMEOUT.as_secs())))?
-        .map_err(|e| io::Error::new(e.kind(), format!("{}: {e}", shown())))?;
+        .map_err(|_| {
+            io::Error::other(format!(
+                "{}: timed out after {} s",
+                command_line(),
+                TIMEOUT.as_secs()
+            ))
+        })?
+        .map_err(|e| io::Error::new(e.kind(), format!("{}: {e}", command_line())))?;
     if output.status.success() {
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
     }
-    let complaint = String::from_utf8_lossy(&output.stderr);
+    let stderr = String::from_utf8_lossy(&output.stderr);
     Err(io::Error::other(format!(
         "{}: {}: {}",
-        shown(),
+        command_line(),
         output.status,
-        complaint.trim()
+        stderr.trim()
     )))
 }
 
-/// Whether this process is root, which some faults need.
-pub(super) fn need_root() -> io::Result<()> {
+/// Fails unless this process runs as root, which some faults need.
+pub(super) fn require_root() -> io::Result<()> {
     if rustix::process::geteuid().is_root() {
         return Ok(());
     }

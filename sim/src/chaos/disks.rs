@@ -1,8 +1,8 @@
 //! Disk faults: each node gets its own file system, which can lose power or fill up.
 //!
-//! A power cut shuts it down without write-back, and the order matters: stop the process, so that it acknowledges nothing
-//! more; shut the file system down, which drops unsynced data; then kill the process. In another order, syncs that fail in
-//! between would look like lost writes.
+//! A power cut shuts the file system down without write-back. The order matters: stop the process, so that it acknowledges nothing more;
+//! shut the file system down, which drops unsynced data; then kill the process. In another order, syncs that fail in between would look
+//! like lost writes.
 
 use std::fs::{self, File, OpenOptions};
 use std::io;
@@ -13,23 +13,23 @@ use rustix::fs::{FallocateFlags, fallocate};
 use rustix::io::Errno;
 
 use super::cleanup::Cleanup;
-use super::command::{need_root, run};
+use super::command::{require_root, run};
 use super::layout::Layout;
 
 /// Size of a node's disk. The file is sparse.
 const IMAGE_BYTES: u64 = 1 << 30;
-/// A file that takes up whatever room a full disk has left.
+/// The name of the file that takes up all free space on a full disk.
 const BALLAST: &str = "ballast";
-/// The least room that a file system gives.
+/// The smallest amount of space that the file system allocates.
 const PAGE_BYTES: u64 = 4 << 10;
-/// ext4's order to shut down, as an ioctl: `EXT4_IOC_SHUTDOWN`.
+/// The ioctl that shuts an ext4 file system down: `EXT4_IOC_SHUTDOWN`.
 const SHUTDOWN: rustix::ioctl::Opcode = 0x8004_587d;
-/// Its argument: without flushing the journal, `EXT4_GOING_FLAGS_NOLOGFLUSH`.
+/// The ioctl's argument that skips flushing the journal: `EXT4_GOING_FLAGS_NOLOGFLUSH`.
 const NO_LOG_FLUSH: u32 = 2;
 
-/// Whether it can be done here: by doing it.
-pub(super) async fn possible(layout: &Layout, cleanup: &mut Cleanup) -> io::Result<()> {
-    need_root()?;
+/// Checks that disk faults work on this machine, by mounting a small file system and shutting it down.
+pub(super) async fn check_support(layout: &Layout, cleanup: &mut Cleanup) -> io::Result<()> {
+    require_root()?;
     let (image, disk) = (layout.data.join("try.img"), layout.data.join("try"));
     make(&image, &disk, 16 << 20, cleanup).await?;
     shut_down(&disk)?;
@@ -58,10 +58,10 @@ async fn make(image: &Path, disk: &Path, bytes: u64, cleanup: &mut Cleanup) -> i
     ])
     .await?;
     mount(image, disk).await?;
-    // If something still holds it, it goes with that.
-    let shown = disk.display().to_string();
-    cleanup.run(&["umount", "--lazy", &shown]);
-    cleanup.run(&["umount", &shown]);
+    // Cleanup runs in reverse, so the lazy unmount is the fallback: a file system that is still busy goes once its last user exits.
+    let mount_point = disk.display().to_string();
+    cleanup.run(&["umount", "--lazy", &mount_point]);
+    cleanup.run(&["umount", &mount_point]);
     Ok(())
 }
 
@@ -81,7 +81,7 @@ async fn unmount(disk: &Path) -> io::Result<()> {
     loop {
         match run(&["umount".as_ref(), disk.as_os_str()]).await {
             Ok(_) => return Ok(()),
-            // A killed process lets go of its files a little later.
+            // A killed process takes a moment to release its files.
             Err(_) if tries < 20 => tries += 1,
             Err(e) => return Err(e),
         }
@@ -89,34 +89,34 @@ async fn unmount(disk: &Path) -> io::Result<()> {
     }
 }
 
-/// The power is off: the disk of this node, whose process is stopped, forgets what was not synced.
+/// Cuts the power of a node's disk, which discards all unsynced data. The node's process must already be stopped.
 pub(super) fn cut(layout: &Layout, id: u64) -> io::Result<()> {
     shut_down(&layout.disk(id))
 }
 
-/// The power is on again, the process gone.
+/// Remounts a node's disk after a power cut. The node's process must have exited.
 pub(super) async fn restore(layout: &Layout, id: u64) -> io::Result<()> {
     let disk = layout.disk(id);
     unmount(&disk).await?;
     mount(&image(layout, id), &disk).await
 }
 
-/// This node's disk has no room left.
+/// Fills all free space on a node's disk.
 pub(super) fn fill(layout: &Layout, id: u64) -> io::Result<()> {
     let ballast = layout.disk(id).join(BALLAST);
     let ballast = OpenOptions::new().create(true).append(true).open(ballast)?;
-    let (mut taken, mut more) = (ballast.metadata()?.len(), IMAGE_BYTES);
-    while more >= PAGE_BYTES {
-        match fallocate(&ballast, FallocateFlags::empty(), taken, more) {
-            Ok(()) => taken += more,
-            Err(Errno::NOSPC) => more /= 2,
+    let (mut allocated, mut chunk) = (ballast.metadata()?.len(), IMAGE_BYTES);
+    while chunk >= PAGE_BYTES {
+        match fallocate(&ballast, FallocateFlags::empty(), allocated, chunk) {
+            Ok(()) => allocated += chunk,
+            Err(Errno::NOSPC) => chunk /= 2,
             Err(e) => return Err(e.into()),
         }
     }
     Ok(())
 }
 
-/// It has room again.
+/// Frees the space that [`fill`] took.
 pub(super) fn free(layout: &Layout, id: u64) -> io::Result<()> {
     fs::remove_file(layout.disk(id).join(BALLAST))
 }
@@ -127,7 +127,7 @@ fn shut_down(disk: &Path) -> io::Result<()> {
         unsafe_code,
         reason = "there is no other way to cut the power of a file system"
     )]
-    // SAFETY: the kernel reads one u32 through this opcode, on any file of an ext4; elsewhere it refuses.
+    // SAFETY: with this opcode, the kernel reads one u32 for any file on ext4. Other file systems reject the call.
     let done = unsafe {
         rustix::ioctl::ioctl(
             &directory,

@@ -9,15 +9,15 @@ use rustix::process::{Pid, Signal, kill_process};
 use super::command;
 use super::layout::Layout;
 
-/// strace, attached to a node. Detaches when it is dropped.
+/// An strace process that is attached to a node. It detaches when it is dropped.
 #[derive(Debug)]
 pub(super) struct Strace {
     strace: Child,
-    record: PathBuf,
+    trace_file: PathBuf,
 }
 
-/// Whether it can be done here.
-pub(super) async fn possible() -> io::Result<()> {
+/// Checks that strace can inject faults on this machine.
+pub(super) async fn check_support() -> io::Result<()> {
     let inject = "inject=fsync:error=EIO:when=1";
     command::run(&[
         "strace",
@@ -35,12 +35,12 @@ pub(super) async fn possible() -> io::Result<()> {
 }
 
 impl Strace {
-    /// The first sync of each thread fails from here on.
+    /// Makes the next sync of each of the node's threads fail.
     pub(super) fn fail(layout: &Layout, id: u64, pid: Pid) -> io::Result<Self> {
         Self::attach(layout, id, pid, "error=EIO:when=1")
     }
 
-    /// Each sync takes so many milliseconds longer.
+    /// Delays each of the node's syncs by `ms`.
     pub(super) fn slow(layout: &Layout, id: u64, pid: Pid, ms: u64) -> io::Result<Self> {
         Self::attach(
             layout,
@@ -50,8 +50,8 @@ impl Strace {
         )
     }
 
-    fn attach(layout: &Layout, id: u64, pid: Pid, how: &str) -> io::Result<Self> {
-        let record = layout.data.join(format!("node-{id}.strace"));
+    fn attach(layout: &Layout, id: u64, pid: Pid, injection: &str) -> io::Result<Self> {
+        let trace_file = layout.data.join(format!("node-{id}.strace"));
         let strace = Command::new("strace")
             .args([
                 "-f",
@@ -61,30 +61,30 @@ impl Strace {
                 "-e",
                 "trace=fsync,fdatasync",
             ])
-            .args(["-e", &format!("inject=fsync,fdatasync:{how}"), "-o"])
-            .arg(&record)
+            .args(["-e", &format!("inject=fsync,fdatasync:{injection}"), "-o"])
+            .arg(&trace_file)
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(Stdio::null())
             .spawn()?;
-        Ok(Strace { strace, record })
+        Ok(Strace { strace, trace_file })
     }
 
-    /// Whether it gave up, as when it may not attach to the node.
+    /// Whether strace exited with an error, for example because it may not attach to the node.
     pub(super) fn has_failed(&mut self) -> bool {
         matches!(self.strace.try_wait(), Ok(Some(status)) if !status.success())
     }
 
-    /// Lets go; whether any sync failed.
+    /// Detaches, and returns whether a sync failure was injected.
     pub(super) fn finish(mut self) -> bool {
-        // It writes its record down at its end.
+        // The trace file is only complete once strace has exited.
         self.detach();
-        fs::read_to_string(&self.record)
-            .is_ok_and(|record| record.contains("(INJECTED)") && record.contains("EIO"))
+        fs::read_to_string(&self.trace_file)
+            .is_ok_and(|trace| trace.contains("(INJECTED)") && trace.contains("EIO"))
     }
 
     fn detach(&mut self) {
-        // On SIGTERM it lets go in good order. An error means that it is gone, with the process it traced.
+        // On SIGTERM strace detaches cleanly. An error means that it has already exited, together with the traced process.
         if let Ok(None) = self.strace.try_wait() {
             let _ = kill_process(Pid::from_child(&self.strace), Signal::TERM);
             let _ = self.strace.wait();
@@ -95,6 +95,6 @@ impl Strace {
 impl Drop for Strace {
     fn drop(&mut self) {
         self.detach();
-        let _ = fs::remove_file(&self.record);
+        let _ = fs::remove_file(&self.trace_file);
     }
 }

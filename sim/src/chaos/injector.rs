@@ -1,7 +1,7 @@
 //! Executes the fault plan: injects each fault on time, reverts it when it expires, and reverts all at the end.
 //!
-//! A node has at most one process or disk fault at a time. So the reason why it is down is always known, and any other exit
-//! is a violation.
+//! A node has at most one process or disk fault at a time. The reason why it is down is therefore always known, and any other exit is a
+//! violation.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
@@ -22,54 +22,54 @@ use super::nodes::Nodes;
 use super::plan::{FaultPlan, LinkFault, NodeFault, PlannedFault, Target};
 use super::report::EventLog;
 
-/// How finely time is looked at.
+/// The interval at which the injector checks for due steps and exited nodes.
 const TICK: Duration = Duration::from_millis(20);
-/// How long a node may take to sync anything, so that a failing sync can strike.
-const SYNCS_WITHIN_MS: u64 = 5_000;
-/// How long a node whose sync failed may take to stop.
-const STOPS_WITHIN_MS: u64 = 15_000;
-/// Before a node that ended for no reason is started again.
-const AGAIN_MS: u64 = 500;
-/// How long a node may take to stop when it is asked to.
-const GRACE: Duration = Duration::from_secs(30);
-/// So many nodes that ended for no reason say it all.
-const ENOUGH: usize = 10;
+/// How long to wait for a node to sync, so that an injected sync failure can take effect.
+const SYNC_WAIT_MS: u64 = 5_000;
+/// How long a node may take to exit after a failed sync.
+const FAIL_STOP_TIMEOUT_MS: u64 = 15_000;
+/// The delay before restarting a node that exited with no restart scheduled.
+const RESTART_DELAY_MS: u64 = 500;
+/// How long a node may take to exit after SIGTERM.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(30);
+/// After this many violations, nodes that exit unexpectedly are no longer restarted; more reports would add nothing.
+const MAX_VIOLATIONS: usize = 10;
 
-/// What a node with a full disk gives as its reason (ENOSPC): it may stop, and can't start, before there is room.
-const NO_ROOM: &str = "No space left on device";
-/// How long a node may take to stop, once there was no room for what it wrote.
-const STOPS_FOR_ROOM_MS: u64 = 1_000;
+/// The error (ENOSPC) that a node logs when its disk is full. Such a node may exit, and can't start until there is free space.
+const NO_SPACE_MESSAGE: &str = "No space left on device";
+/// How long a node may take to exit after a write failed because its disk was full.
+const DISK_FULL_EXIT_MS: u64 = 1_000;
 
 /// A scheduled step that reverts a fault or checks its effect.
 #[derive(Clone, Debug)]
 enum Recovery {
-    /// The node starts.
+    /// Starts the node.
     Start(u64),
-    /// The power of its machine is on again, and it starts.
+    /// Remounts the node's disk after a power cut, and starts the node.
     PowerOn(u64),
-    /// SIGCONT.
-    Continue(u64),
-    /// Its disk has room again.
-    Room(u64),
-    /// It has stopped by now for want of room, and starts, or had enough.
-    HadRoom(u64),
-    /// Its clock is right again.
-    RightTime(u64),
-    /// Its syncs are as before.
-    Release(u64),
-    /// Its sync has failed by now, or it did not sync.
-    SyncFailed(u64, u64),
-    /// It has stopped because of that.
-    MustHaveStopped(u64),
-    /// These links carry again.
-    Mend(Vec<(u64, u64)>),
-    /// A link fault other than a cut ends.
+    /// Sends SIGCONT to the node.
+    Resume(u64),
+    /// Frees the space on the node's disk.
+    FreeSpace(u64),
+    /// Restarts the node if it exited because its disk was full.
+    RestartIfExited(u64),
+    /// Resets the node's clock to real time.
+    ResetClock(u64),
+    /// Stops delaying the node's syncs.
+    EndSlowSync(u64),
+    /// `(node, down_ms)`: checks whether a sync of the node has failed by now. If the node exited, it stays down for `down_ms`.
+    CheckSyncFailed(u64, u64),
+    /// Checks that the node has exited after its failed sync.
+    CheckFailStop(u64),
+    /// Heals these cut links.
+    HealLinks(Vec<(u64, u64)>),
+    /// Ends a link fault other than a cut.
     Clear(LinkFault),
 }
 
 /// Executes a fault plan.
 pub(super) struct Injector {
-    // Dropped in this order: what traces a node lets go before the node is killed.
+    // Fields are dropped in this order, so strace detaches before its node is killed.
     straces: BTreeMap<u64, Strace>,
     nodes: Nodes,
     steps: VecDeque<(u64, PlannedFault, u64)>,
@@ -84,7 +84,7 @@ pub(super) struct Injector {
     log: EventLog,
     healed: bool,
     counts: BTreeMap<&'static str, u64>,
-    /// Nodes that ended for no reason, or did not although they had one.
+    /// Violations by nodes that exited unexpectedly, or kept running when they had to stop.
     pub(super) violations: Vec<Violation>,
 }
 
@@ -120,14 +120,14 @@ impl Injector {
         self.quiet_from_ms
     }
 
-    /// What there was.
+    /// Returns the counters of the injector, the proxy and the monitor.
     pub(super) fn counts(&self) -> BTreeMap<&'static str, u64> {
         let mut counts = self.counts.clone();
         if let Some(proxy) = &self.proxy {
-            let (forwarded, strangers) = proxy.counts();
+            let (forwarded, non_raft) = proxy.counts();
             counts.extend([
                 ("connections through proxies", forwarded),
-                ("connections of strangers", strangers),
+                ("connections of strangers", non_raft),
             ]);
         }
         let observations = self.observations.lock();
@@ -138,9 +138,9 @@ impl Injector {
         counts
     }
 
-    /// Carries out the plan and heals; then watches over the nodes until `late` says why it has waited long enough,
-    /// which is returned.
-    pub(super) async fn run(&mut self, late: impl Fn() -> Option<String>) -> io::Result<String> {
+    /// Executes the plan and heals all faults. Then it keeps watching the nodes until `check_timeout` returns a message, and returns
+    /// that message.
+    pub(super) async fn run(&mut self, check_timeout: impl Fn() -> Option<String>) -> io::Result<String> {
         loop {
             let now = self.log.now_ms();
             self.handle_exits(now);
@@ -164,13 +164,13 @@ impl Injector {
                 .map(|(_, recovery)| recovery)
                 .collect();
             for recovery in due {
-                self.end(recovery, now).await?;
+                self.recover(recovery, now).await?;
             }
             if now >= self.quiet_from_ms {
                 if !self.healed {
                     self.heal(now).await?;
                 }
-                if let Some(why) = late() {
+                if let Some(why) = check_timeout() {
                     return Ok(why);
                 }
             }
@@ -190,7 +190,7 @@ impl Injector {
             .collect()
     }
 
-    fn plan(&mut self, due: u64, recovery: Recovery) {
+    fn schedule(&mut self, due: u64, recovery: Recovery) {
         self.recoveries.push((due, recovery));
     }
 
@@ -231,7 +231,7 @@ impl Injector {
                 }
                 NodeFault::Stop => {
                     self.nodes.signal(id, Signal::STOP);
-                    (ms, Recovery::Continue(id))
+                    (ms, Recovery::Resume(id))
                 }
                 NodeFault::PowerCut => (ms, Recovery::PowerOn(id)),
                 NodeFault::FailSync | NodeFault::SlowSync(_) => {
@@ -239,11 +239,11 @@ impl Injector {
                     let (strace, recovery) = match what {
                         NodeFault::SlowSync(by) => {
                             let strace = Strace::slow(&self.layout, id, pid, by)?;
-                            (strace, (ms, Recovery::Release(id)))
+                            (strace, (ms, Recovery::EndSlowSync(id)))
                         }
                         _ => {
                             let strace = Strace::fail(&self.layout, id, pid)?;
-                            (strace, (SYNCS_WITHIN_MS, Recovery::SyncFailed(id, ms)))
+                            (strace, (SYNC_WAIT_MS, Recovery::CheckSyncFailed(id, ms)))
                         }
                     };
                     self.straces.insert(id, strace);
@@ -251,33 +251,35 @@ impl Injector {
                 }
                 NodeFault::FullDisk => {
                     disks::fill(&self.layout, id)?;
-                    (ms, Recovery::Room(id))
+                    (ms, Recovery::FreeSpace(id))
                 }
                 NodeFault::Clock(ahead) => {
                     self.nodes.set_clock(id, ahead)?;
-                    let of_it =
-                        |recovery: &Recovery| matches!(recovery, Recovery::RightTime(of) if *of == id);
-                    self.recoveries.retain(|(_, recovery)| !of_it(recovery));
-                    (ms, Recovery::RightTime(id))
+                    let is_reset_of_node =
+                        |recovery: &Recovery| matches!(recovery, Recovery::ResetClock(node) if *node == id);
+                    self.recoveries
+                        .retain(|(_, recovery)| !is_reset_of_node(recovery));
+                    (ms, Recovery::ResetClock(id))
                 }
             };
-            // A wrong clock keeps nobody from working: other faults may strike it meanwhile.
+            // A clock offset doesn't take the node down, so other faults may hit it in the meantime.
             if !matches!(what, NodeFault::Clock(_)) {
                 self.active_faults.insert(id, what);
             }
-            self.plan(now + ms, recovery);
+            self.schedule(now + ms, recovery);
         }
         Ok(())
     }
 
-    /// All at once: each is stopped before any forgets, and has forgotten before any is gone.
+    /// Cuts the power of all targets at once. Every process is suspended before any disk loses data, and every disk has lost its data
+    /// before any process is killed.
     async fn cut_power(&mut self, targets: &[u64]) -> io::Result<()> {
         for id in targets {
             self.nodes.signal(*id, Signal::STOP);
         }
         for id in targets {
-            // A thread inside a system call stops when that returns.
-            while !self.nodes.has_stopped(*id) {
+            // A thread inside a system call only stops when the call returns.
+            while !self.nodes.is_suspended(*id) {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
         }
@@ -316,32 +318,34 @@ impl Injector {
                     _ => "lossy links",
                 };
                 self.count(what, 1);
-                self.set(other, true).await?;
-                self.plan(due, Recovery::Clear(link_fault));
+                self.set_link_fault(other, true).await?;
+                self.schedule(due, Recovery::Clear(link_fault));
             }
         }
         Ok(())
     }
 
-    /// Applies a link fault (`bad`) or reverts it.
-    async fn set(&self, link_fault: &LinkFault, bad: bool) -> io::Result<()> {
-        let if_bad = |much: u64| if bad { much } else { 0 };
+    /// Applies a link fault if `active`, and otherwise reverts it.
+    async fn set_link_fault(&self, link_fault: &LinkFault, active: bool) -> io::Result<()> {
+        let if_active = |amount: u64| if active { amount } else { 0 };
         match (link_fault, &self.proxy, &self.namespaces) {
-            (LinkFault::Delay(from, to, by), Some(proxy), _) => proxy.delay(*from, *to, if_bad(*by)),
-            (LinkFault::Slow(from, to, rate), Some(proxy), _) => proxy.slow(*from, *to, bad.then_some(*rate)),
-            (LinkFault::Refuse(from, to), Some(proxy), _) => proxy.refuse(*from, *to, bad),
-            (LinkFault::Reset(a, b, after), Some(proxy), _) if bad => {
+            (LinkFault::Delay(from, to, by), Some(proxy), _) => proxy.delay(*from, *to, if_active(*by)),
+            (LinkFault::Slow(from, to, rate), Some(proxy), _) => {
+                proxy.slow(*from, *to, active.then_some(*rate))
+            }
+            (LinkFault::Refuse(from, to), Some(proxy), _) => proxy.refuse(*from, *to, active),
+            (LinkFault::Reset(a, b, after), Some(proxy), _) if active => {
                 proxy.reset(*a, *b, usize::try_from(*after).unwrap_or(0));
             }
             (LinkFault::Loss(id, percent), _, Some(namespaces)) => {
-                namespaces.lose(*id, if_bad(*percent)).await?
+                namespaces.set_packet_loss(*id, if_active(*percent)).await?
             }
             _ => {}
         }
         Ok(())
     }
 
-    /// A link may lead through a proxy, through the bridge, or through both.
+    /// Cuts links until `due`. A link may pass through a proxy, the bridge or both, so it is cut in both.
     async fn cut(&mut self, links: Vec<(u64, u64)>, due: u64) -> io::Result<()> {
         self.count("cuts", 1);
         if let Some(proxy) = &self.proxy {
@@ -350,53 +354,53 @@ impl Injector {
         if let Some(namespaces) = &self.namespaces {
             namespaces.cut(&links).await?;
         }
-        self.plan(due, Recovery::Mend(links));
+        self.schedule(due, Recovery::HealLinks(links));
         Ok(())
     }
 
-    async fn end(&mut self, recovery: Recovery, now: u64) -> io::Result<()> {
+    async fn recover(&mut self, recovery: Recovery, now: u64) -> io::Result<()> {
         match recovery {
             Recovery::Start(id) => self.start(id)?,
             Recovery::PowerOn(id) => {
                 disks::restore(&self.layout, id).await?;
                 self.start(id)?;
             }
-            Recovery::Continue(id) => {
+            Recovery::Resume(id) => {
                 self.nodes.signal(id, Signal::CONT);
                 self.active_faults.remove(&id);
                 self.log.record(format!("n{id} is resumed"));
             }
-            Recovery::Room(id) => {
+            Recovery::FreeSpace(id) => {
                 disks::free(&self.layout, id)?;
                 self.log.record(format!("the disk of n{id} has free space again"));
-                self.plan(now + STOPS_FOR_ROOM_MS, Recovery::HadRoom(id));
+                self.schedule(now + DISK_FULL_EXIT_MS, Recovery::RestartIfExited(id));
             }
-            Recovery::HadRoom(id) => match self.nodes.pid(id) {
+            Recovery::RestartIfExited(id) => match self.nodes.pid(id) {
                 Some(_) => drop(self.active_faults.remove(&id)),
                 None => self.start(id)?,
             },
-            Recovery::RightTime(id) => {
+            Recovery::ResetClock(id) => {
                 self.nodes.set_clock(id, 0)?;
                 self.log.record(format!("the clock of n{id} is correct again"));
             }
-            Recovery::Release(id) => {
+            Recovery::EndSlowSync(id) => {
                 self.straces.remove(&id);
                 self.active_faults.remove(&id);
                 self.log.record(format!("the disk of n{id} is fast again"));
             }
-            Recovery::SyncFailed(id, down) => self.sync_failed(id, down, now),
-            Recovery::MustHaveStopped(id) => {
-                // By now it may have stopped and be another process.
+            Recovery::CheckSyncFailed(id, down_ms) => self.check_sync_failed(id, down_ms, now),
+            Recovery::CheckFailStop(id) => {
+                // The node may have exited and been restarted by now, in which case its fault is no longer active.
                 if self.active_faults.get(&id) == Some(&NodeFault::FailSync) && self.nodes.pid(id).is_some() {
                     self.violate(
                         now,
                         "fail-stop",
-                        format!("n{id} is still running {STOPS_WITHIN_MS} ms after a failed sync"),
+                        format!("n{id} is still running {FAIL_STOP_TIMEOUT_MS} ms after a failed sync"),
                     );
                     self.active_faults.remove(&id);
                 }
             }
-            Recovery::Mend(links) => {
+            Recovery::HealLinks(links) => {
                 if let Some(proxy) = &self.proxy {
                     links.iter().for_each(|(from, to)| proxy.mend(*from, *to));
                 }
@@ -405,7 +409,7 @@ impl Injector {
                 }
                 self.log.record("a cut ends");
             }
-            Recovery::Clear(link_fault) => self.set(&link_fault, false).await?,
+            Recovery::Clear(link_fault) => self.set_link_fault(&link_fault, false).await?,
         }
         Ok(())
     }
@@ -417,13 +421,13 @@ impl Injector {
         Ok(())
     }
 
-    /// The time in which a sync should have failed is over.
-    fn sync_failed(&mut self, id: u64, down: u64, now: u64) {
+    /// Checks, at the end of the waiting period, whether a sync failed and whether the node exited, and schedules the next step.
+    fn check_sync_failed(&mut self, id: u64, down_ms: u64, now: u64) {
         let failed = self.straces.remove(&id).is_some_and(Strace::finish);
-        let runs = self.nodes.pid(id).is_some();
-        match (failed, runs) {
-            (true, true) => self.plan(now + STOPS_WITHIN_MS, Recovery::MustHaveStopped(id)),
-            (true, false) => self.plan(now + down, Recovery::Start(id)),
+        let is_running = self.nodes.pid(id).is_some();
+        match (failed, is_running) {
+            (true, true) => self.schedule(now + FAIL_STOP_TIMEOUT_MS, Recovery::CheckFailStop(id)),
+            (true, false) => self.schedule(now + down_ms, Recovery::Start(id)),
             (false, true) => {
                 self.count("faults that found nothing to fail", 1);
                 self.log.record(format!("n{id} did not sync"));
@@ -435,7 +439,7 @@ impl Injector {
                     "stays up",
                     format!("n{id} exited although no sync had failed"),
                 );
-                self.plan(now + AGAIN_MS, Recovery::Start(id));
+                self.schedule(now + RESTART_DELAY_MS, Recovery::Start(id));
             }
         }
         self.count("failed syncs", usize::from(failed));
@@ -444,31 +448,37 @@ impl Injector {
     /// Handles nodes that exited by themselves; an unexpected exit is a violation.
     fn handle_exits(&mut self, now: u64) {
         for id in self.nodes.ids() {
-            let Some(how) = self.nodes.ended(id) else { continue };
-            let words = self.nodes.last_log_line(id);
+            let Some(status) = self.nodes.take_exit_status(id) else {
+                continue;
+            };
+            let last_line = self.nodes.last_log_line(id);
             if self.active_faults.get(&id) == Some(&NodeFault::FailSync) {
-                self.log
-                    .record(format!("n{id} stopped after a failed sync, as required: {words}"));
-                // What is planned already starts it, unless it took longer than that.
+                self.log.record(format!(
+                    "n{id} stopped after a failed sync, as required: {last_line}"
+                ));
+                // While strace is attached, the pending `CheckSyncFailed` restarts the node. After that, a restart must be scheduled
+                // here.
                 if !self.straces.contains_key(&id) {
-                    self.plan(now + AGAIN_MS, Recovery::Start(id));
+                    self.schedule(now + RESTART_DELAY_MS, Recovery::Start(id));
                 }
                 continue;
             }
-            if self.active_faults.get(&id) == Some(&NodeFault::FullDisk) && words.contains(NO_ROOM) {
+            if self.active_faults.get(&id) == Some(&NodeFault::FullDisk)
+                && last_line.contains(NO_SPACE_MESSAGE)
+            {
                 self.count("nodes that stopped for want of room", 1);
                 self.log
-                    .record(format!("n{id} stopped because its disk is full: {words}"));
+                    .record(format!("n{id} stopped because its disk is full: {last_line}"));
                 continue;
             }
             self.violate(
                 now,
                 "stays up",
-                format!("n{id} exited unexpectedly ({how}): {words}"),
+                format!("n{id} exited unexpectedly ({status}): {last_line}"),
             );
             self.active_faults.insert(id, NodeFault::Kill);
-            if self.violations.len() < ENOUGH {
-                self.plan(now + AGAIN_MS, Recovery::Start(id));
+            if self.violations.len() < MAX_VIOLATIONS {
+                self.schedule(now + RESTART_DELAY_MS, Recovery::Start(id));
             }
         }
     }
@@ -478,24 +488,24 @@ impl Injector {
         self.violations.push(Violation { at_ms, checker, what });
     }
 
-    /// Everything ends now.
+    /// Ends all faults now, and starts every node that is down.
     async fn heal(&mut self, now: u64) -> io::Result<()> {
         self.healed = true;
         self.log.record("all faults end");
-        // The grace of a node whose sync failed is not shortened.
+        // A node whose sync failed still gets its full time to exit.
         let rest: Vec<Recovery> = self
             .recoveries
             .extract_if(.., |(_, recovery)| {
-                !matches!(recovery, Recovery::MustHaveStopped(_))
+                !matches!(recovery, Recovery::CheckFailStop(_))
             })
             .map(|(_, recovery)| recovery)
             .collect();
         for recovery in rest {
             let recovery = match recovery {
-                Recovery::SyncFailed(id, _) => Recovery::SyncFailed(id, 0),
+                Recovery::CheckSyncFailed(id, _) => Recovery::CheckSyncFailed(id, 0),
                 other => other,
             };
-            self.end(recovery, now).await?;
+            self.recover(recovery, now).await?;
         }
         let down: BTreeSet<u64> = self
             .nodes
@@ -509,37 +519,40 @@ impl Injector {
         Ok(())
     }
 
-    /// Stops all nodes as an operator would; returns what was wrong with that, and the panics of the whole run.
+    /// Stops all nodes with SIGTERM, as an operator would. Returns violations for unclean shutdowns and for all panics during the run.
     pub(super) async fn stop(&mut self) -> Vec<Violation> {
         let at_ms = self.log.now_ms();
         let violation = |checker, what| Violation { at_ms, checker, what };
         let panics = self.nodes.panics().into_iter();
-        let mut found: Vec<Violation> = panics.map(|what| violation("panic", what)).collect();
+        let mut violations: Vec<Violation> = panics.map(|what| violation("panic", what)).collect();
         self.straces.clear();
         for id in self.nodes.ids() {
             self.nodes.signal(id, Signal::CONT);
             self.nodes.signal(id, Signal::TERM);
         }
-        let give_up = tokio::time::Instant::now() + GRACE;
+        let deadline = tokio::time::Instant::now() + SHUTDOWN_TIMEOUT;
         for id in self.nodes.ids() {
             while self.nodes.pid(id).is_some() {
-                if let Some(how) = self.nodes.ended(id) {
-                    if !how.success() {
+                if let Some(status) = self.nodes.take_exit_status(id) {
+                    if !status.success() {
                         let what = format!(
-                            "n{id} failed after SIGTERM ({how}): {}",
+                            "n{id} failed after SIGTERM ({status}): {}",
                             self.nodes.last_log_line(id)
                         );
-                        found.push(violation("stops in good order", what));
+                        violations.push(violation("stops in good order", what));
                     }
-                } else if tokio::time::Instant::now() > give_up {
-                    let what = format!("n{id} is still running {} s after SIGTERM", GRACE.as_secs());
-                    found.push(violation("stops in good order", what));
+                } else if tokio::time::Instant::now() > deadline {
+                    let what = format!(
+                        "n{id} is still running {} s after SIGTERM",
+                        SHUTDOWN_TIMEOUT.as_secs()
+                    );
+                    violations.push(violation("stops in good order", what));
                     self.nodes.kill(id);
                 } else {
                     tokio::time::sleep(TICK).await;
                 }
             }
         }
-        found
+        violations
     }
 }

@@ -17,37 +17,37 @@ use super::netns::Namespaces;
 use crate::support::cargo;
 use crate::support::rng::Rng;
 
-/// Ports of nodes with an address of their own.
-const OWN_PORTS: (u16, u16) = (3_000, 4_000);
+/// The API port and the peer port of a node that has its own network namespace.
+const NAMESPACE_PORTS: (u16, u16) = (3_000, 4_000);
 
 /// The directories and the binary.
 #[derive(Clone, Debug)]
 pub(super) struct Layout {
-    /// Keys, ledgers, logs.
+    /// The directory with the keys, ledgers and logs.
     pub(super) data: PathBuf,
-    /// The product.
+    /// The `gridseal` binary under test.
     pub(super) gridseal: PathBuf,
 }
 
-/// The `gridseal` beside this executable. `cargo run -p sim` has built the simulator alone: then it is built first, in the same
-/// profile, or an old one would be tested.
-fn beside() -> io::Result<PathBuf> {
-    let own = std::env::current_exe()?;
+/// Returns the path of the `gridseal` next to this executable. `cargo run -p sim` builds only the simulator, so under cargo this first
+/// builds `gridseal` in the same profile; otherwise a stale binary would be tested.
+fn default_binary() -> io::Result<PathBuf> {
+    let executable = std::env::current_exe()?;
     if std::env::var_os("CARGO_MANIFEST_DIR").is_some_and(|package| package == env!("CARGO_MANIFEST_DIR"))
-        && let Some(profile) = own.parent()
+        && let Some(profile) = executable.parent()
         // Cargo's variables also reach an installed copy that a build tool or a test starts.
         && profile.join("deps").is_dir()
         && let Some(target) = profile.parent()
     {
         let selection = ["--package", "gridseal", "--bin", "gridseal", "--release"];
-        let released = profile.ends_with("release");
-        cargo::build(&selection[..selection.len() - usize::from(!released)], target)?;
+        let is_release = profile.ends_with("release");
+        cargo::build(&selection[..selection.len() - usize::from(!is_release)], target)?;
     }
-    Ok(own.with_file_name("gridseal"))
+    Ok(executable.with_file_name("gridseal"))
 }
 
 impl Layout {
-    /// Finds the binary and makes the directory.
+    /// Finds the binary and creates the data directory.
     pub(super) fn make(
         data: Option<&Path>,
         gridseal: Option<&Path>,
@@ -55,7 +55,7 @@ impl Layout {
     ) -> io::Result<Self> {
         let gridseal = match gridseal {
             Some(path) => path.to_owned(),
-            None => beside()?,
+            None => default_binary()?,
         };
         if !gridseal.is_file() {
             let what = format!(
@@ -88,7 +88,7 @@ impl Layout {
         })
     }
 
-    /// The data directory stays after all.
+    /// Cancels the removal of the data directory, and returns its path.
     pub(super) fn keep(&self, cleanup: &mut Cleanup) -> PathBuf {
         cleanup.keep();
         self.data.clone()
@@ -99,12 +99,12 @@ impl Layout {
         self.data.join("cluster.toml")
     }
 
-    /// What a node logs.
+    /// The path of a node's log output.
     pub(super) fn log(&self, id: u64) -> PathBuf {
         self.data.join(format!("node-{id}.log"))
     }
 
-    /// What a node syncs to.
+    /// The directory that holds a node's durable state.
     pub(super) fn disk(&self, id: u64) -> PathBuf {
         node_dir(&self.data, id).join("disk")
     }
@@ -124,13 +124,13 @@ impl Layout {
                 Some(namespaces) => {
                     let at = |port| format!("{}:{port}", namespaces.ip(id));
                     (
-                        NodeAddresses::new(id, at(OWN_PORTS.0), at(OWN_PORTS.1)),
+                        NodeAddresses::new(id, at(NAMESPACE_PORTS.0), at(NAMESPACE_PORTS.1)),
                         namespaces.outside(),
                     )
                 }
                 None => (NodeAddresses::free(id)?, Ipv4Addr::LOCALHOST.into()),
             };
-            // With both, half of the nodes are reached through the proxy and half directly.
+            // With both a proxy and namespaces, about half of the nodes are reached through the proxy and the others directly.
             if let Some(proxy) = proxy
                 && (namespaces.is_none() || rng.below(2) == 0)
             {
@@ -141,7 +141,7 @@ impl Layout {
         Ok(addresses)
     }
 
-    /// Writes the cluster file: as the given one says, or as the seed draws, but with these addresses.
+    /// Writes the cluster file with these addresses. The other settings come from `given`, or else from the seed.
     pub(super) fn write_cluster(
         &self,
         given: Option<&Cluster>,
@@ -153,7 +153,7 @@ impl Layout {
         fs::write(self.cluster_file(), text)
     }
 
-    /// Makes the cluster's identity with the product's own command.
+    /// Creates the cluster's keys and genesis with `gridseal keys init`.
     pub(super) async fn init_keys(&self) -> io::Result<()> {
         let words = [
             self.gridseal.as_os_str(),
@@ -168,7 +168,7 @@ impl Layout {
         command::run(&words).await.map(drop)
     }
 
-    /// The gateways' key, of which one of the clients abuses a copy.
+    /// Returns the gateways' signing key. One of the clients uses a copy of it to act as a misbehaving gateway.
     pub(super) fn gateway_key(&self) -> io::Result<SigningKey> {
         let cluster = Cluster::read(&self.cluster_file()).map_err(io::Error::other)?;
         let first = cluster.nodes.first().map_or(1, |node| node.id);
@@ -178,7 +178,7 @@ impl Layout {
             .ok_or_else(|| io::Error::other("the gateways have no key"))
     }
 
-    /// Writes down what the clients saw, for whoever looks for the cause.
+    /// Writes the client history to `history.txt`, for debugging a failure.
     pub(super) fn write_history(&self, history: &History) -> io::Result<()> {
         let mut text = String::new();
         // Writing to a string can't fail.
@@ -224,7 +224,7 @@ fn cluster_text(given: Option<&Cluster>, addresses: &[NodeAddresses], seed: u64)
             },
         ),
     };
-    // Development mode: the clients don't sign, the gateways do. Writing to a string can't fail.
+    // In development mode the gateways sign instead of the clients. Writing to a string can't fail.
     let mut text = cluster_file(epoch_ms, true, addresses);
     let _ = writeln!(
         text,
@@ -265,7 +265,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_file_that_is_made_is_accepted_and_keeps_what_was_given() {
+    fn the_generated_cluster_file_is_valid_and_keeps_the_given_settings() {
         let node = |id: u64| NodeAddresses {
             id,
             api: format!("127.0.0.1:{}", 3_000 + id),
@@ -275,7 +275,7 @@ mod tests {
         };
         let addresses = [node(1), node(2), node(3)];
         let read =
-            |given| Cluster::parse("made", &cluster_text(given, &addresses, 7)).expect("it is accepted");
+            |given| Cluster::parse("made", &cluster_text(given, &addresses, 7)).expect("the file is valid");
         let drawn = read(None);
         assert_eq!(drawn.nodes.len(), 3);
         assert_eq!(

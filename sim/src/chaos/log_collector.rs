@@ -12,9 +12,9 @@ use checkers::wal::{Directory, DiskView};
 use super::layout::Layout;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// So much of a node's log is kept: its disk must not fill up with what it has given up.
+/// The maximum size of the preserved segments per node, so that deleted segments don't fill its disk.
 const KEPT_BYTES: u64 = 400 << 20;
-/// Where, on the node's own disk: names of one file are of one file system.
+/// The directory of the preserved segments. It is on the node's own disk, because hard links can't cross file systems.
 const KEPT: &str = "kept";
 const LOG: &str = "log";
 
@@ -32,19 +32,19 @@ impl LogCollector {
     }
 
     /// Links new segments until cancelled.
-    pub(super) async fn keep(&self) {
+    pub(super) async fn run(&self) {
         loop {
             for (_, disk) in &self.disks {
-                keep(disk);
+                link_segments(disk);
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
-    /// All that was on the disks, once no process runs any more.
+    /// Returns a view of each disk that includes its preserved segments. Call this after all nodes have exited.
     pub(super) fn collect(&self) -> Vec<(u64, CollectedDisk)> {
         let collected = |disk: &PathBuf| {
-            keep(disk);
+            link_segments(disk);
             CollectedDisk {
                 disk: Directory(disk.clone()),
                 kept: Directory(disk.join(KEPT)),
@@ -57,31 +57,31 @@ impl LogCollector {
     }
 }
 
-/// Gives every segment of a disk's log a second name. What fails now (the disk is without power, a file has just gone)
-/// is tried again, and missed at the end.
-fn keep(disk: &Path) {
+/// Hard-links every segment of a disk's log into [`KEPT`]. Errors (the disk has no power, a file was just deleted) are ignored: the next
+/// call tries again, and the checkers notice a segment that is still missing at the end.
+fn link_segments(disk: &Path) {
     let (log, kept) = (disk.join(LOG), disk.join(KEPT).join(LOG));
     let Ok(names) = fs::read_dir(&log) else { return };
     if fs::create_dir_all(&kept).is_err() {
         return;
     }
     let inode = |path: &Path| fs::metadata(path).map(|file| file.ino()).ok();
-    let mut new = false;
+    let mut linked_any = false;
     for name in names.flatten().map(|entry| entry.file_name()) {
-        let (own, second) = (log.join(&name), kept.join(&name));
-        if own.extension().is_none_or(|kind| kind != "wal") || inode(&own) == inode(&second) {
+        let (segment, link) = (log.join(&name), kept.join(&name));
+        if segment.extension().is_none_or(|kind| kind != "wal") || inode(&segment) == inode(&link) {
             continue;
         }
-        // After a power cut a name may stand for another file.
-        let _ = fs::remove_file(&second);
-        new |= bytes(&kept) < KEPT_BYTES && fs::hard_link(&own, &second).is_ok();
+        // After a power cut, the same name may refer to a different file.
+        let _ = fs::remove_file(&link);
+        linked_any |= total_bytes(&kept) < KEPT_BYTES && fs::hard_link(&segment, &link).is_ok();
     }
-    if new && let Ok(directory) = File::open(&kept) {
+    if linked_any && let Ok(directory) = File::open(&kept) {
         let _ = directory.sync_all();
     }
 }
 
-fn bytes(directory: &Path) -> u64 {
+fn total_bytes(directory: &Path) -> u64 {
     let files = fs::read_dir(directory).into_iter().flatten().flatten();
     files
         .filter_map(|file| file.metadata().ok())
@@ -106,8 +106,8 @@ impl DiskView for CollectedDisk {
     }
 
     fn read(&self, path: &str, offset: u64, len: usize) -> Vec<u8> {
-        let own = self.disk.0.join(path).exists();
-        let directory = if own { &self.disk } else { &self.kept };
+        let is_on_disk = self.disk.0.join(path).exists();
+        let directory = if is_on_disk { &self.disk } else { &self.kept };
         directory.read(path, offset, len)
     }
 }
@@ -117,23 +117,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_segment_that_goes_is_kept_and_one_that_is_made_anew_counts() {
+    fn a_deleted_segment_is_kept_and_a_recreated_one_replaces_its_link() {
         let root = tempfile::tempdir().expect("a directory");
         let log = root.path().join(LOG);
-        fs::create_dir(&log).expect("made");
+        fs::create_dir(&log).expect("created");
         fs::write(log.join("1.wal"), "one").expect("written");
         fs::write(log.join("2.wal"), "lost").expect("written");
         fs::write(log.join("3.spare"), "0").expect("written");
-        keep(root.path());
-        // Grows, goes, is made anew.
+        link_segments(root.path());
+        // The first segment grows and is deleted. The second is deleted and recreated.
         fs::write(log.join("1.wal"), "one more").expect("written");
         fs::remove_file(log.join("1.wal")).expect("removed");
         fs::remove_file(log.join("2.wal")).expect("removed");
         fs::write(log.join("2.wal"), "two").expect("written");
-        let archive = LogCollector {
+        let collector = LogCollector {
             disks: vec![(1, root.path().to_owned())],
         };
-        let (_, collected) = archive.collect().pop().expect("a shelf");
+        let (_, collected) = collector.collect().pop().expect("one disk");
         fs::remove_file(log.join("2.wal")).expect("removed");
         assert_eq!(collected.list(LOG), ["1.wal", "2.wal", "3.spare"]);
         assert_eq!(collected.read("log/1.wal", 0, 9), b"one more");

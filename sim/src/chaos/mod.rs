@@ -62,12 +62,12 @@ use self::nodes::Nodes;
 use self::plan::{FaultClass, FaultPlan};
 use self::report::{EventLog, Report};
 
-/// How long the nodes may take to be ready at first. Generous: the machine may be busy.
-const READY: Duration = Duration::from_secs(60);
-/// How long a healed cluster may take for any one of the clients' final questions but the last.
-const HEALED: Duration = Duration::from_secs(60);
-/// How long it may take to show all it has, of which there is much after a long run.
-const SHOWN: Duration = Duration::from_secs(900);
+/// How long the nodes may take to become ready at the start. It is generous because the machine may be busy.
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long after the last fault the clients may take to finish their final checks, except for the last check.
+const FINAL_CHECKS_TIMEOUT: Duration = Duration::from_secs(60);
+/// The same limit for the last check, which reads everything from every node and is slow after a long run.
+const FULL_READ_TIMEOUT: Duration = Duration::from_secs(900);
 
 /// Injects faults into real node processes, with the simulator's clients and checkers.
 ///
@@ -95,11 +95,11 @@ pub struct Options {
     /// if a check failed.
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
-    /// The `gridseal` to run; by default the one beside this executable, which `cargo run` builds first.
+    /// The `gridseal` to run; by default the one next to this executable, which `cargo run` builds first.
     #[arg(long, value_name = "PATH")]
     gridseal: Option<PathBuf>,
-    /// Kinds of faults, or `all` that this machine allows. As root also netns, powercut, fulldisk; with strace fsync; with
-    /// faketime clock.
+    /// The kinds of faults, or `all` for every kind that this machine supports. netns, powercut and fulldisk need root, fsync needs
+    /// strace, and clock needs faketime.
     #[arg(
         long,
         value_name = "KINDS",
@@ -122,13 +122,13 @@ pub fn main(options: &Options) -> io::Result<bool> {
         .enable_all()
         .build()?;
     let report = runtime.block_on(async {
-        let mut stop = Stop::new()?;
+        let mut stop = StopSignals::new()?;
         tokio::select! {
             report = run(options) => report,
-            () = stop.asked() => Err(io::Error::new(io::ErrorKind::Interrupted, "interrupted; nothing was checked")),
+            () = stop.received() => Err(io::Error::new(io::ErrorKind::Interrupted, "interrupted; nothing was checked")),
         }
     });
-    // A file system call under way must not keep a finished run.
+    // Don't let a pending file system call block the exit of a finished run.
     runtime.shutdown_background();
     let report = report?;
     if options.json {
@@ -140,9 +140,9 @@ pub fn main(options: &Options) -> io::Result<bool> {
 }
 
 async fn run(options: &Options) -> io::Result<Report> {
-    let wrong = |what: String| io::Error::new(io::ErrorKind::InvalidInput, what);
+    let invalid = |what: String| io::Error::new(io::ErrorKind::InvalidInput, what);
     if !(0.0..=60.0 * 24.0 * 7.0).contains(&options.minutes) {
-        return Err(wrong(format!(
+        return Err(invalid(format!(
             "--minutes {}: expected 0 to a week",
             options.minutes
         )));
@@ -154,11 +154,11 @@ async fn run(options: &Options) -> io::Result<Report> {
     )]
     let end_ms = (options.minutes * 60_000.0) as u64;
     let given = match &options.cluster {
-        Some(file) => Some(Cluster::read(file).map_err(|e| wrong(e.to_string()))?),
+        Some(file) => Some(Cluster::read(file).map_err(|e| invalid(e.to_string()))?),
         None => None,
     };
-    let (wanted, everything) = FaultClass::parse(&options.faults).map_err(wrong)?;
-    // Dropped in reverse order: what needs the directory goes before it.
+    let (wanted, skip_unavailable) = FaultClass::parse(&options.faults).map_err(invalid)?;
+    // Locals are dropped in reverse order, so everything that uses the data directory is dropped before `cleanup` removes it.
     let mut cleanup = Cleanup::default();
     let layout = Layout::make(options.data.as_deref(), options.gridseal.as_deref(), &mut cleanup)?;
     let time = Time::real();
@@ -167,9 +167,9 @@ async fn run(options: &Options) -> io::Result<Report> {
         Some(cluster) => cluster.nodes.iter().map(|node| node.id).collect(),
         None => (1..=options.nodes).collect(),
     };
-    // The clients number the nodes they talk to from 1.
+    // The clients assume that node ids count up from 1.
     if ids.iter().copied().ne(1..=ids.len() as u64) {
-        return Err(wrong(format!(
+        return Err(invalid(format!(
             "the ids of the nodes are {ids:?}: expected 1 to {}",
             ids.len()
         )));
@@ -180,18 +180,18 @@ async fn run(options: &Options) -> io::Result<Report> {
     let mut namespaces = None;
     let mut clocks = None;
     for class in wanted {
-        let possible = match class {
+        let support = match class {
             FaultClass::Kill | FaultClass::Stop | FaultClass::Proxy => Ok(()),
             FaultClass::Netns => Namespaces::make(&ids, &mut cleanup)
                 .await
                 .map(|made| namespaces = Some(made)),
-            FaultClass::Powercut | FaultClass::Fulldisk => disks::possible(&layout, &mut cleanup).await,
-            FaultClass::Fsync => fsync_faults::possible().await,
+            FaultClass::Powercut | FaultClass::Fulldisk => disks::check_support(&layout, &mut cleanup).await,
+            FaultClass::Fsync => fsync_faults::check_support().await,
             FaultClass::Clock => Clocks::make(&layout).await.map(|made| clocks = Some(made)),
         };
-        match possible {
+        match support {
             Ok(()) => faults.push(class),
-            Err(why) if !everything => {
+            Err(why) if !skip_unavailable => {
                 return Err(io::Error::other(format!("{class} faults are unavailable: {why}")));
             }
             Err(why) => {
@@ -230,9 +230,9 @@ async fn run(options: &Options) -> io::Result<Report> {
     ));
     let monitor = monitor::Monitor::new(Arc::clone(&network), time.clone(), ids.len() as u64);
     let collector = LogCollector::new(&layout, &ids);
-    monitor.ready(&mut nodes, READY).await?;
+    monitor.ready(&mut nodes, STARTUP_TIMEOUT).await?;
 
-    // The plan and the clients count from the start of the run; setting up took some of it.
+    // The plan and the clients measure time from the start of the run, which includes the setup so far.
     let began_ms = time.now_ms();
     let plan = FaultPlan::draw(
         options.seed,
@@ -276,11 +276,11 @@ async fn run(options: &Options) -> io::Result<Report> {
         let (time, quiet_from_ms) = (time.clone(), injector.quiet_from_ms());
         move || timeout(&history.lock().phase, time.now_ms().saturating_sub(quiet_from_ms))
     };
-    let ended = tokio::select! {
-        ended = clients => ended,
-        late = injector.run(timeout) => Err(late?),
+    let result = tokio::select! {
+        result = clients => result,
+        timed_out = injector.run(timeout) => Err(timed_out?),
         () = monitor.poll() => monitor_ended(),
-        () = collector.keep() => monitor_ended(),
+        () = collector.run() => monitor_ended(),
     };
 
     let mut report = Report::new(options.seed, time.now_ms(), &faults, missing);
@@ -290,7 +290,7 @@ async fn run(options: &Options) -> io::Result<Report> {
     report.violations.append(&mut injector.violations);
     {
         let history = history.lock();
-        if let Err(why) = ended {
+        if let Err(why) = result {
             let what = format!("after the faults, in the phase \"{}\": {why}", history.phase);
             report.violations.push(Violation {
                 at_ms: time.now_ms(),
@@ -313,16 +313,16 @@ async fn run(options: &Options) -> io::Result<Report> {
 
 /// Checks the logs and snapshots on the nodes' disks, and the client history against them.
 fn check_disks(report: &mut Report, collector: &LogCollector, history: &History, at_ms: u64) {
-    let collect = collector.collect();
-    let disks = collect
+    let collected_disks = collector.collect();
+    let disks = collected_disks
         .iter()
         .map(|(id, collected)| (*id, collected as &dyn DiskView));
-    let found = checkers::monitor::Monitor::post_mortem::<Product>(at_ms, disks, history);
-    report.violations.extend(found.violations);
-    report.counts.extend(found.reached);
-    match found.replayed {
+    let result = checkers::monitor::Monitor::post_mortem::<Product>(at_ms, disks, history);
+    report.violations.extend(result.violations);
+    report.counts.extend(result.reached);
+    match result.replayed {
         Some(entries) => drop(report.counts.insert("entries replayed", entries)),
-        // It was meant to be kept: what can't be judged is not well.
+        // The collector should have preserved the whole log, so a log that can't be checked counts as a violation.
         None => report.violations.push(Violation {
             at_ms,
             checker: "replay",
@@ -334,31 +334,31 @@ fn check_disks(report: &mut Report, collector: &LogCollector, history: &History,
 /// Returns an error message if this phase of the clients' work has taken too long since the last fault.
 fn timeout(phase: &str, healed_ms: u64) -> Option<String> {
     let bound = match phase {
-        "every node shows the same" | "done" => SHOWN,
-        _ => HEALED,
+        "every node shows the same" | "done" => FULL_READ_TIMEOUT,
+        _ => FINAL_CHECKS_TIMEOUT,
     };
     (u128::from(healed_ms) > bound.as_millis())
         .then(|| format!("not finished {} s after the last fault", bound.as_secs()))
 }
 
-/// The monitoring tasks never return.
+/// Returns the error for a monitoring task that ended, which should never happen.
 fn monitor_ended() -> Result<(), String> {
     Err("a task that monitors the nodes ended".to_owned())
 }
 
-/// SIGINT, SIGTERM and SIGHUP.
-struct Stop([tokio::signal::unix::Signal; 3]);
+/// The signals that interrupt a run: SIGINT, SIGTERM and SIGHUP.
+struct StopSignals([tokio::signal::unix::Signal; 3]);
 
-impl Stop {
+impl StopSignals {
     fn new() -> io::Result<Self> {
-        Ok(Stop([
+        Ok(StopSignals([
             signal(SignalKind::interrupt())?,
             signal(SignalKind::terminate())?,
             signal(SignalKind::hangup())?,
         ]))
     }
 
-    async fn asked(&mut self) {
+    async fn received(&mut self) {
         let [interrupt, terminate, hangup] = &mut self.0;
         tokio::select! {
             _ = interrupt.recv() => {}

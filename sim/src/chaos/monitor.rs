@@ -17,38 +17,38 @@ use crate::env::clock::Time;
 use crate::workload::http::Http;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// A node that says nothing for so long is asked again.
+/// The timeout of a status request. After it, the node is polled again.
 const TIMEOUT: Duration = Duration::from_secs(1);
-/// States that are remembered; nodes are never further apart, snapshots aside.
-const REMEMBERED: usize = 100_000;
+/// The number of state digests to keep. Nodes are never further apart than this, unless one needs a snapshot.
+const MAX_STATES: usize = 100_000;
 
 /// What the nodes' status responses have shown so far.
 #[derive(Debug, Default)]
 pub(super) struct Observations {
-    /// The ledger's running digest at each log index at which a node was seen, and by whom.
+    /// By log index: the first node that was seen at that index, and its ledger's running digest.
     states: BTreeMap<u64, (u64, String)>,
-    /// The newest term, and who leads in it.
+    /// The newest term, and its leader if known.
     leader: Option<(u64, Option<u64>)>,
     /// Each node's newest term.
     terms: BTreeMap<u64, u64>,
-    /// Terms in which somebody was seen to lead.
+    /// The number of terms in which a leader was seen.
     pub(super) leaders: u64,
-    /// Answers.
+    /// The number of status responses.
     pub(super) polls: u64,
-    /// What broke a promise.
+    /// The violations found so far.
     pub(super) violations: Vec<Violation>,
 }
 
 impl Observations {
-    /// Who leads, as far as anyone says.
+    /// Returns the leader of the newest term, if any node has reported one.
     pub(super) fn leader(&self) -> Option<u64> {
         self.leader.and_then(|(_, leader)| leader)
     }
 
     /// Records and checks a node's response to `cluster.status`.
-    fn poll(&mut self, at_ms: u64, node: u64, status: &Value) {
+    fn record(&mut self, at_ms: u64, node: u64, status: &Value) {
         let mut violate = |checker, what| {
-            // The first few say it all.
+            // The first few violations are enough to diagnose a failure.
             if self.violations.len() < 20 {
                 self.violations.push(Violation { at_ms, checker, what });
             }
@@ -65,7 +65,7 @@ impl Observations {
                     format!("at {applied} the state of n{node} is {state}, that of n{first} {known}"),
                 );
             }
-            if self.states.len() > REMEMBERED {
+            if self.states.len() > MAX_STATES {
                 self.states.pop_first();
             }
         }
@@ -121,26 +121,26 @@ impl Monitor {
     /// Waits until every node knows a leader.
     ///
     /// # Errors
-    /// One ends, or it takes longer than `patience`.
+    /// A node exits, or `timeout` expires.
     pub(super) async fn ready(&self, nodes: &mut Nodes, timeout: Duration) -> io::Result<()> {
         let mut http = Http::new(Arc::clone(&self.network));
-        let give_up = tokio::time::Instant::now() + timeout;
+        let deadline = tokio::time::Instant::now() + timeout;
         for id in nodes.ids() {
             loop {
-                if let Some(how) = nodes.ended(id) {
+                if let Some(exit_status) = nodes.take_exit_status(id) {
                     return Err(io::Error::other(format!(
-                        "n{id} exited ({how}): {}",
+                        "n{id} exited ({exit_status}): {}",
                         nodes.last_log_line(id)
                     )));
                 }
                 let status = http.call(id, "cluster.status", None, &json!({}), TIMEOUT).await;
                 if status
                     .as_ref()
-                    .is_ok_and(|answer| answer.status == 200 && answer.body["leader"].is_u64())
+                    .is_ok_and(|response| response.status == 200 && response.body["leader"].is_u64())
                 {
                     break;
                 }
-                if tokio::time::Instant::now() > give_up {
+                if tokio::time::Instant::now() > deadline {
                     let what = format!("n{id} is not ready after {} s: {status:?}", timeout.as_secs());
                     return Err(io::Error::other(what));
                 }
@@ -158,12 +158,12 @@ impl Monitor {
     async fn poll_node(&self, node: u64) {
         let mut http = Http::new(Arc::clone(&self.network));
         loop {
-            if let Ok(answer) = http.call(node, "cluster.status", None, &json!({}), TIMEOUT).await
-                && answer.status == 200
+            if let Ok(response) = http.call(node, "cluster.status", None, &json!({}), TIMEOUT).await
+                && response.status == 200
             {
                 self.observations
                     .lock()
-                    .poll(self.time.now_ms(), node, &answer.body);
+                    .record(self.time.now_ms(), node, &response.body);
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }
@@ -178,10 +178,10 @@ mod tests {
         json!({"term": term, "leader": leader, "applied": applied, "state": state, "alarms": []})
     }
 
-    fn broken(polls: &[(u64, Value)]) -> Vec<&'static str> {
+    fn fired_checkers(polls: &[(u64, Value)]) -> Vec<&'static str> {
         let mut observations = Observations::default();
         for (node, status) in polls {
-            observations.poll(0, *node, status);
+            observations.record(0, *node, status);
         }
         observations
             .violations
@@ -191,12 +191,12 @@ mod tests {
     }
 
     #[test]
-    fn nodes_that_agree_break_nothing_and_the_newest_term_says_who_leads() {
+    fn agreeing_nodes_cause_no_violation_and_the_newest_term_determines_the_leader() {
         let mut observations = Observations::default();
-        observations.poll(1, 1, &status(1, 1, 5, "a"));
-        observations.poll(2, 2, &status(1, 1, 5, "a"));
-        observations.poll(3, 3, &status(2, 3, 6, "b"));
-        observations.poll(4, 2, &status(1, 1, 6, "b"));
+        observations.record(1, 1, &status(1, 1, 5, "a"));
+        observations.record(2, 2, &status(1, 1, 5, "a"));
+        observations.record(3, 3, &status(2, 3, 6, "b"));
+        observations.record(4, 2, &status(1, 1, 6, "b"));
         assert!(
             observations.violations.is_empty(),
             "{:?}",
@@ -206,21 +206,21 @@ mod tests {
     }
 
     #[test]
-    fn what_breaks_a_promise_is_named() {
+    fn each_violation_names_its_checker() {
         assert_eq!(
-            broken(&[(1, status(1, 1, 5, "a")), (2, status(1, 1, 5, "b"))]),
+            fired_checkers(&[(1, status(1, 1, 5, "a")), (2, status(1, 1, 5, "b"))]),
             ["agreement"]
         );
         assert_eq!(
-            broken(&[(1, status(1, 1, 5, "a")), (2, status(1, 2, 5, "a"))]),
+            fired_checkers(&[(1, status(1, 1, 5, "a")), (2, status(1, 2, 5, "a"))]),
             ["election safety"]
         );
         assert_eq!(
-            broken(&[(1, status(2, 1, 5, "a")), (1, status(1, 1, 6, "b"))]),
+            fired_checkers(&[(1, status(2, 1, 5, "a")), (1, status(1, 1, 6, "b"))]),
             ["monotonic"]
         );
         let mut alarmed = status(1, 1, 5, "a");
         alarmed["alarms"] = json!(["digest differs"]);
-        assert_eq!(broken(&[(1, alarmed)]), ["alarm"]);
+        assert_eq!(fired_checkers(&[(1, alarmed)]), ["alarm"]);
     }
 }

@@ -11,31 +11,32 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 
 use super::cleanup::Cleanup;
-use super::command::{need_root, run};
+use super::command::{require_root, run};
 
-/// The namespaces of one run. Their names carry the process's id, so that runs don't meet.
+/// The namespaces of one run. Their names contain the process id, so that concurrent runs don't collide.
 #[derive(Clone, Debug)]
 pub(super) struct Namespaces {
     run: u32,
+    /// For each link, the number of active cuts that include it.
     cuts: Arc<Mutex<BTreeMap<(u64, u64), u32>>>,
 }
 
 impl Namespaces {
-    /// Makes them.
+    /// Creates the bridge, the nftables rules and one namespace per node, and registers their removal with `cleanup`.
     pub(super) async fn make(ids: &[u64], cleanup: &mut Cleanup) -> io::Result<Self> {
-        need_root()?;
-        let made = Namespaces {
+        require_root()?;
+        let namespaces = Namespaces {
             run: std::process::id(),
             cuts: Arc::default(),
         };
-        let (bridge, table) = (made.bridge(), made.table());
+        let (bridge, table) = (namespaces.bridge(), namespaces.table());
         run(&["ip", "link", "add", &bridge, "type", "bridge"]).await?;
         cleanup.run(&["ip", "link", "del", &bridge]);
         run(&[
             "ip",
             "addr",
             "add",
-            &format!("{}/24", made.outside()),
+            &format!("{}/24", namespaces.outside()),
             "dev",
             &bridge,
         ])
@@ -51,14 +52,14 @@ impl Namespaces {
             run(&["nft", &rule]).await?;
         }
         for &id in ids {
-            let (name, port) = (made.name(id), made.port(id));
+            let (name, port) = (namespaces.name(id), namespaces.port(id));
             run(&["ip", "netns", "add", &name]).await?;
             cleanup.run(&["ip", "netns", "del", &name]);
             run(&[
                 "ip", "link", "add", &port, "type", "veth", "peer", "name", "eth0", "netns", &name,
             ])
             .await?;
-            // A namespace that is deleted lets go of its end a little later.
+            // A deleted namespace takes a moment to release its end of the veth pair, so delete the pair explicitly.
             cleanup.run(&["ip", "link", "del", &port]);
             run(&["ip", "link", "set", &port, "master", &bridge, "up"]).await?;
             run(&[
@@ -67,29 +68,30 @@ impl Namespaces {
                 &name,
                 "addr",
                 "add",
-                &format!("{}/24", made.ip(id)),
+                &format!("{}/24", namespaces.ip(id)),
                 "dev",
                 "eth0",
             ])
             .await?;
             run(&["ip", "-n", &name, "link", "set", "eth0", "up"]).await?;
             run(&["ip", "-n", &name, "link", "set", "lo", "up"]).await?;
-            made.inside(id, "add table inet loss").await?;
-            made.inside(
-                id,
-                "add chain inet loss arriving { type filter hook input priority 0 ; }",
-            )
-            .await?;
+            namespaces.nft_in_namespace(id, "add table inet loss").await?;
+            namespaces
+                .nft_in_namespace(
+                    id,
+                    "add chain inet loss arriving { type filter hook input priority 0 ; }",
+                )
+                .await?;
         }
-        Ok(made)
+        Ok(namespaces)
     }
 
-    /// What makes `nsenter` enter a node's namespace, and no other.
-    pub(super) fn option(&self, id: u64) -> String {
+    /// Returns the `nsenter` option that enters only a node's network namespace.
+    pub(super) fn nsenter_option(&self, id: u64) -> String {
         format!("--net=/run/netns/{}", self.name(id))
     }
 
-    /// A node's namespace.
+    /// Returns the name of a node's namespace.
     fn name(&self, id: u64) -> String {
         format!("gsc{}n{id}", self.run)
     }
@@ -99,7 +101,7 @@ impl Namespaces {
         self.address(u8::try_from(id).unwrap_or(u8::MAX))
     }
 
-    /// The address of whoever is outside.
+    /// Returns the host's address on the bridge, outside all namespaces.
     pub(super) fn outside(&self) -> IpAddr {
         self.address(254)
     }
@@ -121,61 +123,64 @@ impl Namespaces {
         format!("gs{}v{id}", self.run)
     }
 
-    async fn inside(&self, id: u64, rule: &str) -> io::Result<()> {
-        run(&["nsenter", &self.option(id), "nft", rule]).await.map(drop)
+    async fn nft_in_namespace(&self, id: u64, rule: &str) -> io::Result<()> {
+        run(&["nsenter", &self.nsenter_option(id), "nft", rule])
+            .await
+            .map(drop)
     }
 
-    /// From here on, until as many [`Namespaces::mend`]s, nothing gets from one to the other.
+    /// Cuts these one-way links. Cuts are counted: a link stays down until [`Namespaces::mend`] has been called as often for it.
     pub(super) async fn cut(&self, links: &[(u64, u64)]) -> io::Result<()> {
-        let new: Vec<_> = {
+        let newly_cut: Vec<_> = {
             let mut cuts = self.cuts.lock();
             let mut cut = |link: &&(u64, u64)| {
-                let times = cuts.entry(**link).or_default();
-                *times += 1;
-                *times == 1
+                let count = cuts.entry(**link).or_default();
+                *count += 1;
+                *count == 1
             };
             links.iter().filter(|link| cut(link)).copied().collect()
         };
-        self.change("add", &new).await
+        self.change("add", &newly_cut).await
     }
 
-    /// Takes one cut of each back.
+    /// Removes one cut from each of these links.
     pub(super) async fn mend(&self, links: &[(u64, u64)]) -> io::Result<()> {
-        let whole: Vec<_> = {
+        let healed: Vec<_> = {
             let mut cuts = self.cuts.lock();
             let mut mend = |link: &&(u64, u64)| {
-                let times = cuts.entry(**link).or_default();
-                let last = *times == 1;
-                *times = times.saturating_sub(1);
+                let count = cuts.entry(**link).or_default();
+                let last = *count == 1;
+                *count = count.saturating_sub(1);
                 last
             };
             links.iter().filter(|link| mend(link)).copied().collect()
         };
-        self.change("delete", &whole).await
+        self.change("delete", &healed).await
     }
 
-    /// All links at once, or none: one transaction.
-    async fn change(&self, how: &str, links: &[(u64, u64)]) -> io::Result<()> {
+    /// Adds links to the set of cuts, or deletes them from it, in one atomic nftables transaction.
+    async fn change(&self, operation: &str, links: &[(u64, u64)]) -> io::Result<()> {
         if links.is_empty() {
             return Ok(());
         }
         let pair = |(from, to): &(u64, u64)| format!("\"{}\" . \"{}\"", self.port(*from), self.port(*to));
         let pairs: Vec<String> = links.iter().map(pair).collect();
         let rule = format!(
-            "{how} element bridge {} cuts {{ {} }}",
+            "{operation} element bridge {} cuts {{ {} }}",
             self.table(),
             pairs.join(", ")
         );
         run(&["nft", &rule]).await.map(drop)
     }
 
-    /// A node loses so many of a hundred packets that arrive; 0 for none.
-    pub(super) async fn lose(&self, id: u64, percent: u64) -> io::Result<()> {
-        self.inside(id, "flush chain inet loss arriving").await?;
+    /// Drops `percent` percent of the packets that arrive at a node. 0 ends the loss.
+    pub(super) async fn set_packet_loss(&self, id: u64, percent: u64) -> io::Result<()> {
+        self.nft_in_namespace(id, "flush chain inet loss arriving")
+            .await?;
         if percent == 0 {
             return Ok(());
         }
-        self.inside(
+        self.nft_in_namespace(
             id,
             &format!("add rule inet loss arriving numgen random mod 100 < {percent} drop"),
         )

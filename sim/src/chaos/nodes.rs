@@ -1,6 +1,6 @@
 //! The nodes' processes, with their namespaces and clocks.
 //!
-//! None outlives the run: dropping [`Nodes`] kills them, and they stop by themselves if this process is killed.
+//! No process outlives the run: dropping [`Nodes`] kills them, and they stop by themselves if this process is killed.
 
 use std::collections::BTreeMap;
 use std::process::ExitStatus;
@@ -43,7 +43,7 @@ impl Nodes {
         self.ids.clone()
     }
 
-    /// Starts a node, if it does not run.
+    /// Starts a node unless it is already running.
     pub(super) fn start(&mut self, id: u64) -> io::Result<()> {
         if self.pid(id).is_some() {
             return Ok(());
@@ -57,7 +57,7 @@ impl Nodes {
             // the other nodes' disks busy.)
             let program = std::mem::replace(&mut spec.program, "nsenter".into());
             spec.arguments
-                .splice(..0, [namespaces.option(id).into(), program.into()]);
+                .splice(..0, [namespaces.nsenter_option(id).into(), program.into()]);
         }
         let env = self
             .clocks
@@ -68,7 +68,7 @@ impl Nodes {
         Ok(())
     }
 
-    /// The clock of a node is so many milliseconds ahead from now on, whether it runs or not.
+    /// Sets a node's clock `ahead_ms` ahead of real time, whether or not the node is running.
     pub(super) fn set_clock(&self, id: u64, ahead_ms: i64) -> io::Result<()> {
         match &self.clocks {
             Some(clocks) => clocks.set(id, ahead_ms),
@@ -76,52 +76,52 @@ impl Nodes {
         }
     }
 
-    /// The process of a node, while there is one.
+    /// Returns the process id of a node, if it is running.
     pub(super) fn pid(&self, id: u64) -> Option<Pid> {
         self.running.get(&id).map(NodeProcess::pid)
     }
 
-    /// Sends a signal to a node, if it runs.
+    /// Sends a signal to a node, if it is running.
     pub(super) fn signal(&self, id: u64, signal: Signal) {
         if let Some(process) = self.running.get(&id) {
             process.signal(signal);
         }
     }
 
-    /// Whether all threads of a node have come to a stop.
-    pub(super) fn has_stopped(&self, id: u64) -> bool {
+    /// Whether all threads of a node are stopped or have exited.
+    pub(super) fn is_suspended(&self, id: u64) -> bool {
         let Some(pid) = self.pid(id) else { return true };
         let Ok(threads) = fs::read_dir(format!("/proc/{}/task", pid.as_raw_nonzero())) else {
             return true;
         };
         threads.flatten().all(|thread| {
             let stat = fs::read_to_string(thread.path().join("stat")).unwrap_or_default();
-            // "pid (name) state …"; a thread that has gone meanwhile reads empty.
+            // The format is "pid (name) state …". It is empty for a thread that has exited in the meantime.
             stat.rsplit_once(')')
                 .is_none_or(|(_, rest)| rest.trim_start().starts_with(['T', 't', 'Z', 'X']))
         })
     }
 
-    /// kill -9, awaited.
+    /// Kills a node with SIGKILL and waits for it to exit.
     pub(super) fn kill(&mut self, id: u64) {
         self.running.remove(&id);
     }
 
     /// Returns a node's exit status, once, after it has exited.
-    pub(super) fn ended(&mut self, id: u64) -> Option<ExitStatus> {
+    pub(super) fn take_exit_status(&mut self, id: u64) -> Option<ExitStatus> {
         let status = self.running.get_mut(&id)?.exit_status()?;
         self.running.remove(&id);
         Some(status)
     }
 
-    /// The last line a node logged.
+    /// Returns the last line that a node logged.
     pub(super) fn last_log_line(&self, id: u64) -> String {
         last_log_line(&self.layout.log(id)).unwrap_or_else(|| "its log is empty".to_owned())
     }
 
-    /// Lines of all logs that tell of a panic.
+    /// Returns the panic messages in all nodes' logs.
     pub(super) fn panics(&self) -> Vec<String> {
-        let mut found = Vec::new();
+        let mut panics = Vec::new();
         for id in &self.ids {
             let text = read_log(&self.layout.log(*id));
             let lines: Vec<&str> = text.lines().collect();
@@ -130,10 +130,10 @@ impl Nodes {
                 .enumerate()
                 .filter(|(_, line)| line.contains("panicked at"))
             {
-                let why = lines.get(at + 1).copied().unwrap_or_default();
-                found.push(format!("n{id}: {line} {why}"));
+                let message = lines.get(at + 1).copied().unwrap_or_default();
+                panics.push(format!("n{id}: {line} {message}"));
             }
         }
-        found
+        panics
     }
 }

@@ -9,22 +9,22 @@ use std::ops::RangeInclusive;
 
 use crate::support::rng::{PerMillion, Rng};
 
-/// A kind of faults, as `--faults` names it.
+/// A class of faults, as named in `--faults`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum FaultClass {
-    /// kill -9 of one, the leader, or all.
+    /// SIGKILL for one node, the leader, or all nodes.
     Kill,
     /// SIGSTOP, and SIGCONT some time later.
     Stop,
-    /// What a proxy between the nodes can do to connections.
+    /// Connection faults injected by a proxy between the nodes.
     Proxy,
-    /// Nodes in network namespaces: cuts and loss of packets by nftables.
+    /// Cuts and packet loss injected by nftables, with the nodes in network namespaces.
     Netns,
-    /// Disks of their own that lose what was not synced.
+    /// Power cuts, in which a node's own disk loses its unsynced data.
     Powercut,
-    /// Syncs that fail or take long.
+    /// Syncs that fail or are slow.
     Fsync,
-    /// Disks without room.
+    /// Full disks.
     Fulldisk,
     /// Clocks that jump.
     Clock,
@@ -42,7 +42,7 @@ impl FaultClass {
         FaultClass::Clock,
     ];
 
-    /// Reads names, and whether they were "all".
+    /// Parses the values of `--faults`. Returns the classes, and whether `all` was given.
     pub(super) fn parse(names: &[String]) -> Result<(Vec<FaultClass>, bool), String> {
         if names.iter().any(|name| name == "all") {
             return Ok((Self::ALL.to_vec(), true));
@@ -79,7 +79,7 @@ impl fmt::Display for FaultClass {
 pub(super) enum Target {
     /// This node.
     Node(u64),
-    /// Whoever leads by then.
+    /// The node that is the leader when the fault is injected.
     Leader,
     /// Every node.
     All,
@@ -98,19 +98,19 @@ impl fmt::Display for Target {
 /// A fault of the links between nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum LinkFault {
-    /// These links, from the first to the second, carry nothing.
+    /// These one-way links, given as `(from, to)`, drop all traffic.
     Cut(BTreeSet<(u64, u64)>),
-    /// The leader's links, both ways.
+    /// All links of the leader are cut in both directions.
     IsolateLeader,
-    /// So many milliseconds more from the first to the second.
+    /// `(from, to, ms)`: the link has `ms` of extra latency.
     Delay(u64, u64, u64),
-    /// So many bytes a second from the first to the second.
+    /// `(from, to, rate)`: the link is limited to `rate` bytes per second.
     Slow(u64, u64, u64),
-    /// Connections of the first to the second are refused.
+    /// `(from, to)`: connections from `from` to `to` are refused.
     Refuse(u64, u64),
-    /// What is under way between two breaks, after so many more bytes.
+    /// `(a, b, bytes)`: the open connections between the two nodes are reset after at most `bytes` more bytes.
     Reset(u64, u64, u64),
-    /// So many of a hundred packets to this node are lost.
+    /// `(node, percent)`: that percentage of the packets to the node is lost.
     Loss(u64, u64),
 }
 
@@ -138,19 +138,19 @@ impl fmt::Display for LinkFault {
 /// A temporary fault of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum NodeFault {
-    /// kill -9, and a start behind it.
+    /// The node gets SIGKILL, and is restarted later.
     Kill,
-    /// SIGSTOP, and SIGCONT behind it.
+    /// The node gets SIGSTOP, and SIGCONT later.
     Stop,
-    /// The power of its machine fails.
+    /// The node's machine loses power.
     PowerCut,
-    /// A sync fails, and the node must stop; behind that it is started.
+    /// A sync fails and the node must exit. It is restarted later.
     FailSync,
-    /// Each sync takes so many milliseconds longer.
+    /// Each sync takes this many milliseconds longer.
     SlowSync(u64),
-    /// Its disk has no room left.
+    /// The node's disk is full.
     FullDisk,
-    /// Its clock is so many milliseconds ahead.
+    /// The node's clock is this many milliseconds ahead.
     Clock(i64),
 }
 
@@ -171,18 +171,18 @@ impl fmt::Display for NodeFault {
 /// One fault of a plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum PlannedFault {
-    /// To nodes.
+    /// A fault of one or more nodes.
     Node(Target, NodeFault),
-    /// To their links.
+    /// A fault of the links between nodes.
     Link(LinkFault),
 }
 
-/// What happens when.
+/// The schedule of a run's faults.
 #[derive(Clone, Debug)]
 pub(super) struct FaultPlan {
-    /// In order of time: at which millisecond of the run, what, and for how many.
+    /// The faults in chronological order, as `(start_ms, fault, duration_ms)`. Times count from the start of the run.
     pub(super) steps: Vec<(u64, PlannedFault, u64)>,
-    /// Nothing goes wrong from here on.
+    /// The time at which all faults have ended.
     pub(super) quiet_from_ms: u64,
 }
 
@@ -197,16 +197,16 @@ impl FaultPlan {
     ) -> Self {
         let rng = &mut Rng::fork(seed, "chaos");
         let mut steps = Vec::new();
-        // The community is founded in peace.
+        // Leave the clients a few seconds without faults to set up the community.
         let mut at = from_ms + rng.within(2_000..=4_000);
-        let mut turn = Vec::new();
+        let mut round = Vec::new();
         while at < quiet_from_ms && !classes.is_empty() {
-            // Each class in turn, in an order drawn anew: a short run has them all.
-            if turn.is_empty() {
-                turn.extend(classes);
-                rng.shuffle(&mut turn);
+            // Each round uses every class once, in a new random order, so that even a short run has them all.
+            if round.is_empty() {
+                round.extend(classes);
+                rng.shuffle(&mut round);
             }
-            let (fault, lasts) = fault(rng, turn.pop().unwrap_or(FaultClass::Kill), nodes);
+            let (fault, lasts) = fault(rng, round.pop().unwrap_or(FaultClass::Kill), nodes);
             let ms = rng.within(lasts).min(quiet_from_ms - at);
             steps.push((at, fault, ms));
             at += rng.within(300..=4_000);
@@ -215,10 +215,10 @@ impl FaultPlan {
     }
 }
 
-/// A fault of this class, and how many milliseconds it may last.
+/// Draws a fault of this class, and returns it with the range of its possible durations in milliseconds.
 fn fault(rng: &mut Rng, class: FaultClass, nodes: u64) -> (PlannedFault, RangeInclusive<u64>) {
-    // How often it strikes all at once, in percent.
-    let (what, all, lasts) = match class {
+    // `all_percent` is the probability that the fault hits all nodes at once.
+    let (what, all_percent, lasts) = match class {
         FaultClass::Kill => (NodeFault::Kill, 12, 0..=8_000),
         FaultClass::Stop => (NodeFault::Stop, 5, 50..=6_000),
         FaultClass::Powercut => (NodeFault::PowerCut, 25, 0..=5_000),
@@ -231,7 +231,7 @@ fn fault(rng: &mut Rng, class: FaultClass, nodes: u64) -> (PlannedFault, RangeIn
         }
         FaultClass::Proxy | FaultClass::Netns => {
             let link_fault = match class {
-                FaultClass::Proxy => through_proxy(rng, nodes),
+                FaultClass::Proxy => proxy_fault(rng, nodes),
                 _ if rng.chance(PerMillion::percent(35)) => {
                     LinkFault::Loss(rng.within(1..=nodes), rng.within(5..=30))
                 }
@@ -240,7 +240,7 @@ fn fault(rng: &mut Rng, class: FaultClass, nodes: u64) -> (PlannedFault, RangeIn
             return (PlannedFault::Link(link_fault), 500..=10_000);
         }
     };
-    let target = if rng.chance(PerMillion::percent(all)) {
+    let target = if rng.chance(PerMillion::percent(all_percent)) {
         Target::All
     } else if rng.chance(PerMillion::percent(35)) {
         Target::Leader
@@ -250,9 +250,9 @@ fn fault(rng: &mut Rng, class: FaultClass, nodes: u64) -> (PlannedFault, RangeIn
     (PlannedFault::Node(target, what), lasts)
 }
 
-fn through_proxy(rng: &mut Rng, nodes: u64) -> LinkFault {
+fn proxy_fault(rng: &mut Rng, nodes: u64) -> LinkFault {
     let from = rng.within(1..=nodes);
-    let to = other(rng, nodes, from);
+    let to = other_node(rng, nodes, from);
     match rng.below(10) {
         0 => LinkFault::Delay(from, to, rng.within(20..=800)),
         1 => LinkFault::Slow(from, to, rng.within(2_000..=200_000)),
@@ -262,30 +262,30 @@ fn through_proxy(rng: &mut Rng, nodes: u64) -> LinkFault {
     }
 }
 
-fn other(rng: &mut Rng, nodes: u64, than: u64) -> u64 {
+fn other_node(rng: &mut Rng, nodes: u64, except: u64) -> u64 {
     if nodes < 2 {
-        return than;
+        return except;
     }
-    1 + (than - 1 + rng.within(1..=nodes - 1)) % nodes
+    1 + (except - 1 + rng.within(1..=nodes - 1)) % nodes
 }
 
-/// Any of the shapes in which networks fall apart.
+/// Draws a partition: an isolated leader, a single one-way link, a ring, a bridge, or two sides.
 fn cut(rng: &mut Rng, nodes: u64) -> LinkFault {
     let all: Vec<u64> = (1..=nodes).collect();
-    let pairs = |apart: &dyn Fn(u64, u64) -> bool| {
+    let pairs = |is_cut: &dyn Fn(u64, u64) -> bool| {
         let pairs = all.iter().flat_map(|&a| all.iter().map(move |&b| (a, b)));
-        LinkFault::Cut(pairs.filter(|&(a, b)| a != b && apart(a, b)).collect())
+        LinkFault::Cut(pairs.filter(|&(a, b)| a != b && is_cut(a, b)).collect())
     };
     match rng.below(5) {
         0 => LinkFault::IsolateLeader,
         1 => {
             let from = rng.within(1..=nodes);
-            let to = other(rng, nodes, from);
+            let to = other_node(rng, nodes, from);
             pairs(&|a, b| (a, b) == (from, to))
         }
-        // Each talks to its neighbours alone.
+        // In a ring, each node reaches only its two neighbours.
         2 => pairs(&|a, b| !matches!(a.abs_diff(b), 1) && a.abs_diff(b) != nodes - 1),
-        // One node is the only way between two halves.
+        // A bridge node is the only connection between two halves.
         3 => {
             let bridge = rng.within(1..=nodes);
             let half = |node: u64| node <= nodes / 2;
@@ -306,7 +306,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_seed_is_one_plan_and_plans_end_in_time() {
+    fn a_seed_determines_the_plan_and_all_faults_end_in_time() {
         for seed in 0..200 {
             let draw = || FaultPlan::draw(seed, 5, 1_000, 61_000, &FaultClass::ALL);
             let plan = draw();
@@ -320,35 +320,35 @@ mod tests {
     }
 
     #[test]
-    fn only_what_was_asked_for_is_drawn_and_all_of_it_within_half_a_minute() {
+    fn a_short_plan_has_all_requested_classes_and_no_others() {
         for seed in 0..100 {
             let plan = FaultPlan::draw(seed, 3, 0, 30_000, &[FaultClass::Kill, FaultClass::Netns]);
             let is_kill = |fault: &PlannedFault| matches!(fault, PlannedFault::Node(_, NodeFault::Kill));
             let kills = plan.steps.iter().filter(|(_, fault, _)| is_kill(fault)).count();
-            // All else needs a proxy.
-            let is_weather = |fault: &PlannedFault| match fault {
-                PlannedFault::Link(of) => {
+            // The other link faults need a proxy.
+            let is_netns_fault = |fault: &PlannedFault| match fault {
+                PlannedFault::Link(link) => {
                     matches!(
-                        of,
+                        link,
                         LinkFault::Cut(_) | LinkFault::IsolateLeader | LinkFault::Loss(..)
                     )
                 }
                 PlannedFault::Node(..) => false,
             };
-            let link_fault = plan
+            let link_faults = plan
                 .steps
                 .iter()
-                .filter(|(_, fault, _)| is_weather(fault))
+                .filter(|(_, fault, _)| is_netns_fault(fault))
                 .count();
-            assert_eq!(kills + link_fault, plan.steps.len(), "seed {seed}");
-            assert!(kills > 0 && kills.abs_diff(link_fault) <= 1, "seed {seed}");
+            assert_eq!(kills + link_faults, plan.steps.len(), "seed {seed}");
+            assert!(kills > 0 && kills.abs_diff(link_faults) <= 1, "seed {seed}");
             assert_eq!(plan.steps.iter().filter(|(at, ..)| *at >= 30_000).count(), 0);
         }
         assert!(FaultPlan::draw(1, 3, 0, 30_000, &[]).steps.is_empty());
     }
 
     #[test]
-    fn every_shape_is_drawn_and_no_node_is_cut_from_itself() {
+    fn one_way_cuts_are_drawn_and_no_node_is_cut_from_itself() {
         let rng = &mut Rng::new(1);
         let mut one_way = 0;
         for _ in 0..500 {
@@ -362,14 +362,14 @@ mod tests {
             }
         }
         assert!((50..200).contains(&one_way), "{one_way} of 500");
-        // One node has nobody to be cut off from.
+        // A single node has no links to cut.
         for _ in 0..100 {
             assert!(!matches!(cut(rng, 1), LinkFault::Cut(links) if !links.is_empty()));
         }
     }
 
     #[test]
-    fn names_are_read_and_wrong_ones_named() {
+    fn class_names_are_parsed_and_an_unknown_one_is_reported() {
         let names = |list: &[&str]| list.iter().map(|&name| name.to_owned()).collect::<Vec<_>>();
         assert_eq!(
             FaultClass::parse(&names(&["stop", "kill"])),
@@ -379,7 +379,7 @@ mod tests {
             FaultClass::parse(&names(&["all"])),
             Ok((FaultClass::ALL.to_vec(), true))
         );
-        let error = FaultClass::parse(&names(&["kil"])).expect_err("it is none");
+        let error = FaultClass::parse(&names(&["kil"])).expect_err("the name is unknown");
         assert!(error.contains("kil:") && error.contains("powercut"), "{error}");
     }
 }

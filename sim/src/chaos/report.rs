@@ -23,7 +23,7 @@ pub(super) struct EventLog {
 }
 
 impl EventLog {
-    /// A log that prints each line as well, or not.
+    /// Creates a log. If `print` is set, each line is also printed when it is recorded.
     pub(super) fn new(time: Time, print: bool) -> Self {
         EventLog {
             time,
@@ -50,20 +50,20 @@ impl EventLog {
     }
 }
 
-/// What a run found.
+/// The result of a run.
 #[derive(Debug)]
 pub(super) struct Report {
     seed: u64,
     ended_ms: u64,
     faults: Vec<FaultClass>,
     missing: Vec<(FaultClass, String)>,
-    /// Promises that were broken.
+    /// The violations that the checkers found.
     pub(super) violations: Vec<Violation>,
-    /// How often there was what.
+    /// Named counters of faults, operations and states reached.
     pub(super) counts: BTreeMap<&'static str, u64>,
-    /// What happened.
+    /// The lines of the event log, each with its time in milliseconds.
     pub(super) story: Vec<(u64, String)>,
-    /// Where everything is kept for whoever looks for the cause.
+    /// The data directory, if it was kept for debugging a failure.
     pub(super) kept: Option<PathBuf>,
 }
 
@@ -93,7 +93,7 @@ impl Report {
         self.counts.extend(&history.counts);
     }
 
-    /// As `sim run --json`, but for `trace`: real processes leave none that could be compared.
+    /// Returns the report in the format of `sim run --json`. `trace` is null, because real processes leave no reproducible trace.
     pub(super) fn json(&self) -> Value {
         let faults: Vec<String> = self.faults.iter().map(FaultClass::to_string).collect();
         let missing: BTreeMap<String, &String> = self
@@ -119,7 +119,7 @@ impl Report {
     /// The report as text, without the events, which were printed during the run.
     pub(super) fn text(&self) -> String {
         let mut out = String::new();
-        let report = if self.violations.is_empty() {
+        let verdict = if self.violations.is_empty() {
             "all checks passed"
         } else {
             "CHECK FAILED"
@@ -127,7 +127,7 @@ impl Report {
         // Writing to a string can't fail.
         let _ = writeln!(
             out,
-            "\nseed {}: {report}, in {:.1} s",
+            "\nseed {}: {verdict}, in {:.1} s",
             self.seed,
             seconds(self.ended_ms)
         );

@@ -20,19 +20,19 @@ use crate::faults::timeline::{self, Attempt, AttemptResult, EventKind};
 use crate::support::rng::Rng;
 use crate::workload::http::Http;
 
-/// How long a node tries a request, in virtual milliseconds. Clients wait a little longer.
+/// A node's request timeout, in virtual milliseconds. The clients' timeout is slightly longer.
 pub(super) const REQUEST_MS: u64 = 1_000;
-/// The asset in whose journal members register their bids, and the operator the gate.
+/// The asset whose journal records the members' bids and the operator's gate closure.
 const ORDER_BOOK: &str = "order book";
 const GATE: &str = "gate";
 const SET: &str = "balancing.setSettlements";
 const READ: &str = "balancing.journal";
-/// Assets or contracts in one request.
+/// The maximum number of assets or contracts in one request.
 const BATCH: usize = 1_000;
-/// Connections over which the operator adds firm deliveries.
+/// The number of connections over which the operator adds firm deliveries.
 const CONNECTIONS: usize = 8;
 
-/// What the clients share with each other and with the run.
+/// The state that the clients share with each other and with the run.
 pub(super) struct Shared {
     pub(super) replay: RefCell<Replay>,
     /// By epoch: the members whose bids missed the gate.
@@ -61,20 +61,20 @@ struct Client<'a> {
     rng: Rng,
     time: &'a Time,
     clock: &'a Clock,
-    /// It moves on to the next after a failure.
+    /// The nodes to use. Requests go to the first, and the list rotates after a failure.
     nodes: Vec<u64>,
     failures: u32,
 }
 
 impl Client<'_> {
-    async fn until(&self, at_ms: u64) {
+    async fn sleep_until(&self, at_ms: u64) {
         tokio::time::sleep(Duration::from_millis(at_ms.saturating_sub(self.time.now_ms()))).await;
     }
 
     /// Waits until up to two minutes after an epoch's start.
-    async fn soon_after(&mut self, start_ms: u64) {
+    async fn sleep_until_soon_after(&mut self, start_ms: u64) {
         let delay = self.rng.within(0..=self.clock.to_virtual(120_000));
-        self.until(start_ms + delay).await;
+        self.sleep_until(start_ms + delay).await;
     }
 
     /// Sends a request once. Returns `None`, after a pause, if it should be sent again; a refusal is an error.
@@ -82,16 +82,16 @@ impl Client<'_> {
         let (key, node, asked_ms) = (format!("{}-{what}", self.name), self.nodes[0], self.time.now_ms());
         let deadline = Duration::from_millis(REQUEST_MS + 200);
         let nonce = Some(key.as_str()).filter(|_| action != READ);
-        let (heard, result) = match self.http.call(node, action, nonce, body, deadline).await {
+        let (outcome, result) = match self.http.call(node, action, nonce, body, deadline).await {
             Err(_) => (AttemptResult::NoResponse, Ok(None)),
             Ok(response) => {
                 let code = response.body["error"]["code"].as_str().unwrap_or_default();
                 match response.status {
-                    // The key of an earlier attempt may have expired.
+                    // An earlier attempt may have created the contract, and its idempotency key may have expired since.
                     409 if code == "contract_exists" => (AttemptResult::Done, Ok(Some(Value::Null))),
                     200 => (AttemptResult::Done, Ok(Some(response.body))),
                     status @ (429 | 500..) => (AttemptResult::Unsure(status), Ok(None)),
-                    // The clocks may have jumped since the node signed it.
+                    // The clocks may have jumped since the node signed the request, so retry.
                     409 if code == "expired" => (AttemptResult::Refused(409, code.to_owned()), Ok(None)),
                     status => (
                         AttemptResult::Refused(status, code.to_owned()),
@@ -108,15 +108,18 @@ impl Client<'_> {
             node,
             action: action.to_owned(),
             asked_ms,
-            heard,
+            heard: outcome,
         }));
         if result == Ok(None) {
-            let longest = self
+            let max_backoff_ms = self
                 .clock
                 .to_virtual((60_000 << self.failures.min(3)).min(300_000));
             self.failures += 1;
             self.nodes.rotate_left(1);
-            tokio::time::sleep(Duration::from_millis(self.rng.within(longest / 2..=longest))).await;
+            tokio::time::sleep(Duration::from_millis(
+                self.rng.within(max_backoff_ms / 2..=max_backoff_ms),
+            ))
+            .await;
         } else {
             self.failures = 0;
         }
@@ -133,7 +136,7 @@ impl Client<'_> {
     }
 }
 
-/// Runs all clients. It ends only if a request is refused.
+/// Runs all clients. Returns only if a request is refused.
 pub(super) async fn run(scenario: &Scenario, shared: &Shared, machine: Machine) -> Result<(), String> {
     let network: Arc<dyn raft::Network> = Arc::new(machine.network);
     let client = |name: String, nodes: Vec<u64>| Client {
@@ -180,7 +183,7 @@ async fn tick(mut operator: Client<'_>) -> Result<(), String> {
     let mut epoch = operator.clock.epochs().start;
     loop {
         epoch += 1;
-        operator.until(operator.clock.start_ms(epoch) + 10).await;
+        operator.sleep_until(operator.clock.start_ms(epoch) + 10).await;
         if operator.time.now_ms() < operator.clock.start_ms(epoch + 1) {
             let body = json!({"assetId": "clock", "quarter": epoch});
             operator.send(&epoch.to_string(), "asset.upsert", &body).await?;
@@ -192,15 +195,15 @@ async fn tick(mut operator: Client<'_>) -> Result<(), String> {
 async fn report(mut client: Client<'_>, member: usize, shared: &Shared) -> Result<(), String> {
     let (clock, mut cleared_until) = (client.clock, shared.cleared_until.subscribe());
     let (mut next, end) = (clock.epochs().start, clock.epochs().end);
-    // The values of the epochs `next..queued`.
+    // `queue` holds the values of the epochs `next..queued`.
     let (mut queue, mut queued) = (Vec::new(), next);
     while next < end {
         if queue.is_empty() {
-            client.soon_after(clock.start_ms(next + 1)).await;
+            client.sleep_until_soon_after(clock.start_ms(next + 1)).await;
             let cleared = cleared_until.wait_for(|until| *until > next).await;
             drop(cleared.map_err(|e| e.to_string())?);
         }
-        // The first is due by now.
+        // The epoch `next` is always due by now. Later epochs are added once they are cleared and over.
         while queued == next
             || (queued < *cleared_until.borrow() && clock.start_ms(queued + 1) <= client.time.now_ms())
         {
@@ -234,7 +237,9 @@ async fn bid(mut client: Client<'_>, member: usize, shared: &Shared) -> Result<(
             client.clock.start_ms(epoch),
             order_book_entry(epoch, &bid_label(member)),
         );
-        client.soon_after(gate_ms - client.clock.quarter_ms).await;
+        client
+            .sleep_until_soon_after(gate_ms - client.clock.quarter_ms)
+            .await;
         while client.time.now_ms() < gate_ms
             && client.attempt(&epoch.to_string(), SET, &body).await?.is_none()
         {}
@@ -249,7 +254,7 @@ async fn operate(mut pool: Vec<Client<'_>>, shared: &Shared) -> Result<(), Strin
         shared.cleared_until.send_replace(clock.epochs().end);
     }
     for epoch in clock.epochs() {
-        pool[0].until(clock.start_ms(epoch)).await;
+        pool[0].sleep_until(clock.start_ms(epoch)).await;
         if has_auction {
             close_gate(&mut pool[0], epoch, shared).await?;
             shared.cleared_until.send_replace(epoch + 1);
@@ -269,14 +274,14 @@ async fn operate(mut pool: Vec<Client<'_>>, shared: &Shared) -> Result<(), Strin
             }
         });
         try_join_all(deliver).await?;
-        // Last, so that an epoch that is already sealed is sealed again with the deliveries.
+        // The totals are sent last, so that an epoch that is already sealed is sealed again with the deliveries.
         let totals = json!(shared.replay.borrow().totals(epoch).1);
         pool[0].send(&epoch.to_string(), SET, &totals).await?;
     }
     Ok(())
 }
 
-/// Writes the gate into the order book's journal, and leaves out the bids that aren't before it.
+/// Writes the gate closure into the order book's journal, and excludes the bids that aren't recorded before it.
 async fn close_gate(operator: &mut Client<'_>, epoch: u64, shared: &Shared) -> Result<(), String> {
     let what = format!("{epoch}-{GATE}");
     operator.send(&what, SET, &order_book_entry(epoch, GATE)).await?;

@@ -7,14 +7,14 @@ use crate::faults::duration::read_duration;
 /// A quarter-hour on the community's clock.
 pub(super) const QUARTER_MS: u64 = 900_000;
 const DAY_MINUTES: u64 = 24 * 60;
-/// Virtual time in which the cluster elects a leader and gets the assets and contracts.
+/// The virtual time reserved for electing a leader and creating the assets and contracts.
 const SETUP_MS: u64 = 3_000;
 
 /// The simulated quarter-hours.
 #[derive(Clone, Debug)]
 pub(super) struct Clock {
     first: u64,
-    /// By epoch: the minute of the day at which it starts. They repeat or skip an hour when daylight saving time changes.
+    /// By epoch: the minute of the day at which it starts. An hour repeats or is skipped when daylight saving time changes.
     minutes: Vec<u64>,
     /// The virtual duration of a quarter-hour.
     pub(super) quarter_ms: u64,
@@ -34,7 +34,7 @@ impl Clock {
         self.first..self.first + self.minutes.len() as u64
     }
 
-    /// Returns the virtual time at which an epoch starts. One quarter-hour before the first is for its bids.
+    /// Returns the virtual time at which an epoch starts. The quarter-hour before the first epoch is reserved for that epoch's bids.
     pub(super) fn start_ms(&self, epoch: u64) -> u64 {
         SETUP_MS + (epoch + 1 - self.first) * self.quarter_ms
     }
@@ -44,8 +44,8 @@ impl Clock {
         self.start_ms(self.first)..self.start_ms(self.epochs().end)
     }
 
-    /// Returns what the nodes' clocks show at virtual time 0, so that the ledger's epochs are the study's. The allocation breaks ties
-    /// by the epoch's number.
+    /// Returns the nodes' wall-clock time at virtual time 0, chosen so that the ledger's epoch numbers equal the study's. They must
+    /// match because the allocation breaks ties by the epoch's number.
     pub(super) fn origin_ms(&self) -> Option<u64> {
         (self.first * self.quarter_ms).checked_sub(self.start_ms(self.first))
     }
@@ -101,12 +101,12 @@ impl Clock {
     }
 
     /// Returns what the community's clock shows at a virtual time, from the first epoch on.
-    pub(super) fn shows(&self, virtual_ms: u64) -> String {
-        let passed = self.to_community(virtual_ms.saturating_sub(self.span_ms().start)) / 60_000;
-        let index = usize::try_from(passed / 15).unwrap_or(usize::MAX);
+    pub(super) fn time_of_day(&self, virtual_ms: u64) -> String {
+        let elapsed = self.to_community(virtual_ms.saturating_sub(self.span_ms().start)) / 60_000;
+        let index = usize::try_from(elapsed / 15).unwrap_or(usize::MAX);
         let minute = match self.minutes.get(index) {
-            Some(start) => start + passed % 15,
-            None => self.end_minute() + passed - 15 * self.minutes.len() as u64,
+            Some(start) => start + elapsed % 15,
+            None => self.end_minute() + elapsed - 15 * self.minutes.len() as u64,
         };
         time(minute % DAY_MINUTES)
     }
@@ -130,18 +130,18 @@ pub(super) fn read_times(text: &str) -> Result<(u64, Option<u64>), String> {
         let (hour, minute): (u64, u64) = (hour.parse().ok()?, minute.parse().ok()?);
         Some(hour * 60 + minute).filter(|total| minute < 60 && *total <= DAY_MINUTES)
     };
-    let read = match text.split_whitespace().collect::<Vec<_>>()[..] {
+    let parsed = match text.split_whitespace().collect::<Vec<_>>()[..] {
         [at] => minute(at).map(|at| (at, None)),
         [from, "to", until] => minute(from)
             .zip(minute(until))
             .map(|(from, until)| (from, Some(until))),
         _ => None,
     };
-    match read {
+    match parsed {
         Some((from, Some(until))) if until <= from => Err(format!(
             "`{text}` doesn't end after it starts; expected times of one day, which ends at 24:00"
         )),
-        Some(read) => Ok(read),
+        Some(parsed) => Ok(parsed),
         None => Err(format!(
             "invalid time `{text}`; expected the community's clock, such as \"12:00\" or \"12:00 to 15:00\""
         )),
@@ -181,9 +181,9 @@ mod tests {
         assert_eq!(clock.span_ms(), 6_000..294_000);
         assert_eq!(clock.origin_ms(), Some(1_000 * 3_000 - 6_000));
         assert_eq!(clock.at(12 * 60 + 5), Ok(6_000 + 48 * 3_000 + 1_000));
-        assert_eq!(clock.shows(6_000 + 48 * 3_000 + 1_000), "12:05");
+        assert_eq!(clock.time_of_day(6_000 + 48 * 3_000 + 1_000), "12:05");
         assert_eq!(
-            (clock.at(1_440), clock.shows(297_000)),
+            (clock.at(1_440), clock.time_of_day(297_000)),
             (Ok(294_000), "00:15".into())
         );
         let noon = clock.between(720, 780).unwrap();

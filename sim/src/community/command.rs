@@ -19,23 +19,23 @@ pub struct Options {
     /// Settings that replace those in the file.
     #[command(flatten)]
     pub overrides: Overrides,
-    /// With a community: the folder for the page and the tables. By default `NAME-results` beside the file, and none with --json.
+    /// With a community: the folder for the page and the tables. By default `NAME-results` next to the file, and none with --json.
     #[arg(long)]
     pub out: Option<PathBuf>,
 }
 
 /// How the calling command reports a run.
 pub struct Output<'a> {
-    /// JSON or text, and the trace.
+    /// The output options: JSON or text, and the trace.
     pub args: &'a OutputArgs,
-    /// Replaces the page in the results' folder.
+    /// Where to write the HTML page, instead of in the results folder.
     pub html: Option<&'a Path>,
     /// Whether to report as `replay` does, with the timeline, or as `scenario` does.
     pub is_replay: bool,
 }
 
-/// Returns the folder `NAME-suffix` beside a scenario file.
-pub(super) fn beside(file: &Path, suffix: &str) -> PathBuf {
+/// Returns the folder `NAME-suffix` next to a scenario file.
+pub(super) fn sibling_folder(file: &Path, suffix: &str) -> PathBuf {
     let mut name = file.file_stem().unwrap_or_default().to_owned();
     name.push(format!("-{suffix}"));
     file.with_file_name(name)
@@ -58,7 +58,7 @@ pub(super) fn write(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
 pub fn execute(file: &Path, options: &Options, output: &Output) -> io::Result<bool> {
     let scenario = load(file, options.overrides).map_err(io::Error::other)?;
     let (case, json) = (&scenario.case, output.args.json);
-    let folder = (options.out.clone()).or_else(|| (!json).then(|| beside(file, "results")));
+    let folder = (options.out.clone()).or_else(|| (!json).then(|| sibling_folder(file, "results")));
     let html = (output.html.map(Path::to_owned)).or_else(|| Some(folder.as_ref()?.join("report.html")));
     let names = ["members.csv", "quarters.csv"];
     folder.iter().try_for_each(|folder| prepare(folder, &names))?;
@@ -75,7 +75,7 @@ pub fn execute(file: &Path, options: &Options, output: &Output) -> io::Result<bo
             let path = folder.join(name);
             match &costs {
                 Some(costs) => write(&path, table(costs)?)?,
-                // Those of an earlier run don't belong to this page.
+                // Remove the tables of an earlier run, which would not match this page.
                 None if path.exists() => std::fs::remove_file(&path).map_err(|e| named(&path, &e))?,
                 None => {}
             }
@@ -105,11 +105,11 @@ pub fn execute(file: &Path, options: &Options, output: &Output) -> io::Result<bo
             tables::text(&tables::columns(costs)),
             tables::summary(costs).join("\n")
         );
-        let given = match costs.members.iter().any(|member| member.missed_bids > 0) {
+        let qualifier = match costs.members.iter().any(|member| member.missed_bids > 0) {
             true => ", without the missed bids",
             false => "",
         };
-        outln!("  ✓ the books equal the study's to the watt-hour{given}");
+        outln!("  ✓ the books equal the study's to the watt-hour{qualifier}");
     }
     for (what, met) in &verdicts {
         match met {

@@ -8,7 +8,7 @@ use study::{Bills, MemberBill, Replay, Seals};
 use super::Scenario;
 use crate::faults::timeline::{EventKind, Timeline};
 
-/// The names of a run's totals among its counters.
+/// The names of the report's counters that hold a run's totals.
 pub(super) const FIGURES: [&str; 6] = [
     "late values",
     "missed bids",
@@ -21,36 +21,37 @@ pub(super) const FIGURES: [&str; 6] = [
 /// What the healed cluster's ledger holds about an epoch.
 #[derive(Clone, Debug, Default)]
 pub(super) struct SealedEpoch {
-    /// The blocks with its seals: the log index, and the virtual time at which each was made.
+    /// The blocks that contain the epoch's seals, by log index, each with the virtual time at which it was created.
     pub(super) blocks: BTreeMap<u64, u64>,
     /// The seals in the first of those blocks.
     pub(super) first: Seals,
     /// Each asset's newest seal.
     pub(super) last: Seals,
-    /// By member: the log index of its values.
+    /// By member: the log index of the entry that booked its values.
     pub(super) booked: Vec<u64>,
 }
 
-/// What the faults did to one member. Times are on the community's clock.
+/// The effect of the faults on one member. Times are on the community's clock.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct MemberCosts {
     pub(super) name: String,
     pub(super) node: u64,
-    /// Quarter-hours that were first sealed without its values, and the energy in them.
+    /// The number of quarter-hours that were first sealed without the member's values.
     pub(super) late_values: u64,
+    /// The energy in those late values.
     pub(super) late_wh: i64,
     pub(super) missed_bids: u64,
     pub(super) fault_free: MemberBill,
     pub(super) first_seal: MemberBill,
     pub(super) corrected: MemberBill,
-    /// By epoch: from its end until the member's node had the certificate of a seal with its values.
+    /// By epoch: the seconds from its end until the member's node had the certificate of a seal with the member's values.
     #[serde(skip)]
     pub(super) waits_s: Vec<u64>,
     pub(super) mean_wait_s: u64,
     pub(super) longest_wait_s: u64,
 }
 
-/// What the faults did to one quarter-hour.
+/// The effect of the faults on one quarter-hour.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct QuarterCosts {
     pub(super) epoch: u64,
@@ -73,24 +74,24 @@ pub(super) struct Costs {
 }
 
 impl MemberCosts {
-    /// What corrections added to the bill.
+    /// Returns the amount that corrections added to the bill.
     pub(super) fn correction(&self) -> i64 {
         self.corrected.amount - self.first_seal.amount
     }
 
-    /// What corrections added to the energy bought from and sold to other members.
+    /// Returns the energy that corrections added to the member's purchases from and sales to other members.
     pub(super) fn traded_correction(&self) -> i64 {
         self.corrected.bought + self.corrected.sold - self.first_seal.bought - self.first_seal.sold
     }
 
-    /// What the member pays beyond its fault-free bill in the end.
+    /// Returns how much the member's final bill exceeds its fault-free bill.
     pub(super) fn loss(&self) -> i64 {
         self.corrected.amount - self.fault_free.amount
     }
 }
 
-/// Returns the bills after all corrections. Every quantity must equal the study's, given the bids that were left out; and if none was,
-/// so must the bills.
+/// Returns the bills after all corrections. Fails unless every quantity equals the study's, computed without the excluded bids. If no
+/// bid was excluded, the bills must equal the study's too.
 fn check(replay: &Replay, last: &[Seals], has_all_bids: bool) -> Result<Bills, String> {
     let comparisons = replay
         .epochs()
@@ -114,7 +115,7 @@ fn check(replay: &Replay, last: &[Seals], has_all_bids: bool) -> Result<Bills, S
     }
 }
 
-/// Returns, by log index, when a node first had the certificates up to there.
+/// Returns, by log index, the time at which a node first had all certificates up to that index.
 fn certificates(timeline: &Timeline, node: u64) -> BTreeMap<u64, u64> {
     let mut times = BTreeMap::new();
     for event in timeline.of(node) {
@@ -132,7 +133,8 @@ fn mean(values: impl Iterator<Item = u64> + Clone) -> u64 {
 }
 
 impl Costs {
-    /// Fails if the books differ from the study's. `missed` has, by epoch, the members whose bids `replay` has left out.
+    /// Computes the costs of a run, and fails if the books differ from the study's. `missed` lists, by epoch, the members whose bids
+    /// `replay` has excluded.
     pub(super) fn new(
         scenario: &Scenario,
         replay: &Replay,
@@ -140,7 +142,8 @@ impl Costs {
         missed: &BTreeMap<u64, Vec<usize>>,
         timeline: &Timeline,
     ) -> Result<Self, String> {
-        let seals = |of: fn(&SealedEpoch) -> &Seals| epochs.iter().map(of).cloned().collect::<Vec<_>>();
+        let seals =
+            |select: fn(&SealedEpoch) -> &Seals| epochs.iter().map(select).cloned().collect::<Vec<_>>();
         let corrected = check(replay, &seals(|sealed| &sealed.last), missed.is_empty())?;
         let (first, fault_free) = (
             replay.bills(&seals(|sealed| &sealed.first))?,
@@ -175,18 +178,19 @@ impl Costs {
                 waits_s,
             });
         }
-        let shown = |at_ms: Option<&u64>| at_ms.map(|at_ms| clock.shows(*at_ms)).unwrap_or_default();
+        let format_time =
+            |at_ms: Option<&u64>| at_ms.map(|at_ms| clock.time_of_day(*at_ms)).unwrap_or_default();
         let quarter = |(n, (epoch, sealed)): (usize, (u64, &SealedEpoch))| QuarterCosts {
             epoch,
-            start: clock.shows(clock.start_ms(epoch)),
+            start: clock.time_of_day(clock.start_ms(epoch)),
             late_values: sealed
                 .booked
                 .iter()
                 .filter(|index| is_late(sealed, **index))
                 .count() as u64,
             missed_bids: missed.get(&epoch).map_or(0, Vec::len) as u64,
-            first_sealed: shown(sealed.blocks.values().next()),
-            last_sealed: shown(sealed.blocks.values().next_back()),
+            first_sealed: format_time(sealed.blocks.values().next()),
+            last_sealed: format_time(sealed.blocks.values().next_back()),
             traded_wh: [fault_free, &first, &corrected].map(|bills| bills.traded[n]),
         };
         Ok(Costs {
@@ -199,7 +203,7 @@ impl Costs {
 
     /// Returns the [`FIGURES`]. Amounts of money are added up without their signs.
     pub(super) fn figures(&self) -> Vec<(&'static str, u64)> {
-        let sum = |of: fn(&MemberCosts) -> u64| self.members.iter().map(of).sum();
+        let sum = |select: fn(&MemberCosts) -> u64| self.members.iter().map(select).sum();
         let waits = self
             .members
             .iter()
@@ -223,7 +227,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_checker_notices_one_watt_hour_and_a_missing_seal() {
+    fn the_checker_detects_one_extra_watt_hour_and_a_missing_seal() {
         let folder = tempfile::tempdir().unwrap();
         for (name, text) in study::EXAMPLE {
             std::fs::write(folder.path().join(name), text).unwrap();

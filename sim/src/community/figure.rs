@@ -9,7 +9,7 @@ const LEFT: f64 = 48.0;
 const RIGHT: f64 = 22.0;
 const TOP: f64 = 50.0;
 const BOTTOM: f64 = 42.0;
-/// Colours that people with colour blindness tell apart, each with its own dashes.
+/// Colours that are distinguishable with colour blindness, each with its own dash pattern.
 const STYLES: [(&str, &str); 6] = [
     ("#0072b2", "none"),
     ("#d55e00", "6 3"),
@@ -22,14 +22,14 @@ const STYLES: [(&str, &str); 6] = [
 /// A line through points with ascending `x`.
 pub(super) struct Line {
     pub(super) name: String,
-    /// `x`, and the least, mean and greatest `y`. None is negative.
+    /// Each point is `x` with the minimum, mean and maximum of `y`. No value is negative.
     pub(super) points: Vec<(f64, [f64; 3])>,
 }
 
 pub(super) struct Chart {
     pub(super) title: String,
     pub(super) x_title: &'static str,
-    /// Ascending; those that would overlap are left out.
+    /// The labels of the x axis, in ascending order. Labels that would overlap are omitted.
     pub(super) x_labels: Vec<(f64, String)>,
     pub(super) lines: Vec<Line>,
 }
@@ -56,7 +56,7 @@ fn text(x: f64, y: f64, anchor: &str, text: &str) -> String {
     )
 }
 
-/// Returns a round step, in hundredths, of which at most five reach `top`.
+/// Returns the smallest round tick interval, in hundredths, that reaches `top` in at most five ticks.
 fn step(top: f64) -> u64 {
     let mut steps = (0..18).flat_map(|power| [1, 2, 5].map(|digit| digit * 10_u64.pow(power)));
     steps
@@ -69,7 +69,7 @@ impl Chart {
         let points = || self.lines.iter().flat_map(|line| &line.points);
         let first = points().map(|(x, _)| *x).fold(f64::MAX, f64::min);
         let last = points().map(|(x, _)| *x).fold(f64::MIN, f64::max);
-        let top = points().map(|(_, [.., most])| *most).fold(0.01, f64::max);
+        let top = points().map(|(_, [.., max])| *max).fold(0.01, f64::max);
         let step = step(top) as f64;
         let steps = (1..5).find(|n| f64::from(*n) * step >= top * 100.0).unwrap_or(5);
         let (right, floor) = (width - RIGHT, HEIGHT - BOTTOM);
@@ -92,29 +92,29 @@ impl Chart {
             ));
             out.push(text(LEFT - 6.0, y(value) + 4.0, "end", &value.to_string()));
         }
-        let mut taken = f64::MIN;
+        let mut next_free_x = f64::MIN;
         for (value, label) in &self.x_labels {
-            if x(*value) >= taken {
+            if x(*value) >= next_free_x {
                 out.push(text(x(*value), floor + 17.0, "middle", label));
-                taken = x(*value) + 8.0 * label.len() as f64 + 6.0;
+                next_free_x = x(*value) + 8.0 * label.len() as f64 + 6.0;
             }
         }
-        let mut key = LEFT;
+        let mut legend_x = LEFT;
         for (line, (colour, dashes)) in self.lines.iter().zip(STYLES.iter().cycle()) {
             let path = line
                 .points
                 .iter()
                 .map(|(at, [_, mean, _])| format!("{:.1} {:.1}", x(*at), y(*mean)));
             out.push(format!(
-                "<path d=\"M{key} 32h22M{}\" fill=\"none\" stroke=\"{colour}\" stroke-width=\"2\" stroke-dasharray=\"{dashes}\"/>",
+                "<path d=\"M{legend_x} 32h22M{}\" fill=\"none\" stroke=\"{colour}\" stroke-width=\"2\" stroke-dasharray=\"{dashes}\"/>",
                 path.collect::<Vec<_>>().join("L")
             ));
-            out.push(text(key + 27.0, 36.0, "start", &line.name));
-            key += 40.0 + 6.5 * line.name.len() as f64;
-            for (at, [least, mean, most]) in line.points.iter().filter(|_| line.points.len() <= 16) {
-                let (x, least, mean, most) = (x(*at), y(*least), y(*mean), y(*most));
+            out.push(text(legend_x + 27.0, 36.0, "start", &line.name));
+            legend_x += 40.0 + 6.5 * line.name.len() as f64;
+            for (at, [min, mean, max]) in line.points.iter().filter(|_| line.points.len() <= 16) {
+                let (x, min, mean, max) = (x(*at), y(*min), y(*mean), y(*max));
                 out.push(format!(
-                    "<path d=\"M{x:.1} {least:.1}V{most:.1}\" stroke=\"{colour}\"/><circle cx=\"{x:.1}\" cy=\"{mean:.1}\" r=\"3\" fill=\"{colour}\"/>"
+                    "<path d=\"M{x:.1} {min:.1}V{max:.1}\" stroke=\"{colour}\"/><circle cx=\"{x:.1}\" cy=\"{mean:.1}\" r=\"3\" fill=\"{colour}\"/>"
                 ));
             }
         }

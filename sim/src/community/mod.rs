@@ -25,10 +25,10 @@ use crate::case::Case;
 pub struct Scenario {
     /// The cluster, and the faults in virtual time.
     case: Case,
-    /// The file as written.
+    /// The text of the scenario file.
     text: String,
     variant: String,
-    /// As in `9 June 2016 00:00 to 10 June 2016 00:00`.
+    /// The simulated period, such as `9 June 2016 00:00 to 10 June 2016 00:00`.
     period: String,
     replay: Replay,
     clock: clock::Clock,

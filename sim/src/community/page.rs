@@ -15,9 +15,9 @@ const EXPLANATION: &str = "A quarter-hour is sealed once its grace period is ove
 
 pub(super) fn page(scenario: &Scenario, report: &Report, costs: Option<&Costs>) -> String {
     let (clock, epochs) = (&scenario.clock, scenario.clock.epochs());
-    let every = if epochs.end - epochs.start > 16 { ":00" } else { "" };
+    let label_suffix = if epochs.end - epochs.start > 16 { ":00" } else { "" };
     let starts = (epochs.start..=epochs.end + scenario.grace_epochs).map(|epoch| clock.start_ms(epoch));
-    let labels = starts.map(|at_ms| (at_ms, clock.shows(at_ms)));
+    let labels = starts.map(|at_ms| (at_ms, clock.time_of_day(at_ms)));
     let mut lead = format!(
         "<p>{}. A quarter-hour lasts {} virtual seconds.</p>",
         escaped(&tables::setting(scenario)),
@@ -29,7 +29,9 @@ pub(super) fn page(scenario: &Scenario, report: &Report, costs: Option<&Costs>) 
     }
     let additions = Additions {
         lead,
-        axis: labels.filter(|(_, label)| label.ends_with(every)).collect(),
+        axis: labels
+            .filter(|(_, label)| label.ends_with(label_suffix))
+            .collect(),
         section: costs.map(section).unwrap_or_default(),
         source: scenario.text.clone(),
     };
@@ -49,7 +51,7 @@ fn section(costs: &Costs) -> String {
     )
 }
 
-/// A heading, and the amount that a bar shows.
+/// A column of bars: its heading, and a function that returns a member's amount.
 type Bars = (&'static str, fn(&MemberCosts) -> i64);
 
 fn table(costs: &Costs) -> String {
@@ -58,7 +60,9 @@ fn table(costs: &Costs) -> String {
     if costs.has_auction {
         bars.push(("in the end", MemberCosts::loss));
     }
-    let amounts = bars.iter().flat_map(|(_, of)| costs.members.iter().map(of));
+    let amounts = bars
+        .iter()
+        .flat_map(|(_, amount_of)| costs.members.iter().map(amount_of));
     let largest = amounts.map(i64::abs).max().unwrap_or(0).max(1) as f64;
     let mut out = "<table class=\"costs\">\n<tr>".to_owned();
     for group in columns.chunk_by(|a, b| a.0 == b.0) {
@@ -88,7 +92,7 @@ fn table(costs: &Costs) -> String {
                 .iter()
                 .map(|(.., cells)| format!("<td>{}</td>", escaped(&cells[n]))),
         );
-        for amount in bars.iter().map(|(_, of)| of(member)) {
+        for amount in bars.iter().map(|(_, amount_of)| amount_of(member)) {
             let width = 50.0 * amount.abs() as f64 / largest;
             let (class, left) = if amount > 0 {
                 ("more", 50.0)

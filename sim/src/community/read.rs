@@ -16,12 +16,12 @@ use crate::faults::duration::{DurationText, duration, read_duration};
 use crate::faults::syntax::{self, Step, TimedFault};
 use crate::faults::{Fault, Plan};
 
-/// Every node keeps the whole day's seals in memory.
+/// The number of members is limited because every node keeps the whole day's seals in memory.
 const MAX_MEMBERS: usize = 500;
 const DEFAULT_QUARTER_MS: u64 = 4_000;
 const DAY_MS: u64 = 86_400_000;
-/// Names that an error lists.
-const LISTED: usize = 20;
+/// The maximum number of names that an error message lists.
+const MAX_LISTED_NAMES: usize = 20;
 
 /// Settings that replace those in the file.
 #[derive(Args, Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -71,10 +71,10 @@ struct Table {
     members: BTreeMap<String, Spanned<u64>>,
 }
 
-/// An error at a byte of the file.
+/// An error message with its byte offset in the file.
 type Located = (usize, String);
 
-fn at<T>(value: &Spanned<T>, what: impl ToString) -> Located {
+fn error_at<T>(value: &Spanned<T>, what: impl ToString) -> Located {
     (value.span().start, what.to_string())
 }
 
@@ -90,7 +90,7 @@ pub fn load(path: &Path, overrides: Overrides) -> Result<Scenario, CaseError> {
     load_each(path, &[overrides]).map(|mut all| all.remove(0))
 }
 
-/// Reads a scenario once for each of the settings, with one run of its study.
+/// Reads a scenario once for each of `settings`, but runs its study only once.
 pub(super) fn load_each(path: &Path, settings: &[Overrides]) -> Result<Vec<Scenario>, CaseError> {
     let error = |line, what| CaseError {
         file: path.display().to_string(),
@@ -113,9 +113,16 @@ pub(super) fn load_each(path: &Path, settings: &[Overrides]) -> Result<Vec<Scena
     read().map_err(|(byte, what): Located| error(line(byte), what))
 }
 
-fn listed<'a>(names: impl ExactSizeIterator<Item = &'a String>) -> String {
-    let more = if names.len() > LISTED { ", …" } else { "" };
-    let names: Vec<String> = names.take(LISTED).map(|name| format!("{name:?}")).collect();
+fn format_names<'a>(names: impl ExactSizeIterator<Item = &'a String>) -> String {
+    let more = if names.len() > MAX_LISTED_NAMES {
+        ", …"
+    } else {
+        ""
+    };
+    let names: Vec<String> = names
+        .take(MAX_LISTED_NAMES)
+        .map(|name| format!("{name:?}"))
+        .collect();
     names.join(", ") + more
 }
 
@@ -124,7 +131,7 @@ impl Table {
     fn read(&self, folder: &Path, text: &str) -> Result<Scenario, Located> {
         let grace = self.grace.as_ref();
         let grace_epochs = grace.map_or(Ok(1), |text| {
-            read_grace(&text.get_ref().0).map_err(|e| at(text, e))
+            read_grace(&text.get_ref().0).map_err(|e| error_at(text, e))
         })?;
         let path = folder.join(self.file.get_ref());
         if !path.is_file() {
@@ -132,20 +139,20 @@ impl Table {
                 "there is no community file {}; `file` is relative to this scenario, and `--example outage` writes both",
                 path.display()
             );
-            return Err(at(&self.file, what));
+            return Err(error_at(&self.file, what));
         }
-        let study = Arc::new(Study::run(&path).map_err(|e| at(&self.file, e))?);
+        let study = Arc::new(Study::run(&path).map_err(|e| error_at(&self.file, e))?);
         let names = || study.variants.iter().map(|(variant, _)| &variant.name);
         let variant = match &self.variant {
-            // The first is the baseline.
+            // The first variant is the baseline, so the default is the second if there is one.
             None => usize::from(study.variants.len() > 1),
             Some(name) => names().position(|known| known == name.get_ref()).ok_or_else(|| {
-                at(
+                error_at(
                     name,
                     format!(
                         "unknown variant {:?}; expected one of {}",
                         name.get_ref(),
-                        listed(names())
+                        format_names(names())
                     ),
                 )
             })?,
@@ -154,7 +161,7 @@ impl Table {
         if count > MAX_MEMBERS {
             let what =
                 format!("the community has {count} members; the simulator takes at most {MAX_MEMBERS}");
-            return Err(at(&self.file, what));
+            return Err(error_at(&self.file, what));
         }
         let clock = self.clock(&study, variant)?;
         let epochs = clock.epochs();
@@ -163,7 +170,7 @@ impl Table {
             text: text.to_owned(),
             variant: study.variants[variant].0.name.clone(),
             period: format!("{} to {}", study.moment(epochs.start), study.moment(epochs.end)),
-            replay: Replay::new(study, variant, epochs).map_err(|e| at(&self.file, e))?,
+            replay: Replay::new(study, variant, epochs).map_err(|e| error_at(&self.file, e))?,
             clock,
             grace_epochs,
             nodes: Vec::new(),
@@ -176,14 +183,14 @@ impl Table {
             Some(text) => (read_duration(&text.get_ref().0).ok())
                 .filter(|ms| (2_000..=60_000).contains(ms))
                 .ok_or_else(|| {
-                    at(
+                    error_at(
                         text,
                         "invalid `quarter_hour`; expected `2s` to `60s` of virtual time",
                     )
                 })?,
         };
         let epochs = match &self.day {
-            None => (study.days(study.busiest_day(variant), 1)).map_err(|e| at(&self.file, e))?,
+            None => (study.days(study.busiest_day(variant), 1)).map_err(|e| error_at(&self.file, e))?,
             Some(day) => {
                 let text = match day.get_ref() {
                     toml::Value::String(text) => text.clone(),
@@ -191,12 +198,12 @@ impl Table {
                     other => other.to_string(),
                 };
                 let date = (text.parse().ok().filter(|_| text.len() == 10)).ok_or_else(|| {
-                    at(
+                    error_at(
                         day,
                         format!("invalid day `{text}`; expected a date such as 2016-06-09"),
                     )
                 })?;
-                (study.days(date, 1)).map_err(|e| at(day, format!("{e}; choose a day among them")))?
+                (study.days(date, 1)).map_err(|e| error_at(day, format!("{e}; choose a day among them")))?
             }
         };
         let minutes = epochs.clone().map(|epoch| study.minute_of_day(epoch));
@@ -207,38 +214,38 @@ impl Table {
                 Ok(_) => Err("expected a start and an end, such as \"10:00 to 16:00\"".into()),
                 Err(what) => Err(what),
             }
-            .map_err(|what| at(hours, format!("`hours`: {what}")))?;
+            .map_err(|what| error_at(hours, format!("`hours`: {what}")))?;
         }
         match clock.origin_ms() {
             Some(_) => Ok(clock),
-            None => Err(at(
+            None => Err(error_at(
                 &self.file,
                 "the meter values start in 1970; choose a later `day`",
             )),
         }
     }
 
-    /// Returns each member's node. Those that the file doesn't place take turns.
-    fn place(&self, members: &[study::Member], nodes: u64) -> Result<Vec<u64>, Located> {
-        let mut placed: Vec<u64> = (1..=nodes).cycle().take(members.len()).collect();
+    /// Returns each member's node. Members that the file doesn't assign are distributed round-robin.
+    fn assign_nodes(&self, members: &[study::Member], nodes: u64) -> Result<Vec<u64>, Located> {
+        let mut assigned: Vec<u64> = (1..=nodes).cycle().take(members.len()).collect();
         for (name, node) in &self.members {
             let Some(member) = members.iter().position(|member| member.name == *name) else {
-                let names = listed(members.iter().map(|member| &member.name));
-                return Err(at(
+                let names = format_names(members.iter().map(|member| &member.name));
+                return Err(error_at(
                     node,
                     format!("unknown member {name:?}; expected one of {names}"),
                 ));
             };
-            placed[member] = *node.get_ref();
-            if !(1..=nodes).contains(&placed[member]) {
+            assigned[member] = *node.get_ref();
+            if !(1..=nodes).contains(&assigned[member]) {
                 let what = format!(
                     "{name:?} reports through node {}, which doesn't exist; choose a node from 1 to {nodes}, or raise `nodes`",
-                    placed[member]
+                    assigned[member]
                 );
-                return Err(at(node, what));
+                return Err(error_at(node, what));
             }
         }
-        Ok(placed)
+        Ok(assigned)
     }
 }
 
@@ -247,7 +254,7 @@ impl File {
     fn complete(&self, mut scenario: Scenario, overrides: Overrides) -> Result<Scenario, Located> {
         let nodes = match &self.nodes {
             Some(nodes) if !(1..=9).contains(nodes.get_ref()) => {
-                return Err(at(
+                return Err(error_at(
                     nodes,
                     format!("`nodes` is {}; expected 1 to 9", nodes.get_ref()),
                 ));
@@ -259,11 +266,12 @@ impl File {
         let (seed, span) = (overrides.seed.unwrap_or(self.seed), scenario.clock.span_ms());
         let mut timed = Vec::new();
         for step in &self.faults {
-            timed.extend(faults(step.get_ref(), &scenario.clock, nodes).map_err(|what| at(step, what))?);
+            timed
+                .extend(faults(step.get_ref(), &scenario.clock, nodes).map_err(|what| error_at(step, what))?);
         }
         let mut steps = syntax::steps(&timed);
         if self.drawn {
-            // A drawn clock jump is in virtual time, where it would skip days.
+            // Generated clock jumps are dropped: they are in virtual time, so they would skip days on the community's clock.
             let drawn = Plan::draw(seed, nodes, span.end - span.start).steps.into_iter();
             let drawn = drawn.filter(|(_, fault)| is_supported(fault) && !matches!(fault, Fault::Clock(..)));
             steps.extend(drawn.map(|(at_ms, fault)| (span.start + at_ms, fault)));
@@ -271,15 +279,17 @@ impl File {
         }
         let expectation = |sentence: &Spanned<String>| {
             let read = Expect::read(sentence.get_ref(), nodes, &|node| (1..=nodes).contains(&node));
-            match read.map_err(|what| at(sentence, what))? {
+            match read.map_err(|what| error_at(sentence, what))? {
                 read if read.begins_ms() < span.end => Ok(read),
-                read => Err(at(
+                read => Err(error_at(
                     sentence,
                     format!("`{read}` is after the end, {}", duration(span.end)),
                 )),
             }
         };
-        scenario.nodes = self.community.place(&scenario.replay.community().member, nodes)?;
+        scenario.nodes = self
+            .community
+            .assign_nodes(&scenario.replay.community().member, nodes)?;
         scenario.grace_epochs = overrides.grace.unwrap_or(scenario.grace_epochs);
         scenario.case = Case {
             title: self.title.clone(),
@@ -297,7 +307,7 @@ impl File {
     }
 }
 
-/// A member has one node, so every node must stay in the cluster and come back.
+/// Whether a fault is allowed with a community. Each member uses a single node, so every node must stay in the cluster and recover.
 fn is_supported(fault: &Fault) -> bool {
     !fault.is_order() && fault.risks().is_none() && *fault != Fault::CrashAtChange
 }
@@ -321,7 +331,7 @@ fn faults(step: &Step, clock: &Clock, nodes: u64) -> Result<Vec<TimedFault>, Str
         (None, None) => None,
     };
     if at_ms + lasts_ms.unwrap_or(0) > clock.span_ms().end {
-        let end = clock.shows(clock.span_ms().end);
+        let end = clock.time_of_day(clock.span_ms().end);
         return Err(format!(
             "`{}` ends after the simulated hours; expected it to end by {end}",
             step.name

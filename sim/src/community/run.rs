@@ -27,10 +27,10 @@ use crate::harness::run::OutputArgs;
 use crate::support::trace::Origin;
 use crate::workload::roster::Roster;
 
-/// Virtual time after the last grace period within which everything must be certified.
-const HEALED_MS: u64 = 60_000;
-/// How often the run looks for new blocks and for its end.
-const LOOK_MS: u64 = 20;
+/// Everything must be certified within this much virtual time after the last grace period.
+const CERTIFY_TIMEOUT_MS: u64 = 60_000;
+/// How often the run checks for new blocks and for completion.
+const POLL_MS: u64 = 20;
 
 /// Runs a scenario. There are no costs if a check failed before the end.
 pub(super) fn run(scenario: &Scenario, output: &OutputArgs) -> io::Result<(Report, Option<Costs>)> {
@@ -59,7 +59,7 @@ pub(super) fn run(scenario: &Scenario, output: &OutputArgs) -> io::Result<(Repor
             at_ms: *at_ms,
             who: Origin::World,
             what: EventKind::Sealed {
-                asset: scenario.clock.shows(scenario.clock.start_ms(epoch)),
+                asset: scenario.clock.time_of_day(scenario.clock.start_ms(epoch)),
                 epoch,
                 version,
                 block: Some(*block),
@@ -71,9 +71,9 @@ pub(super) fn run(scenario: &Scenario, output: &OutputArgs) -> io::Result<(Repor
     Ok((report, costs.ok()))
 }
 
-/// A cluster with the product's defaults, except for compressed time and an archive that stays empty.
-fn configure(scenario: &Scenario, origin_ms: u64, seen: cluster::Shared) -> io::Result<ClusterSetup> {
-    let mut setup = ClusterSetup::new(&scenario.case, &BTreeSet::new(), seen).map_err(io::Error::other)?;
+/// Configures a cluster with the product's defaults, except for compressed time and an archive that stays empty.
+fn configure(scenario: &Scenario, origin_ms: u64, view: cluster::Shared) -> io::Result<ClusterSetup> {
+    let mut setup = ClusterSetup::new(&scenario.case, &BTreeSet::new(), view).map_err(io::Error::other)?;
     let cluster = &mut setup.cluster;
     cluster.epoch_ms = scenario.clock.quarter_ms;
     cluster.limits = Limits::default();
@@ -89,13 +89,13 @@ fn configure(scenario: &Scenario, origin_ms: u64, seen: cluster::Shared) -> io::
         auto: true,
         grace_epochs: scenario.grace_epochs,
     };
-    let never = 1 << 30;
+    let unlimited = 1 << 30;
     cluster.archive = Archiving {
         after_epochs: 1 << 30,
-        keep_seals: never,
-        keep_statements: never,
-        most_seals: never,
-        most_statements: never,
+        keep_seals: unlimited,
+        keep_statements: unlimited,
+        most_seals: unlimited,
+        most_statements: unlimited,
         ..Archiving::default()
     };
     setup.genesis = setup.genesis.clone().with_rules(3);
@@ -110,28 +110,28 @@ fn simulate(
     epochs: &mut Option<Vec<SealedEpoch>>,
 ) -> io::Result<Report> {
     let (case, clock) = (&scenario.case, &scenario.clock);
-    let (seen, origin_ms) = (cluster::Shared::default(), clock.origin_ms().unwrap_or(0));
-    let setup = configure(scenario, origin_ms, Arc::clone(&seen))?;
+    let (view, origin_ms) = (cluster::Shared::default(), clock.origin_ms().unwrap_or(0));
+    let setup = configure(scenario, origin_ms, Arc::clone(&view))?;
     let roster = Roster::new(case.nodes, 0);
-    let mut observer = Observer::new(BTreeSet::new(), BTreeSet::new(), Arc::clone(&seen), roster);
+    let mut observer = Observer::new(BTreeSet::new(), BTreeSet::new(), Arc::clone(&view), roster);
     observer.origin_ms = origin_ms;
-    let (watched, theirs) = (Arc::clone(&seen), (Rc::new(scenario.clone()), Rc::clone(shared)));
+    let (leader_view, client_state) = (Arc::clone(&view), (Rc::new(scenario.clone()), Rc::clone(shared)));
     let mut world = World::new(Setup {
         seed: case.seed,
         nodes: case.nodes,
         node: setup.program(),
         clients: Some(Rc::new(move |machine: Machine| {
-            let (scenario, shared) = theirs.clone();
+            let (scenario, shared) = client_state.clone();
             Box::pin(async move { clients::run(&scenario, &shared, machine).await })
         })),
-        leader: Rc::new(move || watched.lock().leader()),
+        leader: Rc::new(move || leader_view.lock().leader()),
         leader_of_change: Rc::new(|| None),
         new_key: Rc::new(|_| ()),
         rough: case.rough,
         plan: case.plan(),
     })?;
     for host in world.nodes() {
-        // This also removes the offsets of `rough`, which would be many minutes on the community's clock.
+        // This also removes the clock skew that `rough` adds, which would be many minutes on the community's clock.
         host.clock()
             .jump(origin_ms.cast_signed() - host.clock().now_ms().cast_signed());
     }
@@ -140,48 +140,49 @@ fn simulate(
         _ => 0,
     });
     let limit_ms =
-        clock.start_ms(clock.epochs().end + scenario.grace_epochs) + jumps.sum::<u64>() + HEALED_MS;
+        clock.start_ms(clock.epochs().end + scenario.grace_epochs) + jumps.sum::<u64>() + CERTIFY_TIMEOUT_MS;
     // By log index: when a node first had that block or a later one.
-    let mut made_ms = BTreeMap::new();
+    let mut created_ms = BTreeMap::new();
     let mut failure = None;
     while epochs.is_none() && failure.is_none() && !observer.watch.is_broken() {
         world.step()?;
         observer.look(&world);
         let now = world.now_ms();
-        if !now.is_multiple_of(LOOK_MS) {
+        if !now.is_multiple_of(POLL_MS) {
             continue;
         }
-        let seen = seen.lock();
-        if !seen.violations.is_empty() {
+        let view = view.lock();
+        if !view.violations.is_empty() {
             break;
         }
-        let gateways = || (1..=case.nodes).filter_map(|node| seen.gateway(node));
+        let gateways = || (1..=case.nodes).filter_map(|node| view.gateway(node));
         let heads = gateways().filter_map(|gateway| Some(gateway.ledger().read().head()?.header.index));
         if let Some(head) = heads.max() {
-            made_ms.entry(head).or_insert(now);
+            created_ms.entry(head).or_insert(now);
         }
         if let Some(why) = world.clients_failed() {
             failure = Some(("answers", why));
         } else if now > limit_ms {
-            let what =
-                format!("not everything was sealed and certified {HEALED_MS} ms after the last grace period");
+            let what = format!(
+                "not everything was sealed and certified {CERTIFY_TIMEOUT_MS} ms after the last grace period"
+            );
             failure = Some(("liveness", what));
         } else if shared.is_done.get()
-            && is_settled(&world, &seen, scenario)
+            && is_settled(&world, &view, scenario)
             && let Some(gateway) = gateways().next()
         {
-            match read(&gateway.ledger().read(), &shared.replay.borrow(), &made_ms) {
+            match read(&gateway.ledger().read(), &shared.replay.borrow(), &created_ms) {
                 Ok(read) => *epochs = Some(read),
                 Err(what) => failure = Some(("durability", what)),
             }
         }
     }
-    // The nodes record their last certificates in the timeline.
-    for _ in 0..2 * LOOK_MS {
+    // Run a little longer, so that the nodes record their last certificates in the timeline.
+    for _ in 0..2 * POLL_MS {
         world.step()?;
     }
     let (mut report, at_ms) = (Report::new(case.seed, &world), world.now_ms());
-    report.violations = std::mem::take(&mut seen.lock().violations);
+    report.violations = std::mem::take(&mut view.lock().violations);
     report
         .violations
         .extend(observer.watch.violations().iter().cloned());
@@ -191,10 +192,10 @@ fn simulate(
     Ok(report)
 }
 
-/// Whether every node runs, has sealed everything, and has the same newest block, with its certificate.
-fn is_settled(world: &World, seen: &ClusterView, scenario: &Scenario) -> bool {
+/// Whether every node is running, has sealed everything, and has the same newest block and its certificate.
+fn is_settled(world: &World, view: &ClusterView, scenario: &Scenario) -> bool {
     let certified = world.nodes().iter().map(|host| {
-        let ledger = seen
+        let ledger = view
             .gateway(host.id())
             .filter(|_| host.is_running())?
             .ledger()
@@ -229,7 +230,11 @@ fn figures(seal: &Seal) -> SealFigures {
 }
 
 /// Reads every epoch's seals. Fails if an acknowledged value is missing.
-fn read(ledger: &Ledger, replay: &Replay, made_ms: &BTreeMap<u64, u64>) -> Result<Vec<SealedEpoch>, String> {
+fn read(
+    ledger: &Ledger,
+    replay: &Replay,
+    created_ms: &BTreeMap<u64, u64>,
+) -> Result<Vec<SealedEpoch>, String> {
     let asset = |id: &str| AssetId::try_from(id).map_err(|_| format!("invalid asset id {id:?}"));
     let assets = replay.sealed_assets();
     let read_epoch = |number: u64| {
@@ -240,8 +245,8 @@ fn read(ledger: &Ledger, replay: &Replay, made_ms: &BTreeMap<u64, u64>) -> Resul
             versions.extend(ledger.seals(&asset(id)?, epoch).iter().map(|record| (id, record)));
         }
         for (_, record) in &versions {
-            let made = made_ms.range(record.index..).map(|(_, at_ms)| *at_ms).min();
-            sealed.blocks.insert(record.index, made.unwrap_or(0));
+            let created = created_ms.range(record.index..).map(|(_, at_ms)| *at_ms).min();
+            sealed.blocks.insert(record.index, created.unwrap_or(0));
         }
         for (id, record) in versions {
             if sealed.blocks.keys().next() == Some(&record.index) {

@@ -10,7 +10,7 @@ use clap::Args;
 use server::outln;
 
 use super::clock::{grace, read_grace};
-use super::command::{beside, prepare, write};
+use super::command::{prepare, sibling_folder, write};
 use super::costs::FIGURES;
 use super::figure::{self, Chart, Line};
 use super::read::{Overrides, is_scenario, load_each};
@@ -40,7 +40,7 @@ pub struct SweepArgs {
     /// Timeout of one run, in real seconds.
     #[arg(long, default_value_t = 3_600)]
     pub limit_s: u64,
-    /// The folder for sweep.csv and sweep.svg; by default `NAME-sweep` beside the file.
+    /// The folder for sweep.csv and sweep.svg; by default `NAME-sweep` next to the file.
     #[arg(long)]
     pub out: Option<PathBuf>,
 }
@@ -100,7 +100,10 @@ pub fn run(args: &SweepArgs) -> io::Result<bool> {
         let what = format!("this sweep has {count} runs; expected 1 to {MAX_RUNS}: change --seeds");
         return Err(io::Error::other(what));
     }
-    let folder = args.out.clone().unwrap_or_else(|| beside(&args.file, "sweep"));
+    let folder = args
+        .out
+        .clone()
+        .unwrap_or_else(|| sibling_folder(&args.file, "sweep"));
     prepare(&folder, &["sweep.csv", "sweep.svg"])?;
     let mut runs = Vec::new();
     for (scenario, &grace) in scenarios
@@ -114,12 +117,12 @@ pub fn run(args: &SweepArgs) -> io::Result<bool> {
             figures: [0; 6],
         }));
     }
-    let (me, jobs) = (std::env::current_exe()?, usize::try_from(args.jobs).unwrap_or(1));
+    let (executable, jobs) = (std::env::current_exe()?, usize::try_from(args.jobs).unwrap_or(1));
     let outcomes = child::each(runs.iter().enumerate(), jobs, |(n, run)| {
         eprintln!("run {} of {count}: {}", n + 1, run.options());
-        let mut words = vec![OsString::from("replay"), std::path::absolute(&args.file)?.into()];
-        words.extend(run.options().split(' ').map(OsString::from));
-        child::run(&me, &words, Duration::from_secs(args.limit_s))
+        let mut arguments = vec![OsString::from("replay"), std::path::absolute(&args.file)?.into()];
+        arguments.extend(run.options().split(' ').map(OsString::from));
+        child::run(&executable, &arguments, Duration::from_secs(args.limit_s))
     })?;
     let mut ok = true;
     for (run, outcome) in runs.iter_mut().zip(outcomes) {
@@ -151,7 +154,7 @@ pub fn run(args: &SweepArgs) -> io::Result<bool> {
     Ok(ok)
 }
 
-/// Returns the least, mean and greatest value of a figure over the seeds, divided by `unit`.
+/// Returns the minimum, mean and maximum of a figure over the seeds, divided by `unit`.
 fn spread(runs: &[Run], figure: usize, unit: f64) -> [f64; 3] {
     let values = || runs.iter().map(|run| run.figures[figure] as f64 / unit);
     let mean = values().sum::<f64>() / runs.len() as f64;

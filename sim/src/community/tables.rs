@@ -52,19 +52,19 @@ pub(super) fn setting(scenario: &Scenario) -> String {
     )
 }
 
-/// Says who paid what.
+/// Returns a few sentences that summarize who paid what.
 pub(super) fn summary(costs: &Costs) -> Vec<String> {
     let (members, currency) = (&costs.members, &costs.currency);
-    let total = |of: &dyn Fn(&MemberCosts) -> i64| {
-        let count = members.iter().filter(|member| of(member) != 0).count();
+    let total = |amount_of: &dyn Fn(&MemberCosts) -> i64| {
+        let count = members.iter().filter(|member| amount_of(member) != 0).count();
         (
             counted(count as u64, "member"),
-            members.iter().map(of).sum::<i64>(),
+            members.iter().map(amount_of).sum::<i64>(),
         )
     };
-    let sides = |of: fn(&MemberCosts) -> i64| {
+    let sides = |amount_of: fn(&MemberCosts) -> i64| {
         [1, -1].map(|sign| {
-            let (who, amount) = total(&|member| (sign * of(member)).max(0));
+            let (who, amount) = total(&|member| (sign * amount_of(member)).max(0));
             (who, format!("{} {currency}", money(amount)))
         })
     };
@@ -113,7 +113,7 @@ pub(super) fn summary(costs: &Costs) -> Vec<String> {
     lines
 }
 
-/// A column: the heading of its group, its own, and its cells.
+/// A table column: the heading of its group, its own heading, and its cells.
 pub(super) type Column = (String, &'static str, Vec<String>);
 
 /// Returns the members' table.

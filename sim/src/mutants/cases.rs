@@ -1,6 +1,6 @@
 //! Cases: short scenarios in `sim/planted/cases` that have just the faults and operations that their bugs need.
 
-/// Each case with its bugs. All other bugs run with drawn faults.
+/// Each case with the bugs that it exposes. All other bugs run with faults generated from the seed.
 #[rustfmt::skip]
 pub(super) const CASES: &[(&str, &[&str])] = &[
     ("one-node", &[
@@ -33,7 +33,7 @@ pub(super) const CASES: &[(&str, &[&str])] = &[
     ("scenarios/three-distant-sites", &["wan-timed-as-lan"]),
 ];
 
-/// The case of a bug.
+/// Returns the case that exposes a bug, if it has one.
 pub(super) fn of(bug: &str) -> Option<&'static str> {
     CASES
         .iter()

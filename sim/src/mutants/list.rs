@@ -4,7 +4,7 @@
 
 use std::io;
 
-/// Families, each with its first bug as the one that stands for it.
+/// The families of bugs. The first bug of each family represents it.
 pub const FAMILIES: [&str; 9] = [
     "vote, log, sync",
     "snapshot",
@@ -17,21 +17,21 @@ pub const FAMILIES: [&str; 9] = [
     "several parties",
 ];
 
-/// In place of a checker: a sentence in the `expect` list of the bug's case.
+/// A pseudo-checker for bugs that are detected by an unmet expectation in their case's `expect` list.
 pub(super) const EXPECTATION: &str = "expectation";
 
 /// A planted bug.
 #[derive(Debug)]
 pub struct Mutant {
-    /// What `planted::is` is asked for, and its file in `sim/planted/bugs`.
+    /// The name that the patched code passes to `planted::is`, and the name of the patch in `sim/planted/bugs`.
     pub name: &'static str,
-    /// Which of [`FAMILIES`].
+    /// One of [`FAMILIES`].
     pub family: &'static str,
-    /// The mistake, for people.
+    /// A description of the bug.
     pub mistake: &'static str,
-    /// Checkers of which one must fire.
+    /// The checkers that should detect the bug. At least one of them must fire.
     pub expected: &'static [&'static str],
-    /// Whether it shows only when the membership changes.
+    /// Whether the bug only has an effect when the membership changes.
     pub joiner: bool,
 }
 
@@ -50,7 +50,7 @@ const fn mutant(
     }
 }
 
-/// The same, in runs in which a node joins.
+/// Marks a bug as needing runs in which a node joins.
 const fn joining(mutant: Mutant) -> Mutant {
     Mutant {
         joiner: true,
@@ -58,7 +58,7 @@ const fn joining(mutant: Mutant) -> Mutant {
     }
 }
 
-/// All of them.
+/// All planted bugs.
 #[rustfmt::skip]
 pub const MUTANTS: &[Mutant] = &[
     mutant(0, "acknowledged-before-sync", &["durability"], "entries are reported durable when they are written, before they are synced"),
@@ -126,7 +126,7 @@ pub const MUTANTS: &[Mutant] = &[
     mutant(8, "minority-of-admins", &["authority"], "half of the admins, rounded down, are enough"),
 ];
 
-/// Those asked for.
+/// Returns the bugs that `--only` and `--families` select.
 pub(super) fn choose(only: &[String], families: bool) -> io::Result<Vec<&'static Mutant>> {
     for name in only {
         if !MUTANTS.iter().any(|mutant| mutant.name == name) {
@@ -136,7 +136,7 @@ pub(super) fn choose(only: &[String], families: bool) -> io::Result<Vec<&'static
             ));
         }
     }
-    let first = |mutant: &&'static Mutant| {
+    let is_first_of_family = |mutant: &&'static Mutant| {
         MUTANTS
             .iter()
             .find(|other| other.family == mutant.family)
@@ -145,7 +145,7 @@ pub(super) fn choose(only: &[String], families: bool) -> io::Result<Vec<&'static
     Ok(MUTANTS
         .iter()
         .filter(|mutant| only.is_empty() || only.iter().any(|name| name == mutant.name))
-        .filter(|mutant| !families || first(mutant))
+        .filter(|mutant| !families || is_first_of_family(mutant))
         .collect())
 }
 
@@ -157,11 +157,11 @@ mod tests {
     use crate::case::expect::CHECKERS;
 
     #[test]
-    fn names_are_unique_and_families_known_and_all_represented() {
+    fn names_are_unique_and_every_family_has_a_bug() {
         let names: BTreeSet<&str> = MUTANTS.iter().map(|mutant| mutant.name).collect();
         assert_eq!(names.len(), MUTANTS.len());
         assert!(MUTANTS.iter().all(|mutant| !mutant.expected.is_empty()));
-        let chosen = choose(&[], true).expect("no names");
+        let chosen = choose(&[], true).expect("an empty selection is valid");
         let families: BTreeSet<&str> = chosen.iter().map(|mutant| mutant.family).collect();
         assert_eq!(families, BTreeSet::from(FAMILIES));
         assert_eq!(chosen.len(), FAMILIES.len());
@@ -201,7 +201,7 @@ mod tests {
     #[test]
     fn an_unknown_name_is_refused() {
         assert!(choose(&["no-such-bug".to_owned()], false).is_err());
-        let one = choose(&["stale-leader-read".to_owned()], false).expect("it exists");
+        let one = choose(&["stale-leader-read".to_owned()], false).expect("the bug exists");
         assert_eq!(one.len(), 1);
     }
 }

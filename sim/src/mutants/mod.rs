@@ -1,7 +1,8 @@
 //! `sim mutants`: shows that the checkers detect planted bugs.
 //!
 //! [`list`] names the bugs (see the crate `planted`) and the checkers that must detect each. [`build`] builds a simulator from a patched
-//! copy of the sources. [`search`] runs it, one process per seed: without a bug, when no checker may fire, and with each bug until caught.
+//! copy of the sources. [`search`] runs that simulator, one process per seed: first without a bug, where no checker may fire, and then
+//! with each bug until it is caught.
 
 mod build;
 mod cases;
@@ -40,24 +41,24 @@ pub struct Options {
     pub json: bool,
 }
 
-/// What became of it.
+/// The result of `sim mutants`.
 #[derive(Clone, Debug)]
 pub struct Outcome {
-    /// One a bug, in the order of the list.
+    /// One verdict per bug, in the order of [`MUTANTS`].
     pub verdicts: Vec<Verdict>,
-    /// The same seeds without a bug.
+    /// The control runs: the same seeds without a bug.
     pub control: Control,
 }
 
 impl Outcome {
-    /// Whether every bug was noticed by a checker named for it, and nothing fired without one.
+    /// Whether every bug was detected by one of its expected checkers, and no checker fired in a control run.
     pub fn ok(&self) -> bool {
         self.control.fired.is_empty() && self.verdicts.iter().all(|verdict| verdict.caught)
     }
 }
 
-/// Searches for the chosen bugs; `tell` is called with each verdict.
-pub fn run(options: &Options, tell: impl Fn(&Verdict) + Sync) -> io::Result<Outcome> {
+/// Searches for the selected bugs, and calls `on_verdict` with each verdict.
+pub fn run(options: &Options, on_verdict: impl Fn(&Verdict) + Sync) -> io::Result<Outcome> {
     if !crate::support::program::is_in_checkout() {
         return Err(io::Error::other(
             "`mutants` needs a checkout of GridSeal's sources and Rust; run `cargo run --release -p sim -- mutants` in one",
@@ -76,21 +77,27 @@ pub fn run(options: &Options, tell: impl Fn(&Verdict) + Sync) -> io::Result<Outc
             .collect()
     };
     let run = |run, plant: Option<&str>| search::run(&binary, run, plant);
-    let mut outcome = search::all(run, &bugs_of(None), 0..options.max_seeds, options.jobs, &tell)?;
+    let mut outcome = search::all(
+        run,
+        &bugs_of(None),
+        0..options.max_seeds,
+        options.jobs,
+        &on_verdict,
+    )?;
     for &(case, _) in cases::CASES {
-        let found = search::in_case(&binary, case, &bugs_of(Some(case)), options, &tell)?;
+        let found = search::in_case(&binary, case, &bugs_of(Some(case)), options, &on_verdict)?;
         outcome.verdicts.extend(found.verdicts);
         outcome.control.merge(case, found.control);
     }
-    let place = |verdict: &Verdict| MUTANTS.iter().position(|mutant| mutant.name == verdict.name);
-    outcome.verdicts.sort_by_key(place);
+    let position = |verdict: &Verdict| MUTANTS.iter().position(|mutant| mutant.name == verdict.name);
+    outcome.verdicts.sort_by_key(position);
     Ok(outcome)
 }
 
-/// Plants a bug in this process, and says which it is.
+/// Enables the named bug in this process and returns its entry in [`MUTANTS`].
 ///
 /// # Errors
-/// No bug has that name, one was planted before, or this simulator was built without them.
+/// No bug has that name, a bug is already enabled, or this simulator was built without planted bugs.
 pub fn plant(name: &str) -> Result<&'static Mutant, String> {
     let Some(mutant) = MUTANTS.iter().find(|mutant| mutant.name == name) else {
         return Err(format!("unknown bug {name}; see sim/src/mutants/list.rs"));
@@ -103,7 +110,7 @@ pub fn plant(name: &str) -> Result<&'static Mutant, String> {
     }
 }
 
-/// The checkers that notice known bugs, by name.
+/// Returns the names of the checkers that are expected to detect at least one planted bug.
 pub fn checkers() -> BTreeSet<&'static str> {
     MUTANTS
         .iter()
@@ -113,7 +120,7 @@ pub fn checkers() -> BTreeSet<&'static str> {
         .collect()
 }
 
-/// How often the code of each bug was reached in this process, planted or not; nothing in a simulator without bugs.
+/// Returns how often this process reached the code of each bug, whether or not it was enabled. Empty in a build without planted bugs.
 pub fn reached() -> BTreeMap<&'static str, u64> {
     planted::reached()
 }

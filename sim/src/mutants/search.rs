@@ -1,7 +1,7 @@
 //! Runs seeds, one child process each, until a bug is detected.
 //!
 //! Each seed first runs once without a bug, and no checker may fire. Runs are deterministic, so a bug whose code that run never reached
-//! is skipped for the seed. A bug runs in its [case](super::cases), or else with drawn faults.
+//! is skipped for the seed. A bug runs in its [case](super::cases), or else with faults generated from the seed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -16,42 +16,42 @@ use super::cases;
 use super::list::{EXPECTATION, Mutant};
 use crate::support::child::{self, Outcome};
 
-/// What a run may take. One of thirty virtual seconds takes a few real ones on an idle machine.
-const PATIENCE: Duration = Duration::from_secs(150);
+/// The timeout of one run. A run of 30 virtual seconds takes a few real seconds on an idle machine.
+const RUN_TIMEOUT: Duration = Duration::from_secs(150);
 
-/// What became of one bug.
+/// The result of the search for one bug.
 #[derive(Clone, Debug, Serialize)]
 pub struct Verdict {
-    /// Which.
+    /// The bug's name.
     pub name: &'static str,
-    /// Whether a checker named for it noticed.
+    /// Whether one of the expected checkers detected the bug.
     pub caught: bool,
-    /// The seed of that run; of the last one if it was not caught.
+    /// The seed of the run that caught the bug, or the last seed if none did.
     pub seed: u64,
-    /// Whether it ran in a case instead of with drawn faults.
+    /// Whether the bug ran in a dedicated case instead of with generated faults.
     pub aimed: bool,
-    /// Virtual seconds until it was noticed, or until the last run ended.
+    /// Virtual seconds until the bug was detected, or until the last run ended.
     pub virtual_s: f64,
-    /// Who noticed: the checker named for it, or, if only others did, the first of those.
+    /// The expected checker that fired or, if only other checkers fired, the first of those.
     pub checker: Option<String>,
-    /// Who was to notice: the one who did, or the first of those who should have.
+    /// The expected checker that fired or, if none did, the first of `expected`.
     pub expected_checker: &'static str,
-    /// All checkers named for it.
+    /// All checkers that are expected to detect the bug.
     pub expected: &'static [&'static str],
-    /// Who else noticed something, on this seed or on earlier ones.
+    /// The other checkers that fired, on this seed or on earlier ones.
     pub others: BTreeSet<String>,
     /// Whether a node joined in these runs.
     pub joiner: bool,
-    /// On how many of those seeds the wrong code is reached.
+    /// The number of seeds that reached the bug's code.
     pub reached: u64,
 }
 
-/// Runs without a bug, on the seeds on which bugs were looked for.
+/// The control runs, which use the same seeds as the search but enable no bug.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Control {
-    /// Seeds run.
+    /// The seeds that ran.
     pub seeds: BTreeSet<u64>,
-    /// What fired all the same: seed, and which checkers. Must be empty.
+    /// By seed: the checkers that fired although no bug was enabled. Must be empty.
     pub fired: BTreeMap<u64, BTreeSet<String>>,
 }
 
@@ -61,34 +61,34 @@ type Run = (u64, bool);
 /// Searches seed by seed, in parallel; each seed is run only for the bugs not yet caught.
 ///
 /// # Errors
-/// The simulator can't be started, or has no such bugs.
+/// The simulator can't be started, or was built without these bugs.
 pub(super) fn all(
     run: impl Fn(Run, Option<&str>) -> io::Result<Outcome> + Sync,
     mutants: &[&'static Mutant],
     seeds: Range<u64>,
     jobs: usize,
-    tell: &(impl Fn(&Verdict) + Sync),
+    on_verdict: &(impl Fn(&Verdict) + Sync),
 ) -> io::Result<super::Outcome> {
-    let mut verdicts: Vec<Verdict> = mutants.iter().map(|mutant| Verdict::open(mutant)).collect();
+    let mut verdicts: Vec<Verdict> = mutants.iter().map(|mutant| Verdict::new(mutant)).collect();
     let mut control = Control::default();
     for seed in seeds.clone() {
-        let open: Vec<_> = verdicts.iter_mut().filter(|verdict| !verdict.caught).collect();
-        if open.is_empty() {
+        let uncaught: Vec<_> = verdicts.iter_mut().filter(|verdict| !verdict.caught).collect();
+        if uncaught.is_empty() {
             break;
         }
-        let joiners: BTreeSet<bool> = open.iter().map(|verdict| verdict.joiner).collect();
-        let plain = child::each(joiners, jobs, |joiner| Ok((joiner, run((seed, joiner), None)?)))?;
-        let plain = BTreeMap::from_iter(plain);
-        plain.values().for_each(|outcome| control.add(seed, outcome));
-        child::each(open, jobs, |verdict| {
+        let joiners: BTreeSet<bool> = uncaught.iter().map(|verdict| verdict.joiner).collect();
+        let controls = child::each(joiners, jobs, |joiner| Ok((joiner, run((seed, joiner), None)?)))?;
+        let controls = BTreeMap::from_iter(controls);
+        controls.values().for_each(|outcome| control.add(seed, outcome));
+        child::each(uncaught, jobs, |verdict| {
             verdict.seed = seed;
             // A run that timed out doesn't report what it reached.
-            let reached = &plain[&verdict.joiner].bugs;
+            let reached = &controls[&verdict.joiner].bugs;
             if reached.is_empty() || reached.contains_key(verdict.name) {
-                verdict.judge(&run((seed, verdict.joiner), Some(verdict.name))?);
+                verdict.record(&run((seed, verdict.joiner), Some(verdict.name))?);
             }
             if verdict.caught || seed + 1 == seeds.end {
-                tell(verdict);
+                on_verdict(verdict);
             }
             Ok(())
         })?;
@@ -96,16 +96,16 @@ pub(super) fn all(
     Ok(super::Outcome { verdicts, control })
 }
 
-/// Searches in a case, from its own seed on.
+/// Searches with a case file, starting at that file's seed.
 ///
 /// # Errors
-/// As [`run`]; or the case is invalid.
+/// The same as for [`run`], or the case file is invalid.
 pub(super) fn in_case(
     binary: &Path,
     case: &str,
     mutants: &[&'static Mutant],
     options: &super::Options,
-    tell: &(impl Fn(&Verdict) + Sync),
+    on_verdict: &(impl Fn(&Verdict) + Sync),
 ) -> io::Result<super::Outcome> {
     let file = cases::file(case);
     let first = seed_of(&file)?;
@@ -118,7 +118,7 @@ pub(super) fn in_case(
         mutants,
         first..first.saturating_add(options.max_seeds),
         options.jobs,
-        tell,
+        on_verdict,
     )
 }
 
@@ -135,12 +135,12 @@ fn seed_of(file: &str) -> io::Result<u64> {
     }
 }
 
-/// Runs one in a process of its own.
+/// Runs one seed in a child process, with the bug `plant` enabled if given.
 ///
 /// # Errors
-/// It can't be started, or refuses the bug's name.
+/// The simulator can't be started, or rejects the bug's name.
 pub(super) fn run(binary: &Path, (seed, joiner): Run, plant: Option<&str>) -> io::Result<Outcome> {
-    // Five always: with as many as the seed draws, a bug that takes a lucky seed would take a luckier one.
+    // Always use five nodes. If the seed also chose the cluster size, bugs that few seeds expose would be exposed by even fewer.
     let mut args: Vec<_> = ["run", "--nodes", "5", "--seed"].map(Into::into).into();
     args.push(seed.to_string().into());
     if joiner {
@@ -153,7 +153,7 @@ fn start(binary: &Path, mut args: Vec<OsString>, plant: Option<&str>) -> io::Res
     if let Some(name) = plant {
         args.extend(["--plant".into(), name.into()]);
     }
-    let child::Judged { mut outcome, unmet } = child::run_case(binary, &args, PATIENCE)?;
+    let child::Judged { mut outcome, unmet } = child::run_case(binary, &args, RUN_TIMEOUT)?;
     outcome
         .violations
         .extend(unmet.into_iter().map(|what| child::Violation {
@@ -168,8 +168,8 @@ fn start(binary: &Path, mut args: Vec<OsString>, plant: Option<&str>) -> io::Res
 }
 
 impl Verdict {
-    /// Before anything ran.
-    fn open(mutant: &Mutant) -> Self {
+    /// Returns the initial verdict, before any run.
+    fn new(mutant: &Mutant) -> Self {
         Verdict {
             name: mutant.name,
             caught: false,
@@ -185,24 +185,24 @@ impl Verdict {
         }
     }
 
-    /// Takes in what a run with the bug said.
-    fn judge(&mut self, said: &Outcome) {
+    /// Updates the verdict with the outcome of a run that had the bug enabled.
+    fn record(&mut self, outcome: &Outcome) {
         self.reached += 1;
-        self.virtual_s = said.virtual_s;
-        for violated in &said.violations {
-            self.others.insert(violated.checker.clone());
-            self.checker.get_or_insert_with(|| violated.checker.clone());
+        self.virtual_s = outcome.virtual_s;
+        for violation in &outcome.violations {
+            self.others.insert(violation.checker.clone());
+            self.checker.get_or_insert_with(|| violation.checker.clone());
         }
-        let hit = said.violations.iter().find_map(|violated| {
-            let named = self.expected.iter().find(|name| **name == violated.checker)?;
-            Some((*named, violated.at_ms))
+        let hit = outcome.violations.iter().find_map(|violation| {
+            let checker = self.expected.iter().find(|name| **name == violation.checker)?;
+            Some((*checker, violation.at_ms))
         });
-        if let Some((named, at_ms)) = hit {
+        if let Some((checker, at_ms)) = hit {
             self.caught = true;
-            self.expected_checker = named;
-            self.checker = Some(named.to_owned());
-            self.others.remove(named);
-            // What is checked at the end has no time of its own.
+            self.expected_checker = checker;
+            self.checker = Some(checker.to_owned());
+            self.others.remove(checker);
+            // Violations that are found after the run, such as unmet expectations, have no timestamp.
             if at_ms > 0 {
                 self.virtual_s = Duration::from_millis(at_ms).as_secs_f64();
             }
@@ -215,16 +215,16 @@ impl Control {
     pub(super) fn merge(&mut self, case: &str, other: Control) {
         self.seeds.extend(other.seeds);
         for (seed, checkers) in other.fired {
-            let named = checkers.iter().map(|checker| format!("{checker} in case {case}"));
-            self.fired.entry(seed).or_default().extend(named);
+            let labelled = checkers.iter().map(|checker| format!("{checker} in case {case}"));
+            self.fired.entry(seed).or_default().extend(labelled);
         }
     }
 
     fn add(&mut self, seed: u64, outcome: &Outcome) {
         self.seeds.insert(seed);
-        for violated in &outcome.violations {
+        for violation in &outcome.violations {
             let fired = self.fired.entry(seed).or_default();
-            fired.insert(violated.checker.clone());
+            fired.insert(violation.checker.clone());
         }
     }
 }
@@ -241,20 +241,21 @@ mod tests {
         known.expect("a bug of that name")
     }
 
-    /// A bug that is reached from seed 2 on, and noticed in seed 3; nobody reaches another.
-    fn said(run: Run, plant: Option<&str>) -> Outcome {
+    /// Fakes a run in which `sealed-twice` is reached from seed 2 on and detected from seed 3 on. `stale-leader-read` is always reached
+    /// but never detected, and no other bug is reached.
+    fn fake_run(run: Run, plant: Option<&str>) -> Outcome {
         let mut outcome = Outcome::default();
         outcome.bugs.insert("stale-leader-read".into(), 1);
         if run.0 >= 2 {
             outcome.bugs.insert("sealed-twice".into(), 5);
         }
         if run.0 >= 3 && plant == Some("sealed-twice") {
-            let violated = |checker: &str| Violation {
+            let violation = |checker: &str| Violation {
                 at_ms: 1_500,
                 checker: checker.into(),
                 what: String::new(),
             };
-            outcome.violations = vec![violated("recovery"), violated("oracle")];
+            outcome.violations = vec![violation("recovery"), violation("oracle")];
         }
         outcome
     }
@@ -264,14 +265,14 @@ mod tests {
         let runs = Mutex::new(Vec::new());
         let run = |run: Run, plant: Option<&str>| {
             runs.lock().push((run.0, plant.map(str::to_owned)));
-            Ok(said(run, plant))
+            Ok(fake_run(run, plant))
         };
         let mutants = [mutant("sealed-twice"), mutant("watt-hour-lost")];
-        let told = Mutex::new(Vec::new());
+        let reported = Mutex::new(Vec::new());
         let outcome = all(run, &mutants, 0..5, 1, &|verdict: &Verdict| {
-            told.lock().push(verdict.name)
+            reported.lock().push(verdict.name)
         })
-        .expect("they run");
+        .expect("the search succeeds");
         let [caught, missed] = &outcome.verdicts[..] else {
             panic!("a verdict for each: {outcome:?}")
         };
@@ -284,8 +285,8 @@ mod tests {
         assert_eq!((missed.caught, missed.seed, missed.reached), (false, 4, 0));
         assert!(outcome.control.fired.is_empty());
         assert_eq!(outcome.control.seeds, (0..5).collect());
-        assert_eq!(told.into_inner(), ["sealed-twice", "watt-hour-lost"]);
-        // Each seed once without a bug, and two with the one that is reached there.
+        assert_eq!(reported.into_inner(), ["sealed-twice", "watt-hour-lost"]);
+        // Each seed runs once without a bug. Seeds 2 and 3 also run with the bug whose code they reach.
         let planted = || Some("sealed-twice".to_owned());
         let expected = [
             (0, None),
@@ -301,18 +302,18 @@ mod tests {
 
     #[test]
     fn a_search_starts_at_its_first_seed_and_ends_when_all_bugs_are_caught() {
-        let run = |run: Run, plant: Option<&str>| Ok(said(run, plant));
-        let outcome =
-            all(run, &[mutant("sealed-twice")], 2..u64::MAX, 2, &|_: &Verdict| ()).expect("they run");
+        let run = |run: Run, plant: Option<&str>| Ok(fake_run(run, plant));
+        let outcome = all(run, &[mutant("sealed-twice")], 2..u64::MAX, 2, &|_: &Verdict| ())
+            .expect("the search succeeds");
         assert!(outcome.ok());
         assert_eq!(outcome.control.seeds, [2, 3].into());
     }
 
     #[test]
-    fn what_fires_without_a_bug_is_told_and_the_first_error_ends_it() {
+    fn violations_in_control_runs_are_reported_and_an_error_ends_the_search() {
         let mutants = [mutant("sealed-twice"), mutant("stale-leader-read")];
-        let fires = |run: Run, _: Option<&str>| Ok(said(run, Some("sealed-twice")));
-        let outcome = all(fires, &mutants, 0..4, 2, &|_: &Verdict| ()).expect("they run");
+        let fires = |run: Run, _: Option<&str>| Ok(fake_run(run, Some("sealed-twice")));
+        let outcome = all(fires, &mutants, 0..4, 2, &|_: &Verdict| ()).expect("the search succeeds");
         let checkers = ["oracle".to_owned(), "recovery".to_owned()].into();
         assert_eq!(outcome.control.fired, [(3, checkers)].into());
         assert!(!outcome.ok());
@@ -320,7 +321,7 @@ mod tests {
         merged.merge("calm", outcome.control);
         assert!(merged.fired[&3].contains("oracle in case calm"), "{merged:?}");
         let fails = |_: Run, _: Option<&str>| Err(io::Error::other("no such program"));
-        let error = all(fails, &mutants, 0..4, 1, &|_: &Verdict| ()).expect_err("it can't run");
+        let error = all(fails, &mutants, 0..4, 1, &|_: &Verdict| ()).expect_err("the run fails");
         assert_eq!(error.to_string(), "no such program");
     }
 }

@@ -8,7 +8,7 @@ use serde::Serialize;
 use crate::case::Case;
 use crate::harness::run::OutputArgs;
 
-/// What is asked of five nodes under client load.
+/// The target speed for five nodes under client load, in virtual seconds per second.
 pub const TARGET: f64 = 20.0;
 
 /// Measures the speed of the simulation.
@@ -34,34 +34,34 @@ pub struct BenchArgs {
     pub json: bool,
 }
 
-/// What was measured.
+/// The measurements of one run.
 #[derive(Clone, Debug, Serialize)]
 pub struct Speed {
-    /// How many clients worked at once.
+    /// The number of concurrent clients.
     pub clients: u64,
-    /// Virtual seconds a real second.
+    /// Virtual seconds per real second.
     pub speed: f64,
-    /// Virtual seconds that passed, final questions included.
+    /// The elapsed virtual time in seconds, including the final checks.
     pub virtual_s: f64,
-    /// Real seconds.
+    /// The elapsed real time in seconds.
     pub wall_s: f64,
-    /// Seconds a processor worked for it, where the system tells; others may use the machine meanwhile.
+    /// The CPU time in seconds, if the system reports it. Unlike `wall_s`, it excludes time that other processes used.
     pub cpu_s: Option<f64>,
-    /// Virtual seconds a processor second.
+    /// Virtual seconds per CPU second.
     pub cpu_speed: Option<f64>,
-    /// Events in the trace, a virtual second.
+    /// Trace events per virtual second.
     pub events_per_s: f64,
-    /// Segments over the network, a virtual second.
+    /// Network segments per virtual second.
     pub segments_per_s: f64,
-    /// Syncs of all disks, a virtual second.
+    /// Syncs on all disks per virtual second.
     pub syncs_per_s: f64,
-    /// Operations of clients, a virtual second.
+    /// Client operations per virtual second.
     pub operations_per_s: f64,
-    /// Whether every promise held.
+    /// Whether all checks passed.
     pub ok: bool,
 }
 
-/// Runs the load of so many clients, and measures it.
+/// Runs the workload with `clients` clients and measures its speed.
 pub fn run(args: &BenchArgs, clients: u64) -> io::Result<Speed> {
     let case = Case {
         seed: args.seed,
@@ -76,8 +76,8 @@ pub fn run(args: &BenchArgs, clients: u64) -> io::Result<Speed> {
     let report = OutputArgs::with_json(args.json).run(args.seed, || case.run())?;
     let cpu_s = cpu_s().zip(before_s).map(|(after, before)| after - before);
     #[expect(clippy::cast_precision_loss, reason = "display only")]
-    let each = |n: u64| n as f64 / report.virtual_s.max(0.001);
-    let counted = |what: &str| each(report.counts.get(what).copied().unwrap_or(0));
+    let per_second = |n: u64| n as f64 / report.virtual_s.max(0.001);
+    let counter_per_second = |what: &str| per_second(report.counts.get(what).copied().unwrap_or(0));
     Ok(Speed {
         clients,
         speed: report.virtual_s / report.wall_s.max(0.001),
@@ -85,15 +85,15 @@ pub fn run(args: &BenchArgs, clients: u64) -> io::Result<Speed> {
         wall_s: report.wall_s,
         cpu_s,
         cpu_speed: cpu_s.map(|cpu_s| report.virtual_s / cpu_s.max(0.001)),
-        events_per_s: each(report.events),
-        segments_per_s: counted("segments"),
-        syncs_per_s: counted("syncs"),
-        operations_per_s: counted("operations"),
+        events_per_s: per_second(report.events),
+        segments_per_s: counter_per_second("segments"),
+        syncs_per_s: counter_per_second("syncs"),
+        operations_per_s: counter_per_second("operations"),
         ok: report.ok,
     })
 }
 
-/// Seconds that this process's main thread has worked, as Linux counts them.
+/// Returns the CPU time of this process's main thread in seconds, as Linux reports it.
 fn cpu_s() -> Option<f64> {
     let schedstat = std::fs::read_to_string("/proc/self/schedstat").ok()?;
     let ns: f64 = schedstat.split_whitespace().next()?.parse().ok()?;
@@ -124,11 +124,11 @@ impl fmt::Display for Speed {
         )?;
         let speed = self.cpu_speed.unwrap_or(self.speed);
         let verdict = if speed >= TARGET { "reached" } else { "missed" };
-        let held = if self.ok {
+        let checks = if self.ok {
             "all checks passed"
         } else {
             "CHECK FAILED"
         };
-        writeln!(f, "the target of {TARGET:.0} is {verdict}; {held}")
+        writeln!(f, "the target of {TARGET:.0} is {verdict}; {checks}")
     }
 }

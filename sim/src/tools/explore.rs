@@ -15,8 +15,8 @@ use crate::support::child::{self, Outcome};
 use crate::support::program;
 use crate::support::watchdog;
 
-/// So many seeds must reach everything.
-const ENOUGH: u64 = 200;
+/// With at least this many seeds, an exploration fails unless it reaches every fault and state.
+const FULL_COVERAGE_SEEDS: u64 = 200;
 
 /// Explores seeds.
 #[derive(Args, Clone, Debug)]
@@ -61,13 +61,13 @@ pub(crate) fn read_range(text: &str) -> Result<Range<u64>, String> {
 /// A seed that failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct FailedSeed {
-    /// Which.
+    /// The seed.
     pub seed: u64,
-    /// The first promise that broke.
+    /// The checker that reported the first violation.
     pub checker: String,
-    /// When, in virtual milliseconds.
+    /// The time of that violation, in virtual milliseconds.
     pub at_ms: u64,
-    /// How.
+    /// The description of that violation.
     pub what: String,
 }
 
@@ -89,21 +89,21 @@ impl fmt::Display for FailedSeed {
 /// The combined result of all seeds.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Exploration {
-    /// Whether no seed failed, and all was reached that should be.
+    /// Whether no seed failed and the required coverage was reached.
     pub ok: bool,
-    /// Seeds that ran.
+    /// The number of seeds that ran.
     pub seeds: u64,
-    /// Seeds a second of real time.
+    /// Seeds per real second.
     pub seeds_per_s: f64,
-    /// Virtual seconds that passed in all of them.
+    /// The total virtual time of all runs, in seconds.
     pub virtual_s: f64,
     /// Failing seeds, in order.
     pub failed: Vec<FailedSeed>,
-    /// How many seeds each kind of fault struck in.
+    /// For each kind of fault, the number of seeds that injected it.
     pub faults: BTreeMap<String, u64>,
-    /// How many seeds reached each state.
+    /// For each state, the number of seeds that reached it.
     pub states: BTreeMap<String, u64>,
-    /// Faults and states that no seed reached. Only a failure if there were seeds enough.
+    /// Faults and states that no seed reached. They only fail an exploration of at least 200 seeds.
     pub unreached: Vec<String>,
     /// Whether these were disaster runs, which draw few kinds of faults and can't be shrunk.
     #[serde(skip)]
@@ -146,7 +146,7 @@ impl Exploration {
         let states = states.iter().filter(|state| !self.states.contains_key(**state));
         let states = states.map(|state| (*state).to_owned());
         self.unreached = faults.map(str::to_owned).chain(states).collect();
-        self.ok = self.failed.is_empty() && (self.seeds < ENOUGH || self.unreached.is_empty());
+        self.ok = self.failed.is_empty() && (self.seeds < FULL_COVERAGE_SEEDS || self.unreached.is_empty());
     }
 }
 
@@ -164,35 +164,35 @@ impl fmt::Display for Exploration {
         writeln!(f, "  per injected fault: {}", list(&self.faults))?;
         writeln!(f, "  per state reached: {}", list(&self.states))?;
         if !self.unreached.is_empty() {
-            let weight = if self.seeds < ENOUGH {
+            let heading = if self.seeds < FULL_COVERAGE_SEEDS {
                 "not yet reached"
             } else {
                 "NEVER REACHED, which fails the exploration"
             };
-            writeln!(f, "  {weight}: {}", self.unreached.join(", "))?;
+            writeln!(f, "  {heading}: {}", self.unreached.join(", "))?;
         }
         for failed in &self.failed {
             writeln!(f, "{failed}")?;
         }
         let n = self.failed.len();
-        // To make one smaller takes many runs, of which each must end.
+        // Suggest only a seed that finished, because shrinking takes many runs and each of them must end.
         match self
             .failed
             .iter()
             .find(|failed| failed.checker != watchdog::CHECKER)
         {
-            Some(broken) if self.disasters => writeln!(
+            Some(first) if self.disasters => writeln!(
                 f,
                 "{n} seeds FAILED: `{} disaster --seed {}` runs the first again",
                 program::name(),
-                broken.seed
+                first.seed
             ),
-            Some(broken) => writeln!(
+            Some(first) => writeln!(
                 f,
                 "{n} seeds FAILED: `{} shrink {}--seed {}` (with the same --virtual-s and --nodes) minimizes the first",
                 program::name(),
                 if self.parties { "--parties " } else { "" },
-                broken.seed
+                first.seed
             ),
             None if n > 0 => writeln!(f, "{n} seeds did not finish; `--limit-s` sets the timeout"),
             None => writeln!(f, "no seed failed"),
@@ -200,14 +200,14 @@ impl fmt::Display for Exploration {
     }
 }
 
-/// Explores. Progress goes to standard error.
+/// Runs all seeds and combines their results. `states` lists the states to reach. Progress goes to standard error.
 pub fn run(args: &ExploreArgs, states: &[&str]) -> io::Result<Exploration> {
     #[expect(clippy::disallowed_methods, reason = "wall time is reported, never acted on")]
     let began = std::time::Instant::now();
     let seeds = args.seeds.clone().count();
     let limit = Duration::from_secs(args.limit_s);
-    let me = std::env::current_exe()?;
-    let found = Mutex::new(Exploration {
+    let executable = std::env::current_exe()?;
+    let exploration = Mutex::new(Exploration {
         disasters: args.disasters,
         parties: args.parties,
         ..Exploration::default()
@@ -228,35 +228,35 @@ pub fn run(args: &ExploreArgs, states: &[&str]) -> io::Result<Exploration> {
                 nodes.unwrap_or_default()
             );
             let run: Vec<_> = run.split(' ').map(Into::into).collect();
-            let outcome = child::run(&me, &run, limit)?;
-            let mut found = found.lock();
-            found.add(seed, outcome);
-            // Long before the end someone may want to look into it.
-            if let Some(failed) = found.failed.last().filter(|failed| failed.seed == seed) {
+            let outcome = child::run(&executable, &run, limit)?;
+            let mut exploration = exploration.lock();
+            exploration.add(seed, outcome);
+            // Print a failure at once, so that it can be investigated while the other seeds run.
+            if let Some(failed) = exploration.failed.last().filter(|failed| failed.seed == seed) {
                 eprintln!("\r{failed}");
             }
-            progress(&found, seeds, began.elapsed().as_secs_f64());
+            progress(&exploration, seeds, began.elapsed().as_secs_f64());
             Ok(())
         },
     );
     eprintln!();
     done?;
-    let mut found = found.into_inner();
-    found.finish(states, began.elapsed().as_secs_f64());
-    Ok(found)
+    let mut exploration = exploration.into_inner();
+    exploration.finish(states, began.elapsed().as_secs_f64());
+    Ok(exploration)
 }
 
 #[expect(clippy::cast_precision_loss, reason = "display only")]
-fn progress(found: &Exploration, of: usize, wall_s: f64) {
+fn progress(exploration: &Exploration, total: usize, wall_s: f64) {
     let mut err = io::stderr().lock();
-    // Progress that no one can see is no reason to stop.
+    // A failure to print progress should not stop the exploration.
     let _ = write!(
         err,
-        "\r{} of {of} seeds, {:.2} per second, {} failed, {} of {} fault kinds seen ",
-        found.seeds,
-        found.seeds as f64 / wall_s.max(0.001),
-        found.failed.len(),
-        found.faults.len(),
+        "\r{} of {total} seeds, {:.2} per second, {} failed, {} of {} fault kinds seen ",
+        exploration.seeds,
+        exploration.seeds as f64 / wall_s.max(0.001),
+        exploration.failed.len(),
+        exploration.faults.len(),
         syntax::generated_names().count()
     );
     let _ = err.flush();
@@ -267,73 +267,82 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ranges() {
+    fn only_non_empty_half_open_ranges_are_accepted() {
         assert_eq!(read_range("0..200"), Ok(0..200));
-        for wrong in ["", "5", "5..5", "9..3", "a..b", "0..=5"] {
-            assert!(read_range(wrong).is_err(), "{wrong}");
+        for invalid in ["", "5", "5..5", "9..3", "a..b", "0..=5"] {
+            assert!(read_range(invalid).is_err(), "{invalid}");
         }
     }
 
-    fn outcome(faults: impl Iterator<Item = &'static str>, broken: &[&str]) -> Outcome {
+    fn outcome(faults: impl Iterator<Item = &'static str>, checkers: &[&str]) -> Outcome {
         let violation = |checker: &&str| child::Violation {
             at_ms: 5,
             checker: (*checker).into(),
-            what: "so".into(),
+            what: "a violation".into(),
         };
         Outcome {
             faults: faults.map(|fault| (fault.to_owned(), 2)).collect(),
             counts: [("done".to_owned(), 3), ("stops".to_owned(), 0)].into(),
-            violations: broken.iter().map(violation).collect(),
+            violations: checkers.iter().map(violation).collect(),
             ..Outcome::default()
         }
     }
 
     #[test]
-    fn what_many_seeds_never_reach_is_a_failure() {
+    fn missing_coverage_fails_a_large_exploration() {
         let all = syntax::names;
         let explore = |seeds: u64, faults: &dyn Fn() -> Outcome, states: &[&str]| {
-            let mut found = Exploration::default();
-            (0..seeds).for_each(|seed| found.add(seed, faults()));
-            found.finish(states, 1.0);
-            found
+            let mut exploration = Exploration::default();
+            (0..seeds).for_each(|seed| exploration.add(seed, faults()));
+            exploration.finish(states, 1.0);
+            exploration
         };
-        let whole = || outcome(all(), &[]);
-        let partly = || outcome(all().skip(1), &[]);
-        assert!(explore(ENOUGH, &whole, &["done"]).ok);
-        let found = explore(ENOUGH, &partly, &[]);
-        assert_eq!((found.ok, found.unreached), (false, vec!["partition".to_owned()]));
+        let all_faults = || outcome(all(), &[]);
+        let one_fault_missing = || outcome(all().skip(1), &[]);
+        assert!(explore(FULL_COVERAGE_SEEDS, &all_faults, &["done"]).ok);
+        let exploration = explore(FULL_COVERAGE_SEEDS, &one_fault_missing, &[]);
+        assert_eq!(
+            (exploration.ok, exploration.unreached),
+            (false, vec!["partition".to_owned()])
+        );
         assert!(
-            explore(ENOUGH - 1, &partly, &[]).ok,
+            explore(FULL_COVERAGE_SEEDS - 1, &one_fault_missing, &[]).ok,
             "a few seeds need not reach everything"
         );
-        let found = explore(ENOUGH, &whole, &["stops"]);
-        assert_eq!((found.ok, found.unreached), (false, vec!["stops".to_owned()]));
+        let exploration = explore(FULL_COVERAGE_SEEDS, &all_faults, &["stops"]);
+        assert_eq!(
+            (exploration.ok, exploration.unreached),
+            (false, vec!["stops".to_owned()])
+        );
     }
 
     #[test]
-    fn failing_seeds_are_listed_in_order_with_what_broke_first() {
-        let mut found = Exploration::default();
-        found.add(9, outcome([].into_iter(), &["durability", "agreement"]));
-        found.add(3, outcome([].into_iter(), &["liveness"]));
-        found.add(4, outcome([].into_iter(), &[]));
-        found.finish(&[], 1.0);
-        let listed: Vec<(u64, &str)> = found
+    fn failing_seeds_are_listed_in_order_with_their_first_violation() {
+        let mut exploration = Exploration::default();
+        exploration.add(9, outcome([].into_iter(), &["durability", "agreement"]));
+        exploration.add(3, outcome([].into_iter(), &["liveness"]));
+        exploration.add(4, outcome([].into_iter(), &[]));
+        exploration.finish(&[], 1.0);
+        let listed: Vec<(u64, &str)> = exploration
             .failed
             .iter()
             .map(|failed| (failed.seed, failed.checker.as_str()))
             .collect();
         assert_eq!(listed, [(3, "liveness"), (9, "durability")]);
-        assert!(!found.ok);
+        assert!(!exploration.ok);
         assert!(
-            found
+            exploration
                 .to_string()
                 .contains(&format!("2 seeds FAILED: `{} shrink --seed 3`", program::name()))
         );
-        let mut late = Exploration::default();
-        late.add(5, outcome([].into_iter(), &[watchdog::CHECKER]));
-        late.finish(&[], 1.0);
-        let told = late.to_string();
-        assert!(!late.ok && told.contains("1 seeds did not finish"), "{told}");
-        assert!(!told.contains("shrink"), "that would take many runs more: {told}");
+        let mut timed_out = Exploration::default();
+        timed_out.add(5, outcome([].into_iter(), &[watchdog::CHECKER]));
+        timed_out.finish(&[], 1.0);
+        let text = timed_out.to_string();
+        assert!(!timed_out.ok && text.contains("1 seeds did not finish"), "{text}");
+        assert!(
+            !text.contains("shrink"),
+            "a seed that timed out can't be shrunk: {text}"
+        );
     }
 }

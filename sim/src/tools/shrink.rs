@@ -51,7 +51,7 @@ pub struct ShrinkArgs {
 }
 
 impl ShrinkArgs {
-    /// The case to be shrunk.
+    /// Returns the case to shrink, loaded from the file or generated from the seed.
     pub fn case(&self) -> io::Result<Case> {
         match (&self.file, self.seed) {
             (Some(file), _) => crate::case::load(file).map_err(io::Error::other),
@@ -69,7 +69,7 @@ impl ShrinkArgs {
         }
     }
 
-    /// Shrinks it, writes it, and says where. `None` if it does not fail at all.
+    /// Shrinks the case, writes the result to a file, and returns both the result and the path. Returns `None` if the case doesn't fail.
     pub fn run(&self) -> io::Result<Option<(Case, PathBuf)>> {
         let mut case = self.case()?;
 
@@ -81,25 +81,25 @@ impl ShrinkArgs {
         let draft = out.with_extension("draft");
         #[expect(
             clippy::disallowed_methods,
-            reason = "bounds real time; what is run does not depend on it"
+            reason = "only limits the search's real time; no run depends on it"
         )]
         let began = std::time::Instant::now();
         let budget = Duration::from_secs(self.budget_s);
         eprintln!("running the original case");
-        let first = attempt(&case, &draft, budget)?;
+        let first = run_candidate(&case, &draft, budget)?;
         let Some(mut goal) = Goal::of(&case, &first) else {
-            // There may be no draft, if even the first could not be written.
+            // Ignore errors, because the draft may never have been written.
             let _ = std::fs::remove_file(&draft);
             return Ok(None);
         };
         eprintln!("shrinking to what is needed to {goal}");
-        let at_ms = goal.reached(&case, &first).unwrap_or(case.duration_ms);
+        let at_ms = goal.failed_at(&case, &first).unwrap_or(case.duration_ms);
         let first = first.outcome;
         case.expect = vec![goal.expectation()];
         if let Goal::Unmet { needs_faults, .. } = &mut goal {
             *needs_faults = holds_without_faults(&case, &draft, budget)?;
         }
-        // A candidate that takes much longer than the whole did has hung, which is another failure.
+        // A candidate that takes much longer than the original has hung, which is a different failure.
         let limit = Duration::from_secs_f64(first.wall_s * 3.0 + 20.0);
         let mut error = None;
         let (mut tried, mut stopped_early) = (0, false);
@@ -118,7 +118,7 @@ impl ShrinkArgs {
             }
         };
         let operations = first.counts.get("operations").copied().unwrap_or(0);
-        let mut small = smaller(case, at_ms, operations, &mut fails);
+        let mut minimized = smaller(case, at_ms, operations, &mut fails);
         let _ = std::fs::remove_file(&draft);
         if let Some(e) = error {
             return Err(e);
@@ -131,11 +131,11 @@ impl ShrinkArgs {
                 out.display()
             );
         }
-        if small.about.is_empty() {
-            small.about = format!("Shrunk from {}, to {goal}.", small.title);
+        if minimized.about.is_empty() {
+            minimized.about = format!("Shrunk from {}, to {goal}.", minimized.title);
         }
-        std::fs::write(&out, small.to_toml())?;
-        Ok(Some((small, out)))
+        std::fs::write(&out, minimized.to_toml())?;
+        Ok(Some((minimized, out)))
     }
 }
 
@@ -148,13 +148,15 @@ enum Goal {
         expect: Expect,
         /// The reason, without its numbers.
         reason: String,
-        /// Whether the faults cause it. If so, they must in a candidate too: an expected write is also missing if no client writes.
+        /// Whether the expectation holds without the faults. If so, that must be true of each candidate too; otherwise a candidate could
+        /// fail for a trivial reason, such as an expected write that is missing because no client writes.
         needs_faults: bool,
     },
 }
 
 impl Goal {
-    /// A violation takes precedence: it ends the run early, which fails expectations as a side effect.
+    /// Returns the failure of a run, if any. A violation takes precedence, because it ends the run early, which fails expectations as a
+    /// side effect.
     fn of(case: &Case, run: &Judged) -> Option<Goal> {
         if let Some(violation) = run.outcome.violations.first() {
             return Some(Goal::Violation(violation.checker.clone()));
@@ -176,8 +178,8 @@ impl Goal {
         }
     }
 
-    /// When the run showed this failure, if it did.
-    fn reached(&self, case: &Case, run: &Judged) -> Option<u64> {
+    /// Returns the time at which the run showed this failure, if it did.
+    fn failed_at(&self, case: &Case, run: &Judged) -> Option<u64> {
         let violations = &run.outcome.violations;
         match self {
             Goal::Violation(checker) => {
@@ -189,9 +191,10 @@ impl Goal {
         }
     }
 
+    /// Runs a candidate and returns the time at which it showed this failure, if it did.
     fn reproduce(&self, case: &Case, draft: &Path, limit: Duration) -> io::Result<Option<u64>> {
-        let at_ms = self.reached(case, &attempt(case, draft, limit)?);
-        let controlled = at_ms.is_some()
+        let at_ms = self.failed_at(case, &run_candidate(case, draft, limit)?);
+        let needs_control_run = at_ms.is_some()
             && matches!(
                 self,
                 Goal::Unmet {
@@ -199,7 +202,7 @@ impl Goal {
                     ..
                 }
             );
-        let trivial = controlled && !holds_without_faults(case, draft, limit)?;
+        let trivial = needs_control_run && !holds_without_faults(case, draft, limit)?;
         Ok(at_ms.filter(|_| !trivial))
     }
 }
@@ -213,7 +216,8 @@ impl fmt::Display for Goal {
     }
 }
 
-/// The words without digits in the reason why an expectation failed, up to any list of details.
+/// Returns the reason why an expectation failed, without words that contain digits and without any list of details, so that the reasons
+/// of different runs can be compared.
 fn reason_of(expect: &Expect, run: &Judged) -> Option<String> {
     let prefix = format!("{expect}: ");
     let reason = run.unmet.iter().find_map(|unmet| unmet.strip_prefix(&prefix))?;
@@ -226,68 +230,70 @@ fn reason_of(expect: &Expect, run: &Judged) -> Option<String> {
 }
 
 fn holds_without_faults(case: &Case, draft: &Path, limit: Duration) -> io::Result<bool> {
-    let mut calm = Case {
+    let mut fault_free = Case {
         drawn: false,
         rough: false,
         ..case.clone()
     };
-    calm.steps.retain(|(_, fault)| fault.is_order());
-    let run = attempt(&calm, draft, limit)?;
+    fault_free.steps.retain(|(_, fault)| fault.is_order());
+    let run = run_candidate(&fault_free, draft, limit)?;
     Ok(run.unmet.is_empty() && run.outcome.violations.is_empty())
 }
 
-fn attempt(case: &Case, draft: &Path, limit: Duration) -> io::Result<Judged> {
+/// Writes a case to the file `draft` and replays it in a child process.
+fn run_candidate(case: &Case, draft: &Path, limit: Duration) -> io::Result<Judged> {
     std::fs::write(draft, case.to_toml())?;
-    let me = std::env::current_exe()?;
-    child::run_case(&me, &[OsString::from("replay"), draft.into()], limit)
+    let executable = std::env::current_exe()?;
+    child::run_case(&executable, &[OsString::from("replay"), draft.into()], limit)
 }
 
-/// Takes away what it can. `fails` says when the candidate breaks the same promise, if it does; a `None` for want of
-/// time ends everything soon, since nothing fails from then on.
+/// Minimizes a case that fails at `at_ms` and performs `operations` client operations. `fails` runs a candidate and returns the time at
+/// which it shows the same failure, if it does. To stop the search, `fails` can return `None` from then on: no further candidate is
+/// accepted, so the search ends quickly.
 pub fn smaller(
     mut case: Case,
     at_ms: u64,
     operations: u64,
     fails: &mut dyn FnMut(&Case) -> Option<u64>,
 ) -> Case {
-    // What makes everything well at the end is added to every plan; only now and then a fault stands there, too.
-    let mut without = case.clone();
-    without.steps.retain(|(at, _)| *at < case.duration_ms);
-    let at_ms = match fails(&without) {
+    // Try dropping the steps at the very end. Most of them heal faults and are added to every plan anyway, but some may be real faults.
+    let mut trimmed = case.clone();
+    trimmed.steps.retain(|(at, _)| *at < case.duration_ms);
+    let at_ms = match fails(&trimmed) {
         Some(at_ms) => {
-            case = without;
+            case = trimmed;
             at_ms
         }
         None => at_ms,
     };
-    let mut shrink = Shrink { case, at_ms, fails };
-    shrink.shorter();
+    let mut shrinker = Shrinker { case, at_ms, fails };
+    shrinker.shorten();
     loop {
-        let before = shrink.case.clone();
-        shrink.fewer_steps();
-        shrink.calmer();
-        shrink.fewer_nodes();
-        shrink.fewer_clients();
-        shrink.shorter();
-        shrink.simpler_times();
-        if shrink.case == before {
+        let before = shrinker.case.clone();
+        shrinker.remove_steps();
+        shrinker.simplify_environment();
+        shrinker.remove_nodes();
+        shrinker.remove_clients();
+        shrinker.shorten();
+        shrinker.simplify_times();
+        if shrinker.case == before {
             break;
         }
     }
-    shrink.fewer_operations(operations);
-    shrink.case
+    shrinker.mute_operations(operations);
+    shrinker.case
 }
 
-struct Shrink<'a> {
+struct Shrinker<'a> {
     case: Case,
-    /// When it broke the promise, as it is now.
+    /// The time at which the current `case` fails.
     at_ms: u64,
     fails: &'a mut dyn FnMut(&Case) -> Option<u64>,
 }
 
-impl Shrink<'_> {
-    /// Takes the candidate if it fails as well.
-    fn try_it(&mut self, what: &str, candidate: Case) -> bool {
+impl Shrinker<'_> {
+    /// Adopts the candidate if it still fails, and returns whether it did.
+    fn try_candidate(&mut self, what: &str, candidate: Case) -> bool {
         if candidate == self.case {
             return false;
         }
@@ -306,23 +312,23 @@ impl Shrink<'_> {
         true
     }
 
-    fn edited(&mut self, what: &str, edit: impl FnOnce(&mut Case)) -> bool {
+    fn try_edit(&mut self, what: &str, edit: impl FnOnce(&mut Case)) -> bool {
         let mut candidate = self.case.clone();
         edit(&mut candidate);
-        self.try_it(what, candidate)
+        self.try_candidate(what, candidate)
     }
 
-    /// Ends soon after the failure, or much earlier.
-    fn shorter(&mut self) {
-        let now = self.case.duration_ms;
-        let mut ends = vec![now / 4, now / 2, now * 3 / 4];
-        if self.at_ms < now {
+    /// Tries to end the run just after the failure, or else at a fraction of its duration.
+    fn shorten(&mut self) {
+        let current = self.case.duration_ms;
+        let mut ends = vec![current / 4, current / 2, current * 3 / 4];
+        if self.at_ms < current {
             ends.insert(0, self.at_ms + 1);
         }
         for end in ends {
             let end = end.max(1_000);
             if end < self.case.duration_ms
-                && self.edited("shorter", |case| {
+                && self.try_edit("shorter", |case| {
                     case.duration_ms = end;
                     case.steps.retain(|(at, _)| *at < end);
                 })
@@ -332,33 +338,34 @@ impl Shrink<'_> {
         }
     }
 
-    fn fewer_steps(&mut self) {
+    fn remove_steps(&mut self) {
         let steps = self.case.steps.clone();
-        fewer(steps, |left| {
-            self.edited("fewer steps", |case| case.steps = left.to_vec())
+        minimize(steps, |remaining| {
+            self.try_edit("fewer steps", |case| case.steps = remaining.to_vec())
         });
     }
 
-    /// Without bad links and wrong clocks, drawn faults, and one kind of operation after the other.
-    fn calmer(&mut self) {
-        self.edited("perfect links", |case| case.rough = false);
-        self.edited("no generated faults", |case| case.drawn = false);
-        self.edited("no Byzantine node", |case| case.corrupt.clear());
+    /// Tries to remove bad links and clock skew, generated faults, Byzantine nodes, and each kind of operation in turn.
+    fn simplify_environment(&mut self) {
+        self.try_edit("perfect links", |case| case.rough = false);
+        self.try_edit("no generated faults", |case| case.drawn = false);
+        self.try_edit("no Byzantine node", |case| case.corrupt.clear());
         for (kind, _) in Mix::default().weights().filter(|(kind, _)| *kind != "settle") {
-            self.edited(&format!("no {kind}"), |case| case.mix[kind] = 0);
+            self.try_edit(&format!("no {kind}"), |case| case.mix[kind] = 0);
         }
     }
 
-    fn fewer_nodes(&mut self) {
+    fn remove_nodes(&mut self) {
         for nodes in [1, 3, 4, 5, 6, 7] {
             if nodes < self.case.nodes
-                && self.edited("fewer nodes", |case| {
+                && self.try_edit("fewer nodes", |case| {
                     case.nodes = nodes;
                     let joiners = case.joiners();
-                    case.steps.retain_mut(|(_, fault)| fits(fault, nodes, &joiners));
+                    case.steps
+                        .retain_mut(|(_, fault)| fit_to_cluster(fault, nodes, &joiners));
                     let tolerated_faulty = Case::tolerated_faulty(nodes);
-                    let wrong = std::mem::take(&mut case.corrupt).into_iter();
-                    case.corrupt = wrong
+                    let byzantine = std::mem::take(&mut case.corrupt).into_iter();
+                    case.corrupt = byzantine
                         .filter(|(node, _)| *node <= nodes)
                         .take(tolerated_faulty)
                         .collect();
@@ -369,27 +376,27 @@ impl Shrink<'_> {
         }
     }
 
-    fn fewer_clients(&mut self) {
+    fn remove_clients(&mut self) {
         for clients in [1, 2, 3] {
-            if clients < self.case.clients && self.edited("fewer clients", |case| case.clients = clients) {
+            if clients < self.case.clients && self.try_edit("fewer clients", |case| case.clients = clients) {
                 return;
             }
         }
     }
 
-    /// Whole seconds rather than odd milliseconds, and short pauses.
-    fn simpler_times(&mut self) {
+    /// Tries to round the times of steps down to seconds or tenths of a second, and to halve pauses.
+    fn simplify_times(&mut self) {
         for i in 0..self.case.steps.len() {
             for unit in [1_000, 100] {
                 let round = |case: &mut Case| {
                     case.steps[i].0 = case.steps[i].0 / unit * unit;
                     case.steps.sort_by_key(|(at, _)| *at);
                 };
-                if self.edited("rounder times", round) {
+                if self.try_edit("rounder times", round) {
                     break;
                 }
             }
-            self.edited("shorter pause", |case| {
+            self.try_edit("shorter pause", |case| {
                 if let Fault::Pause(_, ms) = &mut case.steps[i].1 {
                     *ms = (*ms / 2).max(100);
                 }
@@ -397,49 +404,50 @@ impl Shrink<'_> {
         }
     }
 
-    /// Mutes operations of clients. Keys that no client comes to are muted at no cost and not kept.
-    fn fewer_operations(&mut self, operations: u64) {
-        let most = operations.min(2_000);
+    /// Mutes as many client operations as possible. Muting a key that no client reaches has no effect on the run.
+    fn mute_operations(&mut self, operations: u64) {
+        let max_per_client = operations.min(2_000);
         let keys: Vec<String> = (1..=self.case.clients)
-            .flat_map(|client| (1..=most).map(move |n| format!("c{client}-{n}")))
+            .flat_map(|client| (1..=max_per_client).map(move |n| format!("c{client}-{n}")))
             .collect();
-        let already = self.case.mute.clone();
-        fewer(keys.clone(), |left| {
-            let left: BTreeSet<&String> = left.iter().collect();
-            self.edited("fewer operations", |case| {
+        let already_muted = self.case.mute.clone();
+        minimize(keys.clone(), |remaining| {
+            let remaining: BTreeSet<&String> = remaining.iter().collect();
+            self.try_edit("fewer operations", |case| {
                 case.mute = keys
                     .iter()
-                    .filter(|key| !left.contains(key))
+                    .filter(|key| !remaining.contains(key))
                     .cloned()
-                    .chain(already.clone())
+                    .chain(already_muted.clone())
                     .collect();
             })
         });
     }
 }
 
-/// Whether a fault can strike in a cluster of so many founders and these others; partitions lose the members that are gone.
-fn fits(fault: &mut Fault, nodes: u64, joiners: &BTreeSet<u64>) -> bool {
-    let there = |node: &u64| *node <= nodes || joiners.contains(node);
+/// Whether a fault still applies to a cluster of `nodes` founders and these `joiners`. Removes nodes that no longer exist from a
+/// partition.
+fn fit_to_cluster(fault: &mut Fault, nodes: u64, joiners: &BTreeSet<u64>) -> bool {
+    let exists = |node: &u64| *node <= nodes || joiners.contains(node);
     match fault {
         Fault::Partition(side) => {
-            side.retain(there);
+            side.retain(exists);
             !side.is_empty() && u64::try_from(side.len()).is_ok_and(|n| n < nodes)
         }
-        Fault::Ends(cut) => fits(cut, nodes, joiners),
-        other => other.nodes().iter().all(there),
+        Fault::Ends(cut) => fit_to_cluster(cut, nodes, joiners),
+        other => other.nodes().iter().all(exists),
     }
 }
 
-/// Leaves out chunk after chunk, large ones first, as long as `enough` says that the rest is.
-fn fewer<T: Clone>(mut items: Vec<T>, mut enough: impl FnMut(&[T]) -> bool) {
+/// Removes chunks of `items`, largest first, whenever `still_fails` accepts the remaining items.
+fn minimize<T: Clone>(mut items: Vec<T>, mut still_fails: impl FnMut(&[T]) -> bool) {
     let mut chunk = items.len();
     while chunk > 0 && !items.is_empty() {
         let mut at = 0;
         while at < items.len() {
             let end = (at + chunk).min(items.len());
             let rest: Vec<T> = items[..at].iter().chain(&items[end..]).cloned().collect();
-            if enough(&rest) {
+            if still_fails(&rest) {
                 items = rest;
             } else {
                 at = end;
@@ -456,14 +464,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_matters_stays_and_all_else_goes() {
+    fn shrinking_keeps_only_what_the_failure_needs() {
         let case = Case::of_seed(3, 5, 30_000);
         assert!(case.steps.len() > 8);
         let crash = Fault::crash(2, None);
         let mut steps = case.steps.clone();
         steps.insert(0, (3_123, crash.clone()));
         let mut runs = 0;
-        // Fails if node 2 is killed while at least two clients settle and seal, whatever else there is; and needs c2-7.
+        // The failure needs a crash of node 2, at least three nodes, two clients, seal operations, 3.5 s, and operation c2-7.
         let mut fails = |candidate: &Case| {
             runs += 1;
             let needed = !candidate.mute.contains("c2-7")
@@ -478,12 +486,12 @@ mod tests {
                 .filter(|_| needed)
                 .map(|_| 40_000)
         };
-        let wrong = ByzantineConfig {
+        let byzantine = ByzantineConfig {
             from: 77,
             what: Misbehaviour::Books,
         };
-        let corrupt = [(2, wrong)].into();
-        let small = smaller(
+        let corrupt = [(2, byzantine)].into();
+        let minimized = smaller(
             Case {
                 steps,
                 corrupt,
@@ -493,36 +501,47 @@ mod tests {
             40,
             &mut fails,
         );
-        let kinds: Vec<&Fault> = small.steps.iter().map(|(_, fault)| fault).collect();
+        let kinds: Vec<&Fault> = minimized.steps.iter().map(|(_, fault)| fault).collect();
         assert_eq!(kinds, [&crash]);
-        assert_eq!(small.steps[0].0 % 1_000, 0, "its time is a round one");
-        assert_eq!((small.nodes, small.clients, small.rough), (3, 2, false));
-        assert!(small.corrupt.is_empty(), "of no consequence");
-        assert!(small.duration_ms < 8_000, "{}", small.duration_ms);
+        assert_eq!(minimized.steps[0].0 % 1_000, 0, "the crash time is rounded");
         assert_eq!(
-            (small.mix["read"], small.mix["trade"], small.mix["seal"]),
+            (minimized.nodes, minimized.clients, minimized.rough),
+            (3, 2, false)
+        );
+        assert!(minimized.corrupt.is_empty(), "the Byzantine node is not needed");
+        assert!(minimized.duration_ms < 8_000, "{}", minimized.duration_ms);
+        assert_eq!(
+            (
+                minimized.mix["read"],
+                minimized.mix["trade"],
+                minimized.mix["seal"]
+            ),
             (0, 0, Mix::default()["seal"])
         );
-        assert_eq!(small.mute.len(), 2 * 40 - 1, "all operations but one are muted");
+        assert_eq!(
+            minimized.mute.len(),
+            2 * 40 - 1,
+            "all operations but one are muted"
+        );
         assert!(runs < 400, "{runs} runs");
     }
 
     #[test]
-    fn nothing_is_taken_when_nothing_smaller_fails() {
+    fn a_case_is_unchanged_if_no_smaller_one_fails() {
         let case = Case::of_seed(5, 5, 30_000);
         assert_eq!(smaller(case.clone(), 100, 5, &mut |_| None), case);
     }
 
     #[test]
-    fn faults_fit_into_smaller_clusters() {
+    fn faults_are_adapted_to_smaller_clusters() {
         let mut partition = Fault::Partition([1, 5].into());
         let none = BTreeSet::new();
-        assert!(fits(&mut partition, 3, &none));
+        assert!(fit_to_cluster(&mut partition, 3, &none));
         assert_eq!(partition, Fault::Partition([1].into()));
-        assert!(!fits(&mut Fault::Partition([4, 5].into()), 3, &none));
-        assert!(!fits(&mut Fault::OneWay(1, 4), 3, &none));
-        assert!(fits(&mut Fault::Heal, 1, &none));
-        assert!(fits(&mut Fault::Promote(6), 3, &[6].into()));
-        assert!(!fits(&mut Fault::Promote(5), 3, &[6].into()));
+        assert!(!fit_to_cluster(&mut Fault::Partition([4, 5].into()), 3, &none));
+        assert!(!fit_to_cluster(&mut Fault::OneWay(1, 4), 3, &none));
+        assert!(fit_to_cluster(&mut Fault::Heal, 1, &none));
+        assert!(fit_to_cluster(&mut Fault::Promote(6), 3, &[6].into()));
+        assert!(!fit_to_cluster(&mut Fault::Promote(5), 3, &[6].into()));
     }
 }

@@ -11,10 +11,10 @@ use crate::faults::Fault;
 use crate::faults::timeline::{AttemptResult, Event, EventKind, NodePhase, Role};
 use crate::support::trace::Origin;
 
-/// Requests told one by one before the first broken promise; the others are only counted.
-const REQUESTS: usize = 12;
-/// Lines of the trace that are shown.
-const TRACE: usize = 25;
+/// The number of requests before the first violation that are listed individually. The others are only counted.
+const LISTED_REQUESTS: usize = 12;
+/// The number of trace lines that are shown.
+const TRACE_LINES: usize = 25;
 
 /// Renders the report.
 pub fn render(case: &Case, report: &Report) -> String {
@@ -27,19 +27,19 @@ pub fn render(case: &Case, report: &Report) -> String {
     if !case.about.is_empty() {
         line(case.about.clone());
     }
-    line(setting(case));
+    line(describe_setup(case));
 
     line("\nTimeline".into());
-    let broken_ms = report.violations.first().map(|violation| violation.at_ms);
-    for (at_ms, who, what) in told(report, broken_ms) {
-        line(format!("{} {who:<7} {what}", clock(at_ms)));
+    let violation_ms = report.violations.first().map(|violation| violation.at_ms);
+    for (at_ms, who, what) in timeline_lines(report, violation_ms) {
+        line(format!("{} {who:<7} {what}", format_time(at_ms)));
     }
 
     line("\nNodes".into());
     for node in report.timeline.nodes(case.nodes) {
-        line(format!("  n{node}  {}", life(report, node)));
+        line(format!("  n{node}  {}", node_summary(report, node)));
     }
-    line(format!("  clients  {}", heard(&report.timeline.events)));
+    line(format!("  clients  {}", request_summary(&report.timeline.events)));
 
     let unmet = case.unmet(report);
     if !unmet.is_empty() {
@@ -53,23 +53,31 @@ pub fn render(case: &Case, report: &Report) -> String {
         for violation in &report.violations {
             line(format!(
                 "{} {}: {}",
-                clock(violation.at_ms),
+                format_time(violation.at_ms),
                 violation.checker,
                 violation.what
             ));
         }
         line("\nEnd of the trace".into());
-        for event in report.recent.iter().rev().take(TRACE).rev() {
+        for event in report.recent.iter().rev().take(TRACE_LINES).rev() {
             line(format!("  {}", shortened(event, 200)));
         }
     }
     out
 }
 
-fn setting(case: &Case) -> String {
-    let many = |n: u64, one: &str| format!("{n} {one}{}", if n == 1 { "" } else { "s" });
-    let mut text = format!("{}, {}", many(case.nodes, "node"), many(case.clients, "client"));
-    let _ = write!(text, "; faults end after {}", clock(case.duration_ms).trim());
+fn describe_setup(case: &Case) -> String {
+    let plural = |n: u64, noun: &str| format!("{n} {noun}{}", if n == 1 { "" } else { "s" });
+    let mut text = format!(
+        "{}, {}",
+        plural(case.nodes, "node"),
+        plural(case.clients, "client")
+    );
+    let _ = write!(
+        text,
+        "; faults end after {}",
+        format_time(case.duration_ms).trim()
+    );
     if case.rough {
         text.push_str("; link quality and clock skew chosen by the seed");
     }
@@ -86,67 +94,71 @@ fn setting(case: &Case) -> String {
         let _ = write!(text, "; {part}n{node} {does} from entry {from} on");
     }
     if !case.mute.is_empty() {
-        let _ = write!(text, "; {} skipped", many(case.mute.len() as u64, "operation"));
+        let _ = write!(text, "; {} skipped", plural(case.mute.len() as u64, "operation"));
     }
     text
 }
 
-/// What is worth a line, in order: when, who, what.
-fn told(report: &Report, broken_ms: Option<u64>) -> Vec<(u64, String, String)> {
+/// Returns the lines of the timeline in chronological order, each as its time, origin and description.
+fn timeline_lines(report: &Report, violation_ms: Option<u64>) -> Vec<(u64, String, String)> {
     let events = &report.timeline.events;
-    let asked_by = |event: &&Event| {
-        matches!(event.what, EventKind::Attempt(_)) && broken_ms.is_some_and(|ms| event.at_ms <= ms)
+    let is_request_before_violation = |event: &&Event| {
+        matches!(event.what, EventKind::Attempt(_)) && violation_ms.is_some_and(|ms| event.at_ms <= ms)
     };
-    let first_told = events.iter().filter(asked_by).count().saturating_sub(REQUESTS);
+    let unlisted = events
+        .iter()
+        .filter(is_request_before_violation)
+        .count()
+        .saturating_sub(LISTED_REQUESTS);
     let quiet_ms = events
         .iter()
         .find(|event| event.what == EventKind::Quiet)
         .map(|event| event.at_ms);
-    let mut asked = 0;
+    let mut requests = 0;
     let mut terms: BTreeMap<u64, u64> = BTreeMap::new();
     let mut lines = Vec::new();
     for event in events {
-        let mut tell = |what: String| lines.push((event.at_ms, name(event.who), what));
+        let mut add_line = |what: String| lines.push((event.at_ms, origin_name(event.who), what));
         match &event.what {
-            // What makes everything well at the end is told once.
+            // The steps that heal all faults at the end share the single line for `Quiet`.
             EventKind::Fault(_) if quiet_ms == Some(event.at_ms) => {}
-            EventKind::Fault(fault) => tell(fault.to_string()),
-            EventKind::Aimed(node) | EventKind::Removes(node) => tell(format!("the leader is n{node}")),
+            EventKind::Fault(fault) => add_line(fault.to_string()),
+            EventKind::Aimed(node) | EventKind::Removes(node) => add_line(format!("the leader is n{node}")),
             EventKind::Quiet => {
-                tell("planned faults end; the final checks may still stop nodes or cut power".into());
+                add_line("planned faults end; the final checks may still stop nodes or cut power".into());
             }
-            EventKind::Up if event.at_ms > 0 => tell("starts".into()),
+            EventKind::Up if event.at_ms > 0 => add_line("starts".into()),
             EventKind::Stopped(why) if matches!(event.who, Origin::Node(_)) => {
-                tell(format!("exits: {}", shortened(why, 160)))
+                add_line(format!("exits: {}", shortened(why, 160)))
             }
             EventKind::Role {
                 role: Role::Leads,
                 term,
             } => {
-                // The same one is told once. With openraft a vote is for a term and a node, and the higher number wins.
+                // Each leader of a term is listed once. In openraft a vote is for a term and a node, and the higher node id wins.
                 let Origin::Node(node) = event.who else { continue };
                 match terms.insert(*term, node) {
                     Some(before) if before == node => {}
-                    Some(before) => tell(format!(
+                    Some(before) => add_line(format!(
                         "leads in term {term} in place of n{before}: within a term, the vote for the \
                          higher node id wins"
                     )),
-                    None => tell(format!("leads in term {term}")),
+                    None => add_line(format!("leads in term {term}")),
                 }
             }
-            EventKind::Sync { failed: true, .. } => tell("a sync fails".into()),
-            EventKind::Alarm(why) => tell(format!("raises an alarm: {}", shortened(why, 160))),
-            EventKind::Attempt(attempt) if broken_ms.is_some_and(|ms| event.at_ms <= ms) => {
-                asked += 1;
-                if asked > first_told {
-                    let heard = match &attempt.heard {
+            EventKind::Sync { failed: true, .. } => add_line("a sync fails".into()),
+            EventKind::Alarm(why) => add_line(format!("raises an alarm: {}", shortened(why, 160))),
+            EventKind::Attempt(attempt) if violation_ms.is_some_and(|ms| event.at_ms <= ms) => {
+                requests += 1;
+                if requests > unlisted {
+                    let outcome = match &attempt.heard {
                         AttemptResult::Done => "done".into(),
                         AttemptResult::Refused(status, code) => format!("refused, {status} {code}"),
                         AttemptResult::Unsure(status) => format!("outcome unknown, {status}"),
                         AttemptResult::NoResponse => "nothing".into(),
                     };
-                    tell(format!(
-                        "{} to n{} {}: {heard}",
+                    add_line(format!(
+                        "{} to n{} {}: {outcome}",
                         attempt.key, attempt.node, attempt.action
                     ));
                 }
@@ -154,7 +166,7 @@ fn told(report: &Report, broken_ms: Option<u64>) -> Vec<(u64, String, String)> {
             _ => {}
         }
     }
-    let broken = report.violations.iter().map(|violation| {
+    let violations = report.violations.iter().map(|violation| {
         (
             violation.at_ms,
             "!".to_owned(),
@@ -165,13 +177,13 @@ fn told(report: &Report, broken_ms: Option<u64>) -> Vec<(u64, String, String)> {
             ),
         )
     });
-    lines.extend(broken);
+    lines.extend(violations);
     lines.sort_by_key(|(at_ms, ..)| *at_ms);
     lines
 }
 
-/// A node's life in a sentence.
-fn life(report: &Report, node: u64) -> String {
+/// Summarizes in one line what happened to a node.
+fn node_summary(report: &Report, node: u64) -> String {
     let (mut starts, mut kills, mut stops, mut paused_ms) = (0_u64, 0_u64, 0_u64, 0);
     let (mut failed, mut slow, mut certified) = (0_u64, 0_u64, None);
     for event in report.timeline.of(node) {
@@ -195,7 +207,7 @@ fn life(report: &Report, node: u64) -> String {
             _ => {}
         }
     }
-    let mut parts = vec![format!("led {}", clock(led_ms).trim())];
+    let mut parts = vec![format!("led {}", format_time(led_ms).trim())];
     let mut add = |n: u64, text: String| {
         if n > 0 {
             parts.push(text);
@@ -207,8 +219,8 @@ fn life(report: &Report, node: u64) -> String {
         starts.saturating_sub(1),
         format!("restarted {} ×", starts.saturating_sub(1)),
     );
-    add(down_ms, format!("down for {}", clock(down_ms).trim()));
-    add(paused_ms, format!("paused for {}", clock(paused_ms).trim()));
+    add(down_ms, format!("down for {}", format_time(down_ms).trim()));
+    add(paused_ms, format!("paused for {}", format_time(paused_ms).trim()));
     add(failed, format!("{failed} failed syncs"));
     add(slow, format!("{slow} slow syncs"));
     if let Some((index, head)) = certified {
@@ -220,17 +232,18 @@ fn life(report: &Report, node: u64) -> String {
     parts.join(", ")
 }
 
-fn heard(events: &[Event]) -> String {
+/// Counts the clients' requests by outcome.
+fn request_summary(events: &[Event]) -> String {
     let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
     for event in events {
         if let EventKind::Attempt(attempt) = &event.what {
-            let heard = match attempt.heard {
+            let outcome = match attempt.heard {
                 AttemptResult::Done => "done",
                 AttemptResult::Refused(..) => "refused",
                 AttemptResult::Unsure(_) => "unsure",
                 AttemptResult::NoResponse => "unanswered",
             };
-            *counts.entry(heard).or_default() += 1;
+            *counts.entry(outcome).or_default() += 1;
         }
     }
     let total: u64 = counts.values().sum();
@@ -238,7 +251,7 @@ fn heard(events: &[Event]) -> String {
     format!("{total} requests: {}", parts.join(", "))
 }
 
-fn name(who: Origin) -> String {
+fn origin_name(who: Origin) -> String {
     match who {
         Origin::World => String::new(),
         Origin::Node(id) => format!("n{id}"),
@@ -246,29 +259,29 @@ fn name(who: Origin) -> String {
     }
 }
 
-/// Seconds, with three digits and in a column.
-fn clock(ms: u64) -> String {
+/// Formats a time as right-aligned seconds with three decimals.
+fn format_time(ms: u64) -> String {
     format!("{:>5}.{:03} s", ms / 1_000, ms % 1_000)
 }
 
-/// The beginning of a text, if it is too long.
-pub(crate) fn shortened(text: &str, most: usize) -> String {
+/// Returns the first line of `text`, truncated to `max_chars` characters.
+pub(crate) fn shortened(text: &str, max_chars: usize) -> String {
     let line = text.lines().next().unwrap_or("");
-    match line.char_indices().nth(most) {
+    match line.char_indices().nth(max_chars) {
         Some((end, _)) => format!("{}…", &line[..end]),
         None => line.to_owned(),
     }
 }
 
-/// What a fault is, in a word or two, for a picture.
+/// Returns a short label for a fault in the HTML timeline.
 pub(crate) fn label(fault: &Fault) -> String {
-    let between = match fault {
+    let separator = match fault {
         Fault::OneWay(..) | Fault::Link(..) => "→",
         Fault::Cut(..) => "–",
         _ => " ",
     };
     let nodes: Vec<String> = fault.nodes().iter().map(|node| format!("n{node}")).collect();
-    let label = format!("{} {}", fault.name().replace('-', " "), nodes.join(between));
+    let label = format!("{} {}", fault.name().replace('-', " "), nodes.join(separator));
     label.trim_end().to_owned()
 }
 
@@ -285,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn a_story_says_what_happened_to_whom_and_what_broke() {
+    fn a_report_shows_the_timeline_the_nodes_and_the_violations() {
         let n1 = Origin::Node(1);
         let attempt = |key: &str, heard| {
             EventKind::Attempt(Attempt {

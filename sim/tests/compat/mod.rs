@@ -1,4 +1,4 @@
-//! The flags and scenario words of a release work in every later build. Each folder has those of one release, and never changes.
+//! The flags and scenario words of a release work in every later build. Each folder holds those of one release and never changes.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -48,8 +48,8 @@ fn released_scenario_words_are_understood() {
     let faults = file["fault"].as_array().expect("faults");
     assert_eq!(case.steps.len(), faults.len());
     for ((at_ms, fault), written) in case.steps.iter().zip(faults) {
-        let understood: toml::Table = fault.to_step(*at_ms).parse().expect("TOML");
-        assert_eq!(Some(&understood), written.as_table());
+        let serialized: toml::Table = fault.to_step(*at_ms).parse().expect("TOML");
+        assert_eq!(Some(&serialized), written.as_table());
     }
     assert_eq!(
         case.expect.len(),

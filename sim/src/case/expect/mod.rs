@@ -4,7 +4,10 @@ mod evaluate;
 
 use std::fmt;
 
-use self::evaluate::{acknowledged, answers, caught_up, certified, led_after_heal, led_at, minority};
+use self::evaluate::{
+    check_all_certified, check_caught_up, check_leader_after_heal, check_minority_refuses,
+    check_response_time, first_acknowledged, leader_at,
+};
 use super::Case;
 use crate::case::report::Report;
 use crate::faults::duration::{duration, read_duration};
@@ -54,7 +57,7 @@ pub(crate) const CHECKERS: &[&str] = &[
     "upstream",
 ];
 
-/// All sentences, with their gaps.
+/// The templates of all expectations. Words in capitals are placeholders.
 pub const SENTENCES: [&str; 15] = [
     "every promise holds",
     "breaks CHECKER",
@@ -76,42 +79,43 @@ pub const SENTENCES: [&str; 15] = [
 /// An expectation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Expect {
-    /// Nothing more than what is always checked.
+    /// All guarantees hold. This is checked in every run anyway.
     Promises,
-    /// This checker finds something, and no other does.
+    /// The named checker reports a violation, and no other checker does.
     Breaks(String),
-    /// Durability holds.
+    /// The durability checker reports no violation.
     NothingLost,
-    /// Agreement holds.
+    /// The agreement checker reports no violation.
     Agreement,
-    /// Every node shows its newest block certified in the end.
+    /// At the end, every node reports its newest block as certified.
     Certified,
-    /// So long after the last heal, most nodes follow one leader.
+    /// Within this many milliseconds of the last heal, a majority follows one leader.
     Leader(u64),
-    /// While a cut lasts, no node on its smaller side acknowledges a write.
+    /// During a partition, no node on the minority side acknowledges a write.
     MinorityRefuses,
-    /// A node does, or does not, acknowledge writes that were asked of it within these milliseconds.
+    /// A node acknowledges at least one write, or none, of those sent to it in a time window.
     Acknowledges {
-        /// Which node.
+        /// The node's id.
         node: u64,
-        /// Whether it does.
+        /// `true` if an acknowledged write is expected, `false` if none is.
         yes: bool,
-        /// From when.
+        /// The start of the window, in virtual milliseconds.
         from_ms: u64,
-        /// Until when.
+        /// The end of the window, in virtual milliseconds.
         to_ms: u64,
     },
-    /// No client waits longer than these milliseconds for a node's answer to a write, as long as the scenario lasts.
+    /// `(node, ms)`: until the scenario ends, no client waits longer than `ms` for the node's response to a write.
     Answers(u64, u64),
-    /// A node raises an alarm.
+    /// This node raises an alarm.
     Alarm(u64),
-    /// A process of a node ends by itself.
+    /// This node's process exits by itself.
     Stops(u64),
-    /// So long after its last start, a node shows certified what any other had shown a second before.
+    /// `(node, ms)`: `ms` after its last start, the node reports as certified every block that any other node had reported a second
+    /// earlier.
     CatchesUp(u64, u64),
-    /// Most nodes follow this one at this time.
+    /// `(node, at_ms)`: at that time, the node is the leader and a majority follows it.
     Leads(u64, u64),
-    /// A figure of the report is at least so much.
+    /// `(n, counter)`: the report's counter of that name is at least `n`.
     AtLeast(u64, String),
 }
 
@@ -140,16 +144,16 @@ impl fmt::Display for Expect {
             Expect::Stops(node) => write!(f, "node {node} stops"),
             Expect::CatchesUp(node, ms) => write!(f, "node {node} catches up within {}", duration(*ms)),
             Expect::Leads(node, ms) => write!(f, "node {node} leads at {}", duration(*ms)),
-            Expect::AtLeast(n, of) => write!(f, "at least {n} of {of}"),
+            Expect::AtLeast(n, counter) => write!(f, "at least {n} of {counter}"),
         }
     }
 }
 
 impl Expect {
-    /// Reads a sentence about a cluster of so many founders, in which these nodes are `known`.
+    /// Parses an expectation for a cluster with `nodes` founding nodes. `known` tells whether a node id exists.
     ///
     /// # Errors
-    /// It is none of [`SENTENCES`], or a gap is filled wrongly.
+    /// The sentence matches none of [`SENTENCES`], or a placeholder has an invalid value.
     pub fn read(sentence: &str, nodes: u64, known: &dyn Fn(u64) -> bool) -> Result<Self, String> {
         let node = |text: &str| match text.parse() {
             Ok(node) if known(node) => Ok(node),
@@ -167,7 +171,7 @@ impl Expect {
         let words: Vec<&str> = sentence.split_whitespace().collect();
         Ok(match words[..] {
             ["every", "promise", "holds"] => Expect::Promises,
-            // It had a checker of its own.
+            // This name is still accepted because linearizability used to have a separate checker.
             ["breaks", "linearizability"] => Expect::Breaks("linearizable reads".into()),
             ["breaks", _, ..] => Expect::Breaks(words[1..].join(" ")),
             ["no", "acknowledged", "write", "is", "lost"] => Expect::NothingLost,
@@ -214,7 +218,7 @@ impl Expect {
         })
     }
 
-    /// A time at which the scenario must not be over yet, in milliseconds.
+    /// Returns the virtual time in milliseconds that the expectation refers to, or 0. The scenario must last beyond that time.
     pub fn begins_ms(&self) -> u64 {
         match self {
             Expect::Acknowledges { from_ms, .. } => *from_ms,
@@ -223,7 +227,7 @@ impl Expect {
         }
     }
 
-    /// The checker that is expected to find something.
+    /// Returns the checker that is expected to report a violation, if any.
     pub fn broken(&self) -> Option<&str> {
         match self {
             Expect::Breaks(checker) => Some(checker),
@@ -231,13 +235,13 @@ impl Expect {
         }
     }
 
-    /// Whether it is met; if not, why.
+    /// Evaluates the expectation against the report of a run.
     ///
     /// # Errors
-    /// Why it is not met.
+    /// The expectation is not met; the error gives the reason.
     pub fn judge(&self, case: &Case, report: &Report) -> Result<(), String> {
         let events = &report.timeline.events;
-        let holds = |checker: &str| match report
+        let no_violation = |checker: &str| match report
             .violations
             .iter()
             .find(|violation| violation.checker == checker)
@@ -245,7 +249,7 @@ impl Expect {
             Some(violation) => Err(violation.what.clone()),
             None => Ok(()),
         };
-        let met = |is: bool, why: &str| if is { Ok(()) } else { Err(why.to_owned()) };
+        let ensure = |condition: bool, why: &str| if condition { Ok(()) } else { Err(why.to_owned()) };
         match self {
             Expect::Promises => Ok(()),
             Expect::Breaks(checker) => {
@@ -253,25 +257,25 @@ impl Expect {
                     "that checker reported no violation; checker names include: {}",
                     CHECKERS.join(", ")
                 );
-                met(holds(checker).is_err(), &why)
+                ensure(no_violation(checker).is_err(), &why)
             }
-            Expect::NothingLost => holds("durability"),
-            Expect::Agreement => holds("agreement"),
-            Expect::Certified => certified(case, events),
-            Expect::Leader(ms) => led_after_heal(case, events, *ms),
-            Expect::Leads(node, at_ms) => match led_at(case, events, *at_ms)? {
+            Expect::NothingLost => no_violation("durability"),
+            Expect::Agreement => no_violation("agreement"),
+            Expect::Certified => check_all_certified(case, events),
+            Expect::Leader(ms) => check_leader_after_heal(case, events, *ms),
+            Expect::Leads(node, at_ms) => match leader_at(case, events, *at_ms)? {
                 leader if leader == *node => Ok(()),
                 leader => Err(format!("n{leader} is the leader")),
             },
-            Expect::MinorityRefuses => minority(case, events),
+            Expect::MinorityRefuses => check_minority_refuses(case, events),
             Expect::Acknowledges {
                 node,
                 yes,
                 from_ms,
                 to_ms,
             } => {
-                let done = acknowledged(events, *node, *from_ms, *to_ms);
-                match (done, yes) {
+                let acknowledged_write = first_acknowledged(events, *node, *from_ms, *to_ms);
+                match (acknowledged_write, yes) {
                     (Some(attempt), false) => Err(format!(
                         "{}, sent at {}, was acknowledged",
                         attempt.key,
@@ -281,25 +285,25 @@ impl Expect {
                     _ => Ok(()),
                 }
             }
-            Expect::Answers(node, ms) => answers(events, *node, *ms, case.duration_ms),
+            Expect::Answers(node, ms) => check_response_time(events, *node, *ms, case.duration_ms),
             Expect::Alarm(node) => {
                 let raised = report
                     .timeline
                     .of(*node)
                     .any(|event| matches!(event.what, EventKind::Alarm(_)));
-                met(raised, "the node raised no alarm")
+                ensure(raised, "the node raised no alarm")
             }
             Expect::Stops(node) => {
                 let stopped = report
                     .timeline
                     .of(*node)
                     .any(|event| matches!(event.what, EventKind::Stopped(_)));
-                met(stopped, "the node never stopped")
+                ensure(stopped, "the node never stopped")
             }
-            Expect::CatchesUp(node, ms) => caught_up(events, *node, *ms, case.duration_ms),
-            Expect::AtLeast(n, of) => {
+            Expect::CatchesUp(node, ms) => check_caught_up(events, *node, *ms, case.duration_ms),
+            Expect::AtLeast(n, counter) => {
                 let mut counts = report.counts.iter().chain(&report.reached);
-                match counts.find(|(what, _)| **what == of.as_str()) {
+                match counts.find(|(what, _)| **what == counter.as_str()) {
                     Some((_, found)) if found >= n => Ok(()),
                     Some((_, found)) => Err(format!("the count is {found}")),
                     None => {
@@ -318,7 +322,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sentences_read_back() {
+    fn sentences_round_trip_and_invalid_ones_are_rejected() {
         for sentence in [
             "every promise holds",
             "breaks linearizable reads",
@@ -341,7 +345,7 @@ mod tests {
                 sentence
             );
         }
-        for wrong in [
+        for invalid in [
             "",
             "luck",
             "alarm on node 6",
@@ -350,10 +354,10 @@ mod tests {
             "at least many of done",
         ] {
             assert!(
-                Expect::read(wrong, 5, &|node| node <= 5)
+                Expect::read(invalid, 5, &|node| node <= 5)
                     .unwrap_err()
                     .contains("expected"),
-                "{wrong}"
+                "{invalid}"
             );
         }
     }

@@ -8,7 +8,7 @@ use crate::case::Case;
 use crate::case::report::Report;
 use crate::tools::text_report;
 
-/// How it looks. Colours are told apart by those who see fewer of them, too.
+/// The style sheet. Its colours are distinguishable with colour blindness.
 const STYLE: &str = include_str!("style.css");
 
 /// What a scenario with a community adds to the page.
@@ -23,11 +23,12 @@ pub(crate) struct Additions {
     pub(crate) source: String,
 }
 
-/// The file.
+/// Returns the HTML report of a run.
 pub fn page(case: &Case, report: &Report) -> String {
     page_with(case, report, None)
 }
 
+/// Like [`page`], with the additions of a scenario with a community.
 pub(crate) fn page_with(case: &Case, report: &Report, additions: Option<&Additions>) -> String {
     let mut out = String::new();
     let verdict = match (report.ok, case.unmet(report).len()) {
@@ -135,7 +136,7 @@ const LEGEND: &str = "<p class=\"legend\">\
 <span><i style=\"background:#009e73;height:4px\"></i>all blocks certified</span>\
 <span><i style=\"background:#e69f00;height:4px\"></i>certificates lag behind</span></p>";
 
-/// Text that HTML takes as text.
+/// Escapes text for HTML, and replaces control characters other than newlines.
 pub(crate) fn escaped(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {
@@ -160,7 +161,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_can_not_become_markup() {
+    fn markup_and_control_characters_are_escaped() {
         assert_eq!(
             escaped("a<b & \"c\">\u{7}"),
             "a&lt;b &amp; &quot;c&quot;&gt;\u{fffd}"

@@ -13,25 +13,27 @@ use crate::faults::Fault;
 use crate::faults::timeline::{Attempt, AttemptResult, Cut, EventKind, NodePhase, Role, Timeline, cuts};
 use crate::tools::text_report::{label, shortened};
 
-/// Room for the lanes' names.
-const LEFT: f64 = 76.0;
-/// Width of the picture, unless the run is long.
+/// The width of the left margin, which holds the lanes' names.
+const LEFT_MARGIN: f64 = 76.0;
+/// The width of the picture. A long run makes it wider.
 const WIDTH: f64 = 1_440.0;
-/// A second is at least so wide.
-const SECOND: f64 = 12.0;
-/// The part of the picture that a scenario has at least, however long its final checks take.
-const SCENARIO: f64 = 0.6;
-/// Rows of labels for faults.
-const ROWS: usize = 7;
-/// Height of such a row.
-const ROW: f64 = 15.0;
-/// Height of a lane, and the space below it.
-const LANE: f64 = 58.0;
-const GAP: f64 = 10.0;
-/// Height of the lane of seals.
-const SEALS: f64 = 44.0;
+/// The minimum width of one second.
+const MIN_SECOND_WIDTH: f64 = 12.0;
+/// The minimum share of the width that the scenario gets, however long its final checks take.
+const MIN_SCENARIO_SHARE: f64 = 0.6;
+/// The number of rows for fault labels.
+const LABEL_ROWS: usize = 7;
+/// The height of a row of fault labels.
+const ROW_HEIGHT: f64 = 15.0;
+/// The height of a node's lane.
+const LANE_HEIGHT: f64 = 58.0;
+/// The space below a node's lane.
+const LANE_GAP: f64 = 10.0;
+/// The height of the lane of seals.
+const SEALS_HEIGHT: f64 = 44.0;
 
-/// Draws it. With `labels` for the time axis, it has one scale and fits the page however long the run is.
+/// Draws the timeline. If `labels` are given for the time axis, the picture uses a single scale and fits the page however long the run
+/// is.
 pub(super) fn draw(case: &Case, report: &Report, labels: Option<&[(u64, String)]>) -> String {
     let timeline = &report.timeline;
     let last = timeline
@@ -40,47 +42,47 @@ pub(super) fn draw(case: &Case, report: &Report, labels: Option<&[(u64, String)]
         .map(|event| event.at_ms)
         .chain(report.violations.iter().map(|v| v.at_ms));
     let end_ms = last.max().unwrap_or(0).max(1_000);
-    let (second, least) = if labels.is_some() {
+    let (second_width, min_share) = if labels.is_some() {
         (0.0, 0.0)
     } else {
-        (SECOND, SCENARIO)
+        (MIN_SECOND_WIDTH, MIN_SCENARIO_SHARE)
     };
-    let width = (number(end_ms) / 1_000.0 * second).max(WIDTH - LEFT - 20.0);
+    let width = (to_f64(end_ms) / 1_000.0 * second_width).max(WIDTH - LEFT_MARGIN - 20.0);
     let quiet_ms = case.duration_ms.min(end_ms);
-    let scenario = width * (number(quiet_ms) / number(end_ms)).max(least);
-    let lanes_at = 34.0 + ROW * number(ROWS as u64);
+    let scenario_width = width * (to_f64(quiet_ms) / to_f64(end_ms)).max(min_share);
+    let lanes_y = 34.0 + ROW_HEIGHT * to_f64(LABEL_ROWS as u64);
     let nodes = timeline.nodes(case.nodes);
-    let seals_at = lanes_at + number(nodes.len() as u64) * (LANE + GAP);
-    let mut picture = Canvas {
+    let seals_y = lanes_y + to_f64(nodes.len() as u64) * (LANE_HEIGHT + LANE_GAP);
+    let mut canvas = Canvas {
         out: String::new(),
-        scenario: if quiet_ms < end_ms { scenario } else { width },
+        scenario_width: if quiet_ms < end_ms { scenario_width } else { width },
         width,
         quiet_ms,
         end_ms,
-        lanes_at,
-        seals_at,
-        bottom: seals_at + SEALS,
-        rows: [f64::MIN; ROWS],
+        lanes_y,
+        seals_y,
+        bottom: seals_y + SEALS_HEIGHT,
+        row_ends: [f64::MIN; LABEL_ROWS],
         nodes: nodes.clone(),
     };
-    let (all_width, height) = (width + LEFT + 20.0, picture.bottom + 26.0);
-    picture.add(&format!(
+    let (total_width, height) = (width + LEFT_MARGIN + 20.0, canvas.bottom + 26.0);
+    canvas.add(&format!(
         "<div class=\"picture\"><svg xmlns=\"http://www.w3.org/2000/svg\" style=\"width:100%;min-width:{:.0}px\" \
-         viewBox=\"0 0 {all_width:.0} {height:.0}\" role=\"img\" aria-label=\"Timeline of the run\">",
-        // Smaller, its words could not be read.
-        all_width * 0.7
+         viewBox=\"0 0 {total_width:.0} {height:.0}\" role=\"img\" aria-label=\"Timeline of the run\">",
+        // At a smaller size the text would be unreadable.
+        total_width * 0.7
     ));
-    picture.add(PATTERNS);
-    picture.axis(labels);
+    canvas.add(PATTERNS);
+    canvas.axis(labels);
     for &node in &nodes {
-        picture.lane(timeline, node);
+        canvas.lane(timeline, node);
     }
-    picture.cuts(timeline);
+    canvas.cuts(timeline);
     for &node in &nodes {
-        picture.requests(timeline, node);
+        canvas.requests(timeline, node);
     }
-    picture.seals(timeline);
-    picture.faults(timeline);
+    canvas.seals(timeline);
+    canvas.faults(timeline);
     for violation in &report.violations {
         let title = format!(
             "{} {} violated: {}",
@@ -88,15 +90,15 @@ pub(super) fn draw(case: &Case, report: &Report, labels: Option<&[(u64, String)]
             violation.checker,
             violation.what
         );
-        let (x, bottom) = (picture.x(violation.at_ms), picture.bottom);
-        picture.add(&format!(
+        let (x, bottom) = (canvas.x(violation.at_ms), canvas.bottom);
+        canvas.add(&format!(
             "<g><line x1=\"{x:.1}\" y1=\"14\" x2=\"{x:.1}\" y2=\"{bottom:.0}\" stroke=\"#c1121f\" stroke-width=\"2.5\"/>\
              <path d=\"M{x:.1} 4l6 10h-12z\" fill=\"#c1121f\"/>{}</g>",
-            titled(&title)
+            tooltip(&title)
         ));
     }
-    picture.add("</svg></div>");
-    picture.out
+    canvas.add("</svg></div>");
+    canvas.out
 }
 
 const PATTERNS: &str = "<defs><pattern id=\"paused\" width=\"6\" height=\"6\" patternTransform=\"rotate(45)\" \
@@ -104,26 +106,27 @@ const PATTERNS: &str = "<defs><pattern id=\"paused\" width=\"6\" height=\"6\" pa
 
 struct Canvas {
     out: String,
-    /// Pixels from the beginning to the end, and to where the faults are over and the final checks begin.
+    /// The width of the whole time axis, in pixels.
     width: f64,
-    scenario: f64,
+    /// The width of the part before the faults end and the final checks begin.
+    scenario_width: f64,
     quiet_ms: u64,
     end_ms: u64,
-    lanes_at: f64,
-    seals_at: f64,
+    lanes_y: f64,
+    seals_y: f64,
     bottom: f64,
-    /// How far each row of labels is taken.
-    rows: [f64; ROWS],
-    /// Who has a lane, from above.
+    /// For each row of fault labels, the x coordinate up to which it is occupied.
+    row_ends: [f64; LABEL_ROWS],
+    /// The nodes that have a lane, from top to bottom.
     nodes: Vec<u64>,
 }
 
-#[expect(clippy::cast_precision_loss, reason = "a place in a picture")]
-fn number(n: u64) -> f64 {
+#[expect(clippy::cast_precision_loss, reason = "only used for coordinates")]
+fn to_f64(n: u64) -> f64 {
     n as f64
 }
 
-fn titled(text: &str) -> String {
+fn tooltip(text: &str) -> String {
     format!("<title>{}</title>", escaped(text))
 }
 
@@ -135,22 +138,24 @@ impl Canvas {
 
     fn x(&self, ms: u64) -> f64 {
         let checks_ms = ms.min(self.end_ms).saturating_sub(self.quiet_ms);
-        LEFT + number(ms.min(self.quiet_ms)) * self.scale() + number(checks_ms) * self.scale_of_checks()
+        LEFT_MARGIN
+            + to_f64(ms.min(self.quiet_ms)) * self.scale()
+            + to_f64(checks_ms) * self.scale_of_checks()
     }
 
-    /// Pixels a millisecond, while faults strike.
+    /// Returns the pixels per millisecond during the scenario.
     fn scale(&self) -> f64 {
-        self.scenario / number(self.quiet_ms)
+        self.scenario_width / to_f64(self.quiet_ms)
     }
 
-    /// The same for the final checks.
+    /// Returns the pixels per millisecond during the final checks.
     fn scale_of_checks(&self) -> f64 {
-        (self.width - self.scenario) / number((self.end_ms - self.quiet_ms).max(1))
+        (self.width - self.scenario_width) / to_f64((self.end_ms - self.quiet_ms).max(1))
     }
 
     fn lane_y(&self, node: u64) -> f64 {
-        let place = self.nodes.iter().position(|lane| *lane == node).unwrap_or(0);
-        self.lanes_at + number(place as u64) * (LANE + GAP)
+        let index = self.nodes.iter().position(|lane| *lane == node).unwrap_or(0);
+        self.lanes_y + to_f64(index as u64) * (LANE_HEIGHT + LANE_GAP)
     }
 
     fn bar(&mut self, from_ms: u64, to_ms: u64, y: f64, height: f64, fill: &str, title: &str) {
@@ -159,7 +164,7 @@ impl Canvas {
         let title = if title.is_empty() {
             String::new()
         } else {
-            titled(title)
+            tooltip(title)
         };
         self.add(&format!(
             "<rect x=\"{x:.1}\" y=\"{y:.1}\" width=\"{width:.1}\" height=\"{height:.1}\" fill=\"{fill}\">{title}</rect>"
@@ -171,20 +176,20 @@ impl Canvas {
         let step = |scale: f64| {
             let mut steps = [1, 2, 5, 10, 30, 60].into_iter();
             steps
-                .find(|step| number(*step) * scale * 1_000.0 >= 44.0)
+                .find(|step| to_f64(*step) * scale * 1_000.0 >= 44.0)
                 .unwrap_or(300)
         };
         let (fine, coarse) = (step(self.scale()), step(self.scale_of_checks()));
         let marked = |at: &u64| at.is_multiple_of(if *at <= quiet { fine } else { coarse });
         let in_seconds = (0..=self.end_ms / 1_000).filter(marked);
         let in_seconds: Vec<_> = in_seconds.map(|at| (at * 1_000, format!("{at} s"))).collect();
-        let mut taken = 0.0;
+        let mut next_free_x = 0.0;
         for (at_ms, label) in labels.unwrap_or(&in_seconds) {
             let x = self.x(*at_ms);
-            if labels.is_some() && x < taken {
+            if labels.is_some() && x < next_free_x {
                 continue;
             }
-            taken = x + 40.0;
+            next_free_x = x + 40.0;
             self.add(&format!(
                 "<line x1=\"{x:.1}\" y1=\"22\" x2=\"{x:.1}\" y2=\"{bottom:.0}\" stroke=\"#e3e6eb\"/>\
                  <text x=\"{x:.1}\" y=\"{:.0}\" text-anchor=\"middle\" fill=\"#59616b\">{label}</text>",
@@ -194,7 +199,7 @@ impl Canvas {
         self.add("<text x=\"8\" y=\"46\" font-weight=\"600\">faults</text>");
     }
 
-    /// What a node is, over time, and its disk's trouble.
+    /// Draws a node's lane: its state over time, its certification progress, and marks for exits, alarms and slow or failed syncs.
     fn lane(&mut self, timeline: &Timeline, node: u64) {
         let y = self.lane_y(node);
         self.add(&format!(
@@ -207,21 +212,21 @@ impl Canvas {
         for (lasts, phase) in timeline.life(node, self.end_ms) {
             self.phase(lasts, &phase, y, node);
         }
-        let mut chain: Option<(u64, bool, String)> = None;
+        let mut certification: Option<(u64, bool, String)> = None;
         let mut marks = Vec::new();
         let mut pauses = Vec::new();
         for event in timeline.of(node) {
             let at = event.at_ms;
             match &event.what {
-                EventKind::Down => self.chain(chain.take(), at, y),
+                EventKind::Down => self.certification_bar(certification.take(), at, y),
                 EventKind::Stopped(why) => {
-                    self.chain(chain.take(), at, y);
+                    self.certification_bar(certification.take(), at, y);
                     let title = format!("{} n{node} exited: {}", seconds(at), shortened(why, 300));
                     marks.push((at, "#c1121f", title));
                 }
                 EventKind::Certified(index, head) => {
-                    self.chain(chain.take(), at, y);
-                    chain = Some((at, index == head, format!("block {index} of {head} certified")));
+                    self.certification_bar(certification.take(), at, y);
+                    certification = Some((at, index == head, format!("block {index} of {head} certified")));
                 }
                 EventKind::Paused(until) => {
                     let title = format!("{} n{node} is paused until {}", seconds(at), seconds(*until));
@@ -244,7 +249,7 @@ impl Canvas {
                 _ => {}
             }
         }
-        self.chain(chain, self.end_ms, y);
+        self.certification_bar(certification, self.end_ms, y);
         for (at, until, title) in pauses {
             self.bar(at, until, y, 22.0, "url(#paused)", &title);
         }
@@ -253,7 +258,7 @@ impl Canvas {
             self.add(&format!(
                 "<circle cx=\"{x:.1}\" cy=\"{:.1}\" r=\"3.2\" fill=\"{colour}\" stroke=\"#fff\">{}</circle>",
                 y + 26.5,
-                titled(&title)
+                tooltip(&title)
             ));
         }
     }
@@ -267,31 +272,32 @@ impl Canvas {
             NodePhase::Is(Role::Follows, _) => ("#bcd9ee", "follows"),
             NodePhase::Is(Role::Seeks, _) => ("#f6d58a", "has no known leader"),
         };
-        let more = match phase {
+        let detail = match phase {
             NodePhase::Off(why) => shortened(why, 300),
             NodePhase::Is(_, term) => format!("term {term}"),
         };
         let (since, until) = (seconds(lasts.start), seconds(lasts.end));
-        let title = format!("n{node} {what}, {since} to {until}: {more}");
+        let title = format!("n{node} {what}, {since} to {until}: {detail}");
         self.bar(lasts.start, lasts.end, y, 22.0, colour, &title);
         let x = self.x(lasts.start);
         if matches!(phase, NodePhase::Is(Role::Leads, _)) && self.x(lasts.end) - x > 62.0 {
             self.add(&format!(
-                "<text x=\"{:.1}\" y=\"{:.1}\" fill=\"#fff\" pointer-events=\"none\">leads, {more}</text>",
+                "<text x=\"{:.1}\" y=\"{:.1}\" fill=\"#fff\" pointer-events=\"none\">leads, {detail}</text>",
                 x + 5.0,
                 y + 15.0
             ));
         }
     }
 
-    fn chain(&mut self, chain: Option<(u64, bool, String)>, until: u64, y: f64) {
-        if let Some((since, whole, title)) = chain {
-            let colour = if whole { "#009e73" } else { "#e69f00" };
-            self.bar(since, until, y + LANE - 6.0, 4.0, colour, &title);
+    /// Draws a period of certification progress, given as its start, whether the newest block was certified, and a tooltip.
+    fn certification_bar(&mut self, certification: Option<(u64, bool, String)>, until: u64, y: f64) {
+        if let Some((since, is_up_to_date, title)) = certification {
+            let colour = if is_up_to_date { "#009e73" } else { "#e69f00" };
+            self.bar(since, until, y + LANE_HEIGHT - 6.0, 4.0, colour, &title);
         }
     }
 
-    /// What was asked of a node: a line as long as the client waited, in the colour of how it ended.
+    /// Draws the requests sent to a node. Each bar is as long as the client waited, and its colour shows the outcome.
     fn requests(&mut self, timeline: &Timeline, node: u64) {
         let y = self.lane_y(node) + 32.0;
         for event in &timeline.events {
@@ -323,7 +329,7 @@ impl Canvas {
         }
     }
 
-    /// Cuts lie over those they cut off, from the cut to the heal.
+    /// Shades the lanes of the partitioned nodes from the start of each partition until it heals.
     fn cuts(&mut self, timeline: &Timeline) {
         for Cut { lasts, fault, leader } in cuts(&timeline.events) {
             let nodes = match (leader, &fault) {
@@ -331,29 +337,29 @@ impl Canvas {
                 (_, Fault::Ring | Fault::Bridge(_) | Fault::Shatter) => self.nodes.clone(),
                 _ => fault.nodes(),
             };
-            let aimed = leader.map_or(String::new(), |leader| format!(": n{leader}"));
+            let leader_suffix = leader.map_or(String::new(), |leader| format!(": n{leader}"));
             let (since, until) = (lasts.start, lasts.end.min(self.end_ms));
-            let title = format!("{fault}{aimed}, {} to {}", seconds(since), seconds(until));
+            let title = format!("{fault}{leader_suffix}, {} to {}", seconds(since), seconds(until));
             let (x, width) = (self.x(since), (self.x(until) - self.x(since)).max(1.0));
             for node in nodes {
                 let y = self.lane_y(node) - 3.0;
                 self.add(&format!(
-                    "<rect x=\"{x:.1}\" y=\"{y:.1}\" width=\"{width:.1}\" height=\"{LANE:.1}\" fill=\"#8e44ad\" \
+                    "<rect x=\"{x:.1}\" y=\"{y:.1}\" width=\"{width:.1}\" height=\"{LANE_HEIGHT:.1}\" fill=\"#8e44ad\" \
                      fill-opacity=\"0.16\" stroke=\"#8e44ad\" stroke-opacity=\"0.55\">{}</rect>",
-                    titled(&title)
+                    tooltip(&title)
                 ));
             }
         }
     }
 
-    /// Seals that clients heard of: one tick each, higher for later versions, with a line from there to its certificate.
+    /// Draws a tick for each seal that a client observed, taller for later versions, with a line that ends when the seal was certified.
     fn seals(&mut self, timeline: &Timeline) {
-        let y = self.seals_at;
+        let y = self.seals_y;
         self.add(&format!(
             "<text x=\"8\" y=\"{:.0}\" font-weight=\"600\">seals</text>",
             y + 20.0
         ));
-        // When any node first showed a block this far certified.
+        // By block index: the time at which any node first reported that block as certified.
         let mut certified: BTreeMap<u64, u64> = BTreeMap::new();
         for event in &timeline.events {
             if let EventKind::Certified(index, _) = event.what {
@@ -383,12 +389,12 @@ impl Canvas {
                 "{} {asset} of epoch {epoch} sealed, version {version}{certificate}",
                 seconds(at)
             );
-            let (x, height) = (self.x(at), 10.0 + 8.0 * number((*version).min(3)));
-            let foot = y + SEALS - 4.0;
+            let (x, height) = (self.x(at), 10.0 + 8.0 * to_f64((*version).min(3)));
+            let foot = y + SEALS_HEIGHT - 4.0;
             self.add(&format!(
                 "<rect x=\"{x:.1}\" y=\"{:.1}\" width=\"1.6\" height=\"{height:.1}\" fill=\"#56b4e9\">{}</rect>",
                 foot - height,
-                titled(&title)
+                tooltip(&title)
             ));
             match since {
                 Some(Some(since)) => self.bar(at, since.max(at), foot, 3.0, "#009e73", &title),
@@ -398,42 +404,46 @@ impl Canvas {
         }
     }
 
-    /// Faults by name, each in a row that is free there.
+    /// Draws a marker for each fault, and its label in the first row that is free at that position.
     fn faults(&mut self, timeline: &Timeline) {
-        let (mut before, quiet) = (None, self.quiet_ms);
-        let lanes_at = self.lanes_at;
+        let (mut previous, quiet) = (None, self.quiet_ms);
+        let lanes_y = self.lanes_y;
         for event in &timeline.events {
             let (text, title) = match &event.what {
-                // What makes everything well at the end is told once.
+                // The steps that heal all faults at the end share the single "final checks" marker.
                 EventKind::Fault(_) if event.at_ms == quiet => continue,
                 EventKind::Quiet => (
                     "final checks".to_owned(),
                     "planned faults end; the final checks may still stop a node or cut power".to_owned(),
                 ),
-                EventKind::Fault(fault) if before.as_ref() == Some(&(event.at_ms, fault.clone())) => continue,
+                EventKind::Fault(fault) if previous.as_ref() == Some(&(event.at_ms, fault.clone())) => {
+                    continue;
+                }
                 EventKind::Fault(fault) => {
-                    before = Some((event.at_ms, fault.clone()));
+                    previous = Some((event.at_ms, fault.clone()));
                     (label(fault), fault.to_string())
                 }
                 _ => continue,
             };
             let x = self.x(event.at_ms);
-            // About six pixels a letter.
-            let width = 6.0 * number(text.chars().count() as u64) + 10.0;
-            // What undoes something needs no label: the picture shows it.
-            let undoes = matches!(&event.what, EventKind::Fault(fault) if undoes(fault));
-            let has_label = !undoes && x + width <= LEFT + self.width + 20.0;
-            let row = (0..ROWS).find(|row| self.rows[*row] < x).filter(|_| has_label);
-            let title = titled(&format!("{} {title}", seconds(event.at_ms)));
-            let y = 36.0 + ROW * number(row.unwrap_or(ROWS - 1) as u64);
+            // A character is about six pixels wide.
+            let width = 6.0 * to_f64(text.chars().count() as u64) + 10.0;
+            // A step that ends a fault needs no label, because the picture shows its effect.
+            let ends_fault = matches!(&event.what, EventKind::Fault(fault) if ends_fault(fault));
+            let has_label = !ends_fault && x + width <= LEFT_MARGIN + self.width + 20.0;
+            let row = (0..LABEL_ROWS)
+                .find(|row| self.row_ends[*row] < x)
+                .filter(|_| has_label);
+            let title = tooltip(&format!("{} {title}", seconds(event.at_ms)));
+            let y = 36.0 + ROW_HEIGHT * to_f64(row.unwrap_or(LABEL_ROWS - 1) as u64);
             let mut drawn = format!(
-                "<g><line x1=\"{x:.1}\" y1=\"{y:.1}\" x2=\"{x:.1}\" y2=\"{lanes_at:.1}\" stroke=\"#9aa1ab\"/>\
+                "<g><line x1=\"{x:.1}\" y1=\"{y:.1}\" x2=\"{x:.1}\" y2=\"{lanes_y:.1}\" stroke=\"#9aa1ab\"/>\
                  <circle cx=\"{x:.1}\" cy=\"{:.1}\" r=\"2.6\" fill=\"#3b424b\"/>",
                 y - 4.0
             );
-            // Where all rows are taken, the dot and its title must do.
+            // If all rows are occupied, only the dot and its tooltip are drawn.
             if let Some(row) = row {
-                self.rows[row] = x + width;
+                self.row_ends[row] = x + width;
                 let _ = write!(
                     drawn,
                     "<text x=\"{:.1}\" y=\"{y:.1}\" fill=\"#1b1f24\">{}</text>",
@@ -446,8 +456,8 @@ impl Canvas {
     }
 }
 
-/// Whether a fault only ends another.
-fn undoes(fault: &Fault) -> bool {
+/// Whether this step only ends an earlier fault.
+fn ends_fault(fault: &Fault) -> bool {
     matches!(
         fault,
         Fault::Heal
