@@ -26,129 +26,132 @@ use crate::workload::genesis::{EPOCH_LENGTH_MS, PARTIES_EPOCH_LENGTH_MS};
 pub use crate::workload::genesis::{key, node_key, peer, public};
 use crate::workload::http::API_PORT;
 
-/// How long a node may take to notice that its own ledger computes wrongly, in milliseconds in which it hears of entries: of
-/// packed batches it notices when they are sealed, or by what the others sign, and for that it must hear of them.
-const NOTICED_WITHIN_MS: u64 = 10_000;
-/// How long after an entry it counts as hearing of them, in milliseconds.
-const HEARS_MS: u64 = 1_000;
-/// How often what a node says of itself is looked at, in milliseconds.
-const LOOK: Duration = Duration::from_millis(20);
+/// How long a node may take to detect that its own ledger is corrupt. Only time in which it receives entries counts: it detects an
+/// error in a packed batch when the batch is sealed, or from the other nodes' signatures, and both need new entries.
+const DETECTION_DEADLINE_MS: u64 = 10_000;
+/// How long after applying an entry a node still counts as receiving entries.
+const RECEIVING_WINDOW_MS: u64 = 1_000;
+/// The interval at which a node's status is sampled.
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The internal state of the nodes, as sampled so far.
 #[derive(Default)]
 pub struct ClusterView {
-    /// The ledger's running digest at each log index at which some node was seen, and by whom.
+    /// For each sampled log index, the first node seen there and its ledger's running digest.
     states: BTreeMap<u64, (u64, String)>,
-    /// Who leads, as each node last said, and in which term.
+    /// The term and leader that each node last reported.
     leaders: BTreeMap<u64, (u64, Option<u64>)>,
-    /// How far each node has applied, since its process began.
+    /// The applied index of each node's current process.
     applied: BTreeMap<u64, u64>,
-    /// Where to ask each node that runs.
-    /// With the life that each is of.
+    /// The boot number and gateway of each node's latest process.
     gateways: BTreeMap<u64, (u64, Gateway)>,
-    /// What each ledger that computes wrongly led to.
-    wrong: BTreeMap<u64, Divergence>,
-    /// What broke a promise.
+    /// The detection state of each node with a corrupt ledger.
+    divergences: BTreeMap<u64, Divergence>,
+    /// The violations found so far.
     pub violations: Vec<Violation>,
 }
 
 /// Tracks whether a node with a corrupt ledger has detected that.
 #[derive(Default)]
 struct Divergence {
-    /// Since when its state is another than the others', and it has raised no alarm.
+    /// When its state began to differ from the other nodes' without an alarm.
     since_ms: Option<u64>,
-    /// For how long it has heard of entries since.
-    heard_ms: u64,
-    /// When it was looked at last.
-    looked_ms: u64,
-    /// How far it had applied the log, and when that grew.
+    /// How long it has received entries since then.
+    receiving_ms: u64,
+    /// When it was last sampled.
+    sampled_ms: u64,
+    /// Its applied index, and when that last changed.
     applied: (u64, u64),
     noticed: bool,
-    told: bool,
+    reported: bool,
 }
 
 /// Shared by the nodes' processes and the world.
 pub type Shared = Arc<Mutex<ClusterView>>;
 
 impl ClusterView {
-    fn violate(&mut self, checker: &'static str, what: String) {
+    fn record_violation(&mut self, checker: &'static str, what: String) {
         let (at_ms, _) = trace::current();
         trace::record(format_args!("VIOLATION {checker}: {what}"));
         self.violations.push(Violation { at_ms, checker, what });
     }
 
-    fn look(&mut self, node: u64, applied: Option<u64>, state: String) {
+    /// Checks that a node's applied index never decreases and that all nodes have the same state at the same index.
+    fn observe(&mut self, node: u64, applied: Option<u64>, state: String) {
         let Some(applied) = applied else { return };
         if self
             .applied
             .insert(node, applied)
             .is_some_and(|before| before > applied)
         {
-            self.violate(
+            self.record_violation(
                 "monotonic",
                 format!("the applied index of n{node} went back to {applied}"),
             );
         }
-        let (first, known) = self
+        let (first_node, known) = self
             .states
             .entry(applied)
             .or_insert_with(|| (node, state.clone()));
         if *known != state {
-            let what = format!("at index {applied} n{node} has state {state}, but n{first} has {known}");
-            self.violate("agreement", what);
+            let what = format!("at index {applied} n{node} has state {state}, but n{first_node} has {known}");
+            self.record_violation("agreement", what);
         }
     }
 
     /// Checks that a node with a corrupt ledger raises an alarm in time.
     fn observe_corrupt(&mut self, node: u64, applied: Option<u64>, state: &str, alarmed: bool) {
         let (at_ms, _) = trace::current();
-        let wrong = self.wrong.entry(node).or_default();
-        let passed_ms = at_ms - std::mem::replace(&mut wrong.looked_ms, at_ms);
+        let divergence = self.divergences.entry(node).or_default();
+        let elapsed_ms = at_ms - std::mem::replace(&mut divergence.sampled_ms, at_ms);
         if alarmed {
-            wrong.noticed = true;
-            wrong.since_ms = None;
+            divergence.noticed = true;
+            divergence.since_ms = None;
             return;
         }
         let Some(applied) = applied else { return };
-        if applied != wrong.applied.0 {
-            wrong.applied = (applied, at_ms);
+        if applied != divergence.applied.0 {
+            divergence.applied = (applied, at_ms);
         }
-        if let Some(since) = wrong.since_ms
-            && at_ms <= wrong.applied.1 + HEARS_MS
+        if let Some(since) = divergence.since_ms
+            && at_ms <= divergence.applied.1 + RECEIVING_WINDOW_MS
         {
-            wrong.heard_ms += passed_ms.min(at_ms - since);
+            divergence.receiving_ms += elapsed_ms.min(at_ms - since);
         }
-        let right = self.states.get(&applied);
-        if right.is_none_or(|(_, right)| right == state) {
+        let expected = self.states.get(&applied);
+        if expected.is_none_or(|(_, expected)| expected == state) {
             return;
         }
-        if wrong.since_ms.is_none() {
-            (wrong.since_ms, wrong.heard_ms) = (Some(at_ms), 0);
+        if divergence.since_ms.is_none() {
+            (divergence.since_ms, divergence.receiving_ms) = (Some(at_ms), 0);
         }
-        if wrong.heard_ms > NOTICED_WITHIN_MS && !wrong.told {
-            wrong.told = true;
-            let since = wrong.since_ms.unwrap_or(at_ms);
+        if divergence.receiving_ms > DETECTION_DEADLINE_MS && !divergence.reported {
+            divergence.reported = true;
+            let since = divergence.since_ms.unwrap_or(at_ms);
             let what = format!("the ledger of n{node} diverged at {since} ms and the node raised no alarm");
-            self.violate("alarm", what);
+            self.record_violation("alarm", what);
         }
     }
 
-    /// How many nodes whose ledgers computed wrongly have raised the alarm.
+    /// The number of nodes with a corrupt ledger that have raised an alarm.
     pub fn noticed(&self) -> usize {
-        self.wrong.values().filter(|wrong| wrong.noticed).count()
+        self.divergences
+            .values()
+            .filter(|divergence| divergence.noticed)
+            .count()
     }
 
-    /// Where to ask a node, from when it has started until it is started anew; whether it still runs, its host knows.
+    /// A node's gateway, available from its start until its next restart. Only its host knows whether the process is still running.
     pub fn gateway(&self, node: u64) -> Option<&Gateway> {
         self.gateways.get(&node).map(|(_, gateway)| gateway)
     }
 
-    /// Which of the node's lives it is that can be asked.
+    /// The boot number of the process that [`Self::gateway`] belongs to.
     pub fn life(&self, node: u64) -> u64 {
-        self.gateways.get(&node).map_or(0, |(life, _)| *life)
+        self.gateways.get(&node).map_or(0, |(boot, _)| *boot)
     }
 
-    /// Who leads, by the newest term that any node knows.
+    /// The leader of the newest term that any node knows.
     pub fn leader(&self) -> Option<u64> {
         self.leaders
             .values()
@@ -156,16 +159,17 @@ impl ClusterView {
             .1
     }
 
-    /// Who leads, if he is changing the voters and others know so: majorities of the old and of the new ones are needed.
+    /// The leader, if it and at least one other node are in a joint configuration, which needs majorities of the old and the new
+    /// voters.
     pub fn leader_of_change(&self) -> Option<u64> {
         let leader = self.leader()?;
-        let is_amid = |gateway: &Gateway| gateway.status().configs.len() > 1;
+        let is_joint = |gateway: &Gateway| gateway.status().configs.len() > 1;
         let mut others = self.gateways.iter().filter(|(node, _)| **node != leader);
-        let known = is_amid(self.gateway(leader)?) && others.any(|(_, (_, gateway))| is_amid(gateway));
+        let known = is_joint(self.gateway(leader)?) && others.any(|(_, (_, gateway))| is_joint(gateway));
         known.then_some(leader)
     }
 
-    /// Who leads, if the newest block is not certified yet and others have applied it, so that they sign it now.
+    /// The leader, if its newest block is not certified yet and another node has applied that block and is therefore about to sign it.
     pub fn leader_of_signed(&self) -> Option<u64> {
         let leader = self.leader()?;
         let (newest, certified) = {
@@ -178,26 +182,26 @@ impl ClusterView {
     }
 }
 
-/// The largest request of those who send no large ones, in bytes.
+/// The request size limit in bytes for some of the runs without large requests.
 const SMALL_BODY: usize = 8 << 10;
 
 /// The configuration, genesis and keys shared by all nodes of a run.
 #[derive(Clone)]
 pub struct ClusterSetup {
     seed: u64,
-    /// How it is configured.
+    /// The cluster configuration.
     pub cluster: Cluster,
     pub(crate) genesis: Genesis,
-    /// Nodes that are wrong. One whose ledger is must notice by itself.
+    /// The Byzantine nodes. A node whose ledger is corrupt must detect that itself.
     corrupt: BTreeMap<u64, ByzantineConfig>,
     /// How often each node was given a new key.
     renewed: Arc<Mutex<BTreeMap<NodeId, u64>>>,
-    seen: Shared,
+    view: Shared,
 }
 
 impl ClusterSetup {
-    /// A cluster as the case's seed draws it, of its founders and of others that may join.
-    pub fn new(case: &Case, joiners: &BTreeSet<u64>, seen: Shared) -> Result<Self, String> {
+    /// Draws a configuration from the case's seed, for the founding nodes and for `joiners`, which may join later.
+    pub fn new(case: &Case, joiners: &BTreeSet<u64>, view: Shared) -> Result<Self, String> {
         let (seed, founders) = (case.seed, case.nodes);
         let rng = &mut Rng::fork(seed, "config");
         let (epoch_ms, development) = match case.parties {
@@ -217,26 +221,26 @@ impl ClusterSetup {
         }
         let snapshot_after_entries = rng.pick(&[100, 400, 10_000]);
         let keep_entries = rng.pick(&[5, 20, 200]);
-        // Epochs leave memory while clients still settle, seal and correct them: alone, in pairs, or as many as exceed `keep_seals`.
+        // Epochs are archived while clients still settle, seal and correct them: singly, in pairs, or as many as exceed `keep_seals`.
         let after_epochs = rng.pick(&[0, 2, 96]);
         let keep_seals = rng.pick(&[0, 20, 100_000]);
-        // And entries wait for that.
+        // A low limit makes entries wait for archiving.
         let most_seals = rng.pick(&[0, 30, 750_000]);
-        // A node that soon gives up must say what it can't know.
+        // A short timeout makes nodes report unknown outcomes.
         let request_ms = *rng.pick(&[if case.is_wide_area() { 10_000 } else { 1_000 }, 10_000]);
-        // By the ledger's time every epoch of a run is long over.
+        // In ledger time, every epoch that the clients use ended long ago.
         let auto = rng.chance(PerMillion::percent(15)) && !case.parties;
         let grace_epochs = rng.below(3);
-        // In small segments the log is purged while clients work.
+        // With small segments, the log is purged while clients work.
         let segment_bytes = rng.pick(&[64 << 10, 1 << 20]);
-        // What the actors may lag behind is a multiple of that.
+        // The actors' maximum backlog is a multiple of this limit.
         let body_bytes = match rng.chance(PerMillion::percent(50)) || case.mix.is_large() {
             true => 8 << 20,
             false => SMALL_BODY,
         };
-        // Readers drive out what others read.
+        // With a small cache, readers evict each other's data.
         let cache_statements = rng.pick(&[0, 50, 300_000]);
-        // Small batches end in the middle of what is there to be applied, and a large entry is larger than one.
+        // A small batch covers only part of the entries that are ready to apply, and a large entry exceeds it.
         let batch_bytes = rng.pick(&[4 << 10, 2 << 20]);
         let _ = writeln!(
             text,
@@ -271,11 +275,11 @@ impl ClusterSetup {
             genesis,
             corrupt: case.corrupt.clone(),
             renewed: Arc::default(),
-            seen,
+            view,
         })
     }
 
-    /// After how many more epochs the leader seals what is over without being asked, if it does.
+    /// The grace period in epochs, if the leader seals automatically.
     pub fn seals_after(&self) -> Option<u64> {
         let seal = &self.cluster.seal;
         seal.auto.then_some(seal.grace_epochs)
@@ -291,7 +295,7 @@ impl ClusterSetup {
         *self.renewed.lock().entry(node).or_default() += 1;
     }
 
-    /// What a node is started with.
+    /// The configuration that a node starts with.
     pub(crate) fn config(&self, id: NodeId) -> NodeConfig {
         NodeConfig {
             id,
@@ -304,10 +308,10 @@ impl ClusterSetup {
         }
     }
 
-    /// What runs on a node's machine.
+    /// The program that each node's machine runs.
     pub fn program(&self) -> Program {
-        let common = self.clone();
-        Rc::new(move |machine| Box::pin(node(common.clone(), machine)))
+        let setup = self.clone();
+        Rc::new(move |machine| Box::pin(node(setup.clone(), machine)))
     }
 }
 
@@ -320,8 +324,8 @@ struct LastRecorded {
 }
 
 impl LastRecorded {
-    /// Notes what has changed.
-    fn look(&mut self, id: u64, status: &NodeStatus, certified: Option<(u64, u64)>) {
+    /// Records changes of role, certified block and alarms in the timeline.
+    fn record_changes(&mut self, id: u64, status: &NodeStatus, certified: Option<(u64, u64)>) {
         let role = match status.leader {
             Some(leader) if leader == id => Role::Leads,
             Some(_) => Role::Follows,
@@ -345,18 +349,19 @@ impl LastRecorded {
     }
 }
 
-async fn node(common: ClusterSetup, machine: Machine) -> Result<(), String> {
-    let (id, life) = (machine.id, machine.boot);
-    let (config, seen) = (common.config(id), common.seen);
-    let wrong = config.falsify.is_some_and(|how| how.is_of_ledger());
+/// A node's process: starts the production node and samples its state until it stops.
+async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
+    let (id, boot) = (machine.id, machine.boot);
+    let (config, view) = (setup.config(id), setup.view);
+    let is_corrupt = config.falsify.is_some_and(|how| how.is_of_ledger());
     {
-        let mut seen = seen.lock();
-        seen.applied.remove(&id);
-        if wrong {
-            seen.wrong.entry(id).or_default().since_ms = None;
+        let mut view = view.lock();
+        view.applied.remove(&id);
+        if is_corrupt {
+            view.divergences.entry(id).or_default().since_ms = None;
         }
-        seen.leaders.remove(&id);
-        seen.gateways.remove(&id);
+        view.leaders.remove(&id);
+        view.gateways.remove(&id);
     }
     let seams = Seams {
         disk: Arc::new(machine.disk),
@@ -366,9 +371,9 @@ async fn node(common: ClusterSetup, machine: Machine) -> Result<(), String> {
     };
     let node = start(config, seams).await.map_err(|e| e.to_string())?;
     let gateway = node.gateway().clone();
-    seen.lock().gateways.insert(id, (life, gateway.clone()));
-    let mut drawn = LastRecorded::default();
-    let look = async {
+    view.lock().gateways.insert(id, (boot, gateway.clone()));
+    let mut recorded = LastRecorded::default();
+    let sample = async {
         loop {
             let status = gateway.status();
             let (applied, state, certified) = {
@@ -378,30 +383,30 @@ async fn node(common: ClusterSetup, machine: Machine) -> Result<(), String> {
                     .zip(ledger.head().map(|block| block.header.index));
                 (ledger.applied(), ledger.state().to_string(), certified)
             };
-            drawn.look(id, &status, certified);
-            let alarmed = !wrong && !status.alarms.is_empty();
+            recorded.record_changes(id, &status, certified);
+            let alarmed = !is_corrupt && !status.alarms.is_empty();
             {
-                let mut seen = seen.lock();
-                if wrong {
-                    seen.observe_corrupt(id, applied, &state, !status.alarms.is_empty());
+                let mut view = view.lock();
+                if is_corrupt {
+                    view.observe_corrupt(id, applied, &state, !status.alarms.is_empty());
                 } else {
-                    seen.look(id, applied, state);
+                    view.observe(id, applied, state);
                 }
-                seen.leaders.insert(id, (status.term, status.leader));
+                view.leaders.insert(id, (status.term, status.leader));
                 if alarmed {
-                    seen.violate("alarm", format!("n{id} raised alarms: {:?}", status.alarms));
+                    view.record_violation("alarm", format!("n{id} raised alarms: {:?}", status.alarms));
                 }
             }
             if alarmed {
                 return std::future::pending().await;
             }
-            tokio::time::sleep(LOOK).await;
+            tokio::time::sleep(SAMPLE_INTERVAL).await;
         }
     };
     let mut stop = machine.stop;
     tokio::select! {
         why = node.stopped() => return Err(why),
-        never = look => return never,
+        never = sample => return never,
         _ = stop.wait_for(|stop| *stop) => {}
     }
     node.shutdown().await.map_err(|fault| fault.to_string())
@@ -412,29 +417,29 @@ mod tests {
     use super::*;
     use crate::support::trace::Origin;
 
-    /// When the complaint came, if a node with a wrong ledger is looked at every 20 ms until then, and applies an entry
-    /// every so often, from a moment on.
-    fn told_ms(from_ms: u64, every_ms: u64, until_ms: u64) -> Option<u64> {
+    /// The time of the violation, if any, when a node with a corrupt ledger is sampled every 20 ms until `until_ms` and applies an
+    /// entry every `every_ms` from `from_ms` on.
+    fn violation_ms(from_ms: u64, every_ms: u64, until_ms: u64) -> Option<u64> {
         trace::begin(None);
-        let mut seen = ClusterView::default();
+        let mut view = ClusterView::default();
         for at_ms in (1_000..until_ms).step_by(20) {
             trace::enter(at_ms, Origin::Node(2));
             let applied = at_ms.saturating_sub(from_ms).div_ceil(every_ms);
-            seen.look(1, Some(applied), "right".into());
-            seen.observe_corrupt(2, Some(applied), "wrong", false);
+            view.observe(1, Some(applied), "right".into());
+            view.observe_corrupt(2, Some(applied), "wrong", false);
         }
         trace::end();
-        assert!(seen.violations.len() <= 1, "told once");
-        seen.violations.first().map(|violation| violation.at_ms)
+        assert!(view.violations.len() <= 1, "the violation is reported only once");
+        view.violations.first().map(|violation| violation.at_ms)
     }
 
     #[test]
-    fn a_wrong_ledger_has_time_to_notice_while_it_hears_of_entries() {
-        let told = told_ms(1_000, 500, 60_000).expect("it never notices");
-        assert!((11_000..11_200).contains(&told), "{told}");
-        // Cut off, it can't notice; once the others are back it must.
-        assert_eq!(told_ms(40_000, 500, 40_000), None);
-        let told = told_ms(40_000, 500, 60_000).expect("it never notices");
-        assert!((49_000..50_200).contains(&told), "{told}");
+    fn the_alarm_deadline_counts_only_time_in_which_the_node_receives_entries() {
+        let at_ms = violation_ms(1_000, 500, 60_000).expect("the missing alarm is reported");
+        assert!((11_000..11_200).contains(&at_ms), "{at_ms}");
+        // A partitioned node can't detect the corruption, but it must once the partition heals.
+        assert_eq!(violation_ms(40_000, 500, 40_000), None);
+        let at_ms = violation_ms(40_000, 500, 60_000).expect("the missing alarm is reported");
+        assert!((49_000..50_200).contains(&at_ms), "{at_ms}");
     }
 }

@@ -17,55 +17,57 @@ use crate::harness::cluster::ClusterView;
 use crate::support::rng::{PerMillion, Rng};
 use crate::workload::roster;
 
-/// How long after others have applied a block its leader loses power: their signatures are on their way, or wait with it, or are
-/// being written.
-const SIGNED_MS: RangeInclusive<u64> = 0..=8;
+/// The delay between followers applying a block and its leader losing power. Their signatures are then in flight, queued at the
+/// leader, or being written.
+const POWER_LOSS_DELAY_MS: RangeInclusive<u64> = 0..=8;
 
-/// How long a node that is back may take to be sent a snapshot, if it needs one.
-const SENT_WITHIN_MS: u64 = 3_000;
+/// How long after its restart a node may begin to receive a snapshot, if it needs one.
+const SNAPSHOT_WINDOW_MS: u64 = 3_000;
 
-/// For how long it is off.
-const OFF_MS: RangeInclusive<u64> = 1..=4_000;
+/// How long a node stays down after a power loss.
+const DOWNTIME_MS: RangeInclusive<u64> = 1..=4_000;
 
 /// The final-phase faults of one seed.
 pub(crate) struct FinalPhaseFaults {
-    /// Who is off, until the roster says that it is missed no more.
+    /// The node that is kept down until the clients clear [`roster::Roster::away`].
     away: Option<u64>,
-    /// Who is back, and until when a snapshot that is sent to it breaks off.
-    back: Option<(u64, u64)>,
+    /// That node after its restart, and the time until which a snapshot transfer to it is interrupted.
+    restarted: Option<(u64, u64)>,
     rng: Rng,
     roster: roster::Shared,
-    seen: Arc<Mutex<ClusterView>>,
+    view: Arc<Mutex<ClusterView>>,
 }
 
 impl FinalPhaseFaults {
-    /// `all_well` says whether everybody can be done without for a while: all founders vote, nothing is damaged, no ledger is wrong.
+    /// `can_spare_a_node` means that any one node may be down for a while: all founding nodes vote, no disk is damaged and no ledger
+    /// is corrupt.
     pub(crate) fn draw(
         seed: u64,
         nodes: u64,
-        all_well: bool,
+        can_spare_a_node: bool,
         roster: roster::Shared,
-        seen: Arc<Mutex<ClusterView>>,
+        view: Arc<Mutex<ClusterView>>,
     ) -> Self {
         let mut absence = Rng::fork(seed, "absence");
-        let away = (all_well && absence.chance(PerMillion::percent(50))).then(|| absence.within(1..=nodes));
+        let away =
+            (can_spare_a_node && absence.chance(PerMillion::percent(50))).then(|| absence.within(1..=nodes));
         roster.lock().away = away;
         FinalPhaseFaults {
             away,
-            back: None,
+            restarted: None,
             rng: Rng::fork(seed, "a leader loses power in the end"),
             roster,
-            seen,
+            view,
         }
     }
 
-    /// Whether one node is off at first.
-    pub(crate) fn is_one_away(&self) -> bool {
+    /// Whether one node is down when the final checks begin.
+    pub(crate) fn keeps_a_node_down(&self) -> bool {
         self.away.is_some()
     }
 
-    /// Injects the faults due now; returns a coverage label for a rare one.
-    pub(crate) fn look(&mut self, world: &mut World) -> Option<&'static str> {
+    /// Injects the faults that are due now. Returns a coverage label if one of them is rare.
+    pub(crate) fn inject(&mut self, world: &mut World) -> Option<&'static str> {
         let now = world.now_ms();
         if let Some(node) = self.away {
             // A restart that was under way when the faults ended brings the node up once more.
@@ -79,48 +81,48 @@ impl FinalPhaseFaults {
             if self.roster.lock().away.is_none() {
                 world.schedule(now, Fault::Start(node));
                 self.away = None;
-                self.back = Some((node, now + SENT_WITHIN_MS));
+                self.restarted = Some((node, now + SNAPSHOT_WINDOW_MS));
             }
         }
-        if let Some((node, until)) = self.back {
+        if let Some((node, until)) = self.restarted {
             if receives_snapshot(world, node) {
-                self.back = None;
+                self.restarted = None;
                 let others = self.roster.lock().members.clone();
                 for other in others.into_iter().filter(|other| *other != node) {
                     world.schedule(now, Fault::Reset(node, other));
                 }
                 return Some("a snapshot that was sent broke off");
             }
-            self.back = self.back.filter(|_| now < until);
+            self.restarted = self.restarted.filter(|_| now < until);
         }
         if !self.roster.lock().doomed {
             return None;
         }
-        let leader = self.seen.lock().leader_of_signed()?;
+        let leader = self.view.lock().leader_of_signed()?;
         self.roster.lock().doomed = false;
-        let dies = now + self.rng.within(SIGNED_MS);
-        let all = self.rng.chance(PerMillion::percent(50));
+        let power_loss_ms = now + self.rng.within(POWER_LOSS_DELAY_MS);
+        let all_nodes = self.rng.chance(PerMillion::percent(50));
         let members = self.roster.lock().members.clone();
-        let falls = |node: &u64| *node == leader || (all && self.away != Some(*node));
-        for node in members.into_iter().filter(falls) {
-            world.schedule(dies, power_loss(node));
-            world.schedule(dies + self.rng.within(OFF_MS), Fault::Start(node));
+        let loses_power = |node: &u64| *node == leader || (all_nodes && self.away != Some(*node));
+        for node in members.into_iter().filter(loses_power) {
+            world.schedule(power_loss_ms, power_loss(node));
+            world.schedule(power_loss_ms + self.rng.within(DOWNTIME_MS), Fault::Start(node));
         }
-        Some(match all {
+        Some(match all_nodes {
             true => "all lost power behind their last block",
             false => "a leader lost power behind its last block",
         })
     }
 }
 
-/// Whether a node has begun to write down a snapshot, and not finished.
+/// Whether a node has a partly written snapshot.
 fn receives_snapshot(world: &World, node: u64) -> bool {
     let mut hosts = world.nodes().iter().filter(|host| host.id() == node);
     let is_draft = |(path, _): &(String, u64)| path.starts_with("snapshot/") && path.ends_with(".draft");
     hosts.any(|host| host.disk().files().iter().any(is_draft))
 }
 
-/// A machine loses power, and what its disk has not synced.
+/// A power loss that discards all unsynced writes.
 fn power_loss(node: u64) -> Fault {
     Fault::power_cut(node, Loss::Everything)
 }

@@ -11,37 +11,37 @@ use loggen::{Archiving, Log, Rng};
 use crate::harness::product::Product;
 
 /// Returns the violations in the first log that has any, each with its checker.
-pub(crate) fn judge(seed: u64) -> Vec<(&'static str, String)> {
+pub(crate) fn check(seed: u64) -> Vec<(&'static str, String)> {
     Log::of_run(seed)
-        .map(|(seed, log)| judge_log(seed, &log))
-        .find(|found| !found.is_empty())
+        .map(|(seed, log)| check_log(seed, &log))
+        .find(|violations| !violations.is_empty())
         .unwrap_or_default()
 }
 
-fn judge_log(seed: u64, log: &Log) -> Vec<(&'static str, String)> {
-    let (snapshots, mut found) = archived(log, &mut Rng(seed));
+fn check_log(seed: u64, log: &Log) -> Vec<(&'static str, String)> {
+    let (snapshots, mut violations) = compare_with_archiving(log, &mut Rng(seed));
     let (comparison, differences) = replay::check::<Product>(&log.entries, &snapshots, &Files::new());
-    found.extend(differences.into_iter().map(|what| ("replay", what)));
-    let parted = comparison.differences.iter();
-    found.extend(parted.map(|d| (d.kind.checker(), format!("at {}: {}", d.index, d.what))));
-    found.extend(invariants::check(&comparison.book));
-    for (_, what) in &mut found {
+    violations.extend(differences.into_iter().map(|what| ("replay", what)));
+    let mismatches = comparison.differences.iter();
+    violations.extend(mismatches.map(|d| (d.kind.checker(), format!("at {}: {}", d.index, d.what))));
+    violations.extend(invariants::check(&comparison.book));
+    for (_, what) in &mut violations {
         *what = format!("ledger fuzzing, generated log {seed}: {what}");
     }
-    found
+    violations
 }
 
-/// Applies a log to a ledger that keeps everything and to one whose epochs are archived and which restarts now and then;
-/// gives snapshots of the first.
-fn archived(log: &Log, rng: &mut Rng) -> (Snapshots, Vec<(&'static str, String)>) {
-    let mut plain = ledger::Ledger::new();
+/// Applies a log to two ledgers and compares them: one keeps everything in memory, the other archives epochs and restarts at random.
+/// Returns snapshots of the first ledger, and the violations.
+fn compare_with_archiving(log: &Log, rng: &mut Rng) -> (Snapshots, Vec<(&'static str, String)>) {
+    let mut in_memory = ledger::Ledger::new();
     let mut archiving = Archiving::default();
-    let (mut snapshots, mut found) = (Snapshots::new(), Vec::new());
+    let (mut snapshots, mut violations) = (Snapshots::new(), Vec::new());
     for (index, payload) in &log.entries {
         match payload {
             Payload::App(bytes) => {
-                if plain.apply_raw(*index, bytes) != archiving.apply(*index, bytes) {
-                    found.push((
+                if in_memory.apply_raw(*index, bytes) != archiving.apply(*index, bytes) {
+                    violations.push((
                         "replay",
                         format!("at {index} the archiving ledger returns a different result"),
                     ));
@@ -49,16 +49,16 @@ fn archived(log: &Log, rng: &mut Rng) -> (Snapshots, Vec<(&'static str, String)>
                 }
             }
             Payload::Membership(configs) => {
-                plain.apply_membership(*index, configs.clone());
+                in_memory.apply_membership(*index, configs.clone());
                 archiving.ledger.apply_membership(*index, configs.clone());
             }
             Payload::Blank => {
-                plain.apply_blank(*index);
+                in_memory.apply_blank(*index);
                 archiving.ledger.apply_blank(*index);
             }
         }
-        if plain.state() != archiving.ledger.state() {
-            found.push((
+        if in_memory.state() != archiving.ledger.state() {
+            violations.push((
                 "replay",
                 format!("at {index} the archiving ledger has a different running digest"),
             ));
@@ -69,7 +69,7 @@ fn archived(log: &Log, rng: &mut Rng) -> (Snapshots, Vec<(&'static str, String)>
             1..=3 => while archiving.evict() {},
             4 => {
                 if let Err(what) = archiving.restart() {
-                    found.push(("replay", format!("at {index}, the archiving ledger: {what}")));
+                    violations.push(("replay", format!("at {index}, the archiving ledger: {what}")));
                     break;
                 }
             }
@@ -77,10 +77,10 @@ fn archived(log: &Log, rng: &mut Rng) -> (Snapshots, Vec<(&'static str, String)>
         }
         if rng.chance(8) {
             let node = 1 + snapshots.len() as u64;
-            snapshots.insert(*index, vec![(node, plain.snapshot().into())]);
+            snapshots.insert(*index, vec![(node, in_memory.snapshot().into())]);
         }
     }
-    (snapshots, found)
+    (snapshots, violations)
 }
 
 #[cfg(test)]
@@ -88,16 +88,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rule_of_the_root_holds_from_the_same_epoch_when_others_are_archived() {
+    fn archiving_does_not_change_the_epoch_from_which_a_root_rule_applies() {
         let seed = 13_521_651_386_281_220_760;
-        assert_eq!(archived(&Log::draw(seed, 60), &mut Rng(seed)).1, []);
+        assert_eq!(compare_with_archiving(&Log::draw(seed, 60), &mut Rng(seed)).1, []);
     }
 
     #[test]
     #[ignore = "slow: run by `.ci/release sim`"]
-    fn nothing_is_wrong_with_the_ledger() {
+    fn generated_logs_cause_no_violations() {
         for seed in 0..20 {
-            assert_eq!(judge(seed), []);
+            assert_eq!(check(seed), []);
         }
     }
 }

@@ -40,12 +40,13 @@ impl Subject for Product {
             .collect();
         for (epoch, files) in archived {
             let mut contents = Vec::new();
-            for of in &files {
-                let content = file(&of.name).ok_or_else(|| format!("archive/{} is not durable", of.name))?;
-                if Sha256::digest(&content)[..] != of.digest.0 {
+            for archive_file in &files {
+                let content = file(&archive_file.name)
+                    .ok_or_else(|| format!("archive/{} is not durable", archive_file.name))?;
+                if Sha256::digest(&content)[..] != archive_file.digest.0 {
                     return Err(format!(
                         "archive/{} does not match the digest in the snapshot",
-                        of.name
+                        archive_file.name
                     ));
                 }
                 contents.push(content);
@@ -67,7 +68,7 @@ impl Subject for Product {
 
     fn apply(&mut self, index: u64, bytes: &[u8]) -> Applied {
         let applied = self.0.apply_raw(index, bytes);
-        told(&self.0, &applied)
+        convert_applied(&self.0, &applied)
     }
 
     fn state(&self) -> Hash {
@@ -169,11 +170,11 @@ impl Subject for Product {
         let keys: Vec<_> = keys.iter().map(|(node, key)| (*node, PublicKey(*key))).collect();
         certificate::verify(&proof, &keys)
             .map(|verdict| verdict.digest.0)
-            .map_err(|broken| broken.to_string())
+            .map_err(|error| error.to_string())
     }
 }
 
-/// What stands in a table, bytes in hexadecimal.
+/// Converts a Parquet field to JSON, with bytes in hexadecimal.
 fn value(field: &Field) -> Value {
     match field {
         Field::Str(text) => json!(text),
@@ -184,8 +185,9 @@ fn value(field: &Field) -> Value {
     }
 }
 
-fn told(ledger: &Ledger, applied: &ledger::Applied) -> Applied {
-    let mut told = Applied {
+/// Converts the result of applying an entry to the checkers' type.
+fn convert_applied(ledger: &Ledger, applied: &ledger::Applied) -> Applied {
+    let mut converted = Applied {
         answers: applied
             .answers
             .iter()
@@ -209,7 +211,7 @@ fn told(ledger: &Ledger, applied: &ledger::Applied) -> Applied {
         certified: applied.certified.clone(),
         ..Applied::default()
     };
-    let mut book = |s: &Statement| told.booked.push((s.id.position.into(), plain(s)));
+    let mut book = |s: &Statement| converted.booked.push((s.id.position.into(), plain(s)));
     for event in &applied.events {
         match event {
             Event::Booked { statement } => book(statement),
@@ -224,12 +226,12 @@ fn told(ledger: &Ledger, applied: &ledger::Applied) -> Applied {
                 .for_each(|statement| book(&statement)),
             Event::Sealed(sealed) => {
                 sealed.statements().for_each(&mut book);
-                told.seals.push(sealed.digest.0);
+                converted.seals.push(sealed.digest.0);
             }
             _ => {}
         }
     }
-    told
+    converted
 }
 
 fn code(refusal: &Refusal) -> String {

@@ -27,26 +27,26 @@ use crate::support::trace;
 
 /// The port replicas listen on.
 const PORT: u16 = 4000;
-/// Virtual time after the last fault within which there must be a leader, and all must agree and accept.
-const HEALED_MS: u64 = 15_000;
+/// Virtual time after the last fault within which the group must have a leader, converge and accept writes.
+const RECOVERY_DEADLINE_MS: u64 = 15_000;
 
-/// What the oracle knows.
+/// Everything that the nodes have applied and acknowledged.
 #[derive(Default)]
 struct Oracle {
     violations: Vec<Violation>,
-    /// What each index holds: the leadership that put it there, and the payload's number, if it has one.
+    /// The term, leader and payload id (if any) of the entry at each index.
     log: BTreeMap<u64, (u64, u64, Option<u64>)>,
     /// Acknowledged payloads, by index.
     acked: BTreeMap<u64, u64>,
-    tapes: BTreeMap<u64, Tape>,
+    applied_logs: BTreeMap<u64, AppliedLog>,
     status: BTreeMap<u64, Status>,
     next_id: u64,
     reads: u64,
 }
 
-/// What a machine has applied: the payloads' numbers by index.
+/// What one node has applied: the next index, and the payload ids by index.
 #[derive(Clone, Default)]
-struct Tape {
+struct AppliedLog {
     next: u64,
     ids: BTreeMap<u64, u64>,
 }
@@ -54,13 +54,13 @@ struct Tape {
 type Shared = Arc<Mutex<Oracle>>;
 
 impl Oracle {
-    fn violate(&mut self, checker: &'static str, what: String) {
+    fn record_violation(&mut self, checker: &'static str, what: String) {
         let (at_ms, _) = trace::current();
         trace::record(format_args!("VIOLATION {checker}: {what}"));
         self.violations.push(Violation { at_ms, checker, what });
     }
 
-    fn applied(&mut self, node: u64, entry: &Committed) {
+    fn check_applied(&mut self, node: u64, entry: &Committed) {
         let Committed {
             index,
             term,
@@ -71,7 +71,7 @@ impl Oracle {
             Payload::App(bytes) => match read_payload(bytes) {
                 Some(id) => Some(id),
                 None => {
-                    return self.violate(
+                    return self.record_violation(
                         "integrity",
                         format!("n{node} applied a corrupt payload at index {index}"),
                     );
@@ -79,26 +79,26 @@ impl Oracle {
             },
             Payload::Blank | Payload::Membership(_) => None,
         };
-        let tape = self.tapes.entry(node).or_default();
-        if *index != tape.next {
-            let next = tape.next;
-            self.violate("dense", format!("n{node} applied index {index}; expected {next}"));
+        let applied = self.applied_logs.entry(node).or_default();
+        if *index != applied.next {
+            let next = applied.next;
+            self.record_violation("dense", format!("n{node} applied index {index}; expected {next}"));
         }
-        let tape = self.tapes.entry(node).or_default();
-        tape.next = index + 1;
-        tape.ids.extend(id.map(|id| (*index, id)));
-        let this = (*term, *leader, id);
-        let known = *self.log.entry(*index).or_insert(this);
-        if known != this {
-            self.violate(
+        let applied = self.applied_logs.entry(node).or_default();
+        applied.next = index + 1;
+        applied.ids.extend(id.map(|id| (*index, id)));
+        let actual = (*term, *leader, id);
+        let known = *self.log.entry(*index).or_insert(actual);
+        if known != actual {
+            self.record_violation(
                 "agreement",
-                format!("n{node} applied {this:?} at index {index}, another node {known:?}"),
+                format!("n{node} applied {actual:?} at index {index}, another node {known:?}"),
             );
         }
     }
 }
 
-/// A payload is its number, a length, and bytes that the number decides, so that any damage shows.
+/// A payload is its id followed by `len` bytes derived from the id, so that any corruption is detectable.
 fn payload(id: u64, len: usize) -> Bytes {
     let mut bytes = BytesMut::zeroed(8 + len);
     bytes[..8].copy_from_slice(&id.to_be_bytes());
@@ -111,7 +111,7 @@ fn read_payload(bytes: &Bytes) -> Option<u64> {
     (payload(id, bytes.len() - 8) == bytes).then_some(id)
 }
 
-/// The state machine: a tape of what was applied.
+/// A state machine that only records what was applied.
 struct Recorder {
     node: u64,
     oracle: Shared,
@@ -122,22 +122,22 @@ impl StateMachine for Recorder {
         let mut oracle = self.oracle.lock();
         for entry in batch {
             trace::record(format_args!("applies {} of term {}", entry.index, entry.term));
-            oracle.applied(self.node, &entry);
+            oracle.check_applied(self.node, &entry);
         }
     }
 
     fn snapshot(&mut self) -> Capture {
-        let tape = self
+        let applied = self
             .oracle
             .lock()
-            .tapes
+            .applied_logs
             .get(&self.node)
             .cloned()
             .unwrap_or_default();
         Capture::new(move || {
             let mut bytes = BytesMut::new();
-            bytes.put_u64(tape.next);
-            for (index, id) in tape.ids {
+            bytes.put_u64(applied.next);
+            for (index, id) in applied.ids {
                 bytes.put_u64(index);
                 bytes.put_u64(id);
             }
@@ -147,52 +147,52 @@ impl StateMachine for Recorder {
 
     fn restore(&mut self, mut snapshot: Bytes, index: u64) -> Result<(), RestoreError> {
         let mut oracle = self.oracle.lock();
-        let mut tape = Tape::default();
+        let mut applied = AppliedLog::default();
         if snapshot.len() % 16 != 8 {
             return Err(RestoreError(format!(
                 "invalid snapshot length: {} bytes",
                 snapshot.len()
             )));
         }
-        tape.next = snapshot.get_u64();
+        applied.next = snapshot.get_u64();
         while snapshot.has_remaining() {
             let index = snapshot.get_u64();
-            tape.ids.insert(index, snapshot.get_u64());
+            applied.ids.insert(index, snapshot.get_u64());
         }
-        if tape.next != index + 1 {
-            let (node, next) = (self.node, tape.next);
-            oracle.violate(
+        if applied.next != index + 1 {
+            let (node, next) = (self.node, applied.next);
+            oracle.record_violation(
                 "snapshot",
                 format!("n{node} restored index {index} from a snapshot whose next index is {next}"),
             );
         }
-        let wrong = tape
+        let mismatch = applied
             .ids
             .iter()
             .find(|(index, id)| oracle.log.get(*index).is_none_or(|known| known.2 != Some(**id)));
-        if let Some((index, id)) = wrong {
+        if let Some((index, id)) = mismatch {
             let what = format!(
                 "the snapshot of n{} has the wrong payload {id} at index {index}",
                 self.node
             );
-            oracle.violate("agreement", what);
+            oracle.record_violation("agreement", what);
         }
-        oracle.tapes.insert(self.node, tape);
+        oracle.applied_logs.insert(self.node, applied);
         Ok(())
     }
 }
 
-/// What a node runs.
+/// A node's process.
 async fn node(machine: Machine, nodes: u64, seed: u64, oracle: Shared) -> Result<(), String> {
     let id = machine.id;
     let rng = &mut Rng::fork(seed, &format!("program of n{id} start {}", machine.boot));
     {
         let mut oracle = oracle.lock();
-        oracle.tapes.insert(id, Tape::default());
+        oracle.applied_logs.insert(id, AppliedLog::default());
         oracle.status.remove(&id);
     }
     let mut config = Config::new(id, [7; 32], format!("{}:{PORT}", ip(id)), rng.next());
-    // The same on all starts and nodes, drawn once.
+    // These settings are the same for every node and every restart.
     let fixed = &mut Rng::fork(seed, "config");
     config.log.segment_bytes = *fixed.pick(&[16 << 10, 64 << 10, 1 << 20]);
     config.log.cache_bytes = *fixed.pick(&[4 << 10, 1 << 20]);
@@ -211,7 +211,7 @@ async fn node(machine: Machine, nodes: u64, seed: u64, oracle: Shared) -> Result
     let members: BTreeMap<u64, PeerAddr> = (1..=nodes)
         .map(|id| (id, PeerAddr(format!("{}:{PORT}", ip(id)))))
         .collect();
-    tokio::spawn(publish(replica.clone(), id, Arc::clone(&oracle)));
+    tokio::spawn(publish_status(replica.clone(), id, Arc::clone(&oracle)));
     replica.initialize(members).await.map_err(|e| e.to_string())?;
     let mut fault = replica.fault();
     let working = work(replica.clone(), rng, &oracle);
@@ -221,7 +221,7 @@ async fn node(machine: Machine, nodes: u64, seed: u64, oracle: Shared) -> Result
     }
 }
 
-async fn publish(replica: Replica, id: u64, oracle: Shared) {
+async fn publish_status(replica: Replica, id: u64, oracle: Shared) {
     let mut status = replica.watch_status();
     loop {
         let now = status.borrow_and_update().clone();
@@ -232,7 +232,7 @@ async fn publish(replica: Replica, id: u64, oracle: Shared) {
     }
 }
 
-/// Proposes, reads, takes snapshots and hands leadership over, now and then, while it leads.
+/// While the node is leader, randomly proposes payloads, reads, takes snapshots and transfers leadership.
 async fn work(replica: Replica, rng: &mut Rng, oracle: &Shared) {
     loop {
         tokio::time::sleep(Duration::from_millis(rng.within(1..=40))).await;
@@ -253,7 +253,7 @@ async fn work(replica: Replica, rng: &mut Rng, oracle: &Shared) {
                     let mut oracle = oracle.lock();
                     oracle.reads += 1;
                     if acked.is_some_and(|acked| acked > index) {
-                        oracle.violate(
+                        oracle.record_violation(
                             "linearizable",
                             format!(
                                 "n{} read at index {index} after {acked:?} was acknowledged",
@@ -280,7 +280,7 @@ async fn work(replica: Replica, rng: &mut Rng, oracle: &Shared) {
                         trace::record(format_args!("acknowledged {indexes:?}"));
                         let mut oracle = oracle.lock();
                         if indexes.len() != ids.len() {
-                            oracle.violate(
+                            oracle.record_violation(
                                 "integrity",
                                 format!("{} payloads got {} indexes", ids.len(), indexes.len()),
                             );
@@ -293,7 +293,7 @@ async fn work(replica: Replica, rng: &mut Rng, oracle: &Shared) {
     }
 }
 
-/// The healthy leader, if all see the same.
+/// The leader according to the node with the newest term.
 fn leader(oracle: &Oracle) -> Option<u64> {
     let newest = oracle
         .status
@@ -302,55 +302,68 @@ fn leader(oracle: &Oracle) -> Option<u64> {
     newest.leader
 }
 
-/// Why the group is not well again, if it isn't. `excused` nodes have a disk that no node can bear: they need not
-/// come back.
-fn unwell(oracle: &Oracle, nodes: u64, excused: &BTreeSet<u64>, acked_when_quiet: usize) -> Option<String> {
+/// Returns the reason why the group has not recovered yet, if there is one. `excused` nodes have an irreparably damaged disk and need
+/// not come back.
+fn recovery_problem(
+    oracle: &Oracle,
+    nodes: u64,
+    excused: &BTreeSet<u64>,
+    acked_when_quiet: usize,
+) -> Option<String> {
     let healthy = oracle.status.iter().filter(|(node, _)| !excused.contains(node));
-    let follow: Vec<Option<u64>> = healthy.map(|(_, status)| status.leader).collect();
-    let leaders: BTreeSet<Option<u64>> = follow.iter().copied().collect();
+    let reported_leaders: Vec<Option<u64>> = healthy.map(|(_, status)| status.leader).collect();
+    let leaders: BTreeSet<Option<u64>> = reported_leaders.iter().copied().collect();
     let expected = nodes - excused.len() as u64;
-    if follow.len() as u64 != expected || leaders.len() != 1 || leaders.contains(&None) {
+    if reported_leaders.len() as u64 != expected || leaders.len() != 1 || leaders.contains(&None) {
         return Some(format!(
             "{} of {expected} healthy nodes follow {leaders:?}",
-            follow.len()
+            reported_leaders.len()
         ));
     }
     if oracle.acked.len() <= acked_when_quiet {
         return Some("nothing was acknowledged since the faults ended".into());
     }
     let acked = oracle.acked.last_key_value().map_or(0, |(index, _)| *index);
-    let healthy = oracle.tapes.iter().filter(|(node, _)| !excused.contains(node));
+    let healthy = oracle
+        .applied_logs
+        .iter()
+        .filter(|(node, _)| !excused.contains(node));
     let (node, slowest) = healthy
-        .map(|(node, tape)| (node, tape.next))
+        .map(|(node, applied)| (node, applied.next))
         .min_by_key(|(_, next)| *next)?;
     (slowest + 200 < acked).then(|| format!("n{node} lags at index {slowest}; {acked} is acknowledged"))
 }
 
 fn check_durability(oracle: &mut Oracle) {
     let mut lost = Vec::new();
-    let reached = oracle.tapes.values().map(|tape| tape.next).max().unwrap_or(0);
+    let reached = oracle
+        .applied_logs
+        .values()
+        .map(|applied| applied.next)
+        .max()
+        .unwrap_or(0);
     if let Some((index, id)) = oracle.acked.range(reached..).next() {
         lost.push(format!(
             "no node has index {index}, where payload {id} was acknowledged"
         ));
     }
-    for (node, tape) in &oracle.tapes {
-        for (index, id) in oracle.acked.range(..tape.next) {
-            if tape.ids.get(index) != Some(id) {
+    for (node, applied) in &oracle.applied_logs {
+        for (index, id) in oracle.acked.range(..applied.next) {
+            if applied.ids.get(index) != Some(id) {
                 lost.push(format!(
                     "n{node} has {:?} at index {index}, where payload {id} was acknowledged",
-                    tape.ids.get(index)
+                    applied.ids.get(index)
                 ));
             }
         }
     }
     for what in lost.into_iter().take(5) {
-        oracle.violate("durability", what);
+        oracle.record_violation("durability", what);
     }
 }
 
-/// Runs replicas alone, under as many faults as a seed draws, unless the case has none. Where disks lie, half-way all machines lose
-/// power, and no more than that.
+/// Runs bare replicas under the faults that the seed draws, unless the case has no faults. With lying disks, the only fault is that
+/// all machines lose power half-way through.
 pub fn run(case: &Case) -> std::io::Result<Report> {
     let &Case {
         seed,
@@ -371,13 +384,13 @@ pub fn run(case: &Case) -> std::io::Result<Report> {
         false => Plan::draw(seed, nodes, duration_ms),
     };
     let excused = plan.damaged();
-    let watched = Arc::clone(&oracle);
+    let oracle_for_leader = Arc::clone(&oracle);
     let mut world = World::new(Setup {
         seed,
         nodes,
         node: program,
         clients: None,
-        leader: Rc::new(move || leader(&watched.lock())),
+        leader: Rc::new(move || leader(&oracle_for_leader.lock())),
         leader_of_change: Rc::new(|| None),
         new_key: Rc::new(|_| {}),
         plan,
@@ -392,11 +405,11 @@ pub fn run(case: &Case) -> std::io::Result<Report> {
     }
     let acked_when_quiet = oracle.lock().acked.len();
     let mut why = None;
-    for _ in 0..HEALED_MS {
+    for _ in 0..RECOVERY_DEADLINE_MS {
         world.step()?;
-        // Looking costs; whether it is well matters to a tenth of a second.
+        // The check is expensive, and a resolution of 100 ms is enough.
         if world.now_ms().is_multiple_of(100) {
-            why = unwell(&oracle.lock(), nodes, &excused, acked_when_quiet);
+            why = recovery_problem(&oracle.lock(), nodes, &excused, acked_when_quiet);
             if why.is_none() || !oracle.lock().violations.is_empty() {
                 break;
             }
@@ -404,7 +417,10 @@ pub fn run(case: &Case) -> std::io::Result<Report> {
     }
     let mut oracle = oracle.lock();
     if let Some(why) = why {
-        oracle.violate("liveness", format!("{HEALED_MS} ms after the last fault {why}"));
+        oracle.record_violation(
+            "liveness",
+            format!("{RECOVERY_DEADLINE_MS} ms after the last fault {why}"),
+        );
     }
     check_durability(&mut oracle);
     let mut report = Report::new(seed, &world);

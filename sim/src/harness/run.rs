@@ -15,9 +15,9 @@ use crate::faults::timeline;
 use crate::support::trace::{self, Origin};
 use crate::support::watchdog;
 
-/// What of the code under test is traced: all of ours, and of openraft what it warns of. Its other lines cost
-/// more than the run itself and say little that the network and disk events don't show.
-const TRACED: &str = "gridseal=debug,raft=debug,ledger=debug,sim=debug,openraft=warn";
+/// The default trace filter: all of our crates, and only warnings from openraft. Its other events cost more than the run itself and
+/// add little to the network and disk events.
+const DEFAULT_FILTER: &str = "gridseal=debug,raft=debug,ledger=debug,sim=debug,openraft=warn";
 
 thread_local! {
     static PANICS: RefCell<Option<Vec<Violation>>> = const { RefCell::new(None) };
@@ -46,22 +46,24 @@ impl OutputArgs {
         }
     }
 
-    /// Runs a scenario of this seed, traced. A panic anywhere in it is a violation.
+    /// Runs a scenario with tracing enabled. A panic anywhere in it is a violation.
     ///
     /// # Errors
-    /// The scenario can't be run at all: a bad filter, a log that can't be written, no runtime.
+    /// The scenario can't be run at all: the filter is invalid, the log file can't be written, or no runtime can be created.
     pub fn run(&self, seed: u64, scenario: impl FnOnce() -> io::Result<Report>) -> io::Result<Report> {
         catch_panics();
-        let filter: Targets =
-            self.traced.as_deref().unwrap_or(TRACED).parse().map_err(|e| {
-                io::Error::new(io::ErrorKind::InvalidInput, format!("invalid trace filter: {e}"))
-            })?;
+        let filter: Targets = self
+            .traced
+            .as_deref()
+            .unwrap_or(DEFAULT_FILTER)
+            .parse()
+            .map_err(|e| io::Error::new(io::ErrorKind::InvalidInput, format!("invalid trace filter: {e}")))?;
         let log: Option<Box<dyn io::Write>> = match &self.log {
             Some(path) => Some(Box::new(io::LineWriter::new(std::fs::File::create(path)?))),
             None => None,
         };
         #[expect(clippy::disallowed_methods, reason = "wall time is reported, never acted on")]
-        let began = std::time::Instant::now();
+        let started = std::time::Instant::now();
         let watchdog = watchdog::begin(seed, self.json);
         trace::begin(log);
         timeline::begin();
@@ -81,20 +83,20 @@ impl OutputArgs {
         };
         report.faults = timeline.faults();
         report.timeline = timeline;
-        report.finish(summary, began.elapsed().as_secs_f64());
+        report.finish(summary, started.elapsed().as_secs_f64());
         Ok(report)
     }
 }
 
-/// Notes panics of this thread while a scenario runs; others go where they went before.
+/// Installs a hook that records this thread's panics while a scenario runs. Other panics go to the previous hook.
 fn catch_panics() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
-        let before = std::panic::take_hook();
+        let previous_hook = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |info| {
-            let (at_ms, who) = trace::current();
-            let what = format!("{who}: {info}");
-            let noted = PANICS.with(|panics| match panics.try_borrow_mut() {
+            let (at_ms, origin) = trace::current();
+            let what = format!("{origin}: {info}");
+            let recorded = PANICS.with(|panics| match panics.try_borrow_mut() {
                 Ok(mut panics) => panics.as_mut().map(|panics| {
                     panics.push(Violation {
                         at_ms,
@@ -105,9 +107,9 @@ fn catch_panics() {
                 Err(_) => None,
             });
             trace::record(format_args!("PANIC {what}"));
-            // A panic of the simulator itself ends the run without a report: it must be seen.
-            if noted.is_none() || who == Origin::World {
-                before(info);
+            // A panic in the simulator itself ends the run without a report, so it must be printed.
+            if recorded.is_none() || origin == Origin::World {
+                previous_hook(info);
             }
         }));
     });

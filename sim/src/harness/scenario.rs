@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use crate::case::Case;
 use crate::case::report::Report;
 use crate::env::world::{Setup, World};
-use crate::faults::{Fault, timeline};
+use crate::faults::{Fault, Plan, timeline};
 use crate::harness::cluster::{ClusterSetup, ClusterView};
 use crate::harness::final_phase_faults::FinalPhaseFaults;
 use crate::harness::ledger_fuzz;
@@ -23,198 +23,301 @@ use crate::support::trace::{self, Origin};
 use crate::workload;
 use crate::workload::genesis::PEER_PORT;
 use crate::workload::parties;
-use crate::workload::roster::Roster;
+use crate::workload::roster::{self, Roster};
 
-/// Virtual time after the last fault within which the cluster must have answered all final questions.
-const HEALED_MS: u64 = 60_000;
+/// Virtual time after the last fault within which the cluster must pass all final checks.
+const FINAL_CHECKS_MS: u64 = 60_000;
 
-/// More of it where nobody asks for anything for a while.
+/// Extra time if the final checks include an idle period.
 const IDLE_MS: u64 = 2 * workload::IDLE.as_secs() * 1_000;
 
-/// And where one node is off at first.
-const AWAY_MS: u64 = 20_000;
+/// Extra time if one node is down when the final checks begin.
+const NODE_DOWN_MS: u64 = 20_000;
 
-/// And where power fails behind three blocks, one after the other. There was always time for one.
-const ORPHANS_MS: u64 = 20_000;
+/// Extra time if power fails after each of three consecutive blocks. [`FINAL_CHECKS_MS`] covers only one such failure.
+const POWER_LOSS_MS: u64 = 20_000;
 
-/// And while every journal is read on every node: there may be tens of thousands.
-const READ_MS: u64 = 600_000;
+/// Extra time to read every journal on every node. There may be tens of thousands.
+const READ_STATE_MS: u64 = 600_000;
 
-/// And where the leader seals by itself, which tries what was held only after half a minute again.
-const HELD_MS: u64 = 45_000;
+/// Extra time if the leader seals automatically, because it retries a held seal only after half a minute.
+const HELD_SEAL_MS: u64 = 45_000;
 
-/// Virtual time for which a run with a planted bug goes on after the first complaint.
-const AWAITED_MS: u64 = 15_000;
+/// Virtual time for which a run with a planted bug continues after the first violation.
+const AFTER_VIOLATION_MS: u64 = 15_000;
 
-/// The extra time for an election under wide-area timing.
+/// Extra time for an election under wide-area timing.
 const WIDE_AREA_GRACE_MS: u64 = 10_000;
 
 impl Case {
-    /// Runs it.
+    /// Runs the case until it ends or a checker reports a violation.
     pub fn run(&self) -> io::Result<Report> {
         run(self, &[])
     }
 }
 
-/// Runs a case. After a broken promise it goes on until one of the awaited checkers has complained, or for [`AWAITED_MS`]: with a
-/// planted bug it counts who notices. If none is awaited the first complaint ends it.
-pub fn run(case: &Case, awaited: &[&str]) -> io::Result<Report> {
-    let (seed, nodes) = (case.seed, case.nodes);
-    let seen: Arc<Mutex<ClusterView>> = Arc::default();
-    let history: Arc<Mutex<History>> = Arc::default();
-    let plan = case.plan();
-    let damaged = plan.damaged();
-    let corrupt = &case.corrupt;
-    let (wrong, liars): (BTreeSet<u64>, BTreeSet<u64>) =
-        corrupt.keys().partition(|node| corrupt[node].is_of_ledger());
-    let excused = &damaged | &wrong;
-    let roster = Roster::new(nodes, plan.orders().len());
-    let mut observer = Observer::new(damaged, wrong.clone(), Arc::clone(&seen), Arc::clone(&roster));
-    if case.is_wide_area() {
-        observer.grace_ms = WIDE_AREA_GRACE_MS;
-    }
-    for node in liars {
-        observer.watch.distrust_signer(node);
-    }
-    let common = ClusterSetup::new(case, &plan.joiners(), Arc::clone(&seen)).map_err(io::Error::other)?;
-    let still = |(_, fault): &(u64, Fault)| !matches!(fault, Fault::Clock(..));
-    let idle = plan.steps.iter().all(still) && Rng::fork(seed, "idle").chance(PerMillion::percent(20));
-    // With one node off the others are a majority, as long as all founders vote, and nothing else keeps one from working.
-    let moves_nobody = |(_, order): &(u64, Fault)| matches!(order, Fault::Snapshot(_) | Fault::Transfer(_));
-    let whole = plan.at_risk().is_empty() && nodes >= 3;
-    let unmoved = whole && plan.orders().iter().all(moves_nobody);
-    let all_well = unmoved && corrupt.is_empty() && !case.parties;
-    let mut final_faults =
-        FinalPhaseFaults::draw(seed, nodes, all_well, Arc::clone(&roster), Arc::clone(&seen));
-    let load = workload::Options {
-        seed,
-        cluster: common.id(),
-        nodes,
-        clients: case.clients,
-        until_ms: case.duration_ms,
-        request_ms: common.cluster.timing.request_ms,
-        seals_after: common.seals_after(),
-        unmoved,
-        whole,
-        idle,
-        orders: Some(plan.orders()),
-        roster: Arc::clone(&roster),
-        mix: case.mix,
-        mute: case.mute.clone(),
-        excused,
-        distrusted: wrong.clone(),
-    };
-    let (watched, changing) = (Arc::clone(&seen), Arc::clone(&seen));
-    let keys = common.clone();
-    let mut world = World::new(Setup {
-        seed,
-        nodes,
-        node: common.program(),
-        clients: Some(match case.parties {
-            true => parties::program(load, Arc::clone(&history)),
-            false => workload::program(load, Arc::clone(&history)),
-        }),
-        leader: Rc::new(move || watched.lock().leader()),
-        leader_of_change: Rc::new(move || changing.lock().leader_of_change()),
-        new_key: Rc::new(move |node| keys.renew_key(node)),
-        rough: case.rough,
-        plan,
-    })?;
-    if case.parties {
-        world.net().watch(PEER_PORT, parties::WATCHED);
-    }
-    if case.lying_disks {
-        observer.watch.distrust_disks();
-        let disks = world.nodes().iter().map(|host| host.disk());
-        disks.for_each(|disk| disk.change(|faults| faults.lies = true));
-    }
-    let (mut broken_at, mut left_alone) = (None, false);
-    let mut healed_ms = HEALED_MS + 6 * observer.grace_ms;
-    healed_ms += u64::from(idle) * IDLE_MS;
-    healed_ms += u64::from(final_faults.is_one_away()) * AWAY_MS;
-    healed_ms += u64::from(whole) * ORPHANS_MS;
-    healed_ms += u64::from(common.seals_after().is_some()) * HELD_MS;
-    while !world.clients_done() && world.now_ms() < world.quiet_from_ms() + healed_ms {
-        world.step()?;
-        if let Some(lost) = final_faults.look(&mut world) {
-            observer.watch.count(lost, 1);
+/// Runs a case. If `expected_checkers` is empty, the first violation ends the run. Otherwise the run continues until one of those
+/// checkers reports a violation, for at most [`AFTER_VIOLATION_MS`]: with a planted bug, it matters which checker detects it.
+pub fn run(case: &Case, expected_checkers: &[&str]) -> io::Result<Report> {
+    let mut run = Run::set_up(case)?;
+    run.step_until_done(expected_checkers)?;
+    run.check_at_rest();
+    let report = run.begin_report();
+    run.check_encryption();
+    run.count_coverage();
+    Ok(run.conclude(report))
+}
+
+/// The state of a run. Fields are dropped in declaration order, and drops can appear in the trace: `world` must be first and `view`,
+/// which holds the nodes' gateways, last.
+struct Run<'a> {
+    world: World,
+    final_faults: FinalPhaseFaults,
+    setup: ClusterSetup,
+    observer: Observer,
+    case: &'a Case,
+    /// Virtual time after the last fault within which the clients must finish.
+    time_limit_ms: u64,
+    first_violation_ms: Option<u64>,
+    history: Arc<Mutex<History>>,
+    view: Arc<Mutex<ClusterView>>,
+}
+
+impl<'a> Run<'a> {
+    /// Creates the checkers and starts the nodes and the clients.
+    fn set_up(case: &'a Case) -> io::Result<Self> {
+        let (seed, nodes) = (case.seed, case.nodes);
+        let view: Arc<Mutex<ClusterView>> = Arc::default();
+        let history: Arc<Mutex<History>> = Arc::default();
+        let plan = case.plan();
+        let corrupt = &case.corrupt;
+        let (corrupt_ledgers, false_signers): (BTreeSet<u64>, BTreeSet<u64>) =
+            corrupt.keys().partition(|node| corrupt[node].is_of_ledger());
+        let roster = Roster::new(nodes, plan.orders().len());
+        let mut observer = Observer::new(
+            plan.damaged(),
+            corrupt_ledgers.clone(),
+            Arc::clone(&view),
+            Arc::clone(&roster),
+        );
+        if case.is_wide_area() {
+            observer.grace_ms = WIDE_AREA_GRACE_MS;
         }
-        observer.look(&world);
-        if !left_alone && history.lock().phase == workload::AT_REST {
-            left_alone = true;
-            healed_ms += READ_MS;
-            observer.look_left_alone(&world, &common.cluster.log);
+        for node in false_signers {
+            observer.watch.distrust_signer(node);
         }
-        if observer.watch.is_broken() || !seen.lock().violations.is_empty() {
-            let since = *broken_at.get_or_insert(world.now_ms());
-            let heard = |found: &[Violation]| found.iter().any(|found| awaited.contains(&found.checker));
-            let heard = heard(observer.watch.violations()) || heard(&seen.lock().violations);
-            if awaited.is_empty() || heard || world.now_ms() > since + AWAITED_MS {
+        let setup = ClusterSetup::new(case, &plan.joiners(), Arc::clone(&view)).map_err(io::Error::other)?;
+        let options = workload_options(case, &plan, &setup, Arc::clone(&roster), corrupt_ledgers);
+        // With one node down the others are a quorum, provided that all founding nodes vote and none is otherwise faulty.
+        let can_spare_a_node = options.unmoved && corrupt.is_empty() && !case.parties;
+        let final_faults = FinalPhaseFaults::draw(seed, nodes, can_spare_a_node, roster, Arc::clone(&view));
+        let time_limit_ms = time_limit_ms(&options, &final_faults, observer.grace_ms);
+
+        let (view_for_leader, view_for_change) = (Arc::clone(&view), Arc::clone(&view));
+        let setup_for_keys = setup.clone();
+        let world = World::new(Setup {
+            seed,
+            nodes,
+            node: setup.program(),
+            clients: Some(match case.parties {
+                true => parties::program(options, Arc::clone(&history)),
+                false => workload::program(options, Arc::clone(&history)),
+            }),
+            leader: Rc::new(move || view_for_leader.lock().leader()),
+            leader_of_change: Rc::new(move || view_for_change.lock().leader_of_change()),
+            new_key: Rc::new(move |node| setup_for_keys.renew_key(node)),
+            rough: case.rough,
+            plan,
+        })?;
+        if case.parties {
+            world.net().watch(PEER_PORT, parties::WATCHED);
+        }
+        if case.lying_disks {
+            observer.watch.distrust_disks();
+            let disks = world.nodes().iter().map(|host| host.disk());
+            disks.for_each(|disk| disk.change(|faults| faults.lies = true));
+        }
+        Ok(Run {
+            world,
+            final_faults,
+            setup,
+            observer,
+            case,
+            time_limit_ms,
+            first_violation_ms: None,
+            history,
+            view,
+        })
+    }
+
+    /// Advances virtual time until the clients finish, the time limit passes or a violation ends the run.
+    fn step_until_done(&mut self, expected_checkers: &[&str]) -> io::Result<()> {
+        let mut at_rest = false;
+        while !self.world.clients_done()
+            && self.world.now_ms() < self.world.quiet_from_ms() + self.time_limit_ms
+        {
+            self.world.step()?;
+            if let Some(label) = self.final_faults.inject(&mut self.world) {
+                self.observer.watch.count(label, 1);
+            }
+            self.observer.look(&self.world);
+            if !at_rest && self.history.lock().phase == workload::AT_REST {
+                at_rest = true;
+                self.time_limit_ms += READ_STATE_MS;
+                self.observer
+                    .look_left_alone(&self.world, &self.setup.cluster.log);
+            }
+            if self.violation_ends_run(expected_checkers) {
                 break;
             }
         }
+        Ok(())
     }
-    if world.clients_done() && world.clients_failed().is_none() && !case.parties {
-        observer.look_at_rest(&world, &common.cluster);
+
+    /// Records the time of the first violation, and returns whether the run must end now; see [`run`].
+    fn violation_ends_run(&mut self, expected_checkers: &[&str]) -> bool {
+        if !self.observer.watch.is_broken() && self.view.lock().violations.is_empty() {
+            return false;
+        }
+        let now_ms = self.world.now_ms();
+        let first_ms = *self.first_violation_ms.get_or_insert(now_ms);
+        let any_expected = |violations: &[Violation]| {
+            violations
+                .iter()
+                .any(|violation| expected_checkers.contains(&violation.checker))
+        };
+        let detected =
+            any_expected(self.observer.watch.violations()) || any_expected(&self.view.lock().violations);
+        expected_checkers.is_empty() || detected || now_ms > first_ms + AFTER_VIOLATION_MS
     }
-    let mut report = Report::new(seed, &world);
-    report.violations = std::mem::take(&mut seen.lock().violations);
-    let failed = world.clients_failed();
-    let at_ms = world.now_ms();
-    let done = world.clients_done();
-    let plain = world.net().sightings();
-    let what = (plain > 0).then(|| {
-        format!(
-            "{plain} segments between peers had {} in plain text",
-            parties::WATCHED
-        )
-    });
-    observer.watch.complain(at_ms, "encryption", what);
-    let felt = world.stops().iter().filter(|stop| stop.disk_fault).count();
-    observer
-        .watch
-        .count("a node stopped by a disk fault", felt as u64);
-    let noticed = seen.lock().noticed();
-    observer.watch.count("a wrong ledger noticed", noticed as u64);
-    drop(world);
-    let mut history = history.lock();
-    history.began = timeline::started(&mut 0);
-    // The ledger applies logs once more here. If it panics over one, the panic is noted, and the other is judged all the same.
-    trace::enter(at_ms, Origin::World);
-    let concluded = catch_unwind(AssertUnwindSafe(|| observer.conclude(at_ms, &history)));
-    let alone = match case.parties {
-        true => Vec::new().into_iter(),
-        false => catch_unwind(|| ledger_fuzz::judge(seed))
-            .unwrap_or_default()
-            .into_iter(),
-    };
-    let alone = alone.map(|(checker, what)| Violation { at_ms, checker, what });
-    if let Ok(concluded) = concluded {
-        report.violations.extend(concluded.violations);
-        report.reached = concluded.reached;
+
+    /// Checks the disks and memory of the idle nodes, if the clients' final checks passed.
+    fn check_at_rest(&mut self) {
+        if self.world.clients_done() && self.world.clients_failed().is_none() && !self.case.parties {
+            self.observer.look_at_rest(&self.world, &self.setup.cluster);
+        }
     }
-    let phase = &history.phase;
-    if let Some(why) = failed {
-        let what = format!("the final check \"{phase}\" failed: {why}");
-        report.violations.push(Violation {
-            at_ms,
-            checker: "liveness",
-            what,
+
+    /// Creates the report, with the violations found by sampling the nodes.
+    fn begin_report(&self) -> Report {
+        let mut report = Report::new(self.case.seed, &self.world);
+        report.violations = std::mem::take(&mut self.view.lock().violations);
+        report
+    }
+
+    /// Checks that no peer sent the watched asset id in plain text.
+    fn check_encryption(&mut self) {
+        let segments = self.world.net().sightings();
+        let what = (segments > 0).then(|| {
+            format!(
+                "{segments} segments between peers had {} in plain text",
+                parties::WATCHED
+            )
         });
-    } else if !done && broken_at.is_none() {
-        let what = format!("\"{phase}\" did not complete within {healed_ms} ms after the last fault");
-        report.violations.push(Violation {
-            at_ms,
-            checker: "liveness",
-            what,
-        });
+        self.observer
+            .watch
+            .complain(self.world.now_ms(), "encryption", what);
     }
-    report.violations.extend(alone);
+
+    /// Counts the disk faults and corrupt ledgers that nodes detected.
+    fn count_coverage(&mut self) {
+        let monitor = &mut self.observer.watch;
+        let disk_stops = self.world.stops().iter().filter(|stop| stop.disk_fault).count();
+        monitor.count("a node stopped by a disk fault", disk_stops as u64);
+        let alarms = self.view.lock().noticed();
+        monitor.count("a wrong ledger noticed", alarms as u64);
+    }
+
+    /// Stops all processes, runs the checkers that need the whole log and history, fuzzes the ledger, and completes the report.
+    fn conclude(self, mut report: Report) -> Report {
+        let at_ms = self.world.now_ms();
+        let (failure, done) = (self.world.clients_failed(), self.world.clients_done());
+        drop(self.world);
+        let mut history = self.history.lock();
+        history.began = timeline::started(&mut 0);
+        // Both the checkers and the fuzzer apply logs to the ledger. If one of them panics, the panic is recorded as a violation and
+        // the other still runs.
+        trace::enter(at_ms, Origin::World);
+        let observer = self.observer;
+        let conclusion = catch_unwind(AssertUnwindSafe(|| observer.conclude(at_ms, &history)));
+        let seed = self.case.seed;
+        let fuzz_findings = match self.case.parties {
+            true => Vec::new(),
+            false => catch_unwind(|| ledger_fuzz::check(seed)).unwrap_or_default(),
+        };
+        if let Ok(conclusion) = conclusion {
+            report.violations.extend(conclusion.violations);
+            report.reached = conclusion.reached;
+        }
+        let (phase, time_limit_ms) = (&history.phase, self.time_limit_ms);
+        let liveness = match failure {
+            Some(why) => Some(format!("the final check \"{phase}\" failed: {why}")),
+            None if !done && self.first_violation_ms.is_none() => Some(format!(
+                "\"{phase}\" did not complete within {time_limit_ms} ms after the last fault"
+            )),
+            None => None,
+        };
+        let findings = liveness
+            .map(|what| ("liveness", what))
+            .into_iter()
+            .chain(fuzz_findings);
+        report
+            .violations
+            .extend(findings.map(|(checker, what)| Violation { at_ms, checker, what }));
+        count_history(&mut report, &history);
+        report
+    }
+}
+
+/// Configures the clients, and selects the final checks that the fault plan allows.
+fn workload_options(
+    case: &Case,
+    plan: &Plan,
+    setup: &ClusterSetup,
+    roster: roster::Shared,
+    corrupt_ledgers: BTreeSet<u64>,
+) -> workload::Options {
+    let keeps_clocks = |(_, fault): &(u64, Fault)| !matches!(fault, Fault::Clock(..));
+    let idle =
+        plan.steps.iter().all(keeps_clocks) && Rng::fork(case.seed, "idle").chance(PerMillion::percent(20));
+    let keeps_voters = |(_, order): &(u64, Fault)| matches!(order, Fault::Snapshot(_) | Fault::Transfer(_));
+    let survives_power_loss = plan.at_risk().is_empty() && case.nodes >= 3;
+    workload::Options {
+        seed: case.seed,
+        cluster: setup.id(),
+        nodes: case.nodes,
+        clients: case.clients,
+        until_ms: case.duration_ms,
+        request_ms: setup.cluster.timing.request_ms,
+        seals_after: setup.seals_after(),
+        unmoved: survives_power_loss && plan.orders().iter().all(keeps_voters),
+        whole: survives_power_loss,
+        idle,
+        orders: Some(plan.orders()),
+        roster,
+        mix: case.mix,
+        mute: case.mute.clone(),
+        excused: &plan.damaged() | &corrupt_ledgers,
+        distrusted: corrupt_ledgers,
+    }
+}
+
+/// The time limit for the selected final checks. [`READ_STATE_MS`] is added only when the clients begin to read the final state.
+fn time_limit_ms(options: &workload::Options, final_faults: &FinalPhaseFaults, grace_ms: u64) -> u64 {
+    FINAL_CHECKS_MS
+        + 6 * grace_ms
+        + u64::from(options.idle) * IDLE_MS
+        + u64::from(final_faults.keeps_a_node_down()) * NODE_DOWN_MS
+        + u64::from(options.whole) * POWER_LOSS_MS
+        + u64::from(options.seals_after.is_some()) * HELD_SEAL_MS
+}
+
+/// Adds the clients' counters to the report.
+fn count_history(report: &mut Report, history: &History) {
     report.count("operations", history.operations.len() as u64);
     report.count("reads", history.reads.len() as u64);
     report.count("seals seen", history.seals.len() as u64);
     for (what, n) in &history.counts {
         report.count(what, *n);
     }
-    Ok(report)
 }

@@ -26,46 +26,47 @@ use crate::workload::genesis::{node_key, peer, public};
 use crate::workload::http::{Http, Response};
 use checkers::history::History;
 
-/// An envelope's life, in milliseconds.
-const LIFE_MS: u64 = 600_000;
-/// A node that is none.
-const STRANGER: u64 = 99;
-/// A node that is registered and never there.
-const GUEST: u64 = 98;
-/// Which of a node's keys nobody has ever used.
-const OTHER_KEY: u64 = 1_000;
-/// Attempts at an order to one node.
+/// An envelope's lifetime, in milliseconds.
+const ENVELOPE_LIFETIME_MS: u64 = 600_000;
+/// A node id that is never registered.
+const UNKNOWN_NODE: u64 = 99;
+/// A node that is registered but never started.
+const ABSENT_NODE: u64 = 98;
+/// A key rotation count that no node reaches, which yields an unused key.
+const UNUSED_KEY: u64 = 1_000;
+/// The maximum number of attempts at a command to one node.
 const ATTEMPTS: usize = 3;
-/// How long one answer may take.
-const PATIENCE: Duration = Duration::from_secs(3);
+/// The timeout of a request.
+const TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The administrator.
 pub struct Admin {
-    /// Decides whom it asks.
+    /// The source of its random choices.
     pub rng: Rng,
-    /// How it asks.
+    /// Its HTTP client.
     pub http: Http,
-    /// True time.
+    /// The true time, unaffected by clock faults.
     pub time: Time,
-    /// Signs what it asks.
+    /// The key that signs its requests.
     pub key: SigningKey,
     /// A second admin, who completes the majority in a jointly founded cluster.
     pub cosigner: Option<SigningKey>,
-    /// What to do, and when in virtual milliseconds.
+    /// The orders, each with its virtual time in milliseconds.
     pub orders: Vec<(u64, Fault)>,
-    /// Which cluster it is, and whom it can ask.
+    /// The workload's options, which include the cluster's id and membership.
     pub load: Arc<Options>,
-    /// Where it counts.
+    /// The history, in which counters and wrong responses are recorded.
     pub history: Arc<parking_lot::Mutex<History>>,
 }
 
 impl Admin {
-    /// Carries out all orders.
+    /// Executes all orders, then submits some that must be refused.
     pub async fn work(&mut self) {
         let (mut renewed, mut failed) = (BTreeMap::new(), false);
         let mut orders = std::mem::take(&mut self.orders);
         while !orders.is_empty() {
-            // A snapshot waits until blocks are certified: perhaps for the very key or vote that is overdue behind it.
+            // Other overdue orders go first: a snapshot waits for certificates, which may need the key or voter that such an order
+            // adds.
             let now = self.time.now_ms();
             let urgent = |(at, order): &(u64, Fault)| *at <= now && !matches!(order, Fault::Snapshot(_));
             let (at, order) = orders.remove(orders.iter().position(urgent).unwrap_or(0));
@@ -94,26 +95,26 @@ impl Admin {
                     self.submit(action, "a key was replaced").await;
                 }
                 Fault::Transfer(to) => self.transfer(to).await,
-                // Blocks may stay uncertified until something is sealed again: when a wrong node and two whose keys were
-                // taken away were to sign one. (Seed 46006.)
+                // Skip overdue snapshots after a failure. Blocks may stay uncertified until the next seal, for example if their
+                // signers were a Byzantine node and two nodes whose keys were revoked.
                 Fault::Snapshot(_) if failed && at < now => {}
                 Fault::Snapshot(node) => {
                     let order = self.order(node, AdminTask::Snapshot {}, "a snapshot was ordered");
                     failed = !order.await;
                 }
-                // All else is no order.
+                // The other faults are not admin orders.
                 _ => {}
             }
             self.load.roster.lock().open -= 1;
         }
-        for (action, what) in self.wrong_orders(&renewed) {
+        for (action, what) in self.invalid_actions(&renewed) {
             if self.submit(action, "an order that had to be refused").await {
                 self.history.lock().oddities.push((self.time.now_ms(), what));
             }
         }
     }
 
-    /// Where one of three voters is off, tries to remove another one in its place.
+    /// While one of three voters is down, tries to remove a running one, which must be refused.
     pub async fn remove_the_wrong_node(&mut self) {
         if self.load.nodes != 3 {
             return;
@@ -128,24 +129,25 @@ impl Admin {
         }
     }
 
-    /// Registers a node that nobody starts.
+    /// Registers a node that is never started.
     pub async fn expect_guest(&mut self) {
         let action = Action::RegisterNode {
-            node: GUEST,
-            key: public(&node_key(self.load.seed, GUEST, 0)),
-            peer: Some(peer(GUEST)),
+            node: ABSENT_NODE,
+            key: public(&node_key(self.load.seed, ABSENT_NODE, 0)),
+            peer: Some(peer(ABSENT_NODE)),
         };
         if self.submit(action, "a node was registered that never came").await {
-            self.load.roster.lock().members.insert(GUEST);
+            self.load.roster.lock().members.insert(ABSENT_NODE);
         }
     }
 
-    /// Removes it again.
+    /// Removes the node that [`Self::expect_guest`] registered.
     pub async fn forget_guest(&mut self) {
-        self.remove(GUEST, "a node was removed that never came").await;
+        self.remove(ABSENT_NODE, "a node was removed that never came")
+            .await;
     }
 
-    /// Has each of these nodes, which are well, take a snapshot and drop the log that it covers, once all else is over.
+    /// Orders each of these healthy nodes to take a snapshot and purge the log that it covers. It is used in the final checks.
     pub async fn tidy(&mut self, nodes: Vec<u64>) -> Result<(), String> {
         for node in nodes {
             if !self
@@ -155,63 +157,64 @@ impl Admin {
                 return Err(format!("n{node} failed to take a snapshot"));
             }
         }
-        // Answered is what is durable; what is dropped goes behind it.
-        tokio::time::sleep(PATIENCE).await;
+        // A node responds once the snapshot is durable, and purges afterwards.
+        tokio::time::sleep(TIMEOUT).await;
         Ok(())
     }
 
-    /// Orders that must be refused, and what it means if one is not. `renewed` says how often nodes got another key.
-    fn wrong_orders(&mut self, renewed: &BTreeMap<u64, u64>) -> Vec<(Action, String)> {
-        let (first_keys, left) = {
+    /// Returns actions that must be refused, each with the violation to report if it is accepted. `renewed` counts each node's key
+    /// rotations.
+    fn invalid_actions(&mut self, renewed: &BTreeMap<u64, u64>) -> Vec<(Action, String)> {
+        let (never_rotated, left) = {
             let roster = self.load.roster.lock();
             let members = roster.members.iter().copied();
-            let first_keys: Vec<u64> = members.filter(|node| !renewed.contains_key(node)).collect();
-            (first_keys, roster.left.first().copied())
+            let never_rotated: Vec<u64> = members.filter(|node| !renewed.contains_key(node)).collect();
+            (never_rotated, roster.left.first().copied())
         };
         let seed = self.load.seed;
-        let registers = |node, key| Action::RegisterNode {
+        let register = |node, key| Action::RegisterNode {
             node,
             key: public(&key),
             peer: None,
         };
-        let mut wrong = Vec::new();
+        let mut invalid = Vec::new();
         for (&node, &times) in renewed {
-            // However long ago it was taken away.
+            // A revoked key stays invalid, however long ago it was revoked.
             let old = node_key(seed, node, self.rng.below(times));
             let what = format!("a revoked key of n{node} was registered again");
-            wrong.push((registers(node, old), what));
+            invalid.push((register(node, old), what));
         }
         if let Some(node) = left {
             let what = format!("n{node} was registered again after its removal");
-            wrong.push((registers(node, node_key(seed, node, OTHER_KEY)), what));
+            invalid.push((register(node, node_key(seed, node, UNUSED_KEY)), what));
         }
-        if let [node, .., other] = first_keys[..] {
+        if let [node, .., other] = never_rotated[..] {
             let what = format!("n{node} was registered with the key of n{other}");
-            wrong.push((registers(node, node_key(seed, other, 0)), what));
+            invalid.push((register(node, node_key(seed, other, 0)), what));
             let added = Action::RegisterNode {
                 node,
-                key: public(&node_key(seed, node, OTHER_KEY)),
+                key: public(&node_key(seed, node, UNUSED_KEY)),
                 peer: Some(peer(node)),
             };
-            wrong.push((
+            invalid.push((
                 added,
                 format!("n{node} was added a second time, which replaced its key"),
             ));
         }
         let what = "an unregistered node got a new key".to_owned();
-        wrong.push((registers(STRANGER, node_key(seed, STRANGER, 0)), what));
+        invalid.push((register(UNKNOWN_NODE, node_key(seed, UNKNOWN_NODE, 0)), what));
         let what = "an unregistered node was promoted".to_owned();
-        wrong.push((Action::PromoteNode { node: STRANGER }, what));
+        invalid.push((Action::PromoteNode { node: UNKNOWN_NODE }, what));
         let what = "an unregistered node was removed".to_owned();
-        wrong.push((Action::RevokeNode { node: STRANGER }, what));
-        wrong
+        invalid.push((Action::RevokeNode { node: UNKNOWN_NODE }, what));
+        invalid
     }
 
     fn count(&self, what: &'static str) {
         self.history.lock().count(what);
     }
 
-    /// Registers a node that is to join; now and then under an address where it isn't, and then under the right one.
+    /// Registers a joining node. Occasionally it registers a wrong address first and then corrects it.
     async fn join(&mut self, node: u64) {
         let key = public(&node_key(self.load.seed, node, 0));
         let at = |peer| Action::RegisterNode {
@@ -220,7 +223,7 @@ impl Admin {
             peer: Some(peer),
         };
         if self.rng.chance(PerMillion::percent(25)) {
-            self.submit(at(peer(STRANGER)), "a node was registered where it isn't")
+            self.submit(at(peer(UNKNOWN_NODE)), "a node was registered where it isn't")
                 .await;
             self.pause(0..=3_000).await;
         }
@@ -229,8 +232,8 @@ impl Admin {
         }
     }
 
-    async fn remove(&mut self, node: u64, counted: &'static str) {
-        if self.submit(Action::RevokeNode { node }, counted).await {
+    async fn remove(&mut self, node: u64, counter: &'static str) {
+        if self.submit(Action::RevokeNode { node }, counter).await {
             let mut roster = self.load.roster.lock();
             roster.members.remove(&node);
             roster.left.insert(node);
@@ -243,8 +246,8 @@ impl Admin {
             if leader == to {
                 return;
             }
-            let counted = "leadership was handed over by order";
-            if self.order(leader, AdminTask::Transfer { to }, counted).await {
+            let counter = "leadership was handed over by order";
+            if self.order(leader, AdminTask::Transfer { to }, counter).await {
                 return;
             }
         }
@@ -254,23 +257,24 @@ impl Admin {
         tokio::time::sleep(Duration::from_millis(self.rng.within(ms))).await;
     }
 
-    /// One that may answer. Where the others wait for the admin, each silent node that is asked would cost them seconds.
+    /// Picks a member that is expected to be running. While other clients wait for the admin, each request to a stopped node would
+    /// cost them seconds.
     fn any_member(&mut self) -> u64 {
         let members: Vec<u64> = {
             let roster = self.load.roster.lock();
-            let there = |node: &&u64| **node != GUEST && roster.away != Some(**node);
-            roster.members.iter().filter(there).copied().collect()
+            let is_running = |node: &&u64| **node != ABSENT_NODE && roster.away != Some(**node);
+            roster.members.iter().filter(is_running).copied().collect()
         };
         *self.rng.pick(&members)
     }
 
-    /// Whoever leads, by what the first member says that knows.
+    /// Polls random members until one names a leader.
     async fn leader(&mut self) -> u64 {
         loop {
             let node = self.any_member();
             let answer = self
                 .http
-                .call(node, "cluster.status", None, &json!({}), PATIENCE)
+                .call(node, "cluster.status", None, &json!({}), TIMEOUT)
                 .await;
             if let Some(leader) = answer.ok().and_then(|answer| answer.body["leader"].as_u64()) {
                 return leader;
@@ -284,18 +288,18 @@ impl Admin {
     }
 
     /// Submits an action until it is answered. Returns whether it was accepted, and counts it if so.
-    async fn submit(&mut self, action: Action, counted: &'static str) -> bool {
+    async fn submit(&mut self, action: Action, counter: &'static str) -> bool {
         trace::record(format_args!("admin submits {action:?}"));
         let mut nonce = [0; 16];
         self.rng.fill(&mut nonce);
         let (mut now, mut key, mut cosigner) = (self.now(), self.key.clone(), self.cosigner.clone());
         loop {
-            let not_after = now.plus(LIFE_MS);
+            let not_after = now.plus(ENVELOPE_LIFETIME_MS);
             let envelope = sign_envelope(&key, self.load.cluster, nonce, not_after, action.clone());
             let body = json!({"envelope": jws::base64url(&envelope.to_bytes())});
             let node = self.any_member();
-            // A refusal is an answer too; the checkers know whether it is the right one.
-            match self.ask(node, "envelope.submit", &body).await {
+            // A refusal is a definite response too. The checkers decide whether it is correct.
+            match self.call(node, "envelope.submit", &body).await {
                 Some(Response {
                     status: 200, body, ..
                 }) if !body["pending"].is_null() => match cosigner.take() {
@@ -308,10 +312,10 @@ impl Admin {
                     }
                 },
                 Some(Response { status: 200, .. }) => {
-                    self.count(counted);
+                    self.count(counter);
                     return true;
                 }
-                // A majority's clocks are wrong, and the ledger's time with them.
+                // A majority's clocks are wrong, and so is the ledger's time. Sign again relative to that time.
                 Some(Response {
                     body,
                     now: Some(ledger_ms),
@@ -327,7 +331,7 @@ impl Admin {
                     self.count("a change was refused that would have stopped the cluster");
                     return false;
                 }
-                // A node that lost its disk knows of no cluster; another one does.
+                // Retry after `no_genesis`: a node that lost its disk knows no cluster, but another node does.
                 Some(Response {
                     status: 403..=409,
                     body,
@@ -338,34 +342,34 @@ impl Admin {
         }
     }
 
-    /// Gives an order to one node; says whether it is known to be carried out, and counts it then.
-    async fn order(&mut self, node: u64, task: AdminTask, counted: &'static str) -> bool {
+    /// Sends a command to one node. Returns whether it is known to have been executed, and counts it if so.
+    async fn order(&mut self, node: u64, task: AdminTask, counter: &'static str) -> bool {
         trace::record(format_args!("admin orders n{node} {task:?}"));
         for _ in 0..ATTEMPTS {
-            // The ledger's time, which runs as a majority's clocks do; a minute ahead of it is too far.
-            let status = self.ask(node, "cluster.status", &json!({})).await;
+            // Base the expiry on the ledger's time, which follows a majority's clocks. An expiry a minute beyond it would be refused.
+            let status = self.call(node, "cluster.status", &json!({})).await;
             let Some(now) = status.and_then(|answer| answer.now) else {
                 self.pause(50..=500).await;
                 continue;
             };
-            let body = self.signed(node, task, now + admin_command::LIFETIME_MS / 2);
+            let body = self.signed_body(node, task, now + admin_command::LIFETIME_MS / 2);
             if self.rng.chance(PerMillion::percent(20)) {
                 self.misdirect(node, &body).await;
             }
             if self.rng.chance(PerMillion::percent(20)) {
-                self.order_untimely(node, task, now).await;
+                self.order_with_invalid_expiry(node, task, now).await;
             }
             if self.rng.chance(PerMillion::percent(20)) {
                 self.order_forged(node, task, now).await;
             }
             let starts = timeline::starts(node);
-            match self.ask(node, "cluster.order", &body).await {
+            match self.call(node, "cluster.order", &body).await {
                 Some(Response {
                     status: 200,
                     body: done,
                     ..
                 }) => {
-                    self.count(counted);
+                    self.count(counter);
                     if matches!(task, AdminTask::Transfer { .. }) && done["leader"] == node {
                         let what = format!(
                             "n{node} acknowledged a leader transfer but still reports itself as leader"
@@ -386,8 +390,8 @@ impl Admin {
         false
     }
 
-    /// An order as it travels.
-    fn signed(&mut self, node: u64, task: AdminTask, not_after: u64) -> Value {
+    /// The request body for a signed command.
+    fn signed_body(&mut self, node: u64, task: AdminTask, not_after: u64) -> Value {
         json!({ "order": self.token(self.load.cluster, node, task, not_after) })
     }
 
@@ -403,7 +407,7 @@ impl Admin {
         admin_command::issue(&order, &public(&self.key), sign)
     }
 
-    /// Gives an order under which another one's signature stands, and one that is for another cluster.
+    /// Sends a command with the signature of another command, and one for another cluster. Both must be refused.
     async fn order_forged(&mut self, node: u64, task: AdminTask, now: u64) {
         let not_after = now + admin_command::LIFETIME_MS / 2;
         let [one, other] = [(); 2].map(|()| self.token(self.load.cluster, node, task, not_after));
@@ -416,7 +420,7 @@ impl Admin {
             (forged, "with an invalid signature"),
             (foreign, "for another cluster"),
         ] {
-            let answer = self.ask(node, "cluster.order", &json!({ "order": token })).await;
+            let answer = self.call(node, "cluster.order", &json!({ "order": token })).await;
             if answer.is_some_and(|answer| answer.status == 200) {
                 let what = format!("n{node} executed an order {what}");
                 self.history.lock().oddities.push((self.time.now_ms(), what));
@@ -424,13 +428,13 @@ impl Admin {
         }
     }
 
-    /// Gives an order whose time is long over, or far ahead.
-    async fn order_untimely(&mut self, node: u64, task: AdminTask, now: u64) {
-        // A node that was just started may have forgotten the last minute.
+    /// Sends commands that expired long ago or expire too far in the future. Both must be refused.
+    async fn order_with_invalid_expiry(&mut self, node: u64, task: AdminTask, now: u64) {
+        // Use a wide margin, because the ledger time of a node that has just restarted may be a minute behind.
         let far = 10 * admin_command::LIFETIME_MS;
         for not_after in [now.saturating_sub(far), now + far] {
-            let body = self.signed(node, task, not_after);
-            let answer = self.ask(node, "cluster.order", &body).await;
+            let body = self.signed_body(node, task, not_after);
+            let answer = self.call(node, "cluster.order", &body).await;
             if answer.is_some_and(|answer| answer.status == 200) {
                 let what = format!("at {now} n{node} executed an order with the invalid expiry {not_after}");
                 self.history.lock().oddities.push((self.time.now_ms(), what));
@@ -438,31 +442,31 @@ impl Admin {
         }
     }
 
-    /// Gives an order to a node that it is not meant for.
+    /// Sends a command to another node than the one it names, which must refuse it.
     async fn misdirect(&mut self, node: u64, body: &Value) {
         let other = self.any_member();
         if other == node {
             return;
         }
-        let answer = self.ask(other, "cluster.order", body).await;
+        let answer = self.call(other, "cluster.order", body).await;
         if answer.is_some_and(|answer| answer.status == 200) {
             let what = format!("n{other} executed an order addressed to n{node}");
             self.history.lock().oddities.push((self.time.now_ms(), what));
         }
     }
 
-    /// Gives an order again that was carried out. A process carries out none twice; the next one knows nothing of it.
+    /// Resends an executed command. A process must not execute it twice, but a restarted one does not remember it.
     async fn repeat(&mut self, node: u64, body: &Value, starts: usize) {
-        let answer = self.ask(node, "cluster.order", body).await;
-        let carried_out = answer.is_some_and(|answer| answer.status == 200);
-        if carried_out && timeline::starts(node) == starts {
+        let answer = self.call(node, "cluster.order", body).await;
+        let executed = answer.is_some_and(|answer| answer.status == 200);
+        if executed && timeline::starts(node) == starts {
             let what = format!("n{node} executed an order twice");
             self.history.lock().oddities.push((self.time.now_ms(), what));
         }
     }
 
-    async fn ask(&mut self, node: u64, action: &str, body: &Value) -> Option<Response> {
-        let answer = self.http.call(node, action, None, body, PATIENCE).await.ok();
+    async fn call(&mut self, node: u64, action: &str, body: &Value) -> Option<Response> {
+        let answer = self.http.call(node, action, None, body, TIMEOUT).await.ok();
         trace::record(format_args!("admin receives {answer:?}"));
         answer
     }

@@ -22,59 +22,59 @@ use crate::env::clock::{EPOCH_MS, Time};
 use crate::support::rng::{PerMillion, Rng};
 use crate::workload::http::{Http, Response};
 
-/// How long an answer may take.
-const PATIENCE: Duration = Duration::from_secs(3);
-/// Some other cluster.
-const ELSEWHERE: Digest = Digest([0xee; 32]);
-/// An envelope's life, in milliseconds.
-const LIFE_MS: u64 = 600_000;
-/// The life of an envelope that is renewed, in milliseconds.
-const SHORT_LIFE_MS: u64 = 3_000;
-/// Further away than any clock is wrong, in milliseconds.
+/// The timeout of a request.
+const TIMEOUT: Duration = Duration::from_secs(3);
+/// The id of another cluster.
+const OTHER_CLUSTER: Digest = Digest([0xee; 32]);
+/// An envelope's lifetime, in milliseconds.
+const LIFETIME_MS: u64 = 600_000;
+/// The short lifetime of an envelope that is signed again, in milliseconds.
+const SHORT_LIFETIME_MS: u64 = 3_000;
+/// An offset that exceeds any simulated clock error, in milliseconds.
 const FAR_MS: u64 = 3 * 24 * 3_600_000;
 
 /// The malicious client.
 pub struct Adversary {
-    /// Decides what it tries.
+    /// The source of its random choices.
     pub rng: Rng,
-    /// How it asks.
+    /// Its HTTP client.
     pub http: Http,
-    /// True time.
+    /// The true time, unaffected by clock faults.
     pub time: Time,
     /// A meter of the community.
     pub meter: AssetId,
-    /// A key that the cluster trusts, used for another cluster or for another time.
+    /// A key that the cluster trusts. It signs envelopes for another cluster or with an invalid expiry.
     pub gateway: SigningKey,
-    /// Which cluster it is, and how many founders there are to talk to.
+    /// The workload's options, which include the cluster's id and the number of founding nodes.
     pub load: Arc<Options>,
-    /// Where its successes are noted.
+    /// The history, in which wrong responses are recorded.
     pub history: Arc<Mutex<History>>,
 }
 
 impl Adversary {
-    /// Tries until the time has come.
+    /// Sends attacks until the virtual time `until_ms`.
     pub async fn work(mut self, until_ms: u64) {
-        let mut tried = 0;
+        let mut attempt = 0;
         while self.time.now_ms() < until_ms {
             tokio::time::sleep(Duration::from_millis(self.rng.within(500..=2_500))).await;
-            tried += 1;
+            attempt += 1;
             if self.rng.chance(PerMillion::percent(15)) {
-                self.renew(tried, until_ms).await;
+                self.sign_again(attempt, until_ms).await;
                 continue;
             }
             if self.rng.chance(PerMillion::percent(15)) {
-                self.come_last(tried).await;
+                self.submit_at_expiry(attempt).await;
                 continue;
             }
             if self.rng.chance(PerMillion::percent(15)) {
-                self.appoint(tried).await;
+                self.appoint_and_approve(attempt).await;
                 continue;
             }
             if self.rng.chance(PerMillion::percent(15)) {
-                self.ask_twice(tried).await;
+                self.submit_on_both_transports(attempt).await;
                 continue;
             }
-            let Some((what, envelope)) = self.forge(tried) else {
+            let Some((what, envelope)) = self.forge(attempt) else {
                 continue;
             };
             let (node, Some(answer)) = self.submit(&envelope).await else {
@@ -94,34 +94,34 @@ impl Adversary {
         let body = json!({"envelope": jws::base64url(&envelope.to_bytes())});
         let answer = self
             .http
-            .call(node, "envelope.submit", None, &body, PATIENCE)
+            .call(node, "envelope.submit", None, &body, TIMEOUT)
             .await;
         (node, answer.ok())
     }
 
-    /// The ledger's time, as a node shows it.
+    /// The ledger's time according to a random node.
     async fn ledger_ms(&mut self) -> Option<u64> {
         let node = self.rng.within(1..=self.load.nodes);
         let answer = self
             .http
-            .call(node, "cluster.status", None, &json!({}), PATIENCE)
+            .call(node, "cluster.status", None, &json!({}), TIMEOUT)
             .await;
         answer.ok()?.now
     }
 
-    /// Says one thing three times: signed for a short time and anew for longer, or the other way round, and the longer one again
-    /// when the short time is over. What then counts as a retry is for the checkers to say; time may jump.
-    async fn renew(&mut self, tried: u64, until_ms: u64) {
+    /// Submits one request three times: with a short and a long expiry, in either order, and with the long one again after the short
+    /// one has passed. The checkers decide which submissions count as retries, because time may jump.
+    async fn sign_again(&mut self, attempt: u64, until_ms: u64) {
         let Some(now) = self.ledger_ms().await else { return };
-        let action = self.note("renewed", tried);
+        let action = self.metadata_update("renewed", attempt);
         let mut nonce = [0; 16];
         self.rng.fill(&mut nonce);
-        let short = now + SHORT_LIFE_MS;
+        let short = now + SHORT_LIFETIME_MS;
         let sign = |not_after| {
             let not_after = Timestamp::ZERO.plus(not_after);
             sign_envelope(&self.gateway, self.load.cluster, nonce, not_after, action.clone())
         };
-        let (brief, long) = (sign(short), sign(now + LIFE_MS));
+        let (brief, long) = (sign(short), sign(now + LIFETIME_MS));
         let mut both = [&brief, &long];
         if self.rng.chance(PerMillion::percent(50)) {
             both.reverse();
@@ -136,12 +136,13 @@ impl Adversary {
         self.history.lock().count("envelopes signed anew");
     }
 
-    /// Names an auditor, who approves at another node at once: that may not have heard of him yet, and must not turn him away for it.
-    async fn appoint(&mut self, tried: u64) {
+    /// Appoints an auditor, who immediately approves through a random node. That node may not have applied the appointment yet, and
+    /// must not refuse the approval for that reason.
+    async fn appoint_and_approve(&mut self, attempt: u64) {
         let mut seed = [0; 32];
         self.rng.fill(&mut seed);
         let auditor = SigningKey::from_bytes(&seed);
-        let name = format!("audited-{tried}");
+        let name = format!("audited-{attempt}");
         let key = hex::encode(auditor.verifying_key().to_bytes());
         for (action, body) in [
             ("asset.upsert", json!({"assetId": name})),
@@ -151,7 +152,7 @@ impl Adversary {
             ),
         ] {
             let node = self.rng.within(1..=self.load.nodes);
-            let answer = self.http.call(node, action, None, &body, PATIENCE).await;
+            let answer = self.http.call(node, action, None, &body, TIMEOUT).await;
             if !answer.is_ok_and(|answer| answer.status == 200) {
                 return;
             }
@@ -161,7 +162,7 @@ impl Adversary {
         };
         let mut nonce = [0; 16];
         self.rng.fill(&mut nonce);
-        let until = Timestamp::ZERO.plus(EPOCH_MS + self.time.now_ms() + LIFE_MS);
+        let until = Timestamp::ZERO.plus(EPOCH_MS + self.time.now_ms() + LIFETIME_MS);
         let approval = Action::Approve { asset, epoch };
         let envelope = sign_envelope(&auditor, self.load.cluster, nonce, until, approval);
         let (node, Some(answer)) = self.submit(&envelope).await else {
@@ -181,10 +182,10 @@ impl Adversary {
         }
     }
 
-    /// Says something that holds until the very moment that it is: nobody may say that it is over before time has moved on.
-    async fn come_last(&mut self, tried: u64) {
+    /// Submits an envelope that expires at the current ledger time. No node may refuse it as expired before time has advanced.
+    async fn submit_at_expiry(&mut self, attempt: u64) {
         let Some(now) = self.ledger_ms().await else { return };
-        let action = self.note("came last", tried);
+        let action = self.metadata_update("came last", attempt);
         let mut nonce = [0; 16];
         self.rng.fill(&mut nonce);
         let until = Timestamp::ZERO.plus(now);
@@ -194,7 +195,7 @@ impl Adversary {
         };
         let mut history = self.history.lock();
         history.count("envelopes that came last");
-        if answer.body["error"]["code"] == "expired" && answer.now.is_some_and(|told| told <= now) {
+        if answer.body["error"]["code"] == "expired" && answer.now.is_some_and(|node_ms| node_ms <= now) {
             let what = format!(
                 "at {:?} n{node} refused an envelope as expired that is valid until {now}",
                 answer.now
@@ -203,14 +204,14 @@ impl Adversary {
         }
     }
 
-    /// Asks for something over HTTP and on a binary stream, in any order: it is one request, so both hear the same, be it done or
-    /// refused.
-    async fn ask_twice(&mut self, tried: u64) {
+    /// Submits one envelope over HTTP and on a binary stream, in either order. It is one request, so both must get the same result,
+    /// whether it is accepted or refused.
+    async fn submit_on_both_transports(&mut self, attempt: u64) {
         let Some(now) = self.ledger_ms().await else { return };
         let Ok(epoch) = Epoch::new(1) else { return };
         let action = match self.rng.chance(PerMillion::percent(50)) {
-            true => self.note("asked twice", tried),
-            // It was never sealed.
+            true => self.metadata_update("asked twice", attempt),
+            // This is refused, because the epoch was never sealed.
             false => Action::Correct {
                 asset: self.meter.clone(),
                 epoch,
@@ -218,7 +219,7 @@ impl Adversary {
         };
         let mut nonce = [0; 16];
         self.rng.fill(&mut nonce);
-        let until = Timestamp::ZERO.plus(now + LIFE_MS);
+        let until = Timestamp::ZERO.plus(now + LIFETIME_MS);
         let envelope = sign_envelope(&self.gateway, self.load.cluster, nonce, until, action);
         let streamed_first = self.rng.chance(PerMillion::percent(50));
         let mut streamed = None;
@@ -231,20 +232,20 @@ impl Adversary {
         if !streamed_first {
             streamed = self.stream(&envelope).await;
         }
-        let told = match answer.status {
-            // Too much under way, or nobody leads: that says nothing of the other.
+        let http_error = match answer.status {
+            // Overload or a missing leader says nothing about the other submission.
             429.. => return,
             200 => None,
             _ => answer.body["error"]["code"].as_str(),
         };
-        let heard = match &streamed {
+        let stream_error = match &streamed {
             None | Some(StreamResponse::Failed { status: 429.., .. }) => return,
             Some(StreamResponse::Done { .. }) => None,
             Some(StreamResponse::Failed { code, .. }) => Some(code.as_str()),
         };
         let mut history = self.history.lock();
         history.count("envelopes sent on a stream as well");
-        if told != heard {
+        if http_error != stream_error {
             let what = format!(
                 "one envelope got different results: {answer} from n{node} over HTTP, {streamed:?} on a stream"
             );
@@ -255,31 +256,31 @@ impl Adversary {
     /// Sends an envelope on a binary stream.
     async fn stream(&mut self, envelope: &Envelope) -> Option<StreamResponse> {
         let node = self.rng.within(1..=self.load.nodes);
-        let stream = self.http.stream(node, PATIENCE).await.ok()?;
-        let reply = tokio::time::timeout(PATIENCE, stream.submit(envelope)).await;
+        let stream = self.http.stream(node, TIMEOUT).await.ok()?;
+        let reply = tokio::time::timeout(TIMEOUT, stream.submit(envelope)).await;
         reply.ok()?.ok()
     }
 
-    /// A note on a meter that everyone knows.
-    fn note(&self, name: &str, tried: u64) -> Action {
+    /// An action that sets a metadata field of a meter that every node knows.
+    fn metadata_update(&self, name: &str, attempt: u64) -> Action {
         Action::UpsertAsset {
             asset: self.meter.clone(),
             kind: None,
             rule: None,
-            metadata: BTreeMap::from([(name.to_owned(), tried.to_string())]),
+            metadata: BTreeMap::from([(name.to_owned(), attempt.to_string())]),
         }
     }
 
-    /// An envelope that no cluster may let in, and why.
-    fn forge(&mut self, tried: u64) -> Option<(&'static str, Envelope)> {
+    /// Returns a description of a defect, and an envelope that must be refused because of it.
+    fn forge(&mut self, attempt: u64) -> Option<(&'static str, Envelope)> {
         let now = EPOCH_MS + self.time.now_ms();
-        let stranger = SigningKey::from_bytes(&[0x5a; 32]);
+        let unknown_key = SigningKey::from_bytes(&[0x5a; 32]);
         let (what, cluster, key, not_after) = match self.rng.below(6) {
             0 => (
                 "signed by an unknown key",
                 self.load.cluster,
-                &stranger,
-                now + LIFE_MS,
+                &unknown_key,
+                now + LIFETIME_MS,
             ),
             1 => (
                 "that expires days from now",
@@ -295,16 +296,16 @@ impl Adversary {
             ),
             _ => (
                 "signed for another cluster",
-                ELSEWHERE,
+                OTHER_CLUSTER,
                 &self.gateway,
-                now + LIFE_MS,
+                now + LIFETIME_MS,
             ),
         };
         let settlement = Settlement {
             meter: "rogue".try_into().ok()?,
             epoch: Epoch::new(1).ok()?,
             consumption: Wh::new(1).ok()?,
-            label: Label::try_from(format!("rogue-{tried}").as_str()).ok()?,
+            label: Label::try_from(format!("rogue-{attempt}").as_str()).ok()?,
             co2eq: GramsCo2::default(),
             autoseal: None,
         };

@@ -19,28 +19,41 @@ use checkers::history::{
     History, Moment, Operation, Outcome, Repeat, Reported, SealSeen, Wait, write_response,
 };
 
-/// Attempts at an operation.
+/// The maximum number of attempts at an operation.
 const ATTEMPTS: usize = 6;
 
+/// A client of a development cluster, whose gateways sign its requests.
 pub(super) struct Client {
     pub(super) name: String,
     pub(super) rng: Rng,
     pub(super) http: Http,
-    /// Connections of their own, for what is sent twice at once.
-    pub(super) second: Http,
+    /// Separate connections for a request that is sent concurrently with one on `http`.
+    pub(super) second_http: Http,
     /// Connections for concurrent requests.
     pub(super) pool: Vec<Http>,
     pub(super) time: Time,
     pub(super) load: Arc<Options>,
-    /// Whom nobody asks anything.
+    /// The nodes that this client avoids.
     pub(super) distrusted: BTreeSet<u64>,
     pub(super) community: Arc<Community>,
     pub(super) history: Arc<Mutex<History>>,
-    /// Whoever holds the gateways' key is an auditor too: this is it.
+    /// The gateways' public key in hexadecimal, which is also an auditor's key.
     pub(super) auditor: String,
-    pub(super) made: u64,
-    /// The last note, and how many assets it has had.
-    pub(super) noted: (u64, u64),
+    /// How many operations this client has begun.
+    pub(super) operation_count: u64,
+    /// How many metadata notes this client has written.
+    pub(super) notes_written: u64,
+    /// The number of the asset that receives the next note.
+    pub(super) note_asset: u64,
+}
+
+/// The result of one attempt at an operation.
+struct Sent {
+    sent_ms: u64,
+    received_ms: u64,
+    answer: Result<Response, NoResponse>,
+    /// The node that received a concurrent duplicate of the request, if any, and its response.
+    duplicate: Option<(u64, Result<Response, NoResponse>)>,
 }
 
 impl Client {
@@ -48,32 +61,32 @@ impl Client {
         FIRST_EPOCH + self.time.now_ms() / EPOCH_EVERY_MS
     }
 
-    /// The nodes of which everything may be asked when the faults are over.
-    pub(super) fn healthy(&self) -> Vec<u64> {
+    /// The nodes that must pass all final checks.
+    pub(super) fn healthy_nodes(&self) -> Vec<u64> {
         let roster = self.load.roster.lock();
-        let there = roster.members.iter().filter(|node| roster.away != Some(**node));
-        there
+        let candidates = roster.members.iter().filter(|node| roster.away != Some(**node));
+        candidates
             .filter(|node| !self.load.excused.contains(node) && !roster.halted.contains(node))
             .copied()
             .collect()
     }
 
-    /// A member; now and then one that was, and does not belong to the cluster any more.
+    /// Picks a random member, or occasionally a removed node.
     pub(super) fn any_node(&mut self) -> u64 {
-        let stray = self.rng.chance(PerMillion::percent(3));
+        let pick_removed = self.rng.chance(PerMillion::percent(3));
         let roster = self.load.roster.lock();
-        let nodes = if stray && !roster.left.is_subset(&self.distrusted) {
+        let nodes = if pick_removed && !roster.left.is_subset(&self.distrusted) {
             &roster.left
         } else {
             &roster.members
         };
-        let off = roster.away.filter(|_| self.time.now_ms() >= self.load.until_ms);
+        let down = roster.away.filter(|_| self.time.now_ms() >= self.load.until_ms);
         let trusted = nodes.difference(&self.distrusted).copied();
-        let there: Vec<u64> = trusted.filter(|node| off != Some(*node)).collect();
-        *self.rng.pick(&there)
+        let candidates: Vec<u64> = trusted.filter(|node| down != Some(*node)).collect();
+        *self.rng.pick(&candidates)
     }
 
-    /// This moment, behind all before it.
+    /// The current moment, ordered after all earlier ones in the history.
     pub(super) fn moment(&self) -> Moment {
         self.history.lock().moment(self.time.now_ms())
     }
@@ -82,112 +95,88 @@ impl Client {
         tokio::time::sleep(Duration::from_millis(self.rng.within(ms))).await;
     }
 
-    /// An operation, tried until it is answered or patience ends.
+    /// Sends an operation, retries it until its outcome is known or the attempts run out, and records it in the history.
     pub(super) async fn operate(&mut self, action: &str, body: Value, settles: Vec<Reported>) -> Outcome {
-        self.made += 1;
-        let key = format!("{}-{}", self.name, self.made);
+        self.operation_count += 1;
+        let key = format!("{}-{}", self.name, self.operation_count);
         let asked = self.moment();
         if self.load.mute.contains(&key) {
             return Outcome::Unknown;
         }
-        let (mut outcome, mut told) = (Outcome::Unknown, None);
+        let (mut outcome, mut parsed) = (Outcome::Unknown, None);
         let mut ended = asked;
-        // Whether an attempt may have had an effect; one that had none says so.
-        let (mut uncertain, mut turned_away) = (false, Outcome::Unknown);
+        // `uncertain` is set once an attempt may have had an effect, which is the case unless its response rules that out.
+        let (mut uncertain, mut refusal) = (false, Outcome::Unknown);
         let mut node = self.any_node();
         for attempt in 0..ATTEMPTS {
-            // Some outlast a node that gives up for want of a leader: that nothing was done, if it says so.
-            let outlasts = self.load.request_ms + 500;
-            let patience = Duration::from_millis(*self.rng.pick(&[50, 300, 1_500, 5_000, outlasts]));
-            trace::record(format_args!("{key} sends to n{node}: {action} {body}"));
-            let sent_ms = self.time.now_ms();
-            // Impatient users press the button twice.
-            let twin = self.rng.chance(PerMillion::percent(4)).then(|| self.any_node());
-            let call = async {
-                let answer = self.http.call(node, action, Some(&key), &body, patience).await;
-                record_attempt(&key, node, action, sent_ms, &answer);
-                (answer, self.time.now_ms())
-            };
-            let ((answer, heard_ms), twin) = match twin {
-                None => (call.await, None),
-                Some(other) => {
-                    let again = self.second.call(other, action, Some(&key), &body, patience);
-                    let (answer, again) = futures::join!(call, again);
-                    (answer, Some((other, again)))
-                }
-            };
+            let Sent {
+                sent_ms,
+                received_ms,
+                answer,
+                duplicate,
+            } = self.send(node, action, &key, &body).await;
             ended = self.moment();
-            self.note_early(&key, node, sent_ms..heard_ms, &answer);
+            self.check_early_failure(&key, node, sent_ms..received_ms, &answer);
             if !settles.is_empty() {
                 self.history.lock().waits.push(Wait {
                     node,
                     since_ms: sent_ms,
-                    until_ms: heard_ms,
+                    until_ms: received_ms,
                 });
             }
             let had_no_effect = |answer: &Result<Response, NoResponse>| {
                 answer.as_ref().is_ok_and(|answer| rejection(answer).is_some())
             };
-            let in_vain =
-                had_no_effect(&answer) && twin.as_ref().is_none_or(|(_, again)| had_no_effect(again));
-            for heard in [Some(&answer), twin.as_ref().map(|(_, again)| again)]
+            let no_effect =
+                had_no_effect(&answer) && duplicate.as_ref().is_none_or(|(_, again)| had_no_effect(again));
+            for response in [Some(&answer), duplicate.as_ref().map(|(_, again)| again)]
                 .into_iter()
                 .flatten()
             {
-                match heard.as_ref().ok().and_then(rejection) {
+                match response.as_ref().ok().and_then(rejection) {
                     // A `rules_too_old` refusal may have been committed, so keep it if a later attempt never reaches the log.
-                    Some(_) if matches!(turned_away, Outcome::Refused(409, _)) => {}
-                    Some(why) => turned_away = why,
+                    Some(_) if matches!(refusal, Outcome::Refused(409, _)) => {}
+                    Some(why) => refusal = why,
                     None => uncertain = true,
                 }
             }
-            if let (Ok(answer), Some((other, Ok(again)))) = (&answer, &twin) {
+            if let (Ok(answer), Some((other, Ok(again)))) = (&answer, &duplicate) {
                 self.history.lock().count("sent twice at once");
-                self.same(action, &key, answer, *other, again);
+                self.record_repeat(action, &key, answer, *other, again);
             }
             match answer {
                 Ok(answer) => {
                     trace::record(format_args!("{key} receives {answer}"));
-                    self.note_odd(action, node, &answer);
+                    self.check_response(action, node, &answer);
                     outcome = outcome_of(&answer);
                     if outcome != Outcome::Unknown {
-                        told = (outcome == Outcome::Done)
+                        parsed = (outcome == Outcome::Done)
                             .then(|| write_response::parse(action, &body, &answer.body));
-                        self.note_seals(node, &answer.body);
+                        self.record_seals(node, &answer.body);
                         if attempt > 0 {
                             self.history.lock().count("answered by a retry");
                         }
                         if let [settled] = &settles[..] {
-                            self.note_other(node, settled, &answer);
+                            self.check_own_statement(node, settled, &answer);
                         }
                         if self.rng.chance(PerMillion::percent(10)) {
-                            // Every other single settlement on a stream, where the key is the same.
-                            match &settles[..] {
-                                [settled]
-                                    if outcome == Outcome::Done
-                                        && action == "balancing.addSettlement"
-                                        && self.made.is_multiple_of(2) =>
-                                {
-                                    self.repeat_on_stream(&key, (settled, &body), &answer).await;
-                                }
-                                _ => self.repeat(action, &key, &body, &answer).await,
-                            }
+                            self.resend(action, &key, &body, &settles, &answer).await;
                         }
                         if outcome == Outcome::Done && self.rng.chance(PerMillion::percent(5)) {
-                            self.use_again(&key).await;
+                            self.reuse_key(&key).await;
                         }
                         break;
                     }
                 }
-                Err(silence) => {
-                    trace::record(format_args!("{key} gets no response: {silence:?}"));
-                    if silence == NoResponse::Deadline {
+                Err(error) => {
+                    trace::record(format_args!("{key} gets no response: {error:?}"));
+                    if error == NoResponse::Deadline {
                         self.history.lock().count("requests without an answer");
                     }
                 }
             }
-            // Whoever believes that nothing has happened need not ask again.
-            if in_vain && self.rng.chance(PerMillion::percent(75)) {
+            // A client that was told that nothing happened need not retry.
+            if no_effect && self.rng.chance(PerMillion::percent(75)) {
                 break;
             }
             self.pause(10..=400).await;
@@ -195,7 +184,7 @@ impl Client {
         }
         if outcome == Outcome::Unknown && !uncertain {
             self.history.lock().count("turned away, for good");
-            outcome = turned_away;
+            outcome = refusal;
         }
         let mut history = self.history.lock();
         history.count(match &outcome {
@@ -212,13 +201,64 @@ impl Client {
             asked,
             ended,
             outcome: outcome.clone(),
-            told,
+            told: parsed,
         });
         outcome
     }
 
-    /// Sends an answered operation again, elsewhere: nothing may happen, and the answer must be the same.
-    async fn repeat(&mut self, action: &str, key: &str, body: &Value, first: &Response) {
+    /// Makes one attempt, with a random timeout. Sometimes the same request goes to a second node concurrently.
+    async fn send(&mut self, node: u64, action: &str, key: &str, body: &Value) -> Sent {
+        // The longest timeout exceeds the node's, so that the client receives `no_leader`, which guarantees that nothing was done.
+        let beyond_node_timeout = self.load.request_ms + 500;
+        let timeout = Duration::from_millis(*self.rng.pick(&[50, 300, 1_500, 5_000, beyond_node_timeout]));
+        trace::record(format_args!("{key} sends to n{node}: {action} {body}"));
+        let sent_ms = self.time.now_ms();
+        // Simulate an impatient user who submits twice.
+        let duplicate = self.rng.chance(PerMillion::percent(4)).then(|| self.any_node());
+        let call = async {
+            let answer = self.http.call(node, action, Some(key), body, timeout).await;
+            record_attempt(key, node, action, sent_ms, &answer);
+            (answer, self.time.now_ms())
+        };
+        let ((answer, received_ms), duplicate) = match duplicate {
+            None => (call.await, None),
+            Some(other) => {
+                let again = self.second_http.call(other, action, Some(key), body, timeout);
+                let (answer, again) = futures::join!(call, again);
+                (answer, Some((other, again)))
+            }
+        };
+        Sent {
+            sent_ms,
+            received_ms,
+            answer,
+            duplicate,
+        }
+    }
+
+    /// Resends an answered operation. Every second successful single settlement is resent on a stream, where the same key applies.
+    async fn resend(
+        &mut self,
+        action: &str,
+        key: &str,
+        body: &Value,
+        settles: &[Reported],
+        first: &Response,
+    ) {
+        match settles {
+            [settled]
+                if outcome_of(first) == Outcome::Done
+                    && action == "balancing.addSettlement"
+                    && self.operation_count.is_multiple_of(2) =>
+            {
+                self.repeat_on_stream(key, (settled, body), first).await;
+            }
+            _ => self.repeat_over_http(action, key, body, first).await,
+        }
+    }
+
+    /// Sends an answered operation again, to a random node. It must have no effect and get the same response.
+    async fn repeat_over_http(&mut self, action: &str, key: &str, body: &Value, first: &Response) {
         let node = self.any_node();
         let Ok(again) = self
             .http
@@ -230,11 +270,11 @@ impl Client {
         if outcome_of(&again) != Outcome::Unknown {
             self.history.lock().count("repeated");
         }
-        self.same(action, key, first, node, &again);
+        self.record_repeat(action, key, first, node, &again);
     }
 
-    /// Uses the key of an operation that was done for something else, which must be refused.
-    async fn use_again(&mut self, key: &str) {
+    /// Reuses the key of a successful operation for a different request, which must be refused.
+    async fn reuse_key(&mut self, key: &str) {
         let (node, action) = (self.any_node(), "balancing.addSettlement");
         let meter = &self.community.meters[0].id;
         let body = json!({"meterId": meter, "epoch": self.epoch(), "consumption": 1, "label": format!("{key}-again")});
@@ -243,12 +283,12 @@ impl Client {
             .call(node, action, Some(key), &body, Duration::from_secs(2))
             .await;
         let Ok(answer) = answer else { return };
-        self.note_odd(action, node, &answer);
-        let told = outcome_of(&answer);
+        self.check_response(action, node, &answer);
+        let outcome = outcome_of(&answer);
         trace::record(format_args!(
             "{key}, reused for another request, receives {answer}"
         ));
-        match told {
+        match outcome {
             Outcome::Unknown => {}
             Outcome::Refused(_, code) if code == "nonce_reused" => {
                 self.history
@@ -256,14 +296,15 @@ impl Client {
                     .count("a key used for something else, refused");
             }
             Outcome::Done | Outcome::Refused(..) => {
-                let what = format!("n{node} did not refuse the reused key {key} with nonce_reused: {told:?}");
+                let what =
+                    format!("n{node} did not refuse the reused key {key} with nonce_reused: {outcome:?}");
                 self.history.lock().oddities.push((self.time.now_ms(), what));
             }
         }
     }
 
-    /// Notes a node that gives up before a client's time is over: until then a leader may be found.
-    pub(super) fn note_early(
+    /// Reports a node that fails with `no_leader` before its request timeout. Until then it must keep waiting for a leader.
+    pub(super) fn check_early_failure(
         &self,
         key: &str,
         node: u64,
@@ -271,8 +312,8 @@ impl Client {
         answer: &Result<Response, NoResponse>,
     ) {
         let waited_ms = waited.end - waited.start;
-        let gives_up = answer.as_ref().is_ok_and(lacks_leader);
-        if gives_up && waited_ms < self.load.request_ms {
+        let no_leader = answer.as_ref().is_ok_and(lacks_leader);
+        if no_leader && waited_ms < self.load.request_ms {
             let what = format!(
                 "n{node} failed {key} with no_leader after {waited_ms} ms, before its timeout of {} ms",
                 self.load.request_ms
@@ -281,8 +322,8 @@ impl Client {
         }
     }
 
-    /// Notes an answer to a single settlement that shows another's statement.
-    pub(super) fn note_other(&self, node: u64, settled: &Reported, answer: &Response) {
+    /// Reports a response to a single settlement that contains another request's statement.
+    pub(super) fn check_own_statement(&self, node: u64, settled: &Reported, answer: &Response) {
         let statement = &answer.body["statement"];
         if answer.status == 200 && !statement.is_null() && statement["label"] != *settled.label {
             let what = format!("n{node} answered {settled:?} with another request's statement: {statement}");
@@ -290,9 +331,9 @@ impl Client {
         }
     }
 
-    /// Notes two answers to one operation: they must be the same, as far as they say what became of it.
-    fn same(&self, action: &str, key: &str, first: &Response, node: u64, again: &Response) {
-        self.note_odd(action, node, again);
+    /// Records two responses to one operation. If both state an outcome, the checkers require them to be equal.
+    fn record_repeat(&self, action: &str, key: &str, first: &Response, node: u64, again: &Response) {
+        self.check_response(action, node, again);
         if outcome_of(first) == Outcome::Unknown || outcome_of(again) == Outcome::Unknown {
             return;
         }
@@ -300,18 +341,18 @@ impl Client {
             key: key.to_owned(),
             at_ms: self.time.now_ms(),
             node,
-            first: (first.status, stable(&first.body)),
-            again: (again.status, stable(&again.body)),
+            first: (first.status, without_volatile_fields(&first.body)),
+            again: (again.status, without_volatile_fields(&again.body)),
         });
     }
 
-    /// Notes answers that no node should give.
-    pub(super) fn note_odd(&self, action: &str, node: u64, answer: &Response) {
-        note_odd(&self.history, self.time.now_ms(), action, node, answer);
+    /// Reports a malformed response, or one with a status that no node may return.
+    pub(super) fn check_response(&self, action: &str, node: u64, answer: &Response) {
+        check_response(&self.history, self.time.now_ms(), action, node, answer);
     }
 
-    /// Notes every seal that an answer speaks of.
-    pub(super) fn note_seals(&self, node: u64, body: &Value) {
+    /// Records every seal that a response mentions.
+    pub(super) fn record_seals(&self, node: u64, body: &Value) {
         let one = |seal: &Value| {
             let block = seal["block"].as_u64();
             let seen = SealSeen {
@@ -327,7 +368,7 @@ impl Client {
                 asset: seen.asset.clone(),
                 epoch: seen.epoch,
                 version: seen.version,
-                // Whoever seals an epoch hears once in which block.
+                // The response to sealing a whole epoch names the block only once.
                 block: block.or(body["block"].as_u64()),
             });
             Some(seen)
@@ -341,26 +382,32 @@ impl Client {
     }
 }
 
-/// Notes answers that no node should give.
-pub(super) fn note_odd(history: &Mutex<History>, now_ms: u64, action: &str, node: u64, answer: &Response) {
+/// Reports a malformed response, or one with a status that no node may return.
+pub(super) fn check_response(
+    history: &Mutex<History>,
+    now_ms: u64,
+    action: &str,
+    node: u64,
+    answer: &Response,
+) {
     let allowed = match answer.status {
         200 => true,
         503 | 504 => !answer.body["error"]["code"].is_null(),
-        // Whoever asks wrongly learns nothing.
+        // The request itself was malformed, so it tested nothing.
         422 if answer.body["error"]["code"] == "unknown_parameter" => false,
         400..500 => !answer.body["error"]["code"].is_null() && !answer.body["error"]["message"].is_null(),
         _ => false,
     };
-    let odd = |what: String| history.lock().oddities.push((now_ms, what));
+    let report = |what: String| history.lock().oddities.push((now_ms, what));
     if !allowed {
-        odd(format!(
+        report(format!(
             "n{node} gave an invalid response to {action}: {} {}",
             answer.status, answer.body
         ));
     }
-    if let Some(lacks) = answer.lacks {
-        odd(format!(
-            "n{node} answered {action} with {} but without {lacks}",
+    if let Some(missing) = answer.lacks {
+        report(format!(
+            "n{node} answered {action} with {} but without {missing}",
             answer.status
         ));
     }
@@ -374,7 +421,7 @@ pub(super) fn record_attempt(
     asked_ms: u64,
     answer: &Result<Response, NoResponse>,
 ) {
-    let heard = match answer {
+    let result = match answer {
         Err(_) => AttemptResult::NoResponse,
         Ok(answer) => match outcome_of(answer) {
             Outcome::Done => AttemptResult::Done,
@@ -387,7 +434,7 @@ pub(super) fn record_attempt(
         node,
         action: action.to_owned(),
         asked_ms,
-        heard,
+        heard: result,
     }));
 }
 
@@ -413,7 +460,7 @@ pub(super) fn rejection(answer: &Response) -> Option<Outcome> {
 pub(super) fn outcome_of(answer: &Response) -> Outcome {
     match answer.status {
         200 => Outcome::Done,
-        // Too much under way: this attempt did nothing, but an earlier one may have.
+        // The node is overloaded. This attempt had no effect, but an earlier one may have had one.
         429 => Outcome::Unknown,
         // A node may refuse because of the rules without asking the log, and another attempt may still succeed.
         409 if rejection(answer).is_some() => Outcome::Unknown,
@@ -425,17 +472,18 @@ pub(super) fn outcome_of(answer: &Response) -> Outcome {
     }
 }
 
-/// An answer without what may differ between two nodes that say the same: who signed the convenience token, and
-/// what time it is.
-fn stable(body: &Value) -> Value {
+/// A response body without the fields that may differ between nodes that agree: the convenience token, which each node signs itself,
+/// and the current time.
+fn without_volatile_fields(body: &Value) -> Value {
     match body {
         Value::Object(fields) => {
             let kept = fields
                 .iter()
                 .filter(|(name, _)| !matches!(name.as_str(), "seal" | "now"));
-            kept.map(|(name, value)| (name.clone(), stable(value))).collect()
+            kept.map(|(name, value)| (name.clone(), without_volatile_fields(value)))
+                .collect()
         }
-        Value::Array(items) => items.iter().map(stable).collect(),
+        Value::Array(items) => items.iter().map(without_volatile_fields).collect(),
         other => other.clone(),
     }
 }

@@ -8,10 +8,10 @@ use super::FIRST_EPOCH;
 use super::week::Week;
 use crate::support::rng::{PerMillion, Rng};
 
-/// Who there is and who trades with whom.
+/// The assets and the contracts between them.
 pub(super) struct Community {
     pub(super) meters: Vec<Member>,
-    /// Balancing groups and meters: all that can be sealed, downstream first.
+    /// Every asset that can be sealed (meters and balancing groups), downstream first.
     pub(super) assets: Vec<String>,
     /// Parameters of `asset.upsert`, upstreams first.
     pub(super) upserts: Vec<Value>,
@@ -19,18 +19,18 @@ pub(super) struct Community {
     pub(super) contracts: Vec<Value>,
     /// Assets whose seals an auditor must approve. They come from the meters and the balancing groups.
     pub(super) audited: Vec<String>,
-    /// The community week, where it is settled.
+    /// The community week, if the mix includes it.
     pub(super) week: Option<Week>,
 }
 
 pub(super) struct Member {
     pub(super) id: String,
-    /// It mostly produces.
+    /// Whether the meter mostly produces.
     pub(super) produces: bool,
 }
 
 impl Community {
-    /// The name of the list of all meters.
+    /// The id of the roster that lists all meters.
     pub(super) fn roster(&self) -> RosterId {
         let meters = self
             .meters
@@ -39,7 +39,7 @@ impl Community {
         roster_id(&meters.collect::<Vec<_>>())
     }
 
-    /// Two streets below one district; in each some producers and consumers, who trade with each other.
+    /// Draws two streets below one district, each with some producers and consumers who trade with each other.
     pub(super) fn draw(rng: &mut Rng) -> Self {
         let mut community = Community {
             meters: Vec::new(),
@@ -49,7 +49,7 @@ impl Community {
             audited: Vec::new(),
             week: None,
         };
-        // Meters are often named by who runs them where, and differ only far behind that.
+        // Real meter ids often share a long prefix that names the operator and area.
         let area = *rng.pick(&["", "DE0007-low-voltage-", "Süd + \"Nord\" 7/"]);
         for street in ["east", "west"] {
             community.upserts.push(json!({
@@ -58,7 +58,7 @@ impl Community {
             for n in 0..rng.within(3..=5) {
                 let produces = n == 0 || rng.chance(PerMillion::percent(30));
                 let id = format!("{area}{street}-{}{n}", if produces { "pv" } else { "home" });
-                // A rule of one side only leaves the other to the root.
+                // If a rule names only one side, the other side defaults to the root.
                 let rule = match rng.below(4) {
                     0 if produces => json!({"to": street}),
                     0 => json!({"from": street}),
@@ -77,7 +77,7 @@ impl Community {
             .assets
             .extend(["east", "west", "district"].map(str::to_owned));
         for n in 0..rng.within(4..=8) {
-            // The order of their names is not that in which they come.
+            // Make the order of the ids differ from the order of creation.
             let contract = community.draw_contract(rng, (7 * n + 3) % 10);
             community.contracts.extend(contract);
         }
@@ -92,18 +92,18 @@ impl Community {
         community
     }
 
-    /// The street of the community week belongs to it as well.
+    /// Adds the assets and contracts of the community week.
     pub(super) fn add_week(&mut self) {
-        let week = Week::shipped();
+        let week = Week::bundled();
         self.upserts.extend(week.upserts());
         self.contracts.extend(week.contracts());
         self.week = Some(week);
     }
 
     pub(super) fn draw_contract(&self, rng: &mut Rng, n: u64) -> Option<Value> {
-        // Some owners have several, which compete.
-        let several = rng.chance(PerMillion::percent(50));
-        let owner = if several {
+        // Give one owner several contracts, so that they compete.
+        let same_owner = rng.chance(PerMillion::percent(50));
+        let owner = if same_owner {
             &self.meters[0]
         } else {
             rng.pick(&self.meters)
@@ -124,7 +124,7 @@ impl Community {
         });
         match rng.below(8) {
             0 | 1 => contract["load_min"] = json!(rng.within(0..=200)),
-            // All or nothing: the most that it books is the least as well.
+            // All or nothing: the minimum equals the maximum.
             2 => contract["load_min"] = contract["energy"].clone(),
             3 => contract["load_max"] = json!(rng.within(0..=4_000)),
             4 => contract["valid_from"] = json!(FIRST_EPOCH + rng.within(0..=6)),
@@ -141,10 +141,11 @@ impl Community {
     }
 }
 
-/// Millionths of the currency a kilowatt-hour. Some pay for being rid of it; and where prices are round, values end in a half.
+/// Draws a price in millionths of the currency per kWh. Some prices are negative, and round ones produce values that end in a half,
+/// which tests rounding.
 fn price(rng: &mut Rng) -> i64 {
-    let (step, most) = *rng.pick(&[(1, 300_000), (500, 600)]);
-    let price = step * i64::try_from(rng.within(0..=most)).unwrap_or(0);
+    let (step, max) = *rng.pick(&[(1, 300_000), (500, 600)]);
+    let price = step * i64::try_from(rng.within(0..=max)).unwrap_or(0);
     if rng.chance(PerMillion::percent(30)) {
         -price
     } else {

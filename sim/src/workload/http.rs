@@ -24,35 +24,35 @@ use crate::env::host::ip;
 /// The port nodes serve HTTP on.
 pub const API_PORT: u16 = 3000;
 
-/// Bytes of an answer that are shown.
-const SHOWN: usize = 200;
+/// How many bytes of a response body are displayed.
+const DISPLAYED_BYTES: usize = 200;
 
 /// An HTTP response.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Response {
-    /// HTTP's number.
+    /// The HTTP status code.
     pub status: u16,
     /// The body; null if it was empty.
     pub body: Value,
-    /// The same as it came.
+    /// The raw body.
     pub bytes: Bytes,
-    /// The ledger's time when it was given.
+    /// The ledger's time at the response, from the `gridseal-now` header.
     pub now: Option<u64>,
-    /// What its headers don't say, and should.
+    /// A description of a required header that is missing.
     pub lacks: Option<&'static str>,
 }
 
 impl fmt::Display for Response {
-    /// In short: how it begins, and what tells it from all others.
+    /// Shows the status, the start of the body, its length and a digest that identifies it.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let begins = &self.bytes[..self.bytes.len().min(SHOWN)];
+        let prefix = &self.bytes[..self.bytes.len().min(DISPLAYED_BYTES)];
         let digest = Sha256::digest(&self.bytes);
         let (digest, _) = digest.split_at(8);
         write!(
             f,
             "{} {} ({} bytes, {})",
             self.status,
-            String::from_utf8_lossy(begins),
+            String::from_utf8_lossy(prefix),
             self.bytes.len(),
             hex::encode(digest)
         )
@@ -62,7 +62,7 @@ impl fmt::Display for Response {
 /// Why a request got no response. Unless it was not sent, it may have taken effect or may still do so.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NoResponse {
-    /// The connection could not be made: certainly nothing was asked.
+    /// No connection could be made, so the request was certainly not sent.
     NotSent(String),
     /// The deadline passed.
     Deadline,
@@ -70,11 +70,11 @@ pub enum NoResponse {
     Broken(String),
 }
 
-/// A client.
+/// An HTTP client for all nodes of a cluster.
 pub struct Http {
     network: Arc<dyn Network>,
     open: BTreeMap<u64, SendRequest<Full<Bytes>>>,
-    /// The reader's token that its calls carry.
+    /// The reader token that is sent with each call.
     pub token: Option<String>,
 }
 
@@ -88,8 +88,7 @@ impl Http {
         }
     }
 
-    /// Calls `service.action` of a node. A body with `rows` goes out as a packed batch, any other as JSON or in another form that says
-    /// the same.
+    /// Calls `service.action` on a node. A body with `rows` is sent as a packed batch, any other as JSON or in an equivalent encoding.
     pub async fn call(
         &mut self,
         node: u64,
@@ -111,24 +110,24 @@ impl Http {
         self.send(node, request.body(Full::new(content)), deadline).await
     }
 
-    /// Whether a node says that it is ready for work, as whoever spreads it asks.
+    /// Whether a node reports ready on `/readyz`, as a load balancer would ask.
     pub async fn is_ready(&mut self, node: u64, deadline: Duration) -> Result<bool, NoResponse> {
         Ok(self.get(node, "/readyz", deadline).await?.status == 200)
     }
 
-    /// What a node tells whoever watches it: figures by their names.
+    /// A node's metrics by name.
     pub async fn metrics(
         &mut self,
         node: u64,
         deadline: Duration,
     ) -> Result<BTreeMap<String, u64>, NoResponse> {
         let answer = self.get(node, "/metrics", deadline).await?;
-        let figure = |line: &str| {
-            let (name, figure) = line.strip_prefix("gridseal_")?.split_once(' ')?;
-            Some((name.to_owned(), figure.parse().ok()?))
+        let parse_metric = |line: &str| {
+            let (name, value) = line.strip_prefix("gridseal_")?.split_once(' ')?;
+            Some((name.to_owned(), value.parse().ok()?))
         };
         let text = String::from_utf8_lossy(&answer.bytes);
-        Ok(text.lines().filter_map(figure).collect())
+        Ok(text.lines().filter_map(parse_metric).collect())
     }
 
     async fn get(&mut self, node: u64, path: &str, deadline: Duration) -> Result<Response, NoResponse> {
@@ -143,9 +142,9 @@ impl Http {
         deadline: Duration,
     ) -> Result<Response, NoResponse> {
         let request = request.map_err(|e| NoResponse::NotSent(e.to_string()))?;
-        // Taken out: a connection whose call is given up half-way is never used again.
+        // Remove the connection from the map, so that it is never reused if this call is abandoned half-way.
         let open = self.open.remove(&node);
-        let asked = async {
+        let exchange = async {
             let mut sender = match open {
                 Some(sender) if !sender.is_closed() => sender,
                 _ => self.connect(node).await?,
@@ -165,9 +164,9 @@ impl Http {
             let bytes = response.into_body().collect().await.map_err(broken)?.to_bytes();
             Ok((sender, status, bytes, now, lacks))
         };
-        match tokio::time::timeout(deadline, asked).await {
+        match tokio::time::timeout(deadline, exchange).await {
             Err(_) => Err(NoResponse::Deadline),
-            Ok(Err(silence)) => Err(silence),
+            Ok(Err(error)) => Err(error),
             Ok(Ok((sender, status, bytes, now, lacks))) => {
                 self.open.insert(node, sender);
                 Ok(Response {
@@ -181,16 +180,16 @@ impl Http {
         }
     }
 
-    /// Begins a binary stream to a node.
+    /// Opens a binary stream to a node.
     ///
     /// # Errors
-    /// See [`NoResponse`]; nothing was asked.
+    /// The stream could not be opened, which is always [`NoResponse::NotSent`].
     pub async fn stream(&self, node: u64, deadline: Duration) -> Result<StreamClient, NoResponse> {
         let addr = SocketAddr::new(ip(node), API_PORT).to_string();
-        let begun = async { StreamClient::over(self.network.dial(&addr).await?, &addr).await };
-        let begun = tokio::time::timeout(deadline, begun).await;
-        let begun = begun.map_err(|_| NoResponse::NotSent("connection timed out".to_owned()))?;
-        begun.map_err(|error| NoResponse::NotSent(error.to_string()))
+        let opened = async { StreamClient::over(self.network.dial(&addr).await?, &addr).await };
+        let opened = tokio::time::timeout(deadline, opened).await;
+        let opened = opened.map_err(|_| NoResponse::NotSent("connection timed out".to_owned()))?;
+        opened.map_err(|error| NoResponse::NotSent(error.to_string()))
     }
 
     async fn connect(&self, node: u64) -> Result<SendRequest<Full<Bytes>>, NoResponse> {
@@ -203,25 +202,27 @@ impl Http {
         let (sender, connection) = handshake(TokioIo::new(stream))
             .await
             .map_err(|e| NoResponse::NotSent(e.to_string()))?;
-        // Its error is also the sender's, who tells it.
+        // The sender gets the same error and reports it.
         tokio::spawn(async move { drop(connection.await) });
         Ok(sender)
     }
 }
 
-/// A body as it travels: its type, and its bytes. Every other list goes out line by line, and every other question whose answers are
-/// plain as a form. Which, follows from the body, so that a retry says the same.
+/// Returns the content type and the encoded body. About half of the lists are sent as NDJSON, and about half of the objects with only
+/// scalar fields as forms. The choice depends only on the body, so that a retry is identical.
 fn encode(action: &str, body: &Value) -> (&'static str, Bytes) {
     if let Some(batch) = packed(body) {
         return ("application/vnd.gridseal.batch", Bytes::from(batch.to_bytes()));
     }
     let json = body.to_string();
-    let otherwise = json.bytes().fold(0, |odd, byte| odd ^ byte) % 2 == 1;
-    // An asset's other fields are kept as they come, and a form knows only texts.
-    let is_open = matches!(action, "asset.upsert" | "envelope.submit");
-    let form = (otherwise && !is_open).then(|| form(body)).flatten();
+    let use_alternative = json.bytes().fold(0, |parity, byte| parity ^ byte) % 2 == 1;
+    // An asset's extra fields are stored as they arrive, and a form would turn them all into strings.
+    let has_free_fields = matches!(action, "asset.upsert" | "envelope.submit");
+    let form = (use_alternative && !has_free_fields)
+        .then(|| form(body))
+        .flatten();
     match (body, form) {
-        (Value::Array(items), _) if otherwise => {
+        (Value::Array(items), _) if use_alternative => {
             let lines: Vec<String> = items.iter().map(Value::to_string).collect();
             ("application/x-ndjson", lines.join("\n").into())
         }
@@ -230,7 +231,7 @@ fn encode(action: &str, body: &Value) -> (&'static str, Bytes) {
     }
 }
 
-/// Plain fields as a form; `None` if one is not plain.
+/// Encodes an object as a form. Returns `None` if a field is not a string, number or boolean.
 fn form(body: &Value) -> Option<String> {
     let fields = body.as_object()?.iter().map(|(name, value)| {
         let text = match value {
@@ -252,7 +253,7 @@ fn escaped(text: &str) -> String {
     text.bytes().map(byte).collect()
 }
 
-/// `{roster, epoch, label, rows: [[place, Wh, g CO2], …]}`.
+/// Converts `{roster, epoch, label, rows: [[place, Wh, g CO2], …]}` to a packed batch.
 fn packed(body: &Value) -> Option<RosterBatch> {
     let mut rows = Rows::default();
     for row in body["rows"].as_array()? {
@@ -277,7 +278,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_plain_can_be_a_form_and_a_list_lines() {
+    fn scalar_fields_can_be_sent_as_a_form_and_lists_as_ndjson() {
         assert_eq!(
             form(&json!({"assetId": "Süd + 7/", "epoch": 5, "brief": true})).as_deref(),
             Some("assetId=S%C3%BCd+%2B+7%2F&brief=true&epoch=5")

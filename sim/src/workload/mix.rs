@@ -7,7 +7,7 @@ use serde::Deserialize;
 
 use crate::support::rng::Rng;
 
-/// What clients can do, and how often they usually do, as weights.
+/// The kinds of operation, each with its default weight.
 const KINDS: [(&str, u64); 15] = [
     // Settlements, alone and in batches.
     ("settle", 50),
@@ -27,35 +27,35 @@ const KINDS: [(&str, u64); 15] = [
     ("approve", 4),
     // Many small settlements at once, without keys.
     ("crowd", 3),
-    // Settlements that are read as soon as they are acknowledged, by a node that is read from all the time.
+    // Settlements that are read back as soon as they are acknowledged, on a node under constant read load.
     ("chase", 0),
-    // Values that come just after their epoch was sealed, while it is archived.
+    // Values that arrive just after their epoch was sealed, while it is being archived.
     ("tardy", 0),
-    // What must be refused.
+    // Invalid requests, which must be refused.
     ("blunder", 2),
-    // What rules 2 brought: totals, dated terms, shared pools. The cluster begins with these rules, unless they are adopted meanwhile.
+    // Features of rules 2: totals, dated terms and shared pools. The cluster starts with these rules, unless `adopt` is enabled too.
     ("newer", 0),
     // Adoptions of rules 2 or 3.
     ("adopt", 0),
 ];
 
-/// How often clients do each. In a file, what is not named does not happen.
+/// The weight of each kind of operation. In a scenario file, a kind that is not listed has weight 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "BTreeMap<Kind, u64>")]
 pub struct Mix([u64; KINDS.len()]);
 
-/// Its place in the list.
+/// An index into [`KINDS`].
 #[derive(PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[serde(try_from = "String")]
 struct Kind(usize);
 
 impl Default for Mix {
     fn default() -> Self {
-        Mix(KINDS.map(|(_, usual)| usual))
+        Mix(KINDS.map(|(_, weight)| weight))
     }
 }
 
-fn place(kind: &str) -> Option<usize> {
+fn position(kind: &str) -> Option<usize> {
     KINDS.iter().position(|(name, _)| *name == kind)
 }
 
@@ -67,8 +67,8 @@ impl TryFrom<String> for Kind {
     type Error = String;
 
     fn try_from(kind: String) -> Result<Self, String> {
-        let place = place(&kind).map(Kind);
-        place.ok_or_else(|| format!("unknown field `{kind}`, expected one of {}", names()))
+        let position = position(&kind).map(Kind);
+        position.ok_or_else(|| format!("unknown field `{kind}`, expected one of {}", names()))
     }
 }
 
@@ -92,30 +92,29 @@ impl Index<&str> for Mix {
     type Output = u64;
 
     fn index(&self, kind: &str) -> &u64 {
-        &self.0[place(kind).expect("a kind of the list")]
+        &self.0[position(kind).expect("a kind of the list")]
     }
 }
 
 impl IndexMut<&str> for Mix {
     fn index_mut(&mut self, kind: &str) -> &mut u64 {
-        &mut self.0[place(kind).expect("a kind of the list")]
+        &mut self.0[position(kind).expect("a kind of the list")]
     }
 }
 
 impl Mix {
-    /// What clients do in the runs of a seed: the usual, and in one run of ten large batches, in another of ten the
-    /// community week as well, in half of them what is settled is chased, in two of these all the time, in two of ten some come late,
-    /// and in the last of ten most come in crowds, without keys. Half of the seeds stay with rules 1, the others begin with newer ones, or adopt
-    /// them in the middle.
+    /// The mix for a seed: the default weights, plus large batches (10% of seeds), the community week (10%), occasional (30%) or
+    /// constant (20%) reads after writes, late values (20%), or many concurrent settlements without keys (10%). Half of the seeds stay
+    /// with rules 1. The others start with newer rules or adopt them during the run.
     pub fn of_seed(seed: u64) -> Self {
-        let more: &[(&str, u64)] = match Rng::fork(seed, "mix").below(10) {
+        let extra: &[(&str, u64)] = match Rng::fork(seed, "mix").below(10) {
             0 => &[("large", 1)],
             1 => &[("week", 4)],
             2..5 => &[("chase", 4)],
-            // Old answers pass for new ones only in the moment after a leader was cut off.
+            // A stale read is possible only just after a leader has been partitioned off.
             5..7 => &[("chase", 100), ("read", 40)],
             7..9 => &[("tardy", 4)],
-            // Many wait together where nobody leads.
+            // Many requests queue up together while there is no leader.
             _ => &[("crowd", 40)],
         };
         let rules: &[(&str, u64)] = match Rng::fork(seed, "rules").below(4) {
@@ -124,13 +123,14 @@ impl Mix {
             _ => &[],
         };
         let mut mix = Mix::default();
-        more.iter()
+        extra
+            .iter()
             .chain(rules)
             .for_each(|(kind, weight)| mix[kind] = *weight);
         mix
     }
 
-    /// Whether requests of more than a few kilobytes are among it.
+    /// Whether the mix includes requests of more than a few kilobytes.
     pub fn is_large(&self) -> bool {
         self["large"] + self["week"] > 0
     }
@@ -140,7 +140,7 @@ impl Mix {
         self["newer"] > 0 && self["adopt"] == 0
     }
 
-    /// The weights by their names.
+    /// Each kind's name and weight.
     pub fn weights(&self) -> impl Iterator<Item = (&'static str, u64)> {
         KINDS
             .iter()
@@ -148,13 +148,13 @@ impl Mix {
             .map(|((name, _), weight)| (*name, weight))
     }
 
-    /// Draws what is done next, by its name.
+    /// Draws the name of the next kind of operation.
     pub(super) fn draw(&self, rng: &mut Rng) -> &'static str {
         let mut n = rng.below(self.0.iter().sum());
         let drawn = self.weights().find(|(_, weight)| {
-            let here = n < *weight;
+            let is_hit = n < *weight;
             n = n.saturating_sub(*weight);
-            here
+            is_hit
         });
         drawn.map_or("settle", |(name, _)| name)
     }

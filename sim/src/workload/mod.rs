@@ -36,7 +36,6 @@ use self::adversary::Adversary;
 use self::client::Client;
 use self::community::Community;
 pub use self::mix::Mix;
-use self::operations as work;
 use crate::env::clock::Time;
 use crate::env::host::{Machine, Program};
 use crate::faults::Fault;
@@ -45,64 +44,64 @@ use crate::workload::http::Http;
 
 /// The first epoch that is settled.
 const FIRST_EPOCH: u64 = 1_000;
-/// Virtual milliseconds after which clients go on to the next epoch.
+/// The virtual time after which clients move on to the next epoch.
 const EPOCH_EVERY_MS: u64 = 2_000;
-/// Takes part in no settlement.
+/// The root balancing group, which is not valid as the meter of a settlement.
 const ROOT: &str = "eaf_generic_balancegroup";
-/// Epochs back that clients still report for.
+/// How many epochs back clients still report values.
 const LATE_EPOCHS: u64 = 3;
-/// The longest `timing.request_ms` of a simulated cluster (the default), and a little for what is on its way.
-const PATIENCE: Duration = Duration::from_secs(12);
-/// How long after the faults the last transfer between nodes is given up that one of them cut off: it keeps files from going.
-const GIVEN_UP_MS: u64 = 22_500;
+/// The longest `timing.request_ms` of a simulated cluster (the default), plus a margin for messages in flight.
+const DRAIN_TIME: Duration = Duration::from_secs(12);
+/// How long after the faults the last interrupted transfer between nodes times out. Until then it prevents files from being deleted.
+const TRANSFER_TIMEOUT_MS: u64 = 22_500;
 
-/// What is shown once nothing changes any more.
+/// The name of the phase in which nothing changes any more and the clients read the final state.
 pub const AT_REST: &str = "every node shows the same";
 
-/// How long nobody asks for anything, where that is tried.
+/// The length of the idle period, in runs that have one.
 pub const IDLE: Duration = Duration::from_secs(45);
 
-/// How many may settle at once in the name of one client.
+/// The maximum number of concurrent requests of one client.
 const POOL_SIZE: usize = 8;
 
 /// How the clients behave.
 #[derive(Clone, Debug, Default)]
 pub struct Options {
-    /// Decides everything.
+    /// The seed of all random choices.
     pub seed: u64,
-    /// Which cluster it is.
+    /// The cluster's id.
     pub cluster: ledger::Digest,
-    /// How many founders there are to talk to.
+    /// The number of founding nodes.
     pub nodes: u64,
     /// How many clients work at once.
     pub clients: u64,
-    /// Virtual milliseconds until they end their work.
+    /// The virtual time in milliseconds at which the clients stop and the final checks can begin.
     pub until_ms: u64,
-    /// How often they do what.
+    /// The relative frequency of each kind of operation.
     pub mix: Mix,
-    /// Operations, by their key, that are left out: what a smaller run with the same failure does without.
+    /// The keys of operations to skip. Shrinking adds those that a failure does not need.
     pub mute: BTreeSet<String>,
-    /// Nodes that may be beyond repair when the faults are over, so that nothing is asked of them then.
+    /// Nodes that may be irreparable after the faults, and are therefore exempt from the final checks.
     pub excused: BTreeSet<u64>,
-    /// Nodes whose ledgers compute wrongly: what they answer is worth nothing, so nobody asks them anything.
+    /// Nodes with a corrupt ledger. Their responses are meaningless, so clients avoid them.
     pub distrusted: BTreeSet<u64>,
-    /// How long a node tries what it is asked, in milliseconds.
+    /// The nodes' request timeout, in milliseconds.
     pub request_ms: u64,
-    /// After how many more epochs the leader seals what is over without being asked, if it does.
+    /// The grace period in epochs, if the leader seals automatically.
     pub seals_after: Option<u64>,
-    /// Whether all founders vote all the time, and a quorum can sign: then no block needs a later one to be certified.
+    /// Whether all founding nodes remain voters and a quorum can sign. Every block must then be certified without a later one.
     pub unmoved: bool,
-    /// Whether no disk was damaged: whoever loses power comes back.
+    /// Whether all disks are undamaged, so that every node comes back after a power loss.
     pub whole: bool,
-    /// Whether nobody asks anything for a while at the end: time must go on all the same. Not where clocks jumped.
+    /// Whether the run ends with an idle period, in which ledger time must still advance. It must be false if clocks jump.
     pub idle: bool,
-    /// What an admin does while they work, and when in virtual milliseconds; without, there is none.
+    /// The admin's orders, each with its virtual time in milliseconds. With `None`, the run has no admin.
     pub orders: Option<Vec<(u64, Fault)>>,
-    /// Who is there.
+    /// The current membership.
     pub roster: roster::Shared,
 }
 
-/// The clients' machine: all of them in one process.
+/// The program of the clients' machine, which runs all clients in one process.
 pub fn program(options: Options, history: Arc<Mutex<History>>) -> Program {
     let load = Arc::new(options);
     Rc::new(move |machine: Machine| {
@@ -118,11 +117,11 @@ pub fn program(options: Options, history: Arc<Mutex<History>>) -> Program {
     })
 }
 
-/// The clients' work and the final questions, over any network: a simulated one, or TCP. `gateway` is the key of the
-/// cluster's gateways, which a rogue client has got hold of.
+/// Runs the workload and the final checks over a simulated network or TCP. `gateway` is the key of the cluster's gateways, which the
+/// adversary holds too.
 ///
 /// # Errors
-/// One of the final questions got no answer, or the wrong one.
+/// A final check got no response or a wrong one.
 pub async fn run(
     load: Arc<Options>,
     gateway: ed25519_dalek::SigningKey,
@@ -130,137 +129,228 @@ pub async fn run(
     time: Time,
     history: Arc<Mutex<History>>,
 ) -> Result<(), String> {
-    let mut community = Community::draw(&mut Rng::fork(load.seed, "community"));
-    if load.mix["week"] > 0 {
-        community.add_week();
-    }
-    let community = Arc::new(community);
-    let auditor = hex::encode(gateway.verifying_key().to_bytes());
-    let http = || Http::new(Arc::clone(&network));
-    let client = |name: &str| Client {
-        name: name.to_owned(),
-        rng: Rng::fork(load.seed, &format!("client {name}")),
-        http: http(),
-        second: http(),
-        pool: (0..POOL_SIZE).map(|_| http()).collect(),
-        time: time.clone(),
-        load: Arc::clone(&load),
-        distrusted: load.distrusted.clone(),
-        community: Arc::clone(&community),
-        history: Arc::clone(&history),
-        auditor: auditor.clone(),
-        made: 0,
-        noted: (0, 0),
-    };
-    let phase = |what: &str| history.lock().phase = what.to_owned();
+    let workload = Workload::new(load, gateway, network, time, history);
+    // The founder lives until the end, because dropping it would close its connections.
+    let _founder = workload.create_community().await;
+    let mut admin = workload.work().await?;
 
-    phase("create the community");
-    let mut founder = client("founder");
-    if load.mix.begins_with_newer_rules() {
-        founder.start_with_rules_v2().await;
-    }
-    founder.found().await;
-    phase("work");
-    let working = (1..=load.clients).map(|n| client(&format!("c{n}")).work(load.until_ms));
-    let meter = community.meters[0].id.as_str();
-    let adversary = Adversary {
-        rng: Rng::fork(load.seed, "rogue"),
-        http: http(),
-        time: time.clone(),
-        meter: meter.try_into().map_err(|_| "invalid meter id")?,
-        gateway: gateway.clone(),
-        load: Arc::clone(&load),
-        history: Arc::clone(&history),
-    };
-    let mut admin = load.orders.clone().map(|orders| Admin {
-        rng: Rng::fork(load.seed, "admin"),
-        http: http(),
-        time: time.clone(),
-        key: gateway,
-        cosigner: None,
-        orders,
-        load: Arc::clone(&load),
-        history: Arc::clone(&history),
-    });
-    let administrating = async {
-        if let Some(admin) = &mut admin {
-            admin.work().await;
-        }
-    };
-    futures::join!(
-        futures::future::join_all(working),
-        adversary.work(load.until_ms),
-        client("balancer").probe_readiness(load.until_ms),
-        administrating
-    );
-
-    let mut judge = client("judge");
-    phase("the membership matches the admin's orders");
-    judge.await_members().await?;
-    // What comes after it would certify a block as well; a signature that was given up shows only while nothing does.
-    if load.unmoved {
-        phase("every earlier block is certified on every node");
-        judge.await_certificates().await;
-    }
-    if load.whole {
-        phase("the last block is certified after its leader, or every node, lost power");
-        // What is lost depends on milliseconds.
-        for round in 0..3 {
-            judge.orphan_a_block(round).await?;
-            judge.await_certificates().await;
-        }
-    }
-    phase("every node accepts a write");
-    judge.write_everywhere().await?;
-    if let Some(grace_epochs) = load.seals_after {
-        phase("the leader seals automatically");
-        judge.await_own_seals(grace_epochs).await?;
-    }
-    phase("a node with an alarm serves no seals");
-    judge.ask_the_alarmed().await?;
-    phase("everything can be sealed");
-    judge.seal_everything().await?;
-    judge.revive_cancelled().await?;
-    phase("every block is certified on every node");
-    judge.await_certificates().await;
-    let away = load.roster.lock().away;
-    if let Some(node) = away {
-        history.lock().count("all sealed and certified without one node");
-        if let Some(admin) = &mut admin {
-            // The one that is away will learn of it from a snapshot alone, and take one itself in the end.
-            phase("the membership changes while one node is down");
-            admin.remove_the_wrong_node().await;
-            admin.expect_guest().await;
-            judge.await_members().await?;
-            admin.forget_guest().await;
-            judge.await_members().await?;
-            phase("the running nodes take snapshots and purge their logs");
-            admin.tidy(judge.healthy()).await?;
-        }
-        load.roster.lock().away = None;
-        phase("the node that was down catches up");
-        judge.await_return(node).await?;
-        judge.await_certificates().await;
-    }
-    if load.seals_after.is_none() {
-        phase("late values are accepted");
-        judge.leave_late().await?;
-    }
-    // What a client gave up is offered on by the node that has it, for as long as a request may take: only then
-    // does nothing change any more, and nodes that are looked at one after the other can be compared.
-    tokio::time::sleep(PATIENCE).await;
-    phase(AT_REST);
-    judge.collect_state().await?;
-    if load.idle {
-        phase("ledger time advances while the cluster is idle");
-        judge.await_time().await?;
-    }
-    if let Some(admin) = &mut admin {
-        phase("every node takes a snapshot and purges its log");
-        let left_ms = (load.until_ms + GIVEN_UP_MS).saturating_sub(time.now_ms());
-        tokio::time::sleep(Duration::from_millis(left_ms)).await;
-        admin.tidy(judge.healthy()).await?;
-    }
-    phase("done");
+    let mut verifier = workload.client("judge");
+    workload.check_membership_and_certificates(&mut verifier).await?;
+    workload.check_writes_and_seals(&mut verifier).await?;
+    workload.check_catch_up(&mut verifier, admin.as_mut()).await?;
+    workload.record_final_state(&mut verifier).await?;
+    workload.check_idle_cluster(&mut verifier, admin.as_mut()).await?;
+    workload.begin_phase("done");
     Ok(())
+}
+
+/// The state that all clients of a run share.
+struct Workload {
+    community: Arc<Community>,
+    /// The gateways' public key in hexadecimal, which is also an auditor's key.
+    auditor: String,
+    history: Arc<Mutex<History>>,
+    time: Time,
+    network: Arc<dyn raft::Network>,
+    gateway: ed25519_dalek::SigningKey,
+    load: Arc<Options>,
+}
+
+impl Workload {
+    fn new(
+        load: Arc<Options>,
+        gateway: ed25519_dalek::SigningKey,
+        network: Arc<dyn raft::Network>,
+        time: Time,
+        history: Arc<Mutex<History>>,
+    ) -> Self {
+        let mut community = Community::draw(&mut Rng::fork(load.seed, "community"));
+        if load.mix["week"] > 0 {
+            community.add_week();
+        }
+        Workload {
+            community: Arc::new(community),
+            auditor: hex::encode(gateway.verifying_key().to_bytes()),
+            history,
+            time,
+            network,
+            gateway,
+            load,
+        }
+    }
+
+    fn http(&self) -> Http {
+        Http::new(Arc::clone(&self.network))
+    }
+
+    fn client(&self, name: &str) -> Client {
+        Client {
+            name: name.to_owned(),
+            rng: Rng::fork(self.load.seed, &format!("client {name}")),
+            http: self.http(),
+            second_http: self.http(),
+            pool: (0..POOL_SIZE).map(|_| self.http()).collect(),
+            time: self.time.clone(),
+            load: Arc::clone(&self.load),
+            distrusted: self.load.distrusted.clone(),
+            community: Arc::clone(&self.community),
+            history: Arc::clone(&self.history),
+            auditor: self.auditor.clone(),
+            operation_count: 0,
+            notes_written: 0,
+            note_asset: 0,
+        }
+    }
+
+    /// Records the current phase, which a liveness violation names.
+    fn begin_phase(&self, name: &str) {
+        self.history.lock().phase = name.to_owned();
+    }
+
+    /// Creates the community's assets and contracts. Returns the client that did so.
+    async fn create_community(&self) -> Client {
+        self.begin_phase("create the community");
+        let mut founder = self.client("founder");
+        if self.load.mix.begins_with_newer_rules() {
+            founder.start_with_rules_v2().await;
+        }
+        founder.create_community().await;
+        founder
+    }
+
+    /// Runs the clients, the adversary, the readiness probe and the admin concurrently. Returns the admin, if the run has one.
+    async fn work(&self) -> Result<Option<Admin>, String> {
+        let load = &self.load;
+        self.begin_phase("work");
+        let clients = (1..=load.clients).map(|n| self.client(&format!("c{n}")).work(load.until_ms));
+        let meter = self.community.meters[0].id.as_str();
+        let adversary = Adversary {
+            rng: Rng::fork(load.seed, "rogue"),
+            http: self.http(),
+            time: self.time.clone(),
+            meter: meter.try_into().map_err(|_| "invalid meter id")?,
+            gateway: self.gateway.clone(),
+            load: Arc::clone(load),
+            history: Arc::clone(&self.history),
+        };
+        let mut admin = load.orders.clone().map(|orders| Admin {
+            rng: Rng::fork(load.seed, "admin"),
+            http: self.http(),
+            time: self.time.clone(),
+            key: self.gateway.clone(),
+            cosigner: None,
+            orders,
+            load: Arc::clone(load),
+            history: Arc::clone(&self.history),
+        });
+        let admin_work = async {
+            if let Some(admin) = &mut admin {
+                admin.work().await;
+            }
+        };
+        futures::join!(
+            futures::future::join_all(clients),
+            adversary.work(load.until_ms),
+            self.client("balancer").probe_readiness(load.until_ms),
+            admin_work
+        );
+        Ok(admin)
+    }
+
+    /// Checks that the membership converges and that blocks are certified without the help of a later block.
+    async fn check_membership_and_certificates(&self, verifier: &mut Client) -> Result<(), String> {
+        self.begin_phase("the membership matches the admin's orders");
+        verifier.await_members().await?;
+        // A later block would certify the earlier ones too, so a lost signature is visible only before the next block.
+        if self.load.unmoved {
+            self.begin_phase("every earlier block is certified on every node");
+            verifier.await_certificates().await;
+        }
+        if self.load.whole {
+            self.begin_phase("the last block is certified after its leader, or every node, lost power");
+            // Try several times, because what is lost depends on exact timing.
+            for round in 0..3 {
+                verifier.seal_before_power_loss(round).await?;
+                verifier.await_certificates().await;
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that every node accepts writes and that everything can be sealed and certified.
+    async fn check_writes_and_seals(&self, verifier: &mut Client) -> Result<(), String> {
+        self.begin_phase("every node accepts a write");
+        verifier.write_on_every_node().await?;
+        if let Some(grace_epochs) = self.load.seals_after {
+            self.begin_phase("the leader seals automatically");
+            verifier.check_auto_seals(grace_epochs).await?;
+        }
+        self.begin_phase("a node with an alarm serves no seals");
+        verifier.check_alarmed_nodes().await?;
+        self.begin_phase("everything can be sealed");
+        verifier.seal_everything().await?;
+        verifier.try_to_reactivate_cancelled().await?;
+        self.begin_phase("every block is certified on every node");
+        verifier.await_certificates().await;
+        Ok(())
+    }
+
+    /// If one node was kept down, changes the membership without it, then lets it restart and checks that it catches up.
+    async fn check_catch_up(&self, verifier: &mut Client, admin: Option<&mut Admin>) -> Result<(), String> {
+        let away = self.load.roster.lock().away;
+        if let Some(node) = away {
+            self.history
+                .lock()
+                .count("all sealed and certified without one node");
+            if let Some(admin) = admin {
+                // The node that is down will learn of these changes only from a snapshot, and takes a snapshot of its own at the end.
+                self.begin_phase("the membership changes while one node is down");
+                admin.remove_the_wrong_node().await;
+                admin.expect_guest().await;
+                verifier.await_members().await?;
+                admin.forget_guest().await;
+                verifier.await_members().await?;
+                self.begin_phase("the running nodes take snapshots and purge their logs");
+                admin.tidy(verifier.healthy_nodes()).await?;
+            }
+            self.load.roster.lock().away = None;
+            self.begin_phase("the node that was down catches up");
+            verifier.await_catch_up(node).await?;
+            verifier.await_certificates().await;
+        }
+        Ok(())
+    }
+
+    /// Leaves some values unsealed, waits until nothing changes any more, and records the state of every node.
+    async fn record_final_state(&self, verifier: &mut Client) -> Result<(), String> {
+        if self.load.seals_after.is_none() {
+            self.begin_phase("late values are accepted");
+            verifier.leave_values_unsealed().await?;
+        }
+        // A node keeps proposing a request until its own timeout, even if the client has given up. Only after that is the state stable
+        // enough to compare nodes that are read one after the other.
+        tokio::time::sleep(DRAIN_TIME).await;
+        self.begin_phase(AT_REST);
+        verifier.collect_state().await?;
+        Ok(())
+    }
+
+    /// Checks that ledger time advances without requests, and has every node take a snapshot and purge its log.
+    async fn check_idle_cluster(
+        &self,
+        verifier: &mut Client,
+        admin: Option<&mut Admin>,
+    ) -> Result<(), String> {
+        if self.load.idle {
+            self.begin_phase("ledger time advances while the cluster is idle");
+            verifier.check_time_advances().await?;
+        }
+        if let Some(admin) = admin {
+            self.begin_phase("every node takes a snapshot and purges its log");
+            let remaining_ms = (self.load.until_ms + TRANSFER_TIMEOUT_MS).saturating_sub(self.time.now_ms());
+            tokio::time::sleep(Duration::from_millis(remaining_ms)).await;
+            admin.tidy(verifier.healthy_nodes()).await?;
+        }
+        Ok(())
+    }
 }

@@ -14,44 +14,46 @@ use super::operations::journal;
 use crate::faults::timeline;
 use checkers::history::Moment;
 
-/// How long a node may take to say whether it is ready.
-const PATIENCE: Duration = Duration::from_millis(50);
-/// Meters whose journals are looked at.
+/// The timeout of a probe.
+const TIMEOUT: Duration = Duration::from_millis(50);
+/// How many meters' journals are read from a node that has become ready.
 const METERS: usize = 3;
 
 impl Client {
     /// Polls newly started nodes until `until_ms`.
     pub(super) async fn probe_readiness(mut self, until_ms: u64) {
-        let (mut seen, mut new) = (0, BTreeMap::new());
+        let (mut cursor, mut restarted) = (0, BTreeMap::new());
         while self.time.now_ms() < until_ms {
             self.pause(2..=20).await;
-            // An election takes longer than a few turns, and every question costs time.
+            // Probe only occasionally: an election lasts several iterations, and every request takes time.
             if self.rng.below(5) == 0 {
-                self.ask_the_leaderless().await;
+                self.probe_leaderless_node().await;
             }
-            new.extend(timeline::started(&mut seen));
+            restarted.extend(timeline::started(&mut cursor));
             let members = self.load.roster.lock().members.clone();
-            // Who begins with the cluster has nothing to catch up with.
-            new.retain(|node, began| *began > 0 && members.contains(node) && !self.distrusted.contains(node));
-            for (node, began) in new.clone() {
-                if self.http.is_ready(node, PATIENCE).await == Ok(true) {
-                    new.remove(&node);
-                    self.look_at_new(node, Moment::at(began)).await;
+            // A node that starts with the cluster has nothing to catch up on.
+            restarted.retain(|node, started_at| {
+                *started_at > 0 && members.contains(node) && !self.distrusted.contains(node)
+            });
+            for (node, started_at) in restarted.clone() {
+                if self.http.is_ready(node, TIMEOUT).await == Ok(true) {
+                    restarted.remove(&node);
+                    self.read_from_restarted(node, Moment::at(started_at)).await;
                 }
             }
         }
     }
 
-    /// Whether a node that knows nobody who leads asks for work: it could not pass it on.
-    async fn ask_the_leaderless(&mut self) {
+    /// Checks that a node without a known leader does not report ready, since it could not forward requests.
+    async fn probe_leaderless_node(&mut self) {
         let node = self.any_node();
         let starts = timeline::starts(node);
-        let Some(term) = self.leaderless(node).await else {
+        let Some(term) = self.leaderless_term(node).await else {
             return;
         };
-        let ready = self.http.is_ready(node, PATIENCE).await;
-        // A leader that it heard of meanwhile, and lost again, would have had another term.
-        if self.leaderless(node).await != Some(term) || timeline::starts(node) != starts {
+        let ready = self.http.is_ready(node, TIMEOUT).await;
+        // If the node had found and lost a leader in between, its term would have changed.
+        if self.leaderless_term(node).await != Some(term) || timeline::starts(node) != starts {
             return;
         }
         let mut history = self.history.lock();
@@ -62,16 +64,16 @@ impl Client {
         }
     }
 
-    /// A node's term, if it knows nobody who leads in it.
-    async fn leaderless(&mut self, node: u64) -> Option<u64> {
+    /// A node's term, if it knows no leader in that term.
+    async fn leaderless_term(&mut self, node: u64) -> Option<u64> {
         let status = "cluster.status?consistency=local";
-        let answer = self.http.call(node, status, None, &json!({}), PATIENCE).await;
+        let answer = self.http.call(node, status, None, &json!({}), TIMEOUT).await;
         let status = answer.ok()?.body;
         status["term"].as_u64().filter(|_| status["leader"].is_null())
     }
 
-    /// Looks at what was settled last, at a node that has run since then and says that it is ready.
-    async fn look_at_new(&mut self, node: u64, began: Moment) {
+    /// Reads the latest settlements from a node that started at `started_at` and reports ready.
+    async fn read_from_restarted(&mut self, node: u64, started_at: Moment) {
         let (community, history) = (Arc::clone(&self.community), Arc::clone(&self.history));
         let starts = timeline::starts(node);
         for _ in 0..METERS {
@@ -80,9 +82,9 @@ impl Client {
                 let now = || self.time.now_ms();
                 let read = journal(&history, now, &mut self.http, node, (meter, epoch), true).await;
                 let Some(mut read) = read else { return };
-                // Another process would have to say anew that it is ready.
+                // After another restart, the earlier readiness response no longer applies.
                 if timeline::starts(node) == starts {
-                    read.ready_since = Some(began);
+                    read.ready_since = Some(started_at);
                     history.lock().count("a node looked at as soon as it was ready");
                 }
                 history.lock().reads.push(read);

@@ -5,28 +5,28 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-/// Shared by the clients, the admin and whoever watches.
+/// Shared by the clients, the admin and the harness.
 pub type Shared = Arc<Mutex<Roster>>;
 
-/// The nodes, by what became of admins' orders.
+/// The membership that results from the admin's orders so far.
 #[derive(Clone, Debug, Default)]
 pub struct Roster {
-    /// Members, with a vote or without.
+    /// The voters and learners.
     pub members: BTreeSet<u64>,
-    /// Those that were removed. Their processes may still run.
+    /// The removed nodes. Their processes may still be running.
     pub left: BTreeSet<u64>,
-    /// Orders that are not answered yet.
+    /// The number of admin orders that have not completed yet.
     pub open: usize,
-    /// A member that is off when the faults are over, for as long as the others are asked to do without it.
+    /// A member that is kept down after the faults, for as long as the final checks run without it.
     pub away: Option<u64>,
-    /// Whether whoever leads is to lose power as soon as others have applied a block that is not certified.
+    /// Whether the leader is to lose power as soon as another node has applied an uncertified block.
     pub doomed: bool,
-    /// Members that can't come back: what they need of their archive no one has any more.
+    /// Members that can't restart, because they need an archive file of which no intact copy exists.
     pub halted: BTreeSet<u64>,
 }
 
 impl Roster {
-    /// So many founders, and so many orders to come.
+    /// A roster of the nodes `1..=founders`, with `open` admin orders to come.
     pub fn new(founders: u64, open: usize) -> Shared {
         Arc::new(Mutex::new(Roster {
             members: (1..=founders).collect(),

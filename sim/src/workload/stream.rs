@@ -13,11 +13,11 @@ use super::client::Client;
 use crate::support::trace;
 use crate::workload::http::{Http, NoResponse, Response};
 
-/// How long the stream and its answer may take, each.
-const PATIENCE: Duration = Duration::from_secs(2);
+/// The timeout for opening a stream, and separately for its response.
+const TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Client {
-    /// Sends a settlement that was done once more, on a stream: nothing may happen, and it must be the same statement.
+    /// Resends a successful settlement on a stream. It must have no effect and return the same statement.
     pub(super) async fn repeat_on_stream(
         &mut self,
         key: &str,
@@ -25,14 +25,14 @@ impl Client {
         first: &Response,
     ) {
         let node = self.any_node();
-        let Ok(stream) = self.http.stream(node, PATIENCE).await else {
+        let Ok(stream) = self.http.stream(node, TIMEOUT).await else {
             return;
         };
-        let reply = settle(&stream, settled, Some(nonce(key)), PATIENCE).await;
+        let reply = settle(&stream, settled, Some(nonce(key)), TIMEOUT).await;
         trace::record(format_args!("{key}, resent on a stream, receives {reply:?}"));
         let again = match reply {
             Ok(StreamResponse::Done { index, first, .. }) => (200, json!(format!("{index}.{first}"))),
-            // Too much under way, or nobody leads: that says nothing of the first time.
+            // Overload or a missing leader says nothing about the first request.
             Err(_) | Ok(StreamResponse::Failed { status: 429.., .. }) => return,
             Ok(StreamResponse::Failed { status, code, .. }) => (status, json!(code)),
         };
@@ -49,41 +49,50 @@ impl Client {
     }
 }
 
-/// What an idempotency key is on a stream.
+/// The stream nonce that corresponds to an idempotency key.
 fn nonce(key: &str) -> Nonce {
     let mut nonce = Nonce::default();
     nonce.copy_from_slice(&digest("idempotency-key", key.as_bytes()).0[..16]);
     nonce
 }
 
-/// Settles on a stream what these parameters of `balancing.addSettlement` say.
+/// Sends the settlement that these `balancing.addSettlement` parameters describe on a stream.
 async fn settle(
     stream: &StreamClient,
     (settled, body): (&Reported, &Value),
     nonce: Option<Nonce>,
-    patience: Duration,
+    timeout: Duration,
 ) -> Result<StreamResponse, NoResponse> {
-    let wrong = |error: &dyn std::fmt::Display| NoResponse::NotSent(error.to_string());
+    let not_sent = |error: &dyn std::fmt::Display| NoResponse::NotSent(error.to_string());
     let settlement = Settlement {
-        meter: settled.meter.as_str().try_into().map_err(|error| wrong(&error))?,
-        epoch: Epoch::new(settled.epoch).map_err(|error| wrong(&error))?,
-        consumption: Wh::new(settled.consumption).map_err(|error| wrong(&error))?,
-        label: settled.label.as_str().try_into().map_err(|error| wrong(&error))?,
-        co2eq: GramsCo2::new(body["co2eq"].as_i64().unwrap_or(0)).map_err(|error| wrong(&error))?,
+        meter: settled
+            .meter
+            .as_str()
+            .try_into()
+            .map_err(|error| not_sent(&error))?,
+        epoch: Epoch::new(settled.epoch).map_err(|error| not_sent(&error))?,
+        consumption: Wh::new(settled.consumption).map_err(|error| not_sent(&error))?,
+        label: settled
+            .label
+            .as_str()
+            .try_into()
+            .map_err(|error| not_sent(&error))?,
+        co2eq: GramsCo2::new(body["co2eq"].as_i64().unwrap_or(0)).map_err(|error| not_sent(&error))?,
         autoseal: body["autoseal"].as_u64(),
     };
-    let reply = tokio::time::timeout(patience, stream.settle(vec![settlement], nonce)).await;
+    let reply = tokio::time::timeout(timeout, stream.settle(vec![settlement], nonce)).await;
     let reply = reply.map_err(|_| NoResponse::Deadline)?;
     reply.map_err(|error| NoResponse::Broken(error.to_string()))
 }
 
-/// The same, answered as over HTTP. A stream names the statement only, so that it is looked up in the meter's journal.
+/// Settles on a stream and converts the result to an HTTP response. A stream returns only the statement's id, so the statement is
+/// looked up in the meter's journal.
 pub(super) async fn settle_on(
     stream: &StreamClient,
     settled: (&Reported, &Value),
     http: &mut Http,
     node: u64,
-    patience: Duration,
+    timeout: Duration,
 ) -> Result<Response, NoResponse> {
     let answer = |status, body: Value, now: Timestamp| Response {
         status,
@@ -92,7 +101,7 @@ pub(super) async fn settle_on(
         now: Some(now.get()),
         lacks: None,
     };
-    match settle(stream, settled, None, patience).await? {
+    match settle(stream, settled, None, timeout).await? {
         StreamResponse::Failed {
             status,
             now,
@@ -106,25 +115,27 @@ pub(super) async fn settle_on(
         StreamResponse::Done {
             index, first, now, ..
         } => {
-            let place = json!({"assetId": settled.0.meter, "epoch": settled.0.epoch});
+            let params = json!({"assetId": settled.0.meter, "epoch": settled.0.epoch});
             let journal = http
                 .call(
                     node,
                     "balancing.journal?consistency=local",
                     None,
-                    &place,
-                    patience,
+                    &params,
+                    timeout,
                 )
                 .await;
             let statements = journal
                 .ok()
                 .and_then(|journal| journal.body["statements"].as_array().cloned());
             let id = format!("{index}.{first}");
-            let told = statements.map(|all| {
-                let mut named = all.into_iter().filter(|statement| statement["id"] == *id);
-                named.next().unwrap_or_else(|| json!({"id": id, "label": null}))
+            let booked = statements.map(|all| {
+                let mut matching = all.into_iter().filter(|statement| statement["id"] == *id);
+                matching
+                    .next()
+                    .unwrap_or_else(|| json!({"id": id, "label": null}))
             });
-            Ok(answer(200, json!({"index": index, "statement": told}), now))
+            Ok(answer(200, json!({"index": index, "statement": booked}), now))
         }
     }
 }

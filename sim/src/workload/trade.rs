@@ -7,11 +7,11 @@ use serde_json::{Value, json};
 
 use super::LATE_EPOCHS;
 use super::client::Client;
-use super::work::{amount, settlement};
+use super::operations::{amount, settlement};
 use crate::support::rng::PerMillion;
 use checkers::history::{Outcome, Reported};
 
-/// What meters can be below of.
+/// The possible upstreams of a meter.
 const GROUPS: [&str; 3] = ["east", "west", "district"];
 /// The key of an auditor who never approves anything.
 pub(super) const IDLE_AUDITOR: &str = "d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a";
@@ -24,7 +24,7 @@ impl Client {
                 let community = Arc::clone(&self.community);
                 if let Some(mut body) = community.draw_contract(&mut self.rng, n) {
                     if self.rng.below(4) == 0 {
-                        // The gateway makes a name, the same one for every attempt.
+                        // The gateway generates an id, which is the same for every attempt.
                         body["contractId"] = Value::Null;
                     }
                     self.operate("contract.add", body, Vec::new()).await;
@@ -35,11 +35,11 @@ impl Client {
             2 => "contract.suspend",
             3..6 => "contract.activate",
             6 => "contract.confirm",
-            // It is for good, and there are few.
+            // Cancel rarely, because it is permanent and there are few contracts.
             7 if self.rng.below(4) == 0 => "contract.cancel",
-            7 => return self.confirm_what_is_suspended().await,
+            7 => return self.confirm_suspended().await,
             8 => return self.set_audit_rule().await,
-            9 | 10 => return self.note_something().await,
+            9 | 10 => return self.write_and_read_note().await,
             _ => return self.move_asset().await,
         };
         let contract = match self.community.contracts.is_empty() {
@@ -49,13 +49,13 @@ impl Client {
         let body = json!({"contractId": contract});
         self.operate(change, body.clone(), Vec::new()).await;
         if change == "contract.cancel" {
-            // That must be refused.
+            // Activating a cancelled contract must be refused.
             self.operate("contract.activate", body, Vec::new()).await;
         }
     }
 
-    /// Confirms a contract that was just suspended, which must be refused, and lets it go on.
-    async fn confirm_what_is_suspended(&mut self) {
+    /// Suspends a contract, confirms it (which must be refused), and activates it again.
+    async fn confirm_suspended(&mut self) {
         let community = Arc::clone(&self.community);
         if community.contracts.is_empty() {
             return;
@@ -67,17 +67,17 @@ impl Client {
         }
     }
 
-    /// Some contracts of one owner change places; now and then one is another owner's, and the order must be refused.
+    /// Shuffles one owner's merit order. Occasionally the order includes another owner's contract and must be refused.
     async fn set_merit_order(&mut self) {
         let community = Arc::clone(&self.community);
         let Some(owner) = community.contracts.first().map(|contract| &contract["assetId"]) else {
             return;
         };
-        let theirs = community
+        let owned = community
             .contracts
             .iter()
             .filter(|contract| contract["assetId"] == *owner);
-        let mut order: Vec<&Value> = theirs.map(|contract| &contract["contractId"]).collect();
+        let mut order: Vec<&Value> = owned.map(|contract| &contract["contractId"]).collect();
         self.rng.shuffle(&mut order);
         if self.rng.below(10) == 0 {
             order.push(&self.rng.pick(&community.contracts)["contractId"]);
@@ -88,8 +88,8 @@ impl Client {
         }
     }
 
-    /// An asset gets another upstream: mostly a meter that changes its street, now and then anything below anything, which
-    /// must be refused where it would lead back to itself.
+    /// Changes an asset's upstream. Usually a meter moves to another street. Occasionally any asset moves below any other, which must
+    /// be refused if it creates a cycle.
     async fn move_asset(&mut self) {
         let community = Arc::clone(&self.community);
         let (asset, upstreams) = if self.rng.below(5) > 0 {
@@ -116,15 +116,15 @@ impl Client {
         }
     }
 
-    /// Something comes late for an asset that has moved: what was served before it moved is served once.
+    /// Reports late values for a moved asset and corrects its seals. Energy delivered before the move must not be delivered again.
     async fn correct_moved(&mut self, asset: &str) {
-        for back in 1..=LATE_EPOCHS {
-            let epoch = self.epoch().saturating_sub(back);
+        for epochs_back in 1..=LATE_EPOCHS {
+            let epoch = self.epoch().saturating_sub(epochs_back);
             let settled = Reported {
                 meter: asset.to_owned(),
                 epoch,
                 consumption: amount(&mut self.rng, false),
-                label: format!("{}-{}-moved", self.name, self.made),
+                label: format!("{}-{}-moved", self.name, self.operation_count),
             };
             let body = settlement(&mut self.rng, &settled);
             self.operate("balancing.addSettlement", body, vec![settled]).await;
@@ -133,31 +133,31 @@ impl Client {
         }
     }
 
-    /// An asset that nobody else knows gets another note, which is read back elsewhere at once: as it was left, or it was read
-    /// before it was asked for.
-    async fn note_something(&mut self) {
-        self.noted.0 += 1;
-        let (n, of) = self.noted;
-        let asset = format!("note-{}-{of}", self.name);
+    /// Updates the metadata of an asset that only this client uses, and immediately reads it back from a random node. Any other value
+    /// than the one written is a stale read.
+    async fn write_and_read_note(&mut self) {
+        self.notes_written += 1;
+        let n = self.notes_written;
+        let asset = format!("note-{}-{}", self.name, self.note_asset);
         let mut body = json!({"assetId": asset, "n": n});
         if n % 3 == 1 {
-            // What is not said again stays as it was.
+            // A field that later updates omit must keep its value.
             body["once"] = json!(n);
         }
         match self.operate("asset.upsert", body, Vec::new()).await {
             Outcome::Done => {}
-            // It may yet be done, after the next: there is an end to this one.
+            // The update may still take effect after the next one, so switch to a new asset.
             _ => {
-                self.noted.1 += 1;
+                self.note_asset += 1;
                 return;
             }
         }
         let (node, action) = (self.any_node(), "asset.get");
-        let (body, patience) = (json!({"assetId": asset}), Duration::from_secs(3));
-        let Ok(answer) = self.http.call(node, action, None, &body, patience).await else {
+        let (body, timeout) = (json!({"assetId": asset}), Duration::from_secs(3));
+        let Ok(answer) = self.http.call(node, action, None, &body, timeout).await else {
             return;
         };
-        self.note_odd(action, node, &answer);
+        self.check_response(action, node, &answer);
         let mut history = self.history.lock();
         history.count("a note read back elsewhere");
         let unknown = answer.body["error"]["code"] == "unknown_asset";
@@ -170,8 +170,8 @@ impl Client {
         }
     }
 
-    /// An admin, who here is whoever holds the gateways' key, says anew who must approve: nobody, the auditor, someone who never
-    /// does, both, or more than there are, which must be refused.
+    /// Changes an audit rule, with the gateways' key as the admin. The rule requires no approval, the auditor's, the idle auditor's,
+    /// both, or more approvals than there are auditors, which must be refused.
     async fn set_audit_rule(&mut self) {
         let community = Arc::clone(&self.community);
         let Some(asset) = community.audited.first() else {
@@ -187,16 +187,16 @@ impl Client {
         self.operate("audit.setRule", body, Vec::new()).await;
     }
 
-    /// An auditor, who here is whoever holds the gateways' key, approves a seal: of an asset that needs it, if there is one.
+    /// Approves a seal, with the gateways' key as the auditor. It picks an audited asset if there is one.
     pub(super) async fn approve(&mut self) {
         let community = Arc::clone(&self.community);
-        let any = match community.audited.is_empty() {
+        let candidates = match community.audited.is_empty() {
             true => &community.assets,
             false => &community.audited,
         };
-        let asset = self.rng.pick(any);
-        let back = self.rng.within(0..=LATE_EPOCHS + 1);
-        let body = json!({"assetId": asset, "epoch": self.epoch().saturating_sub(back)});
+        let asset = self.rng.pick(candidates);
+        let epochs_back = self.rng.within(0..=LATE_EPOCHS + 1);
+        let body = json!({"assetId": asset, "epoch": self.epoch().saturating_sub(epochs_back)});
         self.operate("audit.approve", body, Vec::new()).await;
     }
 }

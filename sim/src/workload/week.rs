@@ -7,10 +7,10 @@ use serde_json::{Value, json};
 /// The street that the meters belong to.
 pub(super) const STREET: &str = "lv";
 
-/// Meters and what they read.
+/// The meters and their readings.
 pub(super) struct Week {
     meters: Vec<Meter>,
-    /// A row a quarter-hour, a reading in Wh a meter.
+    /// One row per quarter-hour, with one reading in Wh per meter.
     rows: Vec<Vec<i64>>,
 }
 
@@ -20,8 +20,8 @@ struct Meter {
 }
 
 impl Week {
-    /// The week, from the same file as the product's demonstration.
-    pub(super) fn shipped() -> Self {
+    /// Parses the same file that the product's demonstration uses.
+    pub(super) fn bundled() -> Self {
         let mut lines = WEEK.lines();
         let columns = lines.next().unwrap_or_default().split(',').skip(1);
         let meters = columns
@@ -46,11 +46,12 @@ impl Week {
         std::iter::once(street).chain(meters).collect()
     }
 
-    /// Parameters of `contract.add`: each plant sells to a household, in every way there is.
+    /// Parameters of `contract.add`: each plant sells to a household, and the delivery modes alternate.
     pub(super) fn contracts(&self) -> Vec<Value> {
-        let of = |produces: bool| self.meters.iter().filter(move |meter| meter.produces == produces);
+        let meters_where =
+            |produces: bool| self.meters.iter().filter(move |meter| meter.produces == produces);
         let deliveries = ["as_available", "matched", "firm"];
-        let pairs = of(true).zip(of(false)).enumerate();
+        let pairs = meters_where(true).zip(meters_where(false)).enumerate();
         pairs
             .map(|(n, (plant, home))| {
                 json!({
@@ -65,7 +66,7 @@ impl Week {
             .collect()
     }
 
-    /// What the meters read in a quarter-hour: meter and Wh, positive where it produces. After the last comes the first again.
+    /// Each meter's id and reading in Wh for a quarter-hour, positive for production. `quarter` wraps around at the end of the week.
     pub(super) fn readings(&self, quarter: usize) -> impl Iterator<Item = (&str, i64)> {
         let row = &self.rows[quarter % self.rows.len()];
         self.meters.iter().zip(row).map(|(meter, wh)| {
@@ -80,15 +81,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_whole_week_is_there() {
-        let week = Week::shipped();
+    fn the_bundled_week_is_complete() {
+        let week = Week::bundled();
         assert_eq!((week.meters.len(), week.rows.len()), (170, 672));
         assert!(week.rows.iter().all(|row| row.len() == 170));
         assert!(week.contracts().len() > 20);
         let noon = 12 * 4;
         assert!(
             week.readings(noon).any(|(_, wh)| wh > 0),
-            "the sun shines at noon"
+            "some plant produces at noon"
         );
         assert!(week.readings(noon).any(|(_, wh)| wh < 0));
     }

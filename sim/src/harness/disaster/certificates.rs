@@ -31,7 +31,7 @@ impl Certified {
         }
     }
 
-    /// Whether a generation's history goes on without this seal.
+    /// Whether a recovery in the lineage `later` cut the history before this seal.
     fn is_abandoned_by(&self, later: &Lineage) -> bool {
         let recovery = later
             .0
@@ -43,9 +43,9 @@ impl Certified {
 
 #[derive(Default)]
 pub(super) struct Certificates {
-    /// Each with its number in `verifier`.
+    /// Every certified seal seen so far, with its index in `verifier`.
     seen: BTreeMap<Certified, usize>,
-    /// What `gridseal verify` makes of them all.
+    /// The consistency check of `gridseal verify`, fed with all those certificates.
     verifier: History,
     /// The generations in which a majority was rolled back.
     pub(super) rolled_back: BTreeSet<Lineage>,
@@ -66,8 +66,8 @@ impl Certificates {
         self.seen.keys().filter(is_kept).cloned().collect()
     }
 
-    /// Returns the broken promises, each with its checker.
-    pub(super) fn judge(&self, report: &mut Report) -> Vec<(&'static str, String)> {
+    /// Returns the violations, each with its checker.
+    pub(super) fn check(&self, report: &mut Report) -> Vec<(&'static str, String)> {
         let (mut contradicted, mut abandoned) = (BTreeSet::new(), BTreeSet::new());
         for conflict in self.verifier.conflicts() {
             match conflict {
@@ -79,11 +79,11 @@ impl Certificates {
         report.count("a contradiction was reported", contradicted.len() as u64);
         report.count("an abandoned certificate was reported", abandoned.len() as u64);
 
-        let mut broken = Vec::new();
+        let mut violations = Vec::new();
         for (seal, number) in &self.seen {
             let same_epoch =
                 |other: &&Certified| (&other.lineage, other.epoch) == (&seal.lineage, seal.epoch);
-            let has_rival = self
+            let has_conflict = self
                 .seen
                 .keys()
                 .filter(same_epoch)
@@ -95,11 +95,11 @@ impl Certificates {
                 .rolled_back
                 .iter()
                 .any(|earlier| seal.lineage.0.starts_with(&earlier.0));
-            let what = if has_rival && !self.rolled_back.contains(&seal.lineage)
+            let what = if has_conflict && !self.rolled_back.contains(&seal.lineage)
                 || is_reported && !follows_rollback
             {
                 "is contradicted, although no majority was rolled back"
-            } else if has_rival && !is_reported {
+            } else if has_conflict && !is_reported {
                 "is contradicted, and the verifier doesn't report it"
             } else if is_abandoned != abandoned.contains(number) {
                 "is misclassified by the verifier as abandoned or not abandoned"
@@ -107,11 +107,11 @@ impl Certificates {
                 continue;
             };
             let (epoch, generation) = (seal.epoch, seal.lineage.number());
-            broken.push((
+            violations.push((
                 CHECKER,
                 format!("the certificate for epoch {epoch} of generation {generation} {what}"),
             ));
         }
-        broken
+        violations
     }
 }

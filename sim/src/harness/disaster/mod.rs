@@ -30,7 +30,7 @@ use crate::harness::cluster::ClusterSetup;
 use crate::support::rng::{PerMillion, Rng};
 use crate::workload::http::Http;
 
-/// What 200 seeds must reach together.
+/// The coverage states that 200 seeds must reach between them.
 pub const STATES: &[&str] = &[
     "a majority lost its disks",
     "a majority lost its disks and its record of earlier runs",
@@ -65,15 +65,15 @@ pub fn run(seed: u64, nodes: Option<u64>, duration_ms: u64) -> io::Result<Report
         nodes,
         ..Case::default()
     };
-    let common = ClusterSetup::new(&case, &BTreeSet::new(), Arc::default()).map_err(io::Error::other)?;
-    let site = Rc::new(RefCell::new(Site::new(seed, nodes, common)));
+    let setup = ClusterSetup::new(&case, &BTreeSet::new(), Arc::default()).map_err(io::Error::other)?;
+    let site = Rc::new(RefCell::new(Site::new(seed, nodes, setup)));
     let (for_nodes, for_clients, for_leader) = (Rc::clone(&site), Rc::clone(&site), Rc::clone(&site));
     let mut world = World::new(Setup {
         seed,
         nodes,
         node: Rc::new(move |machine| Box::pin(site::node(Rc::clone(&for_nodes), machine))),
         clients: Some(Rc::new(move |machine| {
-            Box::pin(people(Rc::clone(&for_clients), rough, machine))
+            Box::pin(operator_and_client(Rc::clone(&for_clients), rough, machine))
         })),
         leader: Rc::new(move || for_leader.borrow().leader()),
         leader_of_change: Rc::new(|| None),
@@ -110,10 +110,10 @@ pub fn run(seed: u64, nodes: Option<u64>, duration_ms: u64) -> io::Result<Report
     drop(world);
     let mut site = site.borrow_mut();
     site.gateways.clear();
-    let mut broken = site.certificates.judge(&mut report);
-    broken.append(&mut site.broken);
-    broken.extend(failed.map(|why| ("liveness", why)));
-    let violations = broken
+    let mut violations = site.certificates.check(&mut report);
+    violations.append(&mut site.violations);
+    violations.extend(failed.map(|why| ("liveness", why)));
+    let violations = violations
         .into_iter()
         .map(|(checker, what)| Violation { at_ms, checker, what });
     report.violations.extend(violations);
@@ -137,8 +137,8 @@ fn is_partition_or_crash(fault: &Fault) -> bool {
         )
 }
 
-/// The operator and a client, until the operator is done.
-async fn people(site: SharedSite, rough: bool, machine: Machine) -> Result<(), String> {
+/// Runs the operator and a client until the operator is done.
+async fn operator_and_client(site: SharedSite, rough: bool, machine: Machine) -> Result<(), String> {
     let network: Arc<dyn raft::Network> = Arc::new(machine.network);
     let seed = site.borrow().seed;
     let operator = Operator {
@@ -154,8 +154,8 @@ async fn people(site: SharedSite, rough: bool, machine: Machine) -> Result<(), S
     }
 }
 
-/// Books a random value for the epoch after the newest that some node has, and seals it. So wherever history forks, both branches seal
-/// the same epochs with other figures.
+/// Repeatedly books a random value in the epoch after a random node's newest one, and seals it. Wherever history forks, both branches
+/// therefore seal the same epochs with different values.
 async fn client(site: SharedSite, mut http: Http, mut rng: Rng) -> Result<(), String> {
     loop {
         tokio::time::sleep(Duration::from_millis(rng.within(50..=400))).await;

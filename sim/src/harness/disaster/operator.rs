@@ -23,7 +23,7 @@ use crate::workload::genesis::{key, node_key, peer, public};
 use crate::workload::http::Http;
 
 /// How long the cluster may take to certify again. Partitions may last for part of it.
-const PATIENCE: Duration = Duration::from_secs(90);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(90);
 
 pub(super) struct Operator {
     pub(super) site: SharedSite,
@@ -34,16 +34,16 @@ pub(super) struct Operator {
 }
 
 impl Operator {
-    /// One or two disasters. After each, all nodes must certify again and have everything that was kept.
+    /// Causes one or two disasters. After each, all nodes must certify again and have every seal that should have survived.
     pub(super) async fn run(mut self) -> Result<(), String> {
         self.wait_until_certifying().await?;
         for _ in 0..self.rng.within(1..=2) {
             self.pause(500..=3_000).await;
             let mut nodes = self.all();
-            for place in (1..nodes.len()).rev() {
+            for position in (1..nodes.len()).rev() {
                 nodes.swap(
-                    place,
-                    usize::try_from(self.rng.within(0..=place as u64)).unwrap_or(0),
+                    position,
+                    usize::try_from(self.rng.within(0..=position as u64)).unwrap_or(0),
                 );
             }
             match self.rng.below(5) {
@@ -63,7 +63,7 @@ impl Operator {
     async fn lose_majority(&mut self, nodes: &[NodeId]) -> Result<(), String> {
         let (lost, survivors) = nodes.split_at(nodes.len() / 2 + 1);
         let with_homes = self.rng.chance(PerMillion::percent(50));
-        self.reach(match with_homes {
+        self.record_coverage(match with_homes {
             true => "a majority lost its disks and its record of earlier runs",
             false => "a majority lost its disks",
         });
@@ -79,24 +79,24 @@ impl Operator {
                 self.site.borrow().homes[node].wipe();
             }
         }
-        // If no survivor can be reached, this is a rollback to the empty ledger that nothing can tell from a new cluster.
+        // If no survivor is reachable, this is a rollback to the empty ledger, which is indistinguishable from a new cluster.
         if with_homes && self.rough {
-            self.note_rollback();
+            self.record_rollback();
         }
         self.start(nodes).await;
         self.pause(4_000..=8_000).await;
-        self.reach("a recovery from a survivor");
+        self.record_coverage("a recovery from a survivor");
         self.recover_from(survivors[0], nodes).await
     }
 
     /// The worst case: a restored minority and the nodes that lag form a majority, while all nodes that have the newest entries are down.
     async fn restore_minority(&mut self, nodes: &[NodeId]) -> Result<(), String> {
-        self.reach("a minority was restored from copies");
-        let (majority, many) = (
+        self.record_coverage("a minority was restored from copies");
+        let (majority, count) = (
             nodes.len() / 2 + 1,
             self.rng.within(1..=(nodes.len() as u64 - 1) / 2),
         );
-        let (restored, lagging) = nodes[..majority].split_at(usize::try_from(many).unwrap_or(1));
+        let (restored, lagging) = nodes[..majority].split_at(usize::try_from(count).unwrap_or(1));
         let copies = self.copies(restored);
         let cut = Fault::Partition(lagging.iter().copied().collect());
         self.site.borrow_mut().requested.push(cut.clone());
@@ -117,14 +117,14 @@ impl Operator {
 
     /// A majority starts from plain copies, with or without the other nodes.
     async fn restore_majority(&mut self, nodes: &[NodeId]) -> Result<(), String> {
-        self.reach("a majority was restored from copies");
-        let many = self.rng.within(nodes.len() as u64 / 2 + 1..=nodes.len() as u64);
-        let restored = &nodes[..usize::try_from(many).unwrap_or(0)];
+        self.record_coverage("a majority was restored from copies");
+        let count = self.rng.within(nodes.len() as u64 / 2 + 1..=nodes.len() as u64);
+        let restored = &nodes[..usize::try_from(count).unwrap_or(0)];
         let copies = self.copies(restored);
         self.pause(1_000..=4_000).await;
         self.stop(nodes).await;
         self.restore(copies).await?;
-        self.note_rollback();
+        self.record_rollback();
         self.start(restored).await;
         self.pause(0..=10_000).await;
         self.start(nodes).await;
@@ -132,15 +132,15 @@ impl Operator {
         self.recover_from(nodes[nodes.len() - 1], nodes).await
     }
 
-    /// With as many nodes dead as the cluster can bear, the admin removes one that is alive.
+    /// With as many nodes down as the cluster tolerates, the admin tries to remove a running node.
     async fn remove_wrong_node(&mut self, nodes: &[NodeId]) -> Result<(), String> {
         let (dead, alive) = nodes.split_at((nodes.len() - 1) / 2);
         self.stop(dead).await;
         self.pause(1_000..=3_000).await;
-        let (asked, wrong) = (*self.rng.pick(alive), *self.rng.pick(alive));
-        // Of an even number of voters, one more may go.
-        if let Some(gateway) = self.gateway(asked).filter(|_| nodes.len() % 2 == 1) {
-            let (seed, cluster) = (self.site.borrow().seed, self.site.borrow().common.id());
+        let (contacted, wrong) = (*self.rng.pick(alive), *self.rng.pick(alive));
+        // With an even number of voters, the removal would leave a quorum and be valid.
+        if let Some(gateway) = self.gateway(contacted).filter(|_| nodes.len() % 2 == 1) {
+            let (seed, cluster) = (self.site.borrow().seed, self.site.borrow().setup.id());
             let not_after = gateway.glance().now.plus(10_000);
             let action = Action::RevokeNode { node: wrong };
             let nonce = u128::from(self.rng.next()).to_be_bytes();
@@ -148,24 +148,24 @@ impl Operator {
             let body = json!({"envelope": base64url(&envelope.to_bytes())});
             match self
                 .http
-                .call(asked, "envelope.submit", None, &body, Duration::from_secs(12))
+                .call(contacted, "envelope.submit", None, &body, Duration::from_secs(12))
                 .await
             {
                 Ok(answer) if answer.status == 200 => {
                     return Err(format!("n{wrong} was removed while {dead:?} were dead"));
                 }
-                Ok(answer) if answer.status < 500 => self.reach("the wrong node was not removed"),
-                // It may still arrive, and would be a valid order once the dead are back.
-                _ => return self.recover_from(asked, nodes).await,
+                Ok(answer) if answer.status < 500 => self.record_coverage("the wrong node was not removed"),
+                // The request may still arrive, and would be valid once the stopped nodes are back.
+                _ => return self.recover_from(contacted, nodes).await,
             }
         }
         self.start(nodes).await;
         Ok(())
     }
 
-    /// The cluster goes back to a backup.
+    /// The cluster is recovered from a backup.
     async fn restore_backup(&mut self, nodes: &[NodeId]) -> Result<(), String> {
-        self.reach("a recovery from a backup");
+        self.record_coverage("a recovery from a backup");
         let (running, backup) = (self.copies(&nodes[..1]).remove(0).1, self.new_disk());
         let image = offline::copy(Arc::new(running.mount()), Arc::new(backup.mount())).await;
         let image = image.map_err(|error| format!("no backup of n{}: {error}", nodes[0]))?;
@@ -181,11 +181,11 @@ impl Operator {
             .await
     }
 
-    /// Starts a new generation on `nodes[0]`. The operator forgets some of the other machines for a while.
+    /// Starts a new generation on `nodes[0]`. Some of the other machines stay in the old generation for a while.
     async fn recover(&mut self, image: Image, nodes: &[NodeId]) -> Result<(), String> {
         let (seed, genesis) = (
             self.site.borrow().seed,
-            self.site.borrow().common.config(1).genesis,
+            self.site.borrow().setup.config(1).genesis,
         );
         let member = |node| Member {
             node,
@@ -214,8 +214,8 @@ impl Operator {
             .await;
         let (_, lineage) = recovered.map_err(failed)?;
 
-        let prompt = usize::try_from(self.rng.within(1..=nodes.len() as u64)).unwrap_or(1);
-        for batch in [&nodes[..prompt], &nodes[prompt..]] {
+        let first_batch_len = usize::try_from(self.rng.within(1..=nodes.len() as u64)).unwrap_or(1);
+        for batch in [&nodes[..first_batch_len], &nodes[first_batch_len..]] {
             self.stop(batch).await;
             for node in batch {
                 let mut site = self.site.borrow_mut();
@@ -235,7 +235,7 @@ impl Operator {
     async fn wait_until_certifying(&self) -> Result<(), String> {
         let newest = |gateway: &Gateway| gateway.ledger().read().epochs().next_back();
         let before = self.site.borrow().gateways.values().filter_map(newest).max();
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + RECOVERY_TIMEOUT;
         for node in self.all() {
             while !self.gateway(node).is_some_and(|gateway| {
                 let epochs: Vec<_> = gateway
@@ -253,7 +253,9 @@ impl Operator {
                 !is_quarantined && epochs.into_iter().any(is_certified)
             }) {
                 if Instant::now() > deadline {
-                    return Err(format!("n{node} has no new certificate after {PATIENCE:?}"));
+                    return Err(format!(
+                        "n{node} has no new certificate after {RECOVERY_TIMEOUT:?}"
+                    ));
                 }
                 sleep(Duration::from_millis(20)).await;
             }
@@ -261,13 +263,13 @@ impl Operator {
         Ok(())
     }
 
-    /// Every seal that was certified before a cut is in the ledger that the nodes have now.
+    /// Checks that the current ledger has every seal that was certified before a cut.
     async fn check_kept(&mut self) {
         let kept = self.site.borrow().certificates.kept_in(&self.lineage());
         for seal in kept {
-            let deadline = Instant::now() + PATIENCE;
+            let deadline = Instant::now() + RECOVERY_TIMEOUT;
             let body = json!({"assetId": site::METER, "epoch": seal.epoch, "version": 0});
-            let shown = loop {
+            let served = loop {
                 let node = self.rng.within(1..=self.site.borrow().nodes);
                 match self
                     .http
@@ -281,12 +283,12 @@ impl Operator {
                     _ => sleep(Duration::from_millis(100)).await,
                 }
             };
-            if shown.is_none_or(|proof| proof.seal.digest() != seal.digest) {
+            if served.is_none_or(|proof| proof.seal.digest() != seal.digest) {
                 let what = format!(
                     "the certified seal of epoch {} is missing or has changed",
                     seal.epoch
                 );
-                return self.site.borrow_mut().broken.push(("durability", what));
+                return self.site.borrow_mut().violations.push(("durability", what));
             }
         }
     }
@@ -295,7 +297,7 @@ impl Operator {
     async fn stop(&self, nodes: &[NodeId]) {
         for node in nodes {
             let mut site = self.site.borrow_mut();
-            site.held.insert(*node);
+            site.kept_down.insert(*node);
             site.gateways.remove(node);
             site.requested.push(Fault::crash(*node, None));
         }
@@ -306,7 +308,7 @@ impl Operator {
     async fn start(&self, nodes: &[NodeId]) {
         for node in nodes {
             let mut site = self.site.borrow_mut();
-            if site.held.remove(node) {
+            if site.kept_down.remove(node) {
                 site.requested
                     .extend([Fault::crash(*node, None), Fault::Start(*node)]);
             }
@@ -323,9 +325,9 @@ impl Operator {
         nodes.iter().map(copy).collect()
     }
 
-    /// Puts copies in the place of stopped nodes' disks. `gridseal node` marks a disk that it finds to be a copy.
+    /// Replaces the disks of stopped nodes with copies, marked as `gridseal node` marks a disk that it recognises as a copy.
     async fn restore(&mut self, copies: Vec<(NodeId, SimDisk)>) -> Result<(), String> {
-        // Longer than any vote that is still on its way.
+        // Wait until no vote can still be in flight.
         self.pause(2_000..=3_000).await;
         for (node, copy) in copies {
             let marked = restored::mark(Arc::new(copy.mount()), restored::State::Quarantined).await;
@@ -335,12 +337,12 @@ impl Operator {
         Ok(())
     }
 
-    fn note_rollback(&self) {
+    fn record_rollback(&self) {
         let lineage = self.lineage();
         self.site.borrow_mut().certificates.rolled_back.insert(lineage);
     }
 
-    fn reach(&self, state: &'static str) {
+    fn record_coverage(&self, state: &'static str) {
         trace::record(format_args!("operator: {state}"));
         self.site.borrow_mut().reached.push(state);
     }

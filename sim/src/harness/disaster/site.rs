@@ -23,47 +23,47 @@ use crate::support::rng::Rng;
 /// The one meter that has values.
 pub(super) const METER: &str = "roof";
 /// How often a node's certificates are collected.
-const EVERY: Duration = Duration::from_millis(50);
+const COLLECT_INTERVAL: Duration = Duration::from_millis(50);
 
 pub(super) type SharedSite = Rc<RefCell<Site>>;
 
 pub(super) struct Site {
     pub(super) seed: u64,
     pub(super) nodes: u64,
-    pub(super) common: ClusterSetup,
+    pub(super) setup: ClusterSetup,
     pub(super) disks: BTreeMap<NodeId, SimDisk>,
     /// The directories of the nodes' keys.
     pub(super) homes: BTreeMap<NodeId, SimDisk>,
     /// Each machine's `generation.json`.
     pub(super) lineages: BTreeMap<NodeId, Lineage>,
-    /// Nodes that the operator keeps from starting.
-    pub(super) held: BTreeSet<NodeId>,
-    /// The last process of each node.
+    /// Nodes that the operator keeps down.
+    pub(super) kept_down: BTreeSet<NodeId>,
+    /// The gateway of each node's latest process.
     pub(super) gateways: BTreeMap<NodeId, Gateway>,
-    /// What the operator asks the world to do.
+    /// Faults that the operator has requested and that are not scheduled yet.
     pub(super) requested: Vec<Fault>,
     pub(super) certificates: Certificates,
     pub(super) reached: Vec<&'static str>,
-    /// Broken promises, each with its checker.
-    pub(super) broken: Vec<(&'static str, String)>,
+    /// The violations, each with its checker.
+    pub(super) violations: Vec<(&'static str, String)>,
 }
 
 impl Site {
-    pub(super) fn new(seed: u64, nodes: u64, common: ClusterSetup) -> Site {
+    pub(super) fn new(seed: u64, nodes: u64, setup: ClusterSetup) -> Site {
         let home = |node| (node, SimDisk::new(Rng::fork(seed, &format!("home of {node}"))));
         Site {
             seed,
             nodes,
-            common,
+            setup,
             disks: BTreeMap::new(),
             homes: (1..=nodes).map(home).collect(),
             lineages: (1..=nodes).map(|node| (node, Lineage::default())).collect(),
-            held: BTreeSet::new(),
+            kept_down: BTreeSet::new(),
             gateways: BTreeMap::new(),
             requested: Vec::new(),
             certificates: Certificates::default(),
             reached: Vec::new(),
-            broken: Vec::new(),
+            violations: Vec::new(),
         }
     }
 
@@ -78,7 +78,7 @@ impl Site {
 pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), String> {
     let id = machine.id;
     site.borrow_mut().gateways.remove(&id);
-    if site.borrow().held.contains(&id) {
+    if site.borrow().kept_down.contains(&id) {
         return std::future::pending().await;
     }
     let (home, config) = {
@@ -87,7 +87,7 @@ pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), Strin
             lineage: site.lineages[&id].clone(),
             directory: Some(Arc::new(site.homes[&id].mount())),
         };
-        (home, site.common.config(id))
+        (home, site.setup.config(id))
     };
     let seams = Seams {
         disk: Arc::new(machine.disk),
@@ -106,11 +106,11 @@ pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), Strin
     }
 }
 
-/// Hands every certificate of a node to the checker.
+/// Passes every certificate of a node to the checker, and reports unexpected alarms.
 async fn collect(site: &SharedSite, gateway: &Gateway) -> Result<(), String> {
     let mut collected = BTreeSet::new();
     loop {
-        tokio::time::sleep(EVERY).await;
+        tokio::time::sleep(COLLECT_INTERVAL).await;
         let epochs: Vec<Epoch> = gateway.ledger().read().epochs().collect();
         for epoch in epochs {
             if !collected.contains(&epoch)
@@ -122,8 +122,8 @@ async fn collect(site: &SharedSite, gateway: &Gateway) -> Result<(), String> {
         }
         let (status, mut site) = (gateway.status(), site.borrow_mut());
         let expected = site.certificates.rolled_back.contains(&gateway.lineage());
-        if !status.alarms.is_empty() && !expected && site.broken.is_empty() {
-            site.broken.push((
+        if !status.alarms.is_empty() && !expected && site.violations.is_empty() {
+            site.violations.push((
                 "alarm",
                 format!("n{} raised alarms: {:?}", status.node, status.alarms),
             ));
@@ -131,7 +131,7 @@ async fn collect(site: &SharedSite, gateway: &Gateway) -> Result<(), String> {
     }
 }
 
-/// The first seal of a readable epoch, if it has a certificate that verifies. The checker gets it too.
+/// The first seal of a readable epoch, if it has a valid certificate. Also passes it to the checker.
 pub(super) fn certified(site: &SharedSite, gateway: &Gateway, epoch: Epoch) -> Option<Certified> {
     let ledger = gateway.ledger().read();
     let meter = AssetId::try_from(METER).ok()?;

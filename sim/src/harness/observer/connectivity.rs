@@ -23,18 +23,19 @@ impl Connectivity {
         }
     }
 
-    /// The nodes that can't hear from a majority, not even over others.
+    /// The nodes that can't reach a majority, even through other nodes.
     pub(super) fn isolated(&self, world: &World, configs: &[BTreeSet<u64>]) -> BTreeSet<u64> {
         let connected = connected(world);
         let mut isolated: BTreeSet<u64> = world.nodes().iter().map(Host::id).collect();
         for node in &self.awake {
-            let mut heard = BTreeSet::from([*node]);
-            let mut news = vec![*node];
-            while let Some(from) = news.pop() {
+            let mut reachable = BTreeSet::from([*node]);
+            let mut frontier = vec![*node];
+            while let Some(from) = frontier.pop() {
                 let next = self.awake.iter().filter(|to| connected(from, **to));
-                news.extend(next.filter(|to| heard.insert(**to)));
+                frontier.extend(next.filter(|to| reachable.insert(**to)));
             }
-            let is_majority = |config: &BTreeSet<u64>| 2 * config.intersection(&heard).count() > config.len();
+            let is_majority =
+                |config: &BTreeSet<u64>| 2 * config.intersection(&reachable).count() > config.len();
             if configs.is_empty() || configs.iter().any(is_majority) {
                 isolated.remove(node);
             }
@@ -72,8 +73,8 @@ pub(super) fn connected(world: &World) -> impl Fn(u64, u64) -> bool {
     }
 }
 
-/// The largest set of voters among these nodes, which are in order, that can all talk to each other, if it is a majority of every
-/// configuration; of several the first. Which is nearly always all of them.
+/// The largest fully connected set of voters among `nodes` (which must be sorted) that is a majority of every configuration. Ties go
+/// to the lowest ids. Nearly always this is the set of all those voters.
 pub(super) fn largest_majority(
     nodes: &[u64],
     connected: impl Fn(u64, u64) -> bool,
@@ -81,9 +82,9 @@ pub(super) fn largest_majority(
 ) -> Option<Vec<u64>> {
     let is_voter = |node: &u64| configs.iter().any(|config| config.contains(node));
     let voters: Vec<u64> = nodes.iter().copied().filter(is_voter).collect();
-    let is_large = |nodes: &[u64]| {
-        let of = |config: &BTreeSet<u64>| nodes.iter().filter(|node| config.contains(node)).count();
-        !configs.is_empty() && configs.iter().all(|config| 2 * of(config) > config.len())
+    let is_quorum = |nodes: &[u64]| {
+        let count_in = |config: &BTreeSet<u64>| nodes.iter().filter(|node| config.contains(node)).count();
+        !configs.is_empty() && configs.iter().all(|config| 2 * count_in(config) > config.len())
     };
     let is_clique = |nodes: &[u64]| {
         let mut pairs = nodes
@@ -92,19 +93,19 @@ pub(super) fn largest_majority(
             .flat_map(|(i, a)| nodes[i + 1..].iter().map(move |b| (*a, *b)));
         pairs.all(|(a, b)| connected(a, b))
     };
-    if is_large(&voters) && is_clique(&voters) {
+    if is_quorum(&voters) && is_clique(&voters) {
         return Some(voters);
     }
-    // Of equally many the one with the smaller numbers, which have the lower bits.
+    // Among sets of equal size, prefer the lower ids, which have the lower bits.
     let mut sets: Vec<u32> = (0..1 << voters.len()).collect();
     sets.sort_by_key(|set| (Reverse(set.count_ones()), Reverse(set.reverse_bits())));
     let chosen = |set: u32| -> Vec<u64> {
-        let places = (0..voters.len()).filter(|place| set & (1 << place) != 0);
-        places.map(|place| voters[place]).collect()
+        let positions = (0..voters.len()).filter(|position| set & (1 << position) != 0);
+        positions.map(|position| voters[position]).collect()
     };
     sets.into_iter()
         .map(chosen)
-        .find(|nodes| is_large(nodes) && is_clique(nodes))
+        .find(|nodes| is_quorum(nodes) && is_clique(nodes))
 }
 
 #[cfg(test)]
@@ -112,7 +113,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_largest_majority_that_can_talk_is_found_and_of_several_the_first() {
+    fn finds_the_largest_connected_majority_and_prefers_low_ids() {
         let found = |awake: &[u64], cuts: &[(u64, u64)], configs: &[&[u64]]| {
             let configs: Vec<BTreeSet<u64>> = configs
                 .iter()
@@ -129,15 +130,19 @@ mod tests {
             "n6 has no vote"
         );
         assert_eq!(found(&[1, 2], &[], five), None);
-        assert_eq!(found(&[1, 2], &[], &[&[1, 2, 3, 4]]), None, "half");
+        assert_eq!(
+            found(&[1, 2], &[], &[&[1, 2, 3, 4]]),
+            None,
+            "half is not a majority"
+        );
         assert_eq!(found(&[1, 2, 3], &[(1, 3)], five), None);
-        assert_eq!(found(&[1, 2, 3, 4, 5], &[], &[]), None, "nobody votes");
-        // Without n5 or without n4.
+        assert_eq!(found(&[1, 2, 3, 4, 5], &[], &[]), None, "there are no voters");
+        // Either n5 or n4 must be left out.
         assert_eq!(found(&[1, 2, 3, 4, 5], &[(4, 5)], five), Some(vec![1, 2, 3, 4]));
         assert_eq!(found(&[1, 2, 3, 4, 5], &[(5, 1)], five), Some(vec![1, 2, 3, 4]));
         let cuts = [(1, 2), (1, 3), (4, 1)];
         assert_eq!(found(&[1, 2, 3, 4, 5], &cuts, five), Some(vec![2, 3, 4, 5]));
-        // A majority of each, while they change.
+        // A joint configuration needs a majority of both voter sets.
         let joint: &[&[u64]] = &[&[1, 2, 3], &[3, 4, 5]];
         assert_eq!(found(&[1, 2, 4], &[], joint), None);
         assert_eq!(found(&[2, 3, 4], &[], joint), Some(vec![2, 3, 4]));

@@ -32,18 +32,18 @@ use crate::workload::roster;
 
 use self::connectivity::{Connectivity, Debounce, connected, largest_majority};
 
-/// How long Raft may take to get where the ledger wants it once faults and orders are over, in milliseconds.
-const SETTLED_WITHIN_MS: u64 = 15_000;
-/// How long a sync may take on the disks of a majority of which something is asked, in milliseconds.
-const BEARABLE_MS: u64 = 1_000;
-/// How often what costs more than a glance is looked at, in milliseconds.
-const CLOSELY_MS: u64 = 10;
-/// How often disks are looked through for what should have gone, in milliseconds.
-const UPKEEP_MS: u64 = 1_000;
+/// How long Raft's membership may take to match the ledger's once all faults and admin orders have ended.
+const MEMBERSHIP_DEADLINE_MS: u64 = 15_000;
+/// The slowest disk sync with which a node still counts towards a majority that must make progress.
+const MAX_SYNC_MS: u64 = 1_000;
+/// The interval of the expensive checks.
+const FULL_CHECK_INTERVAL_MS: u64 = 10;
+/// The interval at which disks are checked for files that should have been deleted.
+const RETENTION_INTERVAL_MS: u64 = 1_000;
 
-/// Looks at a world on behalf of a [`Monitor`].
+/// Samples a [`World`] and passes the observations to a [`Monitor`].
 pub struct Observer {
-    /// What it has seen.
+    /// The monitor that receives the observations.
     pub watch: Monitor,
     /// What a correct clock shows at virtual time 0.
     pub origin_ms: u64,
@@ -52,85 +52,112 @@ pub struct Observer {
     stable: Debounce<Option<Vec<u64>>>,
     serving: Debounce<Option<Vec<u64>>>,
     quiet: Debounce<bool>,
-    seen: Shared,
-    next_ms: u64,
-    next_upkeep_ms: u64,
-    upkeep: Retention,
-    forgotten: Waiters,
+    cluster_view: Shared,
+    next_full_check_ms: u64,
+    next_retention_ms: u64,
+    retention: Retention,
+    waiters: Waiters,
     ceiling: Ceiling,
     pace: Pace,
     fail_stop: FailStop,
     damaged: Damaged,
     excused: BTreeSet<u64>,
-    /// Nodes whose ledgers compute wrongly.
-    wrong: BTreeSet<u64>,
-    /// How many complaints stand in the trace.
-    told: usize,
+    /// Nodes with a corrupt ledger.
+    corrupt_ledgers: BTreeSet<u64>,
+    /// How many violations have been written to the trace.
+    violations_traced: usize,
     roster: roster::Shared,
     /// How many nodes the cluster began with.
     founders: u64,
-    /// How far each node had applied the log at the last look.
+    /// Each node's applied index at the last sample.
     applied: BTreeMap<u64, u64>,
-    /// Who votes, as was last seen.
+    /// The voter configurations at the last sample.
     configs: Vec<BTreeSet<u64>>,
-    /// Who ran and could be heard by whom, at the last look.
-    reach: Connectivity,
-    /// Since when faults and orders are over and the membership is still not what admins said.
-    unsettled_ms: Option<u64>,
-    /// Stops of processes that were looked at.
-    stops: usize,
-    /// What the nodes' archives had at the last look.
+    /// The running nodes and their links at the last sample.
+    connectivity: Connectivity,
+    /// Since when the membership has differed from the admins' orders although all faults and orders have ended.
+    unconverged_since_ms: Option<u64>,
+    /// How many process stops have been checked.
+    stops_checked: usize,
+    /// Each node's archive counters at the last sample.
     archives: BTreeMap<u64, ArchiveStatus>,
-    /// Damages to archives that were looked at.
+    /// How many archive corruptions have been passed to the monitor.
     corruptions: usize,
-    strangers: IncompatibleNodes,
+    incompatible: IncompatibleNodes,
 }
 
 impl Observer {
-    /// One that has seen nothing yet; see [`Monitor::new`].
-    pub fn new(excused: BTreeSet<u64>, wrong: BTreeSet<u64>, seen: Shared, roster: roster::Shared) -> Self {
+    /// Creates an observer. `excused` nodes have a damaged disk and `corrupt_ledgers` a corrupt ledger; see [`Monitor::new`].
+    pub fn new(
+        excused: BTreeSet<u64>,
+        corrupt_ledgers: BTreeSet<u64>,
+        cluster_view: Shared,
+        roster: roster::Shared,
+    ) -> Self {
         let founders = roster.lock().members.len() as u64;
         Observer {
-            watch: Monitor::new(excused.clone(), wrong.clone()),
+            watch: Monitor::new(excused.clone(), corrupt_ledgers.clone()),
             origin_ms: EPOCH_MS,
             grace_ms: 0,
             stable: Debounce::default(),
             serving: Debounce::default(),
             quiet: Debounce::default(),
-            seen,
-            next_ms: 0,
-            next_upkeep_ms: UPKEEP_MS,
-            upkeep: Retention::default(),
-            forgotten: Waiters::default(),
+            cluster_view,
+            next_full_check_ms: 0,
+            next_retention_ms: RETENTION_INTERVAL_MS,
+            retention: Retention::default(),
+            waiters: Waiters::default(),
             ceiling: Ceiling::default(),
             pace: Pace::default(),
             fail_stop: FailStop::default(),
             damaged: Damaged::default(),
             excused,
-            wrong,
-            told: 0,
+            corrupt_ledgers,
+            violations_traced: 0,
             founders,
             roster,
             applied: BTreeMap::new(),
             configs: Vec::new(),
-            reach: Connectivity::default(),
-            unsettled_ms: None,
-            stops: 0,
+            connectivity: Connectivity::default(),
+            unconverged_since_ms: None,
+            stops_checked: 0,
             archives: BTreeMap::new(),
             corruptions: 0,
-            strangers: IncompatibleNodes::default(),
+            incompatible: IncompatibleNodes::default(),
         }
     }
 
-    /// Looks at everything that may have changed.
+    /// Checks everything that may have changed since the last call. Call it after every step of the world.
     pub fn look(&mut self, world: &World) {
+        let now = world.now_ms();
+        self.check_disks(world);
+        self.check_stops(world);
+        let full_check = now >= self.next_full_check_ms;
+        if full_check {
+            self.next_full_check_ms = now + FULL_CHECK_INTERVAL_MS;
+            self.check_fail_stop(world);
+        }
+        if now >= self.next_retention_ms {
+            self.next_retention_ms = now + RETENTION_INTERVAL_MS;
+            self.check_retention(world);
+        }
+        let shared = std::sync::Arc::clone(&self.cluster_view);
+        let cluster_view = shared.lock();
+        self.check_nodes(world, &cluster_view, full_check);
+        self.check_isolation(world);
+        self.trace_violations(self.watch.violations());
+        self.violations_traced = self.watch.violations().len();
+    }
+
+    /// Passes newly corrupted archive files and the durable contents of all disks to the monitor.
+    fn check_disks(&mut self, world: &World) {
         let now = world.now_ms();
         for corruption in &world.corruptions()[self.corruptions..] {
             let (node, name) = (corruption.node, corruption.name.as_str());
             self.watch.was_durable(node, name, corruption.content.clone());
-            // A copy of its disk lacks the file as well.
-            for of in self.excused.iter().chain([&node]) {
-                self.upkeep.taken(*of, name);
+            // An excused node may run on a copy of this disk, which lacks the file too.
+            for affected in self.excused.iter().chain([&node]) {
+                self.retention.taken(*affected, name);
             }
         }
         self.corruptions = world.corruptions().len();
@@ -142,10 +169,14 @@ impl Observer {
             )
         });
         self.watch.look_at_disks(now, disks);
-        for stop in &world.stops()[self.stops..] {
+    }
+
+    /// Checks that each process that stopped by itself since the last call had a valid reason.
+    fn check_stops(&mut self, world: &World) {
+        for stop in &world.stops()[self.stops_checked..] {
             let node = stop.node;
             if let Some(name) = archive::wanting(&stop.why)
-                && self.is_nowhere(world, node, name)
+                && self.is_irreparable(world, node, name)
             {
                 self.roster.lock().halted.insert(node);
                 self.watch.halted(node);
@@ -154,52 +185,59 @@ impl Observer {
                 let what = format!("n{node} {}", stop.why);
                 self.watch.complain(stop.at_ms, "liveness", Some(what));
             } else if !self.excused.contains(&node) {
-                let found = failstop::stopped(node, stop.disk_fault, &stop.why);
-                self.watch.complain(stop.at_ms, "fail-stop", found);
+                let violation = failstop::stopped(node, stop.disk_fault, &stop.why);
+                self.watch.complain(stop.at_ms, "fail-stop", violation);
             }
         }
-        self.stops = world.stops().len();
-        let closely = now >= self.next_ms;
-        if closely {
-            self.next_ms = now + CLOSELY_MS;
-        }
-        if closely {
-            // Whoever joins later has not met those who lost their disks before.
-            let met = {
-                let roster = self.roster.lock();
-                let mut members = roster.members.iter().chain(&roster.left);
-                members.all(|node| *node <= self.founders)
-            };
-            for host in world.nodes().iter().filter(|host| host.is_running()) {
-                let found =
-                    self.fail_stop
-                        .look(now, host.id(), host.disk().sync_failed(), host.is_awake(now));
-                self.watch.complain(now, "fail-stop", found);
-                // A node that lost a file may go on with a shorter log. The checkers of Raft see if it votes too early.
-                if self.excused.contains(&host.id()) && !world.has_lost_file(host.id()) {
-                    self.watch
-                        .complain(now, "fail-stop", self.damaged.look(host.id(), host.disk(), met));
-                }
+        self.stops_checked = world.stops().len();
+    }
+
+    /// Checks that no node keeps running on a failed or damaged disk.
+    fn check_fail_stop(&mut self, world: &World) {
+        let now = world.now_ms();
+        // A node that joined later has never met the nodes that lost their disks before then.
+        let all_have_met = {
+            let roster = self.roster.lock();
+            let mut members = roster.members.iter().chain(&roster.left);
+            members.all(|node| *node <= self.founders)
+        };
+        for host in world.nodes().iter().filter(|host| host.is_running()) {
+            let violation =
+                self.fail_stop
+                    .look(now, host.id(), host.disk().sync_failed(), host.is_awake(now));
+            self.watch.complain(now, "fail-stop", violation);
+            // A node that lost a file may continue with a shorter log. The Raft checkers detect it if the node votes too early.
+            if self.excused.contains(&host.id()) && !world.has_lost_file(host.id()) {
+                self.watch.complain(
+                    now,
+                    "fail-stop",
+                    self.damaged.look(host.id(), host.disk(), all_have_met),
+                );
             }
         }
-        if now >= self.next_upkeep_ms {
-            self.next_upkeep_ms = now + UPKEEP_MS;
-            for host in world
-                .nodes()
-                .iter()
-                .filter(|host| !world.has_lost_file(host.id()))
-            {
-                let found = self.upkeep.look(host.id(), host.disk());
-                self.watch.complain(now, "upkeep", found);
-            }
+    }
+
+    /// Checks the disks for files that should have been deleted.
+    fn check_retention(&mut self, world: &World) {
+        let now = world.now_ms();
+        for host in world
+            .nodes()
+            .iter()
+            .filter(|host| !world.has_lost_file(host.id()))
+        {
+            let violation = self.retention.look(host.id(), host.disk());
+            self.watch.complain(now, "upkeep", violation);
         }
-        let shared = std::sync::Arc::clone(&self.seen);
-        let seen = shared.lock();
-        // The newest time of a ledger, and whose.
+    }
+
+    /// Samples every running node. `full_check` adds the expensive checks, including those of the cluster as a whole.
+    fn check_nodes(&mut self, world: &World, cluster_view: &ClusterView, full_check: bool) {
+        let now = world.now_ms();
+        // The latest ledger time, and the node that has it.
         let mut newest = (0, 0);
         let mut statuses = Vec::new();
         for host in world.nodes().iter().filter(|host| host.is_running()) {
-            let Some(gateway) = seen.gateway(host.id()) else {
+            let Some(gateway) = cluster_view.gateway(host.id()) else {
                 continue;
             };
             let (applied, state, time) = {
@@ -212,85 +250,87 @@ impl Observer {
                 self.watch.has_applied(host.id(), applied);
             }
             newest = newest.max((time.get().saturating_sub(self.origin_ms), host.id()));
-            if closely {
-                // Who sleeps can't tell anyone.
+            if full_check {
+                // A paused node can't answer its waiting requests.
                 let waiting = match host.is_awake(now) {
                     true => gateway.waiting(),
                     false => Vec::new(),
                 };
-                let found = self
-                    .forgotten
-                    .look(now, host.id(), seen.life(host.id()), &waiting);
-                self.watch.complain(now, "liveness", found);
+                let violation = self
+                    .waiters
+                    .look(now, host.id(), cluster_view.life(host.id()), &waiting);
+                self.watch.complain(now, "liveness", violation);
             }
-            let news = applied > self.watch.committed_to();
-            if news || closely {
+            let newly_committed = applied > self.watch.committed_to();
+            if newly_committed || full_check {
                 let status = gateway.status();
-                let glance = monitor::NodeStatus {
+                let sample = monitor::NodeStatus {
                     leads: (status.leader == Some(host.id())).then_some(status.term),
                     applied,
                     state: Some(state),
-                    life: seen.life(host.id()),
+                    life: cluster_view.life(host.id()),
                 };
-                self.watch.look_at_node(now, host.id(), &glance);
-                self.look_at_archive(host.id(), gateway.archive());
+                self.watch.look_at_node(now, host.id(), &sample);
+                self.count_archive_activity(host.id(), gateway.archive());
                 statuses.push((gateway, status));
             }
         }
-        if closely {
-            self.look_at_all(world, &seen, &statuses);
-            self.look_at_time(world, &seen, &statuses, newest);
+        if full_check {
+            self.check_cluster(world, cluster_view, &statuses);
+            self.check_time(world, cluster_view, &statuses, newest);
         }
-        let reach = Connectivity::of(world);
-        if reach != self.reach {
-            let isolated = reach.isolated(world, &self.configs);
+    }
+
+    /// Tells the isolation checker which nodes are cut off from a majority, if connectivity has changed.
+    fn check_isolation(&mut self, world: &World) {
+        let now = world.now_ms();
+        let connectivity = Connectivity::of(world);
+        if connectivity != self.connectivity {
+            let isolated = connectivity.isolated(world, &self.configs);
             self.watch.isolation.look(now, &isolated);
-            self.reach = reach;
+            self.connectivity = connectivity;
         }
-        self.trace_violations(self.watch.violations());
-        self.told = self.watch.violations().len();
     }
 
-    /// The members that are well.
-    fn well(&self) -> BTreeSet<u64> {
+    /// The members that have neither a damaged disk nor a corrupt ledger, and have not halted.
+    fn healthy_members(&self) -> BTreeSet<u64> {
         let roster = self.roster.lock();
-        let unwell = [&self.excused, &self.wrong, &roster.halted];
-        let is_well = |node: &&u64| !unwell.iter().any(|of| of.contains(node));
-        roster.members.iter().filter(is_well).copied().collect()
+        let faulty = [&self.excused, &self.corrupt_ledgers, &roster.halted];
+        let is_healthy = |node: &&u64| !faulty.iter().any(|nodes| nodes.contains(node));
+        roster.members.iter().filter(is_healthy).copied().collect()
     }
 
-    /// Looks at the disks of members that are well, and that nobody has told to tidy up yet: by themselves they take snapshots and
-    /// drop log.
+    /// Checks that healthy members take snapshots and purge their logs on their own. Call it before the admin's final snapshot orders.
     pub fn look_left_alone(&mut self, world: &World, log: &config::Log) {
         let (every, keep) = (log.snapshot_after_entries, log.keep_entries);
-        let well = self.well();
-        for host in world.nodes().iter().filter(|host| well.contains(&host.id())) {
-            let seen = self.seen.lock();
-            let applied = seen
+        let healthy = self.healthy_members();
+        for host in world.nodes().iter().filter(|host| healthy.contains(&host.id())) {
+            let cluster_view = self.cluster_view.lock();
+            let applied = cluster_view
                 .gateway(host.id())
                 .and_then(|gateway| gateway.ledger().read().applied());
-            drop(seen);
-            let found = retention::left_alone(host.id(), host.disk(), applied.unwrap_or(0), every, keep);
-            self.watch.complain(world.now_ms(), "upkeep", found);
+            drop(cluster_view);
+            let violation = retention::left_alone(host.id(), host.disk(), applied.unwrap_or(0), every, keep);
+            self.watch.complain(world.now_ms(), "upkeep", violation);
         }
     }
 
-    /// Looks at the disks of members that are well: they were told to tidy up, and are idle since.
+    /// Checks the disks and memory of healthy members that were ordered to take a snapshot and have been idle since.
     pub fn look_at_rest(&mut self, world: &World, cluster: &Cluster) {
         let now = world.now_ms();
-        let well = self.well();
-        for host in world.nodes().iter().filter(|host| well.contains(&host.id())) {
-            let Some(gateway) = self.seen.lock().gateway(host.id()).cloned() else {
+        let healthy = self.healthy_members();
+        for host in world.nodes().iter().filter(|host| healthy.contains(&host.id())) {
+            let Some(gateway) = self.cluster_view.lock().gateway(host.id()).cloned() else {
                 continue;
             };
             let status = gateway.status();
             let ledger = gateway.ledger().read();
-            let noted: BTreeMap<String, Hash> = ledger
+            let digests: BTreeMap<String, Hash> = ledger
                 .files()
                 .map(|file| (file.name.clone(), file.digest.0))
                 .collect();
             let due = ledger.due_for_archive(&cluster.archive.policy());
-            let stays = match ledger.next_archive_task() {
+            let unarchived = match ledger.next_archive_task() {
                 Some(ArchiveTask::Epoch(epoch)) => Some(epoch),
                 Some(ArchiveTask::Group(epochs)) => epochs.first().map(ArchivedEpoch::epoch),
                 None => due.concat().first().copied(),
@@ -303,35 +343,35 @@ impl Observer {
                 }
             }
             drop(ledger);
-            let (pending, room) = (status.pending, gateway.archive_shares_taken());
-            let left = [
+            let (pending, permits) = (status.pending, gateway.archive_shares_taken());
+            let leftovers = [
                 (pending > 0).then(|| format!("{pending} pending requests that no client waits for")),
-                (room > 0).then(|| format!("{room} unused permits for archived epochs")),
-                stays.map(|epoch| format!("epoch {epoch} in memory, which should have been archived")),
+                (permits > 0).then(|| format!("{permits} unused permits for archived epochs")),
+                unarchived.map(|epoch| format!("epoch {epoch} in memory, which should have been archived")),
             ];
-            let left = left.into_iter().flatten();
+            let leftovers = leftovers.into_iter().flatten();
             self.watch.complain(
                 now,
                 "upkeep",
-                left.map(|what| format!("n{} still holds {what}", host.id())),
+                leftovers.map(|what| format!("n{} still holds {what}", host.id())),
             );
             self.watch
-                .complain(now, "archive", archive::at_rest(host.id(), host.disk(), &noted));
-            let needed = noted.into_keys().collect();
+                .complain(now, "archive", archive::at_rest(host.id(), host.disk(), &digests));
+            let needed = digests.into_keys().collect();
             let files = host.disk().files();
-            let shown: Vec<String> = files.iter().map(|(path, _)| path.clone()).collect();
-            // A leader drops the last only with the next entry.
+            let paths: Vec<String> = files.iter().map(|(path, _)| path.clone()).collect();
+            // A leader purges its last entries only when the next entry arrives.
             let keep = match status.leader == Some(host.id()) {
                 true => cluster.log.keep_entries,
                 false => 0,
             };
-            let found = retention::at_rest(host.id(), host.disk(), keep, &shown, &needed);
-            self.watch.complain(now, "upkeep", found);
+            let violation = retention::at_rest(host.id(), host.disk(), keep, &paths, &needed);
+            self.watch.complain(now, "upkeep", violation);
         }
     }
 
-    /// Whether a file of a node's archive was damaged that no other has as it was: it can't be mended.
-    fn is_nowhere(&self, world: &World, node: u64, name: &str) -> bool {
+    /// Whether a node's archive file was corrupted and no other node has an intact copy to repair it from.
+    fn is_irreparable(&self, world: &World, node: u64, name: &str) -> bool {
         let damage = world
             .corruptions()
             .iter()
@@ -339,13 +379,13 @@ impl Observer {
         let Some(damage) = damage else { return false };
         let path = format!("archive/{name}");
         let left = self.roster.lock().left.clone();
-        let gives = |id: u64| id != node && !self.excused.contains(&id) && !left.contains(&id);
-        let mut others = world.nodes().iter().filter(|host| gives(host.id()));
+        let is_source = |id: u64| id != node && !self.excused.contains(&id) && !left.contains(&id);
+        let mut others = world.nodes().iter().filter(|host| is_source(host.id()));
         !others.any(|host| host.disk().settled(&path).as_ref() == Some(&damage.content))
     }
 
-    /// Counts what an archive did since the last look.
-    fn look_at_archive(&mut self, node: u64, now: ArchiveStatus) {
+    /// Counts a node's archive activity since the last sample.
+    fn count_archive_activity(&mut self, node: u64, now: ArchiveStatus) {
         let before = self.archives.insert(node, now).unwrap_or_default();
         for (state, now, before) in [
             ("an epoch archived", now.epochs, before.epochs),
@@ -358,7 +398,7 @@ impl Observer {
         }
     }
 
-    /// The run is over; see [`Monitor::conclude`].
+    /// Runs the checks that need the whole run; see [`Monitor::conclude`].
     pub fn conclude(mut self, at_ms: u64, history: &History) -> Conclusion {
         let watch = std::mem::take(&mut self.watch);
         let conclusion = watch.conclude::<Product>(at_ms, history);
@@ -368,27 +408,32 @@ impl Observer {
 
     /// Writes new violations to the trace.
     fn trace_violations(&self, violations: &[Violation]) {
-        for Violation { checker, what, .. } in violations.iter().skip(self.told) {
+        for Violation { checker, what, .. } in violations.iter().skip(self.violations_traced) {
             trace::record(format_args!("VIOLATION {checker}: {what}"));
         }
     }
 
-    /// Looks at the cluster, by the status of every node that runs.
-    fn look_at_all(&mut self, world: &World, seen: &ClusterView, statuses: &[(&Gateway, NodeStatus)]) {
+    /// Checks progress, isolation and recovery of the whole cluster, given the status of every running node.
+    fn check_cluster(
+        &mut self,
+        world: &World,
+        cluster_view: &ClusterView,
+        statuses: &[(&Gateway, NodeStatus)],
+    ) {
         let now = world.now_ms();
         let running = || world.nodes().iter().filter(|host| host.is_running());
-        // Whoever knows most knows who the members are; one that was removed learns no more.
+        // Take the membership from the most up-to-date node, because a removed node gets no more updates.
         let newest = statuses
             .iter()
             .max_by_key(|(_, status)| (status.term, status.leader == Some(status.node), status.applied));
         let unknown = NodeStatus::default();
         let status = newest.map_or(&unknown, |(_, status)| status);
         if status.configs != self.configs {
-            // Another majority counts from here on.
+            // The quorums have changed, so the progress and isolation checks start again.
             self.watch.stability.end(now);
             self.watch.serving.end(now);
             self.watch.isolation.forget();
-            self.reach = Connectivity::default();
+            self.connectivity = Connectivity::default();
             self.configs.clone_from(&status.configs);
         }
         let majority = |nodes: &[&Host]| {
@@ -396,48 +441,49 @@ impl Observer {
             largest_majority(&nodes, connected(world), &self.configs)
         };
         let mut awake: Vec<&Host> = world.nodes().iter().filter(|host| host.is_awake(now)).collect();
-        // Others refuse who lost its disk or is of a newer build, and can't write with who takes seconds for a sync.
-        let is_late = |host: &Host| *host.disk().faults().slow_sync_ms.end() > BEARABLE_MS;
-        awake.retain(|host| !host.is_newer() && !is_late(host) && !self.excused.contains(&host.id()));
+        // Peers reject a node that lost its disk or runs a newer build, and can't commit with one whose syncs take seconds.
+        let is_slow = |host: &Host| *host.disk().faults().slow_sync_ms.end() > MAX_SYNC_MS;
+        awake.retain(|host| !host.is_newer() && !is_slow(host) && !self.excused.contains(&host.id()));
         awake.retain(|host| world.net().is_diallable(host.ip()));
         let stable = self.stable.after(self.grace_ms, now, majority(&awake));
-        // Who has just been started hears nobody yet.
-        let well = self.well();
-        awake.retain(|host| well.contains(&host.id()) && seen.gateway(host.id()).is_some());
+        // A node that is still starting receives no messages yet.
+        let healthy = self.healthy_members();
+        awake.retain(|host| healthy.contains(&host.id()) && cluster_view.gateway(host.id()).is_some());
         let serving = self.serving.after(self.grace_ms, now, majority(&awake));
         self.watch.stability.look(now, stable.as_deref());
         self.watch.serving.look(now, serving.as_deref());
-        self.count_strays(seen, status, running().map(Host::id));
-        // Whoever votes alone needs nobody.
-        let alone = self.configs.iter().any(|config| config.len() == 1);
-        let newer = running().filter(|host| host.is_newer() && !alone && !self.excused.contains(&host.id()));
+        self.count_stale_voters(cluster_view, status, running().map(Host::id));
+        // A sole voter commits without peers, even with an incompatible build.
+        let sole_voter = self.configs.iter().any(|config| config.len() == 1);
+        let newer =
+            running().filter(|host| host.is_newer() && !sole_voter && !self.excused.contains(&host.id()));
         let applied = newer.filter_map(|host| {
-            let applied = seen.gateway(host.id())?.ledger().read().applied();
+            let applied = cluster_view.gateway(host.id())?.ledger().read().applied();
             Some((host.id(), applied.unwrap_or(0)))
         });
-        let (missed, told) = self.strangers.look(
+        let (missed, violation) = self.incompatible.look(
             &applied.collect(),
             self.watch.written_to().unwrap_or(0),
             self.watch.committed_to().unwrap_or(0),
         );
         self.watch
             .count("a newer build that gets nothing of the log", missed);
-        self.watch.complain(now, "isolation", told);
+        self.watch.complain(now, "isolation", violation);
 
         let quiet = now >= world.quiet_from_ms() && {
             let roster = self.roster.lock();
             let is_lost = |node| self.excused.contains(&node) || roster.halted.contains(&node);
             let mut nodes = world.nodes().iter().map(Host::id);
-            // In the final checks some lose power once more: without a majority nobody can be followed.
+            // The final checks cut power again, and without a majority there is no leader to follow.
             stable.is_some()
                 && roster.open == 0
-                && nodes.all(|node| is_lost(node) || seen.gateway(node).is_some())
+                && nodes.all(|node| is_lost(node) || cluster_view.gateway(node).is_some())
         };
         let quiet = self.quiet.after(self.grace_ms, now, quiet);
-        let settled = newest.is_some_and(|(gateway, status)| is_settled(gateway, status));
-        let complete = (quiet && settled).then(|| {
+        let converged = newest.is_some_and(|(gateway, status)| membership_converged(gateway, status));
+        let complete = (quiet && converged).then(|| {
             let members = [&status.voters[..], &status.learners[..]].concat();
-            // Only members are asked to get well: a node outside follows nobody.
+            // Only members must recover, because other nodes follow no leader.
             let members = statuses
                 .iter()
                 .filter(|(_, status)| members.contains(&status.node));
@@ -446,24 +492,24 @@ impl Observer {
                 .collect()
         });
         self.watch.look_at_all(now, complete.as_ref());
-        if !quiet || settled {
-            self.unsettled_ms = None;
-        } else if now > *self.unsettled_ms.get_or_insert(now) + SETTLED_WITHIN_MS {
+        if !quiet || converged {
+            self.unconverged_since_ms = None;
+        } else if now > *self.unconverged_since_ms.get_or_insert(now) + MEMBERSHIP_DEADLINE_MS {
             let what = format!(
-                "{SETTLED_WITHIN_MS} ms after the last fault and admin order, with a majority up, the \
+                "{MEMBERSHIP_DEADLINE_MS} ms after the last fault and admin order, with a majority up, the \
                  membership has not converged: voters {:?}, learners {:?}",
                 status.configs, status.learners
             );
-            self.unsettled_ms = Some(u64::MAX - SETTLED_WITHIN_MS);
+            self.unconverged_since_ms = Some(u64::MAX - MEMBERSHIP_DEADLINE_MS);
             self.watch.complain(now, "recovery", Some(what));
         }
     }
 
-    /// Looks at the ledger's time, the newest and whose it is, beside the clocks of the voters.
-    fn look_at_time(
+    /// Checks ledger time against the voters' clocks. The last argument is the latest ledger time and the node that has it.
+    fn check_time(
         &mut self,
         world: &World,
-        seen: &ClusterView,
+        cluster_view: &ClusterView,
         statuses: &[(&Gateway, NodeStatus)],
         (ledger_ms, node): (u64, u64),
     ) {
@@ -472,24 +518,24 @@ impl Observer {
         let clocks: BTreeMap<u64, u64> = world.nodes().iter().map(clock).collect();
         let views = statuses.iter().map(|(_, status)| &status.configs[..]);
         self.ceiling.look(now, &clocks, views);
-        let found = self.ceiling.too_fast(node, ledger_ms);
-        self.watch.complain(now, "time", found);
-        let leading = self.leading(seen, statuses, clocks);
-        let found = self.pace.look(now, leading);
-        self.watch.complain(now, "time", found);
+        let violation = self.ceiling.too_fast(node, ledger_ms);
+        self.watch.complain(now, "time", violation);
+        let leading = self.leading(cluster_view, statuses, clocks);
+        let violation = self.pace.look(now, leading);
+        self.watch.complain(now, "time", violation);
     }
 
-    /// Whoever leads a majority that runs and can talk to each other, and computes rightly.
+    /// The leader, if it has no alarm and belongs to a running, fully connected majority.
     fn leading(
         &self,
-        seen: &ClusterView,
+        cluster_view: &ClusterView,
         statuses: &[(&Gateway, NodeStatus)],
         mut clocks: BTreeMap<u64, u64>,
     ) -> Option<Leading> {
-        let node = seen.leader()?;
+        let node = cluster_view.leader()?;
         let (gateway, status) = statuses.iter().find(|(_, status)| status.node == node)?;
-        let in_peace = self.watch.serving.majority().contains(&node);
-        if status.leader != Some(node) || !status.alarms.is_empty() || !in_peace {
+        let in_majority = self.watch.serving.majority().contains(&node);
+        if status.leader != Some(node) || !status.alarms.is_empty() || !in_majority {
             return None;
         }
         let serving = self.watch.serving.majority();
@@ -506,20 +552,25 @@ impl Observer {
         })
     }
 
-    /// Counts nodes that were removed and don't know it: they ask for votes, in vain.
-    fn count_strays(&mut self, seen: &ClusterView, status: &NodeStatus, running: impl Iterator<Item = u64>) {
+    /// Counts removed nodes that don't know of their removal and keep requesting votes.
+    fn count_stale_voters(
+        &mut self,
+        cluster_view: &ClusterView,
+        status: &NodeStatus,
+        running: impl Iterator<Item = u64>,
+    ) {
         let left = self.roster.lock().left.clone();
         for node in running.filter(|node| left.contains(node) && !status.voters.contains(node)) {
-            let stray = seen.gateway(node).map(|gateway| gateway.status());
-            if stray.is_some_and(|stray| stray.voters.contains(&node)) {
+            let own_status = cluster_view.gateway(node).map(|gateway| gateway.status());
+            if own_status.is_some_and(|own_status| own_status.voters.contains(&node)) {
                 self.watch.count("a removed node which thinks that it votes", 1);
             }
         }
     }
 }
 
-/// Whether Raft's membership is what the ledger wants.
-fn is_settled(gateway: &Gateway, status: &NodeStatus) -> bool {
+/// Whether Raft's membership matches the one recorded in the ledger.
+fn membership_converged(gateway: &Gateway, status: &NodeStatus) -> bool {
     let ledger = gateway.ledger().read();
     let wanted = ledger.members();
     let is_member = |node: &u64| status.voters.contains(node) || status.learners.contains(node);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use super::{HEALTHY, LATE};
+use super::{LATE_VALUES, REQUEST_TIMEOUT};
 use crate::support::rng::PerMillion;
 use crate::workload::client::{Client, outcome_of};
 use crate::workload::{FIRST_EPOCH, LATE_EPOCHS, ROOT};
@@ -14,7 +14,6 @@ use checkers::history::{Outcome, Query, Shown};
 impl Client {
     /// Records the responses of every healthy node in the history.
     pub(in crate::workload) async fn collect_state(&mut self) -> Result<(), String> {
-        let community = Arc::clone(&self.community);
         let sealed: BTreeSet<(String, u64, u64)> = self
             .history
             .lock()
@@ -22,40 +21,8 @@ impl Client {
             .iter()
             .map(|seal| (seal.asset.clone(), seal.epoch, seal.version))
             .collect();
-        // Every meter for which anything was reported, and all that was sealed.
-        let mut journals: BTreeSet<(String, u64)> = BTreeSet::new();
-        let mut epochs: BTreeSet<u64> = (FIRST_EPOCH - 2 * LATE_EPOCHS..=self.epoch()).collect();
-        for operation in &self.history.lock().operations {
-            journals.extend(operation.settles.iter().map(|s| (s.meter.clone(), s.epoch)));
-            epochs.extend(operation.body["epoch"].as_u64());
-        }
-        journals.extend(sealed.iter().map(|(asset, epoch, _)| (asset.clone(), *epoch)));
-        epochs.extend(journals.iter().map(|(_, epoch)| *epoch));
-        // With automatic sealing, the nodes also seal epochs that no client named.
-        if self.load.seals_after.is_some() {
-            let (node, all) = (self.healthy()[0], json!({"limit": 1_000}));
-            let listed = self
-                .call_with_retry(node, "balancing.epochs", &all, None)
-                .await?
-                .body;
-            let listed = listed.as_array().into_iter().flatten();
-            epochs.extend(listed.filter_map(|entry| entry["epoch"].as_u64()));
-        }
-        // A firm contract delivers in any epoch that is sealed, whether its parties reported anything or not.
-        let parties = community.contracts.iter().flat_map(|contract| {
-            let names = ["assetId", "partnerId"];
-            names.into_iter().filter_map(|name| contract[name].as_str())
-        });
-        let anywhere: BTreeSet<&str> = community
-            .assets
-            .iter()
-            .map(String::as_str)
-            .chain(parties)
-            .collect();
-        for epoch in epochs {
-            journals.extend(anywhere.iter().map(|asset| ((*asset).to_owned(), epoch)));
-        }
-        let healthy = self.healthy();
+        let journals = self.journals_to_read(&sealed).await?;
+        let healthy = self.healthy_nodes();
         for node in healthy {
             let mut shown = Shown {
                 status: self
@@ -72,45 +39,45 @@ impl Client {
             {
                 shown.contracts = all;
             }
-            // Whoever watches asks again and again.
+            // Scrape twice, as a monitoring system scrapes repeatedly.
             for _ in 0..2 {
-                let told = self.http.metrics(node, HEALTHY).await;
-                shown.metrics = told.map_err(|error| format!("n{node} returned no metrics: {error:?}"))?;
+                let metrics = self.http.metrics(node, REQUEST_TIMEOUT).await;
+                shown.metrics = metrics.map_err(|error| format!("n{node} returned no metrics: {error:?}"))?;
             }
-            // The node has just shown that it is up to date. What it serves from here on needs no round of heartbeats each.
-            let asked = journals
+            // The node has just proved that it is up to date, so the remaining reads are local and need no heartbeat round each.
+            let bodies = journals
                 .iter()
                 .map(|(asset, epoch)| json!({"assetId": asset, "epoch": epoch}));
             let answers = self
-                .call_many(node, "balancing.journal?consistency=local", asked.collect())
+                .call_many(node, "balancing.journal?consistency=local", bodies.collect())
                 .await?;
             shown.journals.extend(journals.iter().cloned().zip(answers));
-            // Every node has proofs of some of the seals to show; all of them would take most of the run.
-            let healthy = self.healthy();
-            let place = healthy.iter().position(|other| *other == node).unwrap_or(0) as u64;
+            // Each node is asked for only a share of the proofs, because all of them would take most of the run.
+            let healthy = self.healthy_nodes();
+            let position = healthy.iter().position(|other| *other == node).unwrap_or(0) as u64;
             let nodes = healthy.len() as u64;
-            let own = || sealed.iter().filter(|(_, epoch, _)| epoch % nodes == place);
-            let asked = own()
+            let in_share = || sealed.iter().filter(|(_, epoch, _)| epoch % nodes == position);
+            let bodies = in_share()
                 .map(|(asset, epoch, version)| json!({"assetId": asset, "epoch": epoch, "version": version}));
             let answers = self
-                .call_many(node, "balancing.proof?consistency=local", asked.collect())
+                .call_many(node, "balancing.proof?consistency=local", bodies.collect())
                 .await?;
-            shown.proofs.extend(own().cloned().zip(answers));
-            let share = |n: u64| n % nodes == place;
-            let mut questions = self.other_questions(&journals, share);
-            // Who joined since, or was away, has a token for the newest version, and none for those that came with a snapshot.
+            shown.proofs.extend(in_share().cloned().zip(answers));
+            let is_in_share = |n: u64| n % nodes == position;
+            let mut bodies_by_route = self.other_queries(&journals, is_in_share);
+            // A node that joined later or was down has a token for the newest version, but none for versions that came in a snapshot.
             let corrected = sealed.iter().filter(|(_, _, version)| *version == 1);
-            let some = corrected.filter(|_| self.rng.chance(PerMillion::percent(25)));
-            let some = some.map(|(asset, epoch, _)| json!({"assetId": asset, "epoch": epoch}));
-            questions
+            let sample = corrected.filter(|_| self.rng.chance(PerMillion::percent(25)));
+            let sample = sample.map(|(asset, epoch, _)| json!({"assetId": asset, "epoch": epoch}));
+            bodies_by_route
                 .entry("balancing.sealedBalance")
                 .or_default()
-                .extend(some);
-            for (action, bodies) in questions {
+                .extend(sample);
+            for (action, bodies) in bodies_by_route {
                 let local = format!("{action}?consistency=local");
                 let answers = self.call_many(node, &local, bodies.clone()).await?;
-                let asked = bodies.into_iter().zip(answers);
-                shown.asked.extend(asked.map(|(params, body)| Query {
+                let exchanges = bodies.into_iter().zip(answers);
+                shown.asked.extend(exchanges.map(|(params, body)| Query {
                     action: action.to_owned(),
                     params,
                     body,
@@ -119,24 +86,66 @@ impl Client {
             let seals = shown
                 .asked
                 .iter()
-                .flat_map(|asked| asked.body.as_array().into_iter().flatten());
+                .flat_map(|query| query.body.as_array().into_iter().flatten());
             let mut tokens = seals.filter_map(|seal| seal["seal"].as_str());
             if let Some(token) = tokens.next_back().map(str::to_owned) {
-                self.decode(node, &token).await?;
+                self.check_token(node, &token).await?;
             }
             self.history.lock().shown.insert(node, shown);
         }
         Ok(())
     }
 
-    /// What else is asked of a node: of some journals' places one thing each, and of every asset in its share all there is
-    /// to know.
-    fn other_questions(
+    /// The asset and epoch of every journal that may have statements. `sealed` has the asset, epoch and version of each known seal.
+    async fn journals_to_read(
         &mut self,
-        places: &BTreeSet<(String, u64)>,
-        share: impl Fn(u64) -> bool,
+        sealed: &BTreeSet<(String, u64, u64)>,
+    ) -> Result<BTreeSet<(String, u64)>, String> {
+        let community = Arc::clone(&self.community);
+        // Start with every meter that has a reported value and everything that was sealed.
+        let mut journals: BTreeSet<(String, u64)> = BTreeSet::new();
+        let mut epochs: BTreeSet<u64> = (FIRST_EPOCH - 2 * LATE_EPOCHS..=self.epoch()).collect();
+        for operation in &self.history.lock().operations {
+            journals.extend(operation.settles.iter().map(|s| (s.meter.clone(), s.epoch)));
+            epochs.extend(operation.body["epoch"].as_u64());
+        }
+        journals.extend(sealed.iter().map(|(asset, epoch, _)| (asset.clone(), *epoch)));
+        epochs.extend(journals.iter().map(|(_, epoch)| *epoch));
+        // With automatic sealing, the nodes also seal epochs that no client named.
+        if self.load.seals_after.is_some() {
+            let (node, all) = (self.healthy_nodes()[0], json!({"limit": 1_000}));
+            let listed = self
+                .call_with_retry(node, "balancing.epochs", &all, None)
+                .await?
+                .body;
+            let listed = listed.as_array().into_iter().flatten();
+            epochs.extend(listed.filter_map(|entry| entry["epoch"].as_u64()));
+        }
+        // A firm contract delivers in any epoch that is sealed, whether its parties reported anything or not.
+        let parties = community.contracts.iter().flat_map(|contract| {
+            let names = ["assetId", "partnerId"];
+            names.into_iter().filter_map(|name| contract[name].as_str())
+        });
+        let all_assets: BTreeSet<&str> = community
+            .assets
+            .iter()
+            .map(String::as_str)
+            .chain(parties)
+            .collect();
+        for epoch in epochs {
+            journals.extend(all_assets.iter().map(|asset| ((*asset).to_owned(), epoch)));
+        }
+        Ok(journals)
+    }
+
+    /// The other queries for a node: one random query for a sample of the journals, and every kind of query for each asset in its
+    /// share.
+    fn other_queries(
+        &mut self,
+        journals: &BTreeSet<(String, u64)>,
+        is_in_share: impl Fn(u64) -> bool,
     ) -> BTreeMap<&'static str, Vec<Value>> {
-        const OF_EPOCHS: [&str; 9] = [
+        const EPOCH_ROUTES: [&str; 9] = [
             "balancing.journal",
             "balancing.late",
             "balancing.balance",
@@ -147,53 +156,56 @@ impl Client {
             "audit.requestApproval",
             "balancing.proof",
         ];
-        let mut asked: BTreeMap<&str, Vec<Value>> = BTreeMap::new();
+        let mut queries: BTreeMap<&str, Vec<Value>> = BTreeMap::new();
         let root = (ROOT.to_owned(), FIRST_EPOCH + 1);
-        let own = places.iter().filter(|(_, epoch)| share(*epoch)).chain([&root]);
-        for (asset, epoch) in own {
+        let in_share = journals
+            .iter()
+            .filter(|(_, epoch)| is_in_share(*epoch))
+            .chain([&root]);
+        for (asset, epoch) in in_share {
             if asset == ROOT || self.rng.chance(PerMillion::percent(20)) {
-                let action = *self.rng.pick(&OF_EPOCHS);
+                let action = *self.rng.pick(&EPOCH_ROUTES);
                 let mut body = json!({"assetId": asset, "epoch": epoch});
                 if action == "balancing.journal" {
                     body["offset"] = json!(self.rng.below(4));
                     body["limit"] = json!(self.rng.within(1..=4));
                 }
-                asked.entry(action).or_default().push(body);
+                queries.entry(action).or_default().push(body);
             }
         }
         let late = [
             json!({}),
-            json!({"limit": self.rng.within(1..=LATE)}),
+            json!({"limit": self.rng.within(1..=LATE_VALUES)}),
             json!({"epoch": FIRST_EPOCH + 1}),
         ];
-        asked.entry("balancing.late").or_default().extend(late);
+        queries.entry("balancing.late").or_default().extend(late);
         for action in ["balancing.assets", "asset.find"] {
             let asset = self.rng.pick(&self.community.assets);
-            let begins = format!("^{}", &asset[..*self.rng.pick(&[1, 4])]);
-            let questions = [json!({}), json!({"q": asset}), json!({"q": begins})];
-            asked.entry(action).or_default().extend(questions);
+            let prefix = format!("^{}", &asset[..*self.rng.pick(&[1, 4])]);
+            let searches = [json!({}), json!({"q": asset}), json!({"q": prefix})];
+            queries.entry(action).or_default().extend(searches);
         }
         let one = self.rng.pick(&self.community.assets);
         for kind in ["meter", "balance"] {
-            // By its name, too, an asset is found only if it is of the type that is asked for.
-            let question = json!({"q": one, "type": kind});
-            asked.entry("asset.find").or_default().push(question);
+            // A search by name must apply the type filter too.
+            let query = json!({"q": one, "type": kind});
+            queries.entry("asset.find").or_default().push(query);
         }
-        let few = self.rng.within(1..=4);
-        for (action, question) in [
-            ("asset.find", json!({"type": "meter", "limit": few})),
+        let limit = self.rng.within(1..=4);
+        for (action, query) in [
+            ("asset.find", json!({"type": "meter", "limit": limit})),
             ("asset.query", json!({"q": {"balancerule.to": "east"}})),
             (
                 "asset.query",
-                json!({"q": {"type": {"$ne": "meter"}}, "limit": few}),
+                json!({"q": {"type": {"$ne": "meter"}}, "limit": limit}),
             ),
-            ("contract.list", json!({"limit": few})),
+            ("contract.list", json!({"limit": limit})),
         ] {
-            asked.entry(action).or_default().push(question);
+            queries.entry(action).or_default().push(query);
         }
-        let assets = (0..).zip(&self.community.assets).filter(|(n, _)| share(*n));
+        let assets = (0..).zip(&self.community.assets).filter(|(n, _)| is_in_share(*n));
         for (_, asset) in assets {
-            let mut ask = |action, body| asked.entry(action).or_default().push(body);
+            let mut ask = |action, body| queries.entry(action).or_default().push(body);
             for action in ["asset.get", "meritorder.get", "balancing.peers"] {
                 ask(action, json!({"assetId": asset}));
             }
@@ -213,50 +225,56 @@ impl Client {
             ask("contract.list", json!({"assetId": asset, "status": "suspended"}));
             ask("contract.list", json!({"assetId": asset, "limit": 1}));
         }
-        asked
+        queries
     }
 
     /// Sends many requests to a healthy node, a few at a time. They are sorted by epoch, because loading one archived epoch may evict
     /// another.
     async fn call_many(&mut self, node: u64, action: &str, bodies: Vec<Value>) -> Result<Vec<Value>, String> {
         let mut order: Vec<usize> = (0..bodies.len()).collect();
-        order.sort_by_key(|place| bodies[*place]["epoch"].as_u64());
-        let mut shown = vec![Value::Null; bodies.len()];
-        for places in order.chunks(self.pool.len()) {
-            let calls = self.pool.iter_mut().zip(places);
-            let calls = calls.map(|(http, place)| http.call(node, action, None, &bodies[*place], HEALTHY));
-            for (answer, place) in futures::future::join_all(calls).await.into_iter().zip(places) {
+        order.sort_by_key(|position| bodies[*position]["epoch"].as_u64());
+        let mut responses = vec![Value::Null; bodies.len()];
+        for positions in order.chunks(self.pool.len()) {
+            let calls = self.pool.iter_mut().zip(positions);
+            let calls = calls
+                .map(|(http, position)| http.call(node, action, None, &bodies[*position], REQUEST_TIMEOUT));
+            for (answer, position) in futures::future::join_all(calls).await.into_iter().zip(positions) {
                 let answer = match answer {
                     Ok(answer) if outcome_of(&answer) != Outcome::Unknown => {
-                        self.note_odd(action, node, &answer);
+                        self.check_response(action, node, &answer);
                         answer
                     }
-                    _ => self.call_with_retry(node, action, &bodies[*place], None).await?,
+                    _ => {
+                        self.call_with_retry(node, action, &bodies[*position], None)
+                            .await?
+                    }
                 };
-                shown[*place] = answer.body;
+                responses[*position] = answer.body;
             }
         }
-        Ok(shown)
+        Ok(responses)
     }
 
-    /// Any node knows a token for one of the cluster's nodes', and one that was changed for none.
-    async fn decode(&mut self, signer: u64, token: &str) -> Result<(), String> {
+    /// Checks that any node verifies a seal token signed by `signer`, and rejects an altered one.
+    async fn check_token(&mut self, signer: u64, token: &str) -> Result<(), String> {
         const ACTION: &str = "balancing.decodeSeal";
         let Some((signed, signature)) = token.rsplit_once('.') else {
             return Err(format!("the token {token} of n{signer} is not a JWT"));
         };
         let first = if signature.starts_with('A') { 'B' } else { 'A' };
         let changed = format!("{signed}.{first}{}", signature.get(1..).unwrap_or_default());
-        for (token, by) in [(token, json!(signer)), (&*changed, Value::Null)] {
-            let healthy = self.healthy();
+        for (token, expected_signer) in [(token, json!(signer)), (&*changed, Value::Null)] {
+            let healthy = self.healthy_nodes();
             let node = *self.rng.pick(&healthy);
-            let said = self
+            let decoded = self
                 .call_with_retry(node, ACTION, &json!({"seal": token}), None)
                 .await?
                 .body;
-            if (&said["node"], &said["verified"]) != (&by, &json!(!by.is_null())) {
+            if (&decoded["node"], &decoded["verified"])
+                != (&expected_signer, &json!(!expected_signer.is_null()))
+            {
                 return Err(format!(
-                    "n{node} misjudged the token {token}, originally signed by n{signer}: {said}"
+                    "n{node} misjudged the token {token}, originally signed by n{signer}: {decoded}"
                 ));
             }
         }

@@ -15,36 +15,36 @@ use crate::workload::genesis::EPOCH_LENGTH_MS;
 use crate::workload::http::Response;
 use checkers::history::{Operation, Outcome, Reported};
 
-/// What a healthy cluster may take for one of the final questions.
-pub(super) const HEALTHY: Duration = Duration::from_secs(10);
-/// What a healthy cluster may take until its membership is what admins said.
-const MEMBERSHIP: Duration = Duration::from_secs(20);
+/// The time within which a healthy cluster must answer a request of the final checks.
+pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time within which a healthy cluster's membership must match the admin's orders.
+const MEMBERSHIP_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// What the leader of a healthy cluster may take to seal what is due: it looks every two seconds.
-const OWN_SEAL: Duration = Duration::from_secs(10);
-/// And to try again what was held: it does after half a minute.
-const OWN_HELD: Duration = Duration::from_secs(40);
-/// An epoch that is long over by the ledger's time, like all of a run, and that nobody else has anything to do with.
-const OWN_EPOCH: u64 = 500;
+/// The time within which the leader must automatically seal an epoch that is due. It checks every two seconds.
+const AUTO_SEAL_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time within which the leader must retry a held seal. It does so after half a minute.
+const HELD_SEAL_TIMEOUT: Duration = Duration::from_secs(40);
+/// An epoch that no other client uses. Like all of the workload's epochs, it ended long ago in ledger time.
+const AUTO_SEAL_EPOCH: u64 = 500;
 
-/// What is sealed by a leader that loses power then, in an epoch of its own.
-const ORPHAN: &str = "sealed-and-orphaned";
-const ORPHANED_EPOCH: u64 = OWN_EPOCH - 1;
+/// The prefix of the assets that a leader seals just before it loses power, in an epoch used for nothing else.
+const POWER_LOSS_ASSET: &str = "sealed-and-orphaned";
+const POWER_LOSS_EPOCH: u64 = AUTO_SEAL_EPOCH - 1;
 
-/// How one settles.
+/// The route for a single settlement.
 const SETTLE: &str = "balancing.addSettlement";
 
-/// An asset that an audited one is the upstream of.
+/// An asset whose upstream is an audited asset.
 const BELOW_AUDITED: &str = "below-the-audited";
 
-/// Values that come late when all is sealed, and stay.
-pub(super) const LATE: u64 = 5;
+/// How many late values are reported after everything is sealed, and left unsealed.
+pub(super) const LATE_VALUES: u64 = 5;
 
-/// Blocks that are asked for at once.
-const PAGE: usize = 50;
+/// The number of blocks per page.
+const PAGE_SIZE: usize = 50;
 
-/// How often an epoch's seals may need approval anew: once for what each of few audited assets passes on to others.
-const AUDITS: usize = 6;
+/// How many extra approval rounds an epoch may need: one each time one of the few audited assets passes energy on to another.
+const MAX_APPROVAL_ROUNDS: usize = 6;
 
 impl Client {
     /// Calls a healthy node, retrying until the outcome is known or the deadline passes.
@@ -55,15 +55,15 @@ impl Client {
         body: &Value,
         key: Option<&str>,
     ) -> Result<Response, String> {
-        let give_up = tokio::time::Instant::now() + 2 * HEALTHY;
+        let deadline = tokio::time::Instant::now() + 2 * REQUEST_TIMEOUT;
         loop {
-            let answer = self.http.call(node, action, key, body, HEALTHY).await;
+            let answer = self.http.call(node, action, key, body, REQUEST_TIMEOUT).await;
             match answer {
                 Ok(answer) if outcome_of(&answer) != Outcome::Unknown => {
-                    self.note_odd(action, node, &answer);
+                    self.check_response(action, node, &answer);
                     return Ok(answer);
                 }
-                _ if tokio::time::Instant::now() < give_up
+                _ if tokio::time::Instant::now() < deadline
                     && !self.load.roster.lock().halted.contains(&node) =>
                 {
                     self.pause(50..=200).await;
@@ -77,44 +77,44 @@ impl Client {
         }
     }
 
-    /// Waits until whoever leads shows exactly the members that there should be.
+    /// Waits until the leader reports exactly the expected members.
     pub(super) async fn await_members(&mut self) -> Result<(), String> {
-        let give_up = tokio::time::Instant::now() + MEMBERSHIP;
-        let mut shown = Value::Null;
-        while tokio::time::Instant::now() < give_up {
-            let wanted = self.load.roster.lock().members.clone();
+        let deadline = tokio::time::Instant::now() + MEMBERSHIP_TIMEOUT;
+        let mut last_status = Value::Null;
+        while tokio::time::Instant::now() < deadline {
+            let expected = self.load.roster.lock().members.clone();
             let away = self.load.roster.lock().away;
-            // One whose ledger is yet to compute wrongly may lead.
-            for node in wanted.iter().copied().filter(|node| away != Some(*node)) {
+            // Distrusted nodes are asked too, because one may be leader until its ledger diverges.
+            for node in expected.iter().copied().filter(|node| away != Some(*node)) {
                 let status = self
                     .http
-                    .call(node, "cluster.status", None, &json!({}), HEALTHY)
+                    .call(node, "cluster.status", None, &json!({}), REQUEST_TIMEOUT)
                     .await;
                 let Ok(status) = status else { continue };
                 let listed = |list: &str| status.body[list].as_array().cloned().unwrap_or_default();
                 let members = [listed("voters"), listed("learners")].concat();
                 let members: BTreeSet<u64> = members.iter().filter_map(Value::as_u64).collect();
-                if status.body["leader"] == status.body["node"] && members == wanted {
+                if status.body["leader"] == status.body["node"] && members == expected {
                     return Ok(());
                 }
-                shown = status.body;
+                last_status = status.body;
             }
             self.pause(50..=200).await;
         }
-        let wanted = self.load.roster.lock().members.clone();
+        let expected = self.load.roster.lock().members.clone();
         Err(format!(
-            "the members should be {wanted:?}, but the status is {shown}"
+            "the members should be {expected:?}, but the status is {last_status}"
         ))
     }
 
-    pub(super) async fn write_everywhere(&mut self) -> Result<(), String> {
+    pub(super) async fn write_on_every_node(&mut self) -> Result<(), String> {
         let meter = self.community.meters[0].id.clone();
-        for node in self.healthy() {
+        for node in self.healthy_nodes() {
             let mut done = self.settle_once(node, &meter, self.epoch()).await;
             if done.is_ok() {
                 done = self.settle_without_key(node, &meter).await;
             }
-            // It may have found out just now that it can't go on.
+            // The node may have halted just now.
             if !self.load.roster.lock().halted.contains(&node) {
                 done?;
             }
@@ -122,27 +122,30 @@ impl Client {
         Ok(())
     }
 
-    /// As long as a key may be, and different from others at its end only.
+    /// Returns a new idempotency key of the maximum length, which differs from the others only at its end.
     fn next_key(&mut self) -> String {
-        self.made += 1;
-        format!("judge-{:058}", self.made)
+        self.operation_count += 1;
+        format!("judge-{:058}", self.operation_count)
     }
 
-    /// A settlement as small clients send it, which the node merges with others. Nothing can be tried again without a key, so
-    /// each try is another one.
+    /// Sends a settlement without a key, as small clients do, which the node merges with others. It can't be retried, so each attempt
+    /// is a new settlement.
     async fn settle_without_key(&mut self, node: u64, meter: &str) -> Result<(), String> {
-        let give_up = tokio::time::Instant::now() + 2 * HEALTHY;
+        let deadline = tokio::time::Instant::now() + 2 * REQUEST_TIMEOUT;
         loop {
-            let mut own = self.own_settlement(meter, self.epoch());
-            own.keyed = false;
-            let answer = self.http.call(node, SETTLE, None, &own.body, HEALTHY).await;
+            let mut pending = self.new_settlement(meter, self.epoch());
+            pending.keyed = false;
+            let answer = self
+                .http
+                .call(node, SETTLE, None, &pending.body, REQUEST_TIMEOUT)
+                .await;
             let outcome = answer.as_ref().map_or(Outcome::Unknown, outcome_of);
             let answered = outcome != Outcome::Unknown;
-            self.note_own(own, outcome);
+            self.record_settlement(pending, outcome);
             if answered {
                 return Ok(());
             }
-            if tokio::time::Instant::now() >= give_up || self.load.roster.lock().halted.contains(&node) {
+            if tokio::time::Instant::now() >= deadline || self.load.roster.lock().halted.contains(&node) {
                 return Err(format!(
                     "n{node} did not answer a settlement without a key: {answer:?}"
                 ));
@@ -151,22 +154,21 @@ impl Client {
         }
     }
 
-    /// A settlement of the judge's own.
+    /// Sends a new settlement to a node, retries it until its outcome is known, and records it.
     async fn settle_once(&mut self, node: u64, meter: &str, epoch: u64) -> Result<(), String> {
-        let own = self.own_settlement(meter, epoch);
+        let pending = self.new_settlement(meter, epoch);
         let answer = self
-            .call_with_retry(node, SETTLE, &own.body, Some(&own.key))
+            .call_with_retry(node, SETTLE, &pending.body, Some(&pending.key))
             .await?;
-        self.note_own(own, outcome_of(&answer));
+        self.record_settlement(pending, outcome_of(&answer));
         Ok(())
     }
 
-    /// What the judge settles next, asked now.
-    fn own_settlement(&mut self, meter: &str, epoch: u64) -> Operation {
+    /// Creates the next settlement of the final checks, invoked at the current moment.
+    fn new_settlement(&mut self, meter: &str, epoch: u64) -> Operation {
         let key = self.next_key();
-        let label = format!("judge-{}", self.made);
-        let body =
-            json!({"meterId": meter, "epoch": epoch, "consumption": 1, "label": label, "co2eq": self.made});
+        let label = format!("judge-{}", self.operation_count);
+        let body = json!({"meterId": meter, "epoch": epoch, "consumption": 1, "label": label, "co2eq": self.operation_count});
         let settled = Reported {
             meter: meter.to_owned(),
             epoch,
@@ -187,12 +189,12 @@ impl Client {
         }
     }
 
-    fn note_own(&mut self, own: Operation, outcome: Outcome) {
+    fn record_settlement(&mut self, pending: Operation, outcome: Outcome) {
         let ended = self.moment();
         let operation = Operation {
             ended,
             outcome,
-            ..own
+            ..pending
         };
         self.history.lock().operations.push(operation);
     }
@@ -200,38 +202,38 @@ impl Client {
     pub(super) async fn seal_everything(&mut self) -> Result<(), String> {
         let community = Arc::clone(&self.community);
         if let Some(asset) = community.audited.first() {
-            // One of two approvals is not enough: the oracle knows what the answers should be.
-            let place = json!({"assetId": asset, "epoch": self.epoch()});
+            // One of two approvals is not enough. The oracle checks the responses.
+            let params = json!({"assetId": asset, "epoch": self.epoch()});
             self.settle_anywhere(asset, self.epoch()).await?;
             let auditors = [&self.auditor, IDLE_AUDITOR];
             let both = json!({"assetId": asset, "approvals": 2, "auditors": auditors});
             self.call_any_node("audit.setRule", &both).await?;
             for action in ["audit.approve", "balancing.seal", "balancing.correct"] {
-                self.call_any_node(action, &place).await?;
+                self.call_any_node(action, &params).await?;
             }
             // Nor is the approval of an auditor whom the rule no longer lists.
             let other = json!({"assetId": asset, "approvals": 1, "auditors": [IDLE_AUDITOR]});
             self.call_any_node("audit.setRule", &other).await?;
-            self.call_any_node("balancing.sealEpoch", &json!({"epoch": place["epoch"]}))
+            self.call_any_node("balancing.sealEpoch", &json!({"epoch": params["epoch"]}))
                 .await?;
-            // One approval is, and it stays when the asset becomes an upstream.
+            // With a rule of one approval, one is enough, and the rule remains when the asset becomes an upstream.
             let below = json!({"assetId": BELOW_AUDITED, "balancerule": {"from": asset, "to": asset}});
             let one = json!({"assetId": asset, "approvals": 1});
             for (action, body) in [
                 ("asset.upsert", &below),
                 ("audit.setRule", &one),
-                ("balancing.seal", &place),
+                ("balancing.seal", &params),
             ] {
                 self.call_any_node(action, body).await?;
             }
         }
         for asset in &community.audited {
-            // Whoever was to approve meanwhile: from here on it is the judge.
+            // Replace whatever rule the workload left with one that this client can satisfy.
             let body = json!({"assetId": asset, "approvals": 1});
             self.call_any_node("audit.setRule", &body).await?;
         }
         for epoch in FIRST_EPOCH - LATE_EPOCHS..=self.epoch() {
-            let mut rounds = 0..AUDITS;
+            let mut rounds = 0..MAX_APPROVAL_ROUNDS;
             loop {
                 for asset in &community.audited {
                     let body = json!({"assetId": asset, "epoch": epoch});
@@ -244,7 +246,7 @@ impl Client {
                 if answer.status == 200 && held == 0 {
                     break;
                 }
-                // A seal spends its approval, and what follows it in the same epoch needs another.
+                // A seal consumes its approval, so a later seal in the same epoch needs another one.
                 let audited = !community.audited.is_empty() && answer.status == 200;
                 if rounds.next().is_none() || !audited {
                     return Err(format!(
@@ -260,15 +262,15 @@ impl Client {
     /// Sends an operation with a new key to a random healthy node.
     async fn call_any_node(&mut self, action: &str, body: &Value) -> Result<Response, String> {
         let key = self.next_key();
-        let healthy = self.healthy();
+        let healthy = self.healthy_nodes();
         let node = *self.rng.pick(&healthy);
         let answer = self.call_with_retry(node, action, body, Some(&key)).await?;
-        self.note_seals(node, &answer.body);
+        self.record_seals(node, &answer.body);
         Ok(answer)
     }
 
-    /// Tries to bring back what was cancelled for good, which must be refused: the oracle knows the answers.
-    pub(super) async fn revive_cancelled(&mut self) -> Result<(), String> {
+    /// Cancels a contract and tries to reactivate it, which must be refused. The oracle checks the responses.
+    pub(super) async fn try_to_reactivate_cancelled(&mut self) -> Result<(), String> {
         let community = Arc::clone(&self.community);
         if let Some(contract) = community.contracts.first() {
             let body = json!({"contractId": contract["contractId"]});
@@ -279,11 +281,11 @@ impl Client {
         Ok(())
     }
 
-    /// Something comes late for what is sealed, and stays open: a node can be asked for it. So does an epoch that nobody seals, of
-    /// which balances are shown as they stand.
-    pub(super) async fn leave_late(&mut self) -> Result<(), String> {
+    /// Reports late values for sealed epochs, and values for a new epoch, and seals neither. The final state then includes late
+    /// statements and unsealed balances.
+    pub(super) async fn leave_values_unsealed(&mut self) -> Result<(), String> {
         let community = Arc::clone(&self.community);
-        for _ in 0..LATE {
+        for _ in 0..LATE_VALUES {
             let meter = self.rng.pick(&community.meters).id.clone();
             let epoch = FIRST_EPOCH + self.rng.below(LATE_EPOCHS);
             self.settle_anywhere(&meter, epoch).await?;
@@ -295,9 +297,9 @@ impl Client {
         Ok(())
     }
 
-    /// Waits, without a bound of its own, until every node shows every block certified.
+    /// Waits until every node reports every block as certified. Only the run's time limit bounds the wait.
     pub(super) async fn await_certificates(&mut self) {
-        for node in self.healthy() {
+        for node in self.healthy_nodes() {
             while !matches!(self.blocks(node).await, Ok(blocks) if blocks.iter().all(|block| block["certified"] == true))
             {
                 self.pause(50..=100).await;
@@ -305,22 +307,22 @@ impl Client {
         }
     }
 
-    /// Makes a block whose leader loses power when others have just signed it. Nobody makes another one, so they must offer their
-    /// signatures again, and whoever was to answer is asked again.
-    pub(super) async fn orphan_a_block(&mut self, round: u64) -> Result<(), String> {
-        let asset = format!("{ORPHAN}-{round}");
-        self.settle_anywhere(&asset, ORPHANED_EPOCH).await?;
+    /// Creates a block whose leader loses power just after the other nodes have signed it. No block follows, so they must resend their
+    /// signatures. The interrupted request is retried.
+    pub(super) async fn seal_before_power_loss(&mut self, round: u64) -> Result<(), String> {
+        let asset = format!("{POWER_LOSS_ASSET}-{round}");
+        self.settle_anywhere(&asset, POWER_LOSS_EPOCH).await?;
         self.load.roster.lock().doomed = true;
-        let place = json!({"assetId": asset, "epoch": ORPHANED_EPOCH});
-        self.call_any_node("balancing.seal", &place).await?;
+        let params = json!({"assetId": asset, "epoch": POWER_LOSS_EPOCH});
+        self.call_any_node("balancing.seal", &params).await?;
         Ok(())
     }
 
-    /// Waits, without a bound of its own, until a node that was away has applied what the others have. It may have got all of it as a
-    /// snapshot, with nothing behind: from that moment on it must answer all the same.
-    pub(super) async fn await_return(&mut self, node: u64) -> Result<(), String> {
+    /// Waits until a node that was down has caught up, bounded only by the run's time limit. From then on it must serve requests, even
+    /// if it received everything as a snapshot with no entries after it.
+    pub(super) async fn await_catch_up(&mut self, node: u64) -> Result<(), String> {
         let others: Vec<u64> = self
-            .healthy()
+            .healthy_nodes()
             .into_iter()
             .filter(|other| *other != node)
             .collect();
@@ -331,14 +333,20 @@ impl Client {
         let committed = committed.body["committed"].as_u64();
         let local = "cluster.status?consistency=local";
         loop {
-            let status = self.http.call(node, local, None, &json!({}), HEALTHY).await;
+            let status = self
+                .http
+                .call(node, local, None, &json!({}), REQUEST_TIMEOUT)
+                .await;
             if status.is_ok_and(|status| status.body["applied"].as_u64() >= committed) {
                 break;
             }
             self.pause(50..=100).await;
         }
         let last = json!({"from": committed, "limit": 1});
-        let answer = self.http.call(node, "cluster.blocks", None, &last, HEALTHY).await;
+        let answer = self
+            .http
+            .call(node, "cluster.blocks", None, &last, REQUEST_TIMEOUT)
+            .await;
         match answer {
             Ok(answer) if answer.status == 200 => Ok(()),
             other => Err(format!(
@@ -355,7 +363,7 @@ impl Client {
             let from = last
                 .as_ref()
                 .map_or(0, |block| block["index"].as_u64().unwrap_or(0));
-            let body = json!({"from": from, "limit": PAGE});
+            let body = json!({"from": from, "limit": PAGE_SIZE});
             let page = self.call_with_retry(node, "cluster.blocks", &body, None).await?;
             let Value::Array(page) = page.body else {
                 return Err(format!("n{node} returned no block list"));
@@ -367,7 +375,7 @@ impl Client {
                     "the block list of n{node} from {from} does not start with that block"
                 ));
             }
-            let full = page.len() == PAGE;
+            let full = page.len() == PAGE_SIZE;
             blocks.extend(page);
             if !full {
                 return Ok(blocks);
@@ -375,40 +383,40 @@ impl Client {
         }
     }
 
-    /// Settles in epochs that are over, and waits until the leader has sealed each; and in some that are not, or of which the grace is
-    /// not, which it must leave open.
-    pub(super) async fn await_own_seals(&mut self, grace_epochs: u64) -> Result<(), String> {
-        // Below which there is nothing, and which nobody must approve.
-        let (meter, waits) = ("sealed-by-itself", "not-over");
+    /// Checks automatic sealing. The leader must seal epochs that have ended, and must leave open those that are still running or in
+    /// their grace period.
+    pub(super) async fn check_auto_seals(&mut self, grace_epochs: u64) -> Result<(), String> {
+        // These meters have no downstream assets and need no approval.
+        let (meter, open_meter) = ("sealed-by-itself", "not-over");
         let now = self.ledger_ms().await?;
         let newest = now / EPOCH_LENGTH_MS;
-        let not_over = BTreeSet::from([newest - grace_epochs, newest]);
-        for epoch in &not_over {
-            self.settle_anywhere(waits, *epoch).await?;
+        let not_due = BTreeSet::from([newest - grace_epochs, newest]);
+        for epoch in &not_due {
+            self.settle_anywhere(open_meter, *epoch).await?;
         }
-        // The last one comes late, and is sealed as well.
-        for epoch in [OWN_EPOCH, OWN_EPOCH + 1, OWN_EPOCH] {
+        // The last value arrives late, and must be sealed too.
+        for epoch in [AUTO_SEAL_EPOCH, AUTO_SEAL_EPOCH + 1, AUTO_SEAL_EPOCH] {
             self.settle_anywhere(meter, epoch).await?;
-            self.await_own_seal(meter, epoch, OWN_SEAL).await?;
+            self.await_auto_seal(meter, epoch, AUTO_SEAL_TIMEOUT).await?;
         }
-        // What is held keeps nothing older from being sealed, and is tried again.
-        let (audited, held, older) = ("sealed-when-approved", OWN_EPOCH + 3, OWN_EPOCH + 2);
+        // A held seal must not block older epochs, and must be retried.
+        let (audited, held, older) = ("sealed-when-approved", AUTO_SEAL_EPOCH + 3, AUTO_SEAL_EPOCH + 2);
         self.call_any_node("asset.upsert", &json!({"assetId": audited}))
             .await?;
         let rule = json!({"assetId": audited, "approvals": 1});
         self.call_any_node("audit.setRule", &rule).await?;
         self.settle_anywhere(audited, held).await?;
         self.settle_anywhere(meter, older).await?;
-        self.await_own_seal(meter, older, OWN_SEAL).await?;
-        let place = json!({"assetId": audited, "epoch": held});
-        self.call_any_node("audit.approve", &place).await?;
-        self.await_own_seal(audited, held, OWN_HELD).await?;
-        for epoch in not_over {
-            let (_, journal) = self.sealed_of(waits, epoch).await?;
+        self.await_auto_seal(meter, older, AUTO_SEAL_TIMEOUT).await?;
+        let params = json!({"assetId": audited, "epoch": held});
+        self.call_any_node("audit.approve", &params).await?;
+        self.await_auto_seal(audited, held, HELD_SEAL_TIMEOUT).await?;
+        for epoch in not_due {
+            let (_, journal) = self.read_seal_state(open_meter, epoch).await?;
             let due_ms = (epoch + 1 + grace_epochs) * EPOCH_LENGTH_MS;
             if journal["watermark"] != 0 && self.ledger_ms().await? < due_ms {
                 return Err(format!(
-                    "{waits} was sealed in epoch {epoch} before it was due: {journal}"
+                    "{open_meter} was sealed in epoch {epoch} before it was due: {journal}"
                 ));
             }
         }
@@ -418,7 +426,7 @@ impl Client {
 
     /// The ledger's time, as some healthy node knows it.
     async fn ledger_ms(&mut self) -> Result<u64, String> {
-        let healthy = self.healthy();
+        let healthy = self.healthy_nodes();
         let node = *self.rng.pick(&healthy);
         let status = self
             .call_with_retry(node, "cluster.status", &json!({}), None)
@@ -429,32 +437,32 @@ impl Client {
     }
 
     async fn settle_anywhere(&mut self, meter: &str, epoch: u64) -> Result<(), String> {
-        let healthy = self.healthy();
+        let healthy = self.healthy_nodes();
         let node = *self.rng.pick(&healthy);
         self.settle_once(node, meter, epoch).await
     }
 
-    /// Whether all of a journal that has something is sealed, and the journal.
-    async fn sealed_of(&mut self, meter: &str, epoch: u64) -> Result<(bool, Value), String> {
-        let healthy = self.healthy();
+    /// Returns whether a journal is non-empty and fully sealed, and the journal.
+    async fn read_seal_state(&mut self, meter: &str, epoch: u64) -> Result<(bool, Value), String> {
+        let healthy = self.healthy_nodes();
         let node = *self.rng.pick(&healthy);
-        let place = json!({"assetId": meter, "epoch": epoch});
+        let params = json!({"assetId": meter, "epoch": epoch});
         let journal = self
-            .call_with_retry(node, "balancing.journal", &place, None)
+            .call_with_retry(node, "balancing.journal", &params, None)
             .await?
             .body;
         let statements = journal["statements"].as_array().map_or(0, Vec::len);
         Ok((statements > 0 && journal["watermark"] == statements, journal))
     }
 
-    async fn await_own_seal(&mut self, meter: &str, epoch: u64, within: Duration) -> Result<(), String> {
-        let give_up = tokio::time::Instant::now() + within;
+    async fn await_auto_seal(&mut self, meter: &str, epoch: u64, within: Duration) -> Result<(), String> {
+        let deadline = tokio::time::Instant::now() + within;
         loop {
-            let (sealed, journal) = self.sealed_of(meter, epoch).await?;
+            let (sealed, journal) = self.read_seal_state(meter, epoch).await?;
             if sealed {
                 return Ok(());
             }
-            if tokio::time::Instant::now() > give_up {
+            if tokio::time::Instant::now() > deadline {
                 return Err(format!(
                     "{meter} was not sealed automatically in epoch {epoch}: {journal}"
                 ));
@@ -463,8 +471,8 @@ impl Client {
         }
     }
 
-    /// A node that has raised the alarm shows no seal, and leads no more.
-    pub(super) async fn ask_the_alarmed(&mut self) -> Result<(), String> {
+    /// Checks that a node with an alarm is not ready, serves no seals and gives up leadership.
+    pub(super) async fn check_alarmed_nodes(&mut self) -> Result<(), String> {
         let meter = self.community.meters[0].id.clone();
         let members = self.load.roster.lock().members.clone();
         for node in self
@@ -473,7 +481,7 @@ impl Client {
             .copied()
             .collect::<Vec<_>>()
         {
-            let give_up = tokio::time::Instant::now() + HEALTHY;
+            let deadline = tokio::time::Instant::now() + REQUEST_TIMEOUT;
             loop {
                 let status = "cluster.status?consistency=local";
                 let status = self.call_with_retry(node, status, &json!({}), None).await?.body;
@@ -483,13 +491,13 @@ impl Client {
                 if !alarmed {
                     break;
                 }
-                if self.http.is_ready(node, HEALTHY).await == Ok(true) {
+                if self.http.is_ready(node, REQUEST_TIMEOUT).await == Ok(true) {
                     return Err(format!("n{node} has an alarm but reports ready"));
                 }
                 for action in ["balancing.sealedBalance", "balancing.proof"] {
                     let body = json!({"assetId": meter, "epoch": FIRST_EPOCH});
                     let local = format!("{action}?consistency=local");
-                    let answer = self.http.call(node, &local, None, &body, HEALTHY).await;
+                    let answer = self.http.call(node, &local, None, &body, REQUEST_TIMEOUT).await;
                     let answer = answer.map_err(|error| format!("n{node}: {error:?}"))?;
                     if (answer.status, &answer.body["error"]["code"]) != (503, &json!("alarm")) {
                         let (status, body) = (answer.status, answer.body);
@@ -502,7 +510,7 @@ impl Client {
                     self.history.lock().count("a node with an alarm asked");
                     break;
                 }
-                if tokio::time::Instant::now() > give_up {
+                if tokio::time::Instant::now() > deadline {
                     return Err(format!("n{node} has an alarm but is still leader: {status}"));
                 }
                 self.pause(200..=500).await;
@@ -511,12 +519,11 @@ impl Client {
         Ok(())
     }
 
-    /// Waits while nobody asks for anything: the ledger's time must go on, or whoever chooses by it how long his envelope may live
-    /// chooses wrongly.
-    pub(super) async fn await_time(&mut self) -> Result<(), String> {
-        /// The leader of an idle cluster moves time on every 20 s.
+    /// Checks that ledger time advances while there are no requests. Otherwise clients would derive wrong envelope expiries from it.
+    pub(super) async fn check_time_advances(&mut self) -> Result<(), String> {
+        /// The leader of an idle cluster advances ledger time every 20 s.
         const AT_LEAST_MS: u64 = 20_000;
-        let (healthy, local) = (self.healthy(), "cluster.status?consistency=local");
+        let (healthy, local) = (self.healthy_nodes(), "cluster.status?consistency=local");
         let mut before = BTreeMap::new();
         for node in &healthy {
             before.insert(
@@ -528,8 +535,8 @@ impl Client {
         for node in healthy {
             let now = self.call_with_retry(node, local, &json!({}), None).await?.now;
             let then = before.get(&node).copied().flatten();
-            let grew = now.zip(then).map(|(now, then)| now.saturating_sub(then));
-            if grew.is_none_or(|grew| grew < AT_LEAST_MS) {
+            let advance = now.zip(then).map(|(now, then)| now.saturating_sub(then));
+            if advance.is_none_or(|advance| advance < AT_LEAST_MS) {
                 return Err(format!(
                     "the ledger time of n{node} only went from {then:?} to {now:?} in {IDLE:?}"
                 ));

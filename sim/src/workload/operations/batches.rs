@@ -29,7 +29,7 @@ impl Client {
                 *self.rng.pick(&["east", "west"]),
             );
             let rule = json!({"from": street, "to": street});
-            items.push(json!({"assetId": meter.id, "balancerule": rule, "moved": self.made}));
+            items.push(json!({"assetId": meter.id, "balancerule": rule, "moved": self.operation_count}));
         }
         if let Some(last) = items.last().filter(|_| conflicts) {
             let cycle = json!({"assetId": last["balancerule"]["to"], "balancerule": {"to": last["assetId"]}});

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::{MOST, amount, settlement};
+use super::{MAX_AMOUNT, amount, settlement};
 use crate::support::rng::PerMillion;
 use crate::support::trace;
 use crate::workload::LATE_EPOCHS;
@@ -19,46 +19,47 @@ use crate::workload::stream::settle_on;
 use checkers::history::{Operation, Outcome, Reported, write_response};
 
 const ACTION: &str = "balancing.addSettlement";
-const DEAL: &str = "contract.add";
+const ADD_CONTRACT: &str = "contract.add";
 
-/// How often a contract comes with them.
-const DEALS: PerMillion = PerMillion::percent(30);
+/// The probability that a contract is added concurrently.
+const CONTRACT_CHANCE: PerMillion = PerMillion::percent(30);
 
-/// How often someone asks for more than a settlement may have.
-const BEYOND: PerMillion = PerMillion::percent(6);
+/// The probability that a settlement exceeds the maximum amount.
+const OUT_OF_RANGE_CHANCE: PerMillion = PerMillion::percent(6);
 
-/// How often someone asks for just what another did, and means it: a meter may report the same amount twice.
-const TWIN: PerMillion = PerMillion::percent(10);
+/// The probability that a settlement equals the previous one. Both must be booked, because a meter may report the same amount twice.
+const IDENTICAL_CHANCE: PerMillion = PerMillion::percent(10);
 
 impl Client {
     /// Sends several small settlements to one node concurrently.
     pub(super) async fn settle_concurrently(&mut self) {
         let community = Arc::clone(&self.community);
         let node = self.any_node();
-        // The longest hears even a node that finds no leader: that nothing was done, if it says so.
-        let patience = Duration::from_millis(*self.rng.pick(&[300, 1_000, 5_000, 12_000]));
-        let mut asked: Vec<(String, Reported, Value, Duration)> = Vec::new();
-        // All at once, or one after the other: then some have waited for longer than others with whom they travel.
-        let apart_ms = match self.rng.chance(PerMillion::percent(40)) {
+        // The longest timeout exceeds the node's, so that the client receives `no_leader`, which guarantees that nothing was done.
+        let timeout = Duration::from_millis(*self.rng.pick(&[300, 1_000, 5_000, 12_000]));
+        let mut requests: Vec<(String, Reported, Value, Duration)> = Vec::new();
+        // Send them at once or staggered. If staggered, settlements in the same envelope have waited for different times.
+        let max_delay_ms = match self.rng.chance(PerMillion::percent(40)) {
             true => *self.rng.pick(&[20, 300]),
             false => 0,
         };
-        let deal = match self.rng.chance(DEALS) {
+        let contract = match self.rng.chance(CONTRACT_CHANCE) {
             true => {
                 let n = 1_000 + self.rng.below(1_000_000);
                 community.draw_contract(&mut self.rng, n)
             }
             false => None,
         };
-        // Those whose contract it is report meanwhile; else anyone does.
+        // If there is a contract, only its parties report. Otherwise any meter does.
         let reports = |meter: &&Member| {
-            let is_party = |deal: &Value| deal["assetId"] == *meter.id || deal["partnerId"] == *meter.id;
-            deal.as_ref().is_none_or(is_party)
+            let is_party =
+                |contract: &Value| contract["assetId"] == *meter.id || contract["partnerId"] == *meter.id;
+            contract.as_ref().is_none_or(is_party)
         };
         let meters: Vec<&Member> = community.meters.iter().filter(reports).collect();
         for _ in 0..self.rng.within(2..=self.pool.len() as u64) {
-            self.made += 1;
-            let key = format!("{}-{}", self.name, self.made);
+            self.operation_count += 1;
+            let key = format!("{}-{}", self.name, self.operation_count);
             if self.load.mute.contains(&key) {
                 continue;
             }
@@ -70,59 +71,63 @@ impl Client {
                 label: format!("{key}-crowd"),
             };
             let mut body = settlement(&mut self.rng, &settled);
-            if self.rng.chance(BEYOND) {
-                settled.consumption = i64::try_from(MOST).unwrap_or(0) + 1;
+            if self.rng.chance(OUT_OF_RANGE_CHANCE) {
+                settled.consumption = i64::try_from(MAX_AMOUNT).unwrap_or(0) + 1;
                 body["consumption"] = json!(settled.consumption);
             }
-            if let Some((_, before, its, _)) = asked.last()
-                && self.rng.chance(TWIN)
+            if let Some((_, previous, previous_body, _)) = requests.last()
+                && self.rng.chance(IDENTICAL_CHANCE)
             {
-                (settled, body) = (before.clone(), its.clone());
+                (settled, body) = (previous.clone(), previous_body.clone());
                 self.history.lock().count("the same settled twice");
             }
             trace::record(format_args!(
                 "{key} sends to n{node}: {ACTION} {body}, without a key"
             ));
-            let after = Duration::from_millis(self.rng.within(0..=apart_ms));
-            asked.push((key, settled, body, after));
+            let delay = Duration::from_millis(self.rng.within(0..=max_delay_ms));
+            requests.push((key, settled, body, delay));
         }
-        let calls = self.pool.iter_mut().zip(&asked);
+        let calls = self.pool.iter_mut().zip(&requests);
         let (history, time) = (&self.history, &self.time);
-        // Some share a binary stream, on which answers come in whatever order.
+        // Sometimes they share a binary stream, on which responses arrive in any order.
         let stream = match self.rng.chance(PerMillion::percent(30)) {
-            true => self.http.stream(node, patience).await.ok(),
+            true => self.http.stream(node, timeout).await.ok(),
             false => None,
         };
-        let calls = calls.map(async |(http, (_, settled, body, after))| {
-            tokio::time::sleep(*after).await;
+        let calls = calls.map(async |(http, (_, settled, body, delay))| {
+            tokio::time::sleep(*delay).await;
             let asked = history.lock().moment(time.now_ms());
             let answer = match &stream {
-                Some(stream) => settle_on(stream, (settled, body), http, node, patience).await,
-                None => http.call(node, ACTION, None, body, patience).await,
+                Some(stream) => settle_on(stream, (settled, body), http, node, timeout).await,
+                None => http.call(node, ACTION, None, body, timeout).await,
             };
             (answer, asked, history.lock().moment(time.now_ms()))
         });
-        self.made += 1;
-        let key = format!("{}-{}", self.name, self.made);
-        let deal = deal.filter(|_| !self.load.mute.contains(&key));
-        let dealing = async {
+        self.operation_count += 1;
+        let key = format!("{}-{}", self.name, self.operation_count);
+        let contract = contract.filter(|_| !self.load.mute.contains(&key));
+        let add_contract = async {
             let asked = history.lock().moment(time.now_ms());
-            let call = self.second.call(node, DEAL, Some(&key), deal.as_ref()?, patience);
+            let call = self
+                .second_http
+                .call(node, ADD_CONTRACT, Some(&key), contract.as_ref()?, timeout);
             Some((call.await, asked, history.lock().moment(time.now_ms())))
         };
-        let (answers, dealt) = futures::join!(futures::future::join_all(calls), dealing);
-        if let Some((body, (answer, asked, ended))) = deal.zip(dealt) {
-            record_attempt(&key, node, DEAL, asked.ms, &answer);
+        let (answers, contract_result) = futures::join!(futures::future::join_all(calls), add_contract);
+        if let Some((body, (answer, asked, ended))) = contract.zip(contract_result) {
+            record_attempt(&key, node, ADD_CONTRACT, asked.ms, &answer);
             let outcome = answer.as_ref().map_or(Outcome::Unknown, outcome_of);
-            let answer = answer.ok().inspect(|answer| self.note_odd(DEAL, node, answer));
+            let answer = answer
+                .ok()
+                .inspect(|answer| self.check_response(ADD_CONTRACT, node, answer));
             let done = answer.filter(|_| outcome == Outcome::Done);
             let mut history = self.history.lock();
             history.count("a contract in a crowd");
             history.operations.push(Operation {
-                told: done.map(|answer| write_response::parse(DEAL, &body, &answer.body)),
+                told: done.map(|answer| write_response::parse(ADD_CONTRACT, &body, &answer.body)),
                 key,
                 keyed: true,
-                action: DEAL.to_owned(),
+                action: ADD_CONTRACT.to_owned(),
                 body,
                 settles: Vec::new(),
                 asked,
@@ -130,19 +135,19 @@ impl Client {
                 outcome,
             });
         }
-        for ((key, settled, body, _), (answer, when, ended)) in asked.into_iter().zip(answers) {
-            record_attempt(&key, node, ACTION, when.ms, &answer);
-            self.note_early(&key, node, when.ms..ended.ms, &answer);
+        for ((key, settled, body, _), (answer, invoked, ended)) in requests.into_iter().zip(answers) {
+            record_attempt(&key, node, ACTION, invoked.ms, &answer);
+            self.check_early_failure(&key, node, invoked.ms..ended.ms, &answer);
             let outcome = match &answer {
                 Ok(answer) => {
                     trace::record(format_args!("{key} receives {answer}"));
-                    self.note_odd(ACTION, node, answer);
-                    self.note_other(node, &settled, answer);
-                    self.note_unfair(node, &settled, answer);
+                    self.check_response(ACTION, node, answer);
+                    self.check_own_statement(node, &settled, answer);
+                    self.check_range_refusal(node, &settled, answer);
                     rejection(answer).unwrap_or_else(|| outcome_of(answer))
                 }
-                Err(silence) => {
-                    trace::record(format_args!("{key} gets no response: {silence:?}"));
+                Err(error) => {
+                    trace::record(format_args!("{key} gets no response: {error:?}"));
                     Outcome::Unknown
                 }
             };
@@ -157,7 +162,7 @@ impl Client {
                 action: ACTION.to_owned(),
                 body,
                 settles: vec![settled],
-                asked: when,
+                asked: invoked,
                 ended,
                 outcome,
                 told: None,
@@ -165,11 +170,11 @@ impl Client {
         }
     }
 
-    /// Notes a settlement that was refused for its figures, and there is nothing wrong with them, or the other way round.
-    fn note_unfair(&self, node: u64, settled: &Reported, answer: &Response) {
-        let beyond = settled.consumption.unsigned_abs() > MOST;
+    /// Reports a valid amount that was refused as out of range, or an out-of-range amount that was accepted.
+    fn check_range_refusal(&self, node: u64, settled: &Reported, answer: &Response) {
+        let out_of_range = settled.consumption.unsigned_abs() > MAX_AMOUNT;
         let refused = answer.body["error"]["code"] == "out_of_range";
-        if (refused && !beyond) || (answer.status == 200 && beyond) {
+        if (refused && !out_of_range) || (answer.status == 200 && out_of_range) {
             let what = format!("n{node} got the range check of {settled:?} wrong: {answer}");
             self.history.lock().oddities.push((self.time.now_ms(), what));
         }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::workload::client::Client;
 use crate::workload::{LATE_EPOCHS, ROOT};
 
-/// More than an asset may have said of itself.
+/// A length that exceeds the limit for an asset's metadata.
 const TOO_LONG: usize = 4_200;
 
 impl Client {
@@ -20,7 +20,7 @@ impl Client {
             return;
         }
         let known = self.rng.pick(&community.contracts);
-        let nobody = format!("nobody-{}", self.rng.below(3));
+        let unknown_id = format!("nobody-{}", self.rng.below(3));
         let contract = |name: &str, partner: &str| {
             json!({
                 "contractId": name, "assetId": asset, "partnerId": partner, "direction": "to", "energy": 100, "priority": 1,
@@ -45,16 +45,22 @@ impl Client {
             ),
             5 => ("balancing.seal", json!({"assetId": ROOT, "epoch": epoch})),
             6 => ("balancing.correct", json!({"assetId": ROOT, "epoch": epoch})),
-            7 => ("balancing.seal", json!({"assetId": nobody, "epoch": epoch})),
-            8 => ("balancing.correct", json!({"assetId": nobody, "epoch": epoch})),
-            9 => ("balancing.sealEpoch", json!({"epoch": epoch, "under": nobody})),
+            7 => ("balancing.seal", json!({"assetId": unknown_id, "epoch": epoch})),
+            8 => (
+                "balancing.correct",
+                json!({"assetId": unknown_id, "epoch": epoch}),
+            ),
+            9 => (
+                "balancing.sealEpoch",
+                json!({"epoch": epoch, "under": unknown_id}),
+            ),
             10 => (
                 *self
                     .rng
                     .pick(&["contract.suspend", "contract.confirm", "contract.cancel"]),
-                json!({"contractId": nobody}),
+                json!({"contractId": unknown_id}),
             ),
-            11 => ("meritorder.set", json!({"assetId": asset, "mol": [nobody]})),
+            11 => ("meritorder.set", json!({"assetId": asset, "mol": [unknown_id]})),
             12 => {
                 let twice = [&known["contractId"], &known["contractId"]];
                 let body = json!({"assetId": known["assetId"], "mol": twice});
@@ -65,8 +71,8 @@ impl Client {
                 let body = json!({"roster": "00".repeat(32), "epoch": epoch, "label": "none", "rows": rows});
                 ("balancing.addSettlements", body)
             }
-            14 => ("audit.approve", json!({"assetId": nobody, "epoch": epoch})),
-            _ => ("audit.setRule", json!({"assetId": nobody, "approvals": 1})),
+            14 => ("audit.approve", json!({"assetId": unknown_id, "epoch": epoch})),
+            _ => ("audit.setRule", json!({"assetId": unknown_id, "approvals": 1})),
         };
         self.history.lock().count("blunders");
         self.operate(action, body, Vec::new()).await;

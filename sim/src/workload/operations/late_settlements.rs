@@ -16,12 +16,12 @@ use crate::workload::community::{Community, Member};
 use crate::workload::{FIRST_EPOCH, LATE_EPOCHS};
 use checkers::history::{Outcome, Reported};
 
-/// How long a block's certificate and then the files may take, in milliseconds.
-const UNTIL_FILED_MS: u64 = 60;
+/// How long it may take to certify a block and then write the archive files, in milliseconds.
+const ARCHIVING_MS: u64 = 60;
 
-/// Who read meanwhile, each at one node.
+/// The number of concurrent readers, each of which uses one node.
 const READERS: usize = 2;
-/// Before they read again.
+/// The pause between two reads of a reader.
 const PAUSE: Duration = Duration::from_millis(1);
 
 impl Client {
@@ -36,43 +36,43 @@ impl Client {
         let meter = self.rng.pick(&community.meters);
         let back = self.rng.within(LATE_EPOCHS + 1..=LATE_EPOCHS + 3);
         let epoch = (self.epoch() - back).max(FIRST_EPOCH - LATE_EPOCHS + 1);
-        let over = Cell::new(false);
-        let (over, history, now) = (&over, &history, &now);
+        let done = Cell::new(false);
+        let (done, history, now) = (&done, &history, &now);
         let reading = readers
             .iter_mut()
             .zip(nodes)
             .zip(0..)
             .map(async |((http, node), n)| {
-                while !over.get() {
+                while !done.get() {
                     read(history, now, http, node, (&meter.id, epoch - n % 2), false).await;
-                    // A node that is not there says so in no time.
+                    // Without a pause this would spin, because a request to a stopped node fails instantly.
                     tokio::time::sleep(PAUSE).await;
                 }
             });
         let writing = async {
             self.settle_late(&community, epoch, meter).await;
-            over.set(true);
+            done.set(true);
         };
         futures::join!(futures::future::join_all(reading), writing);
         self.pool = readers;
     }
 
-    async fn settle_late(&mut self, community: &Community, epoch: u64, read: &Member) {
+    async fn settle_late(&mut self, community: &Community, epoch: u64, polled: &Member) {
         for n in 0..self.rng.within(2..=5) {
             let seals = json!({"epoch": epoch, "brief": true});
             self.operate("balancing.sealEpoch", seals, Vec::new()).await;
-            self.pause(0..=UNTIL_FILED_MS).await;
+            self.pause(0..=ARCHIVING_MS).await;
             let mut settles = Vec::new();
             for epoch in [epoch, epoch - 1] {
                 let meter = match self.rng.chance(PerMillion::percent(50)) {
-                    true => read,
+                    true => polled,
                     false => self.rng.pick(&community.meters),
                 };
                 settles.push(Reported {
                     meter: meter.id.clone(),
                     epoch,
                     consumption: amount(&mut self.rng, meter.produces),
-                    label: format!("{}-{}-{n}-{epoch}-late", self.name, self.made),
+                    label: format!("{}-{}-{n}-{epoch}-late", self.name, self.operation_count),
                 });
             }
             let body = settles.iter().map(|s| settlement(&mut self.rng, s)).collect();

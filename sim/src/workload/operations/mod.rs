@@ -14,7 +14,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
-use super::client::{Client, note_odd};
+use super::client::{Client, check_response};
 use super::{LATE_EPOCHS, ROOT};
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
@@ -22,12 +22,12 @@ use crate::workload::http::Http;
 use checkers::history::{History, Outcome, Read, RefusedRead, Reported, reported};
 
 /// The largest amount that one settlement may have, in Wh or in g.
-pub(super) const MOST: u64 = 1 << 40;
+pub(super) const MAX_AMOUNT: u64 = 1 << 40;
 
 impl Client {
-    /// Sets the community up, however long it takes. Nodes whose disks may be beyond repair are not asked: hundreds of requests
-    /// that wait for one would last longer than the run.
-    pub(super) async fn found(&mut self) {
+    /// Creates the community, retrying for as long as it takes. It avoids nodes whose disks may be irreparable, because hundreds of
+    /// requests that time out on such a node would outlast the run.
+    pub(super) async fn create_community(&mut self) {
         let avoided = &self.distrusted | &self.load.excused;
         if !self.load.roster.lock().members.is_subset(&avoided) {
             self.distrusted = avoided;
@@ -49,7 +49,7 @@ impl Client {
         }
     }
 
-    /// Works until the time has come.
+    /// Performs random operations from the mix until the virtual time `until_ms`.
     pub(super) async fn work(mut self, until_ms: u64) {
         while self.time.now_ms() < until_ms {
             self.pause(1..=60).await;
@@ -57,7 +57,7 @@ impl Client {
                 "seal" => self.seal("balancing.seal").await,
                 "seal_epoch" => self.seal_epoch().await,
                 "correct" => self.seal("balancing.correct").await,
-                "trade" if self.made.is_multiple_of(5) => self.send_batch().await,
+                "trade" if self.operation_count.is_multiple_of(5) => self.send_batch().await,
                 "trade" => self.trade().await,
                 "read" => self.read().await,
                 "large" => self.settle_many().await,
@@ -74,7 +74,7 @@ impl Client {
         }
     }
 
-    /// One or more settlements, for now or for earlier.
+    /// Reports one or more settlements for the current or a recent epoch.
     async fn settle(&mut self) {
         let count = match self.rng.below(10) {
             0..4 => 1,
@@ -85,27 +85,27 @@ impl Client {
         for n in 0..count {
             let community = Arc::clone(&self.community);
             let meter = self.rng.pick(&community.meters);
-            let back = self.rng.below(LATE_EPOCHS + 1);
+            let epochs_back = self.rng.below(LATE_EPOCHS + 1);
             settles.push(Reported {
                 meter: meter.id.clone(),
-                epoch: self.epoch().saturating_sub(back),
+                epoch: self.epoch().saturating_sub(epochs_back),
                 consumption: amount(&mut self.rng, meter.produces),
-                label: format!("{}-{}-{n}", self.name, self.made),
+                label: format!("{}-{}-{n}", self.name, self.operation_count),
             });
         }
         self.report(settles).await;
     }
 
-    /// One settlement of some of the roster's meters, packed: they share an epoch and a label.
+    /// Reports a packed batch with one settlement each for some of the roster's meters. They share an epoch and a label.
     async fn settle_packed(&mut self) {
         let community = Arc::clone(&self.community);
         let epoch = self.epoch().saturating_sub(self.rng.below(LATE_EPOCHS + 1));
-        let label = format!("{}-{}", self.name, self.made);
+        let label = format!("{}-{}", self.name, self.operation_count);
         let (mut settles, mut rows) = (Vec::new(), Vec::new());
-        for (place, meter) in community.meters.iter().enumerate() {
+        for (position, meter) in community.meters.iter().enumerate() {
             if self.rng.chance(PerMillion::percent(60)) {
                 let consumption = amount(&mut self.rng, meter.produces);
-                rows.push(json!([place, consumption, co2(&mut self.rng)]));
+                rows.push(json!([position, consumption, co2(&mut self.rng)]));
                 settles.push(Reported {
                     meter: meter.id.clone(),
                     epoch,
@@ -115,14 +115,14 @@ impl Client {
             }
         }
         if self.rng.chance(PerMillion::percent(5)) {
-            // The whole batch must be refused for this one.
-            let beyond = MOST + 1;
-            let wrong = [
+            // This invalid item must cause the whole batch to be refused.
+            let too_large = MAX_AMOUNT + 1;
+            let invalid = [
                 json!([community.meters.len(), 1, 0]),
-                json!([0, beyond, 0]),
-                json!([0, 1, beyond]),
+                json!([0, too_large, 0]),
+                json!([0, 1, too_large]),
             ];
-            rows.push(self.rng.pick(&wrong).clone());
+            rows.push(self.rng.pick(&invalid).clone());
         }
         if !rows.is_empty() {
             let body = json!({"roster": community.roster(), "epoch": epoch, "label": label, "rows": rows});
@@ -131,7 +131,7 @@ impl Client {
         }
     }
 
-    /// As many settlements as one request may have, or nearly.
+    /// Reports a large batch, up to about the maximum size of a request.
     async fn settle_many(&mut self) {
         let count = self.rng.within(1_000..=8_000);
         let epoch = self.epoch();
@@ -140,14 +140,14 @@ impl Client {
             meter: self.rng.pick(&community.meters).id.clone(),
             epoch,
             consumption: i64::try_from(self.rng.below(100)).unwrap_or(0) - 30,
-            label: format!("{}-{}-{n}", self.name, self.made),
+            label: format!("{}-{}-{n}", self.name, self.operation_count),
         });
         let settles = settles.collect();
         self.history.lock().count("large batches");
         self.report(settles).await;
     }
 
-    /// One to four quarter-hours of the community week, and what they settled is sealed.
+    /// Reports one to four quarter-hours of the community week and seals their street.
     async fn settle_week(&mut self) {
         let community = Arc::clone(&self.community);
         let Some(week) = &community.week else { return };
@@ -159,7 +159,7 @@ impl Client {
                     meter: meter.to_owned(),
                     epoch,
                     consumption: wh,
-                    label: format!("{}-{}-{quarter}-{meter}", self.name, self.made),
+                    label: format!("{}-{}-{quarter}-{meter}", self.name, self.operation_count),
                 });
             }
         }
@@ -174,13 +174,13 @@ impl Client {
         for s in &settles {
             let mut settlement = settlement(&mut self.rng, s);
             if settles.len() <= 12 && self.rng.chance(PerMillion::percent(8)) {
-                // Nobody else will seal what was long ago; what is now may go on for a while.
+                // No other client will seal an old epoch, whereas the current one may receive more values for a while.
                 settlement["autoseal"] = json!(self.rng.below(LATE_EPOCHS + 1));
             }
             body.push(settlement);
         }
         if body.len() > 1 && self.rng.chance(PerMillion::percent(5)) {
-            // The whole batch must be refused for this one.
+            // This invalid item must cause the whole batch to be refused.
             body.push(json!({"meterId": ROOT, "epoch": self.epoch(), "consumption": 1, "label": "no-meter"}));
         }
         match <[Value; 1]>::try_from(body) {
@@ -195,41 +195,41 @@ impl Client {
     async fn seal(&mut self, action: &str) {
         let community = Arc::clone(&self.community);
         let asset = self.rng.pick(&community.assets);
-        let back = self.rng.within(1..=LATE_EPOCHS + 1);
-        let body = json!({"assetId": asset, "epoch": self.epoch().saturating_sub(back)});
+        let epochs_back = self.rng.within(1..=LATE_EPOCHS + 1);
+        let body = json!({"assetId": asset, "epoch": self.epoch().saturating_sub(epochs_back)});
         self.operate(action, body, Vec::new()).await;
     }
 
     async fn seal_epoch(&mut self) {
-        let back = self.rng.within(2..=LATE_EPOCHS + 1);
-        let mut body = json!({"epoch": self.epoch().saturating_sub(back)});
+        let epochs_back = self.rng.within(2..=LATE_EPOCHS + 1);
+        let mut body = json!({"epoch": self.epoch().saturating_sub(epochs_back)});
         if self.rng.chance(PerMillion::percent(30)) {
             body["under"] = json!(self.rng.pick(&["east", "west", "district"]));
         }
-        // Whoever seals a whole epoch seldom wants all of every seal; showing it would be most of a run's work.
+        // Usually request a brief response, as real clients do. Rendering every seal in full would dominate the run time.
         if self.rng.chance(PerMillion::percent(70)) {
             body["brief"] = json!(true);
         }
         self.operate("balancing.sealEpoch", body, Vec::new()).await;
     }
 
-    /// A read of a journal, mostly a linearizable one.
+    /// Reads a journal, usually linearizably.
     async fn read(&mut self) {
         let community = Arc::clone(&self.community);
         let asset = self.rng.pick(&community.meters).id.clone();
-        let back = self.rng.below(LATE_EPOCHS + 1);
-        let epoch = self.epoch().saturating_sub(back);
+        let epochs_back = self.rng.below(LATE_EPOCHS + 1);
+        let epoch = self.epoch().saturating_sub(epochs_back);
         let node = self.any_node();
         let local = self.rng.chance(PerMillion::percent(15));
         if self.rng.chance(PerMillion::percent(15)) {
-            return self.read_otherwise(node, &asset, epoch).await;
+            return self.read_balance(node, &asset, epoch).await;
         }
         let (history, now) = (&self.history, || self.time.now_ms());
         read(history, now, &mut self.http, node, (&asset, epoch), local).await;
     }
 
-    /// Reads something else than a journal: what it says of seals must be true, and the answer be one.
-    async fn read_otherwise(&mut self, node: u64, asset: &str, epoch: u64) {
+    /// Reads a balance. The response must be well-formed, and the seals in it are recorded for the checkers.
+    async fn read_balance(&mut self, node: u64, asset: &str, epoch: u64) {
         let actions = [
             "balancing.balance",
             "balancing.sealedBalance",
@@ -240,15 +240,15 @@ impl Client {
             "balancing.latestBalances" => json!({"assetId": asset, "n": 3}),
             _ => json!({"assetId": asset, "epoch": epoch}),
         };
-        let patience = Duration::from_secs(3);
-        let Ok(answer) = self.http.call(node, action, None, &body, patience).await else {
+        let timeout = Duration::from_secs(3);
+        let Ok(answer) = self.http.call(node, action, None, &body, timeout).await else {
             return;
         };
-        self.note_odd(action, node, &answer);
+        self.check_response(action, node, &answer);
         if answer.status == 200 {
-            self.note_seals(node, &answer.body);
+            self.record_seals(node, &answer.body);
             for balance in answer.body.as_array().into_iter().flatten() {
-                self.note_seals(node, balance);
+                self.record_seals(node, balance);
             }
         }
     }
@@ -257,13 +257,13 @@ impl Client {
 /// The parameters of a settlement.
 pub(super) fn settlement(rng: &mut Rng, s: &Reported) -> Value {
     json!({
-        "meterId": s.meter, "epoch": s.epoch, "consumption": written(s.consumption, &s.label), "label": s.label, "co2eq": co2(rng),
+        "meterId": s.meter, "epoch": s.epoch, "consumption": amount_json(s.consumption, &s.label), "label": s.label, "co2eq": co2(rng),
     })
 }
 
-/// An amount as a client writes it: now and then with a fraction that is rounded to it, halves away from zero.
-fn written(amount: i64, label: &str) -> Value {
-    // No chance is drawn for it: it must not change what else a seed does.
+/// An amount as a client writes it: occasionally as a fraction that rounds to `amount`, with halves rounding away from zero.
+fn amount_json(amount: i64, label: &str) -> Value {
+    // Derive the choice from the label, because a random draw would change the rest of the seed's run.
     let fraction = match label
         .bytes()
         .fold(7u64, |sum, byte| sum.wrapping_mul(31) + u64::from(byte))
@@ -279,23 +279,23 @@ fn written(amount: i64, label: &str) -> Value {
     json!(exact + fraction)
 }
 
-/// Watt-hours. Mostly little ones, which divide badly, so that rounding shows; now and then as many as there may be.
+/// Draws an amount in Wh. Most are small and divide unevenly, which exposes rounding errors. Some are as large as allowed.
 pub(super) fn amount(rng: &mut Rng, produces: bool) -> i64 {
-    let most = *rng.pick(&[8, 40, 40, 300, 300, 300, 3_000, 3_000, 3_000, MOST]);
-    let amount = i64::try_from(rng.within(0..=most)).unwrap_or(0);
+    let max = *rng.pick(&[8, 40, 40, 300, 300, 300, 3_000, 3_000, 3_000, MAX_AMOUNT]);
+    let amount = i64::try_from(rng.within(0..=max)).unwrap_or(0);
     let usual = !rng.chance(PerMillion::percent(10));
     if produces == usual { amount } else { -amount }
 }
 
-/// Grams of CO2. What a watt-hour carries differs from hour to hour, and is negative where some is stored; now and then
-/// it is so much that floating point would round it.
+/// Draws grams of CO2. The intensity varies from hour to hour, and is negative if CO2 is captured. Some amounts are so large that
+/// floating point would round them.
 fn co2(rng: &mut Rng) -> i64 {
-    let most = if rng.chance(PerMillion::percent(10)) {
-        MOST
+    let max = if rng.chance(PerMillion::percent(10)) {
+        MAX_AMOUNT
     } else {
         450
     };
-    let grams = i64::try_from(rng.within(0..=most)).unwrap_or(0) - 50;
+    let grams = i64::try_from(rng.within(0..=max)).unwrap_or(0) - 50;
     if rng.chance(PerMillion::percent(20)) {
         -grams
     } else {
@@ -303,20 +303,20 @@ fn co2(rng: &mut Rng) -> i64 {
     }
 }
 
-/// Reads a journal, asking once, and notes what it shows.
+/// Reads a journal without retrying, and records the result in the history.
 pub(super) async fn read(
     history: &Mutex<History>,
     now_ms: impl Fn() -> u64,
     http: &mut Http,
     node: u64,
-    place: (&str, u64),
+    journal_id: (&str, u64),
     local: bool,
 ) {
-    let read = journal(history, now_ms, http, node, place, local).await;
+    let read = journal(history, now_ms, http, node, journal_id, local).await;
     history.lock().reads.extend(read);
 }
 
-/// Reads a journal, asking once.
+/// Reads a journal without retrying.
 pub(super) async fn journal(
     history: &Mutex<History>,
     now_ms: impl Fn() -> u64,
@@ -334,7 +334,7 @@ pub(super) async fn journal(
     let answer = http.call(node, action, None, &body, Duration::from_secs(3)).await;
     let answer = answer.ok()?;
     let answered = history.lock().moment(now_ms());
-    note_odd(history, answered.ms, action, node, &answer);
+    check_response(history, answered.ms, action, node, &answer);
     if answer.status != 200 {
         if !local && super::client::lacks_leader(&answer) {
             let refused = RefusedRead {
@@ -374,11 +374,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_written_with_a_fraction_is_rounded_to_what_is_meant() {
+    fn fractional_amounts_round_to_the_intended_value() {
         let mut halves = 0;
         for n in 0..500 {
             for amount in [0, 1, -1, 2, -7, 1 << 40, -(1 << 40)] {
-                let text = written(amount, &format!("c1-{n}")).to_string();
+                let text = amount_json(amount, &format!("c1-{n}")).to_string();
                 halves += usize::from(text.ends_with(".5"));
                 assert_eq!(ledger::base::units::round_decimal(&text), Ok(amount), "{text}");
             }

@@ -13,24 +13,24 @@ use super::{amount, read};
 use crate::workload::client::Client;
 use checkers::history::{Outcome, Reported};
 
-/// Readers of a journal that is chased, at its node, and one more elsewhere.
+/// The number of readers that poll the journal. One uses a random node, and the others the node that the writer reads from.
 const READERS: usize = 3;
-/// Before they read again.
+/// The pause between two reads of a reader.
 const PAUSE: Duration = Duration::from_millis(1);
 
 impl Client {
-    /// Mostly whoever leads: that one answers from what it knows itself, and may have been deposed meanwhile.
+    /// Picks the leader if it can be found, or else a random node. A leader serves reads from its own state and may have been deposed.
     async fn leader_or_any(&mut self) -> u64 {
-        let asked = self.any_node();
-        let patience = Duration::from_millis(300);
+        let contacted = self.any_node();
+        let timeout = Duration::from_millis(300);
         let status = self
             .http
-            .call(asked, "cluster.status", None, &json!({}), patience)
+            .call(contacted, "cluster.status", None, &json!({}), timeout)
             .await;
         let leader = status.ok().and_then(|status| status.body["leader"].as_u64());
         leader
             .filter(|leader| !self.distrusted.contains(leader))
-            .unwrap_or(asked)
+            .unwrap_or(contacted)
     }
 
     /// Writes several settlements of one meter and reads each back at once, while other readers poll the same journal.
@@ -39,17 +39,17 @@ impl Client {
         let meter = self.rng.pick(&community.meters);
         let epoch = self.epoch();
         let (node, other) = (self.leader_or_any().await, self.any_node());
-        let place = (meter.id.as_str(), epoch);
+        let journal_id = (meter.id.as_str(), epoch);
         let (history, time) = (Arc::clone(&self.history), self.time.clone());
         let now = || time.now_ms();
         let mut readers = std::mem::take(&mut self.pool);
         let (reading, last) = readers.split_at_mut(READERS);
-        let over = Cell::new(false);
+        let done = Cell::new(false);
         let nodes = [node, node, other];
         let reading = reading.iter_mut().zip(nodes).map(async |(http, node)| {
-            while !over.get() {
-                read(&history, now, http, node, place, false).await;
-                // A node that is not there says so in no time.
+            while !done.get() {
+                read(&history, now, http, node, journal_id, false).await;
+                // Without a pause this would spin, because a request to a stopped node fails instantly.
                 tokio::time::sleep(PAUSE).await;
             }
         });
@@ -59,18 +59,18 @@ impl Client {
                     meter: meter.id.clone(),
                     epoch,
                     consumption: amount(&mut self.rng, meter.produces),
-                    label: format!("{}-{}-{n}-chased", self.name, self.made),
+                    label: format!("{}-{}-{n}-chased", self.name, self.operation_count),
                 };
                 let body = json!({
                     "meterId": settled.meter, "epoch": epoch, "consumption": settled.consumption, "label": settled.label,
                 });
                 let settles = vec![settled];
                 if self.operate("balancing.addSettlement", body, settles).await == Outcome::Done {
-                    read(&history, now, &mut last[0], node, place, false).await;
+                    read(&history, now, &mut last[0], node, journal_id, false).await;
                 }
             }
             self.history.lock().count("settlements chased");
-            over.set(true);
+            done.set(true);
         };
         futures::join!(futures::future::join_all(reading), writing);
         self.pool = readers;

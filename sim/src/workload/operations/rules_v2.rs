@@ -10,7 +10,7 @@ use crate::workload::LATE_EPOCHS;
 use crate::workload::client::Client;
 use checkers::history::{Outcome, Reported};
 
-/// What meters can be below of.
+/// The possible upstreams of a meter.
 const GROUPS: [&str; 3] = ["east", "west", "district"];
 
 impl Client {
@@ -33,17 +33,17 @@ impl Client {
     pub(super) async fn use_rules_v2(&mut self) {
         match self.rng.below(10) {
             0..6 => self.set_totals().await,
-            6 | 7 => self.share().await,
-            _ => self.date_terms().await,
+            6 | 7 => self.add_shared_contracts().await,
+            _ => self.change_dated_terms().await,
         }
     }
 
-    /// An epoch of the last ones.
-    fn recent(&mut self) -> u64 {
+    /// Picks the current or a recent epoch.
+    fn recent_epoch(&mut self) -> u64 {
         self.epoch().saturating_sub(self.rng.below(LATE_EPOCHS + 1))
     }
 
-    /// What some meters drew; now and then the same file comes twice, which must change nothing.
+    /// Sets the totals of some meters. Occasionally the same totals are sent again, which must change nothing.
     async fn set_totals(&mut self) {
         let community = Arc::clone(&self.community);
         let mut settles = Vec::new();
@@ -51,9 +51,9 @@ impl Client {
             let meter = self.rng.pick(&community.meters);
             settles.push(Reported {
                 meter: meter.id.clone(),
-                epoch: self.recent(),
+                epoch: self.recent_epoch(),
                 consumption: amount(&mut self.rng, meter.produces),
-                label: format!("{}-{}-total-{n}", self.name, self.made),
+                label: format!("{}-{}-total-{n}", self.name, self.operation_count),
             });
         }
         let grams = self.rng.below(400);
@@ -75,8 +75,8 @@ impl Client {
         }
     }
 
-    /// A producer shares what he has among some neighbours, by a key or by need.
-    async fn share(&mut self) {
+    /// Adds contracts that share a producer's output among some neighbours, by fixed shares or by demand.
+    async fn add_shared_contracts(&mut self) {
         let community = Arc::clone(&self.community);
         let (owner, others) = (&community.meters[0], &community.meters[1..]);
         let share = *self.rng.pick(&[None, Some(0.333_333), Some(0.5), Some(0.25)]);
@@ -93,10 +93,10 @@ impl Client {
         }
     }
 
-    /// A contract pauses or goes on, an order changes, or a meter changes its street, from some epoch on that may be over.
-    async fn date_terms(&mut self) {
+    /// Suspends or activates a contract, changes a merit order or moves a meter, with effect from an epoch that may have ended.
+    async fn change_dated_terms(&mut self) {
         let community = Arc::clone(&self.community);
-        let valid_from = self.recent() + self.rng.below(2);
+        let valid_from = self.recent_epoch() + self.rng.below(2);
         let (action, body) = match self.rng.below(5) {
             0 | 1 if !community.contracts.is_empty() => {
                 let contract = &self.rng.pick(&community.contracts)["contractId"];

@@ -20,19 +20,19 @@ use crate::env::clock::Time;
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
 use crate::workload::Options;
-use crate::workload::client::{note_odd, outcome_of, record_attempt};
+use crate::workload::client::{check_response, outcome_of, record_attempt};
 use crate::workload::genesis::public;
 use crate::workload::http::{Http, NoResponse, Response};
 
 const SUBMIT: &str = "envelope.submit";
-/// An envelope's life, in milliseconds.
-const LIFE_MS: u64 = 600_000;
+/// An envelope's lifetime, in milliseconds.
+const LIFETIME_MS: u64 = 600_000;
 /// How long one response may take.
 const DEADLINE: Duration = Duration::from_millis(1_500);
-/// Attempts at a write that may be given up.
+/// The maximum number of attempts at a write that need not succeed.
 const ATTEMPTS: u64 = 3;
 
-/// A key, and whose it is or was.
+/// A current or revoked key, with its holder.
 pub(super) type Signer = (Holder, SigningKey);
 
 pub(super) struct Client {
@@ -44,14 +44,15 @@ pub(super) struct Client {
     pub(super) history: Arc<Mutex<History>>,
     pub(super) directory: Rc<RefCell<Directory>>,
     /// How many operations it has begun.
-    pub(super) made: u64,
+    pub(super) operation_count: u64,
 }
 
 pub(super) fn code(response: &Response) -> &str {
     response.body["error"]["code"].as_str().unwrap_or_default()
 }
 
-/// Whether there is no point in asking again. The ledger's time may have jumped, and a node that lost its disk knows of no cluster.
+/// Whether a response is final, so that a retry is pointless. Expiry errors are not, because ledger time may have jumped. Nor is
+/// `no_genesis`, which comes from a node that lost its disk.
 pub(super) fn is_definite(response: &Response) -> bool {
     outcome_of(response) != Outcome::Unknown
         && !matches!(code(response), "expired" | "not_after_too_far" | "no_genesis")
@@ -76,7 +77,7 @@ impl Client {
 
     /// The name of the next operation.
     pub(super) fn next_name(&self) -> String {
-        format!("{}-{}", self.name, self.made + 1)
+        format!("{}-{}", self.name, self.operation_count + 1)
     }
 
     pub(super) fn party(&mut self) -> usize {
@@ -87,8 +88,8 @@ impl Client {
         (holder, self.directory.borrow().key(holder))
     }
 
-    /// Mostly the holder's key; otherwise anybody's, or one that was revoked.
-    pub(super) fn mostly(&mut self, holder: Holder) -> Signer {
+    /// Usually returns the holder's key, and otherwise another holder's key or a revoked one.
+    pub(super) fn usual_signer(&mut self, holder: Holder) -> Signer {
         let (party, former) = (self.party(), self.directory.borrow().former_keys());
         let others = [
             Holder::Admin(0),
@@ -105,7 +106,7 @@ impl Client {
         }
     }
 
-    /// One request. Its response tells the ledger's time.
+    /// Sends one request, and updates the known ledger time from its response.
     pub(super) async fn call(
         &mut self,
         node: u64,
@@ -114,7 +115,7 @@ impl Client {
     ) -> Result<Response, NoResponse> {
         let response = self.http.call(node, action, None, body, DEADLINE).await?;
         trace::record(format_args!("{} receives {response} from n{node}", self.name));
-        note_odd(&self.history, self.time.now_ms(), action, node, &response);
+        check_response(&self.history, self.time.now_ms(), action, node, &response);
         let mut directory = self.directory.borrow_mut();
         directory.now_ms = directory.now_ms.max(response.now.unwrap_or(0));
         Ok(response)
@@ -127,21 +128,25 @@ impl Client {
         (response.status == 200).then_some(response.body)
     }
 
-    /// Submits an action that the holder has the right to, for as long as it takes.
-    pub(super) async fn insist(&mut self, holder: Holder, action: &Action) -> Result<Value, String> {
+    /// Submits an action that the holder is authorised for, and retries until the response is definite. A refusal is an error.
+    pub(super) async fn submit_until_accepted(
+        &mut self,
+        holder: Holder,
+        action: &Action,
+    ) -> Result<Value, String> {
         let node = self.rng.index(self.members().len());
-        self.insist_from(node, holder, action).await
+        self.submit_until_accepted_from(node, holder, action).await
     }
 
-    /// The same, beginning with the member at this place in the roster.
-    pub(super) async fn insist_from(
+    /// Like [`Self::submit_until_accepted`], but starts with the member at this position in the roster.
+    pub(super) async fn submit_until_accepted_from(
         &mut self,
-        place: usize,
+        position: usize,
         holder: Holder,
         action: &Action,
     ) -> Result<Value, String> {
         match self
-            .submit_from(place, u64::MAX, &self.signer(holder), action)
+            .submit_from(position, u64::MAX, &self.signer(holder), action)
             .await
         {
             Some(response) if response.status == 200 => Ok(response.body),
@@ -149,10 +154,10 @@ impl Client {
         }
     }
 
-    /// Two admins sign an action, and it takes effect.
-    pub(super) async fn by_admins(&mut self, action: &Action) -> Result<(), String> {
+    /// Has up to two admins sign an action, which must then take effect.
+    pub(super) async fn submit_as_admins(&mut self, action: &Action) -> Result<(), String> {
         for admin in 0..2 {
-            if self.insist(Holder::Admin(admin), action).await?["pending"].is_null() {
+            if self.submit_until_accepted(Holder::Admin(admin), action).await?["pending"].is_null() {
                 return Ok(());
             }
         }
@@ -164,28 +169,28 @@ impl Client {
     /// Tries the members in turn until one gives a definite response.
     async fn submit_from(
         &mut self,
-        place: usize,
+        position: usize,
         attempts: u64,
         (holder, key): &Signer,
         action: &Action,
     ) -> Option<Response> {
         let name = self.next_name();
-        self.made += 1;
+        self.operation_count += 1;
         if self.load.mute.contains(&name) {
             return None;
         }
         trace::record(format_args!("{name}: {holder:?} signs {action:?}"));
         let (nonce, asked) = (checkers::clients::exactly_once::nonce(&name), self.moment());
         let (mut response, mut in_doubt) = (None, false);
-        for (_, place) in (0..attempts).zip(place..) {
-            let not_after = Timestamp::ZERO.plus(self.directory.borrow().now_ms + LIFE_MS);
+        for (_, position) in (0..attempts).zip(position..) {
+            let not_after = Timestamp::ZERO.plus(self.directory.borrow().now_ms + LIFETIME_MS);
             let envelope = sign_envelope(key, self.load.cluster, nonce, not_after, action.clone());
             let body = json!({"envelope": jws::base64url(&envelope.to_bytes())});
             let (members, began_ms) = (self.members(), self.time.now_ms());
-            let node = members[place % members.len()];
-            let heard = self.call(node, SUBMIT, &body).await;
-            record_attempt(&name, node, SUBMIT, began_ms, &heard);
-            response = heard.ok().filter(is_definite);
+            let node = members[position % members.len()];
+            let result = self.call(node, SUBMIT, &body).await;
+            record_attempt(&name, node, SUBMIT, began_ms, &result);
+            response = result.ok().filter(is_definite);
             if let Some(first) = &response {
                 if first.status == 200 && self.chance(5) {
                     self.repeat(&name, &body, first).await;
@@ -216,7 +221,7 @@ impl Client {
             .as_ref()
             .is_some_and(|response| code(response) == "signer_revoked")
         {
-            self.directory.borrow_mut().note_revoked(*holder, key);
+            self.directory.borrow_mut().record_revoked(*holder, key);
         }
         let is_pending = response
             .as_ref()
@@ -229,10 +234,10 @@ impl Client {
         let mut history = self.history.lock();
         // A pending signature books nothing. Any later one may complete the action, and enough further ones execute it again.
         let is_first = |value: &Reported| value.label == operation.key;
-        let consents = !operation.settles.iter().all(is_first);
-        if is_pending || (consents && matches!(operation.outcome, Outcome::Refused(..))) {
+        let is_cosignature = !operation.settles.iter().all(is_first);
+        if is_pending || (is_cosignature && matches!(operation.outcome, Outcome::Refused(..))) {
             operation.settles.clear();
-        } else if consents {
+        } else if is_cosignature {
             history.operations.push(Operation {
                 settles: std::mem::take(&mut operation.settles),
                 asked: operation.asked,
@@ -253,8 +258,8 @@ impl Client {
         if !is_definite(&again) {
             return;
         }
-        // The rest is cut down to what the signer may read by now.
-        let stable = |response: &Response| {
+        // Compare only these fields, because the others are filtered by the signer's current read rights.
+        let comparable = |response: &Response| {
             (
                 response.status,
                 json!([response.body["index"], response.body["missing"]]),
@@ -264,8 +269,8 @@ impl Client {
             key: key.to_owned(),
             at_ms: self.time.now_ms(),
             node,
-            first: stable(first),
-            again: stable(&again),
+            first: comparable(first),
+            again: comparable(&again),
         });
     }
 }

@@ -1,4 +1,4 @@
-//! What the clients know together: the parties' keys and assets, the ledger's time, and what awaits a signature.
+//! The clients' shared knowledge: the parties' keys and assets, the ledger's time, and the actions that await a signature.
 
 use std::collections::BTreeMap;
 
@@ -8,14 +8,14 @@ use ledger::{Action, AssetId, ContractId};
 use crate::env::clock::EPOCH_MS;
 use crate::workload::genesis::{PARTIES_EPOCH_LENGTH_MS, key};
 
-/// Each operates the assets below `NAME/`.
+/// The parties' names. Each party operates the assets below `NAME/`.
 pub(super) const PARTIES: [&str; 3] = ["coop", "town", "farm"];
 /// A party's assets. The first is the upstream of the others, which are meters.
 pub(super) const ASSETS: [&str; 3] = ["group", "roof", "home"];
 /// An asset that is in most logs. No peer may send its name in plain text.
 pub(crate) const WATCHED: &str = "coop/roof";
 
-/// Whose key it is. Parties and admins are numbered from 0.
+/// The holder of a key. Parties and admins are numbered from 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Holder {
     /// Only the key of the last of the three is ever replaced.
@@ -45,7 +45,7 @@ pub(super) fn asset(party: usize, name: &str) -> AssetId {
     id(&format!("{}/{name}", PARTIES[party]))
 }
 
-/// An id, a label or a scope that the workload made up.
+/// Parses an id, label or scope that the workload generated.
 pub(super) fn id<T: std::str::FromStr<Err: std::fmt::Debug>>(text: &str) -> T {
     text.parse().expect("the workload's names are valid")
 }
@@ -75,7 +75,7 @@ impl Directory {
         self.nth_key(holder, self.times_replaced(holder) + 1)
     }
 
-    /// A holder whose key was replaced, and its first key.
+    /// Each holder whose key was replaced, with its first key.
     pub(super) fn former_keys(&self) -> Vec<(Holder, SigningKey)> {
         let holders = self.replaced.keys();
         holders
@@ -84,7 +84,7 @@ impl Directory {
     }
 
     /// A node has refused this key as revoked. Holders learn of a replacement only this way, so every old key is tried again.
-    pub(super) fn note_revoked(&mut self, holder: Holder, revoked: &SigningKey) {
+    pub(super) fn record_revoked(&mut self, holder: Holder, revoked: &SigningKey) {
         if self.key(holder) == *revoked {
             *self.replaced.entry(holder).or_default() += 1;
         }

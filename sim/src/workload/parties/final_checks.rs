@@ -12,43 +12,44 @@ use super::directory::{Holder, id};
 use super::writes::policy;
 
 const METER: &str = "grid/final";
-/// A token's life, in milliseconds. Clocks jump by hours at most.
-const TOKEN_MS: u64 = 12 * 3_600_000;
-/// How long after `timing.request_ms` a request that its client gave up may still take effect, in milliseconds.
+/// A token's lifetime, in milliseconds. Clocks jump by hours at most.
+const TOKEN_LIFETIME_MS: u64 = 12 * 3_600_000;
+/// How long after `timing.request_ms` an abandoned request may still take effect, in milliseconds.
 const STRAGGLERS_MS: u64 = 2_000;
 
 impl Client {
-    /// The run's time limit bounds every wait.
+    /// Runs the final checks. Only the run's time limit bounds their waits.
     pub(super) async fn final_checks(mut self) -> Result<(), String> {
         self.phase("the membership matches the admins' orders");
-        while !self.has_its_members().await {
+        while !self.membership_converged().await {
             self.pause(50..=200).await;
         }
         self.phase("every node accepts a signed write");
-        self.by_admins(&policy(true, 0)).await?;
+        self.submit_as_admins(&policy(true, 0)).await?;
         let mut epoch = None;
-        for (place, node) in self.members().into_iter().enumerate() {
-            if self.healthy().contains(&node) {
+        for (position, node) in self.members().into_iter().enumerate() {
+            if self.healthy_nodes().contains(&node) {
                 let value = self.value(id(METER), 1);
-                self.insist_from(place, Holder::Grid, &value).await?;
+                self.submit_until_accepted_from(position, Holder::Grid, &value)
+                    .await?;
                 if let Action::Settle { settlements } = value {
                     epoch = settlements.first().map(|settlement| settlement.epoch);
                 }
             }
         }
         self.phase("the nodes seal by the policy");
-        let (place, node) = (json!({"assetId": METER, "epoch": epoch}), self.healthy()[0]);
-        while self.audit(node, "balancing.isSealed", &place).await? != true {
+        let (params, node) = (json!({"assetId": METER, "epoch": epoch}), self.healthy_nodes()[0]);
+        while self.read_as_auditor(node, "balancing.isSealed", &params).await? != true {
             self.pause(200..=400).await;
         }
-        self.by_admins(&policy(false, 0)).await?;
-        let settled_ms = self.load.request_ms + STRAGGLERS_MS;
-        self.pause(settled_ms..=settled_ms).await;
+        self.submit_as_admins(&policy(false, 0)).await?;
+        let drain_ms = self.load.request_ms + STRAGGLERS_MS;
+        self.pause(drain_ms..=drain_ms).await;
         self.phase("every node shows the same to an auditor, and every block is certified");
-        let healthy = self.healthy();
-        for (place, node) in (0..).zip(&healthy) {
+        let healthy = self.healthy_nodes();
+        for (position, node) in (0..).zip(&healthy) {
             let shown = self
-                .collect(*node, |epoch| epoch % healthy.len() as u64 == place)
+                .collect(*node, |epoch| epoch % healthy.len() as u64 == position)
                 .await?;
             self.history.lock().shown.insert(*node, shown);
         }
@@ -60,7 +61,7 @@ impl Client {
         self.history.lock().phase = what.to_owned();
     }
 
-    fn healthy(&self) -> Vec<u64> {
+    fn healthy_nodes(&self) -> Vec<u64> {
         let mut members = self.members();
         let roster = self.load.roster.lock();
         members.retain(|node| !self.load.excused.contains(node) && !roster.halted.contains(node));
@@ -68,9 +69,9 @@ impl Client {
     }
 
     /// Whether a leader has exactly the members of the roster.
-    async fn has_its_members(&mut self) -> bool {
-        let wanted = self.members();
-        for node in &wanted {
+    async fn membership_converged(&mut self) -> bool {
+        let expected = self.members();
+        for node in &expected {
             let Ok(status) = self.call(*node, "cluster.status", &json!({})).await else {
                 continue;
             };
@@ -79,7 +80,7 @@ impl Client {
                 .chain(listed("learners"))
                 .filter_map(Value::as_u64)
                 .collect();
-            if status.body["leader"] == *node && members.iter().eq(&wanted) {
+            if status.body["leader"] == *node && members.iter().eq(&expected) {
                 return true;
             }
         }
@@ -87,9 +88,9 @@ impl Client {
     }
 
     /// Reads with the auditor's token until the node responds.
-    async fn audit(&mut self, node: u64, action: &str, params: &Value) -> Result<Value, String> {
+    async fn read_as_auditor(&mut self, node: u64, action: &str, params: &Value) -> Result<Value, String> {
         if self.http.token.is_none() {
-            let expires = Timestamp::ZERO.plus(self.directory.borrow().now_ms + TOKEN_MS);
+            let expires = Timestamp::ZERO.plus(self.directory.borrow().now_ms + TOKEN_LIFETIME_MS);
             self.http.token = Some(reader_token::issue(
                 &self.signer(Holder::Grid).1,
                 self.load.cluster,
@@ -109,8 +110,9 @@ impl Client {
         }
     }
 
-    /// The journals of all meters that anybody reported for, and proofs of their seals in this node's share of the epochs.
-    async fn collect(&mut self, node: u64, is_own: impl Fn(u64) -> bool) -> Result<Shown, String> {
+    /// Reads a node's final state, including the journals of all meters with reported values and the proofs for its share of the
+    /// epochs.
+    async fn collect(&mut self, node: u64, is_in_share: impl Fn(u64) -> bool) -> Result<Shown, String> {
         let (none, mut shown) = (json!({}), Shown::default());
         while shown
             .blocks
@@ -119,27 +121,27 @@ impl Client {
         {
             self.pause(50..=100).await;
             let blocks = self
-                .audit(node, "cluster.blocks", &json!({"limit": 1_000}))
+                .read_as_auditor(node, "cluster.blocks", &json!({"limit": 1_000}))
                 .await?;
             shown.blocks = blocks.as_array().cloned().unwrap_or_default();
         }
-        shown.status = self.audit(node, "cluster.status", &none).await?;
-        let contracts = self.audit(node, "contract.list", &none).await?;
+        shown.status = self.read_as_auditor(node, "cluster.status", &none).await?;
+        let contracts = self.read_as_auditor(node, "contract.list", &none).await?;
         shown.contracts = contracts.as_array().cloned().unwrap_or_default();
-        let places: BTreeSet<(u64, String)> = {
+        let journals: BTreeSet<(u64, String)> = {
             let history = self.history.lock();
             let values = history.operations.iter().flat_map(|operation| &operation.settles);
             values.map(|value| (value.epoch, value.meter.clone())).collect()
         };
-        // The node has just shown that it is up to date, so these need no round of heartbeats each.
-        for (epoch, asset) in places {
-            let place = json!({"assetId": asset, "epoch": epoch});
+        // The node has just proved that it is up to date, so these reads are local and need no heartbeat round each.
+        for (epoch, asset) in journals {
+            let params = json!({"assetId": asset, "epoch": epoch});
             let journal = self
-                .audit(node, "balancing.journal?consistency=local", &place)
+                .read_as_auditor(node, "balancing.journal?consistency=local", &params)
                 .await?;
-            if let Some(version) = journal["version"].as_u64().filter(|_| is_own(epoch)) {
+            if let Some(version) = journal["version"].as_u64().filter(|_| is_in_share(epoch)) {
                 let proof = self
-                    .audit(node, "balancing.proof?consistency=local", &place)
+                    .read_as_auditor(node, "balancing.proof?consistency=local", &params)
                     .await?;
                 shown.proofs.insert((asset.clone(), epoch, version), proof);
                 self.history.lock().count("a proof checked");

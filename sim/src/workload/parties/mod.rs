@@ -1,8 +1,9 @@
 //! The workload of a jointly founded cluster: three parties sign their own actions and read with their own tokens.
 //!
 //! The admins grant the roles, and the parties create their assets. Then clients meter, trade, cosign and read, mostly with the right
-//! key, while grants are revoked and keys replaced. One meter keeps its key and reports steadily, which shows whether the cluster makes
-//! progress. Nodes seal the epochs. The clients judge nothing: `checkers::clients::rights` and the oracle do.
+//! key, while grants are revoked and keys replaced. One meter keeps its key and reports steadily, which shows whether the cluster
+//! makes progress. Nodes seal the epochs. The clients only record the responses; `checkers::clients::rights` and the oracle check
+//! them.
 
 mod client;
 mod directory;
@@ -27,7 +28,7 @@ use crate::workload::Options;
 use crate::workload::admin::Admin;
 use crate::workload::http::Http;
 
-/// The clients' machine.
+/// The program of the clients' machine, which runs all clients in one process.
 pub fn program(options: Options, history: Arc<Mutex<History>>) -> Program {
     let load = Arc::new(options);
     Rc::new(move |machine| Box::pin(run(Arc::clone(&load), machine, Arc::clone(&history))))
@@ -44,7 +45,7 @@ async fn run(load: Arc<Options>, machine: Machine, history: Arc<Mutex<History>>)
         load: Arc::clone(&load),
         history: Arc::clone(&history),
         directory: Rc::clone(&directory),
-        made: 0,
+        operation_count: 0,
     };
     let mut admin = Admin {
         rng: Rng::fork(load.seed, "admin"),
@@ -58,8 +59,8 @@ async fn run(load: Arc<Options>, machine: Machine, history: Arc<Mutex<History>>)
     };
     let trading = async {
         history.lock().phase = "grant the roles and create the assets".to_owned();
-        let founders = (0..PARTIES.len()).map(|party| client(PARTIES[party]).found(party));
-        futures::try_join!(try_join_all(founders), client("founder").found_grid())?;
+        let founders = (0..PARTIES.len()).map(|party| client(PARTIES[party]).set_up_party(party));
+        futures::try_join!(try_join_all(founders), client("founder").set_up_grid())?;
         history.lock().phase = "work".to_owned();
         let working = (1..=load.clients).map(|n| client(&format!("c{n}")).work());
         let (_, metered) = futures::join!(join_all(working), client("grid").meter_steadily());

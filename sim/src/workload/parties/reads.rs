@@ -9,7 +9,7 @@ use super::client::{Client, code, is_definite};
 use super::directory::{ASSETS, Holder, asset};
 use crate::workload::genesis::public;
 
-/// The routes that are read, each as often as it is listed.
+/// The routes to read. A route that is listed several times is picked more often.
 const ROUTES: [&str; 9] = [
     "balancing.journal",
     "balancing.journal",
@@ -23,7 +23,7 @@ const ROUTES: [&str; 9] = [
 ];
 
 impl Client {
-    /// Reads something of a party at any member.
+    /// Reads some of a party's data from a random member.
     pub(super) async fn read(&mut self, party: usize) {
         let holders = [
             Holder::Operator(party),
@@ -32,12 +32,12 @@ impl Client {
             Holder::Guest(party),
         ];
         let holder = *self.rng.pick(&holders);
-        let (holder, key) = self.mostly(holder);
+        let (holder, key) = self.usual_signer(holder);
         let (now_s, epoch) = {
             let directory = self.directory.borrow();
             (directory.now_ms / 1_000, directory.epoch() - self.rng.below(3))
         };
-        // Some have expired, and some do at about this moment.
+        // Some tokens have expired, and some expire at about this moment.
         let expires_ms =
             1_000 * (now_s - 5 + *self.rng.pick(&[0, 6, 600, 600, 600, 600, 600, 600, 600, 600]));
         let issue = |cluster| reader_token::issue(&key, cluster, Timestamp::ZERO.plus(expires_ms));
@@ -46,7 +46,7 @@ impl Client {
             0 => (None, Credential::Missing),
             1 => (Some(foreign), Credential::Invalid),
             2 => {
-                // Its own claims, under the signature of other claims.
+                // Combine valid claims with the signature of other claims.
                 let signed = |token: &str| token.rfind('.').unwrap_or(0);
                 let altered = [&own[..signed(&own)], &foreign[signed(&foreign)..]].concat();
                 (Some(altered), Credential::Invalid)
@@ -72,7 +72,7 @@ impl Client {
             return;
         };
         if code(&response) == "reader_revoked" {
-            self.directory.borrow_mut().note_revoked(holder, &key);
+            self.directory.borrow_mut().record_revoked(holder, &key);
         }
         let read = PrivateRead {
             node,

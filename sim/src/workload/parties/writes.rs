@@ -1,4 +1,4 @@
-//! What the parties and the admins ask for.
+//! The actions that the parties and the admins submit.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use super::directory::{ASSETS, Holder, PARTIES, asset, id};
 use crate::workload::genesis::public;
 
 /// The correction window, in epochs.
-const WINDOW: u64 = 3;
+const CORRECTION_EPOCHS: u64 = 3;
 
 fn epoch(number: u64) -> Epoch {
     Epoch::new(number).unwrap_or_default()
@@ -26,7 +26,7 @@ pub(super) fn policy(auto: bool, grace_epochs: u64) -> Action {
         policy: SealPolicy {
             auto,
             grace_epochs,
-            correction_epochs: WINDOW,
+            correction_epochs: CORRECTION_EPOCHS,
         },
     }
 }
@@ -41,14 +41,14 @@ impl Client {
     }
 
     /// The admins appoint a party's operator and metering, and the operator creates its assets.
-    pub(super) async fn found(mut self, party: usize) -> Result<(), String> {
+    pub(super) async fn set_up_party(mut self, party: usize) -> Result<(), String> {
         let (operator, scope) = (Holder::Operator(party), format!("{}/", PARTIES[party]));
         for (holder, role) in [
             (operator, Role::Operator),
             (Holder::Metering(party), Role::Metering),
         ] {
             let grant = self.grant(holder, role, &scope);
-            self.by_admins(&Action::Grant { grant }).await?;
+            self.submit_as_admins(&Action::Grant { grant }).await?;
         }
         let group = Some(asset(party, ASSETS[0]));
         for (name, from, to) in [("roof", None, group.clone()), ("home", group, None)] {
@@ -58,26 +58,26 @@ impl Client {
                 rule: Some(Rule { from, to }),
                 metadata: BTreeMap::new(),
             };
-            self.insist(operator, &upsert).await?;
+            self.submit_until_accepted(operator, &upsert).await?;
         }
         Ok(())
     }
 
     /// The admins set the policy, and give [`Holder::Grid`] its roles.
-    pub(super) async fn found_grid(mut self) -> Result<(), String> {
+    pub(super) async fn set_up_grid(mut self) -> Result<(), String> {
         for (role, scope) in [(Role::Metering, "grid/"), (Role::Auditor, "*")] {
             let grant = self.grant(Holder::Grid, role, scope);
-            self.by_admins(&Action::Grant { grant }).await?;
+            self.submit_as_admins(&Action::Grant { grant }).await?;
         }
         let grace_epochs = self.rng.below(3);
-        self.by_admins(&policy(true, grace_epochs)).await
+        self.submit_as_admins(&policy(true, grace_epochs)).await
     }
 
     /// Reports values that must all be accepted.
     pub(super) async fn meter_steadily(mut self) -> Result<(), String> {
         while self.time.now_ms() < self.load.until_ms {
             let value = self.value(id("grid/meter"), 0);
-            self.insist(Holder::Grid, &value).await?;
+            self.submit_until_accepted(Holder::Grid, &value).await?;
             self.pause(300..=900).await;
         }
         Ok(())
@@ -100,7 +100,7 @@ impl Client {
         }
     }
 
-    /// A value of so many epochs ago, labelled with the name of the next operation.
+    /// A settlement for the epoch `ago` epochs back, labelled with the name of the next operation.
     pub(super) fn value(&mut self, meter: AssetId, ago: u64) -> Action {
         Action::Settle {
             settlements: vec![Settlement {
@@ -114,8 +114,8 @@ impl Client {
         }
     }
 
-    /// Submits an action. If it is pending, it joins those that wait, with who can complete it.
-    async fn ask(&mut self, signer: &Signer, action: Action) {
+    /// Submits an action. If it is pending, queues it with the holders whose signatures can complete it.
+    async fn submit_and_track(&mut self, signer: &Signer, action: Action) {
         let Some(body) = self.submit(signer, &action).await else {
             return;
         };
@@ -156,26 +156,28 @@ impl Client {
             .waiting
             .remove(self.rng.index(waiting));
         let holder = *self.rng.pick(&holders);
-        let signer = self.mostly(holder);
+        let signer = self.usual_signer(holder);
         if signer.0 != holder {
             self.directory
                 .borrow_mut()
                 .waiting
                 .push((action.clone(), holders));
         }
-        self.ask(&signer, action).await;
+        self.submit_and_track(&signer, action).await;
     }
 
     async fn meter(&mut self, party: usize) {
         let (meter, ago) = (
             *self.rng.pick(&ASSETS[1..]),
-            *self.rng.pick(&[0, 0, 0, 0, 1, 2, WINDOW, WINDOW + 1]),
+            *self
+                .rng
+                .pick(&[0, 0, 0, 0, 1, 2, CORRECTION_EPOCHS, CORRECTION_EPOCHS + 1]),
         );
         let (signer, value) = (
-            self.mostly(Holder::Metering(party)),
+            self.usual_signer(Holder::Metering(party)),
             self.value(asset(party, meter), ago),
         );
-        self.ask(&signer, value).await;
+        self.submit_and_track(&signer, value).await;
     }
 
     /// The party offers its roof's energy to another party, which may confirm later.
@@ -198,7 +200,7 @@ impl Client {
             valid_until: self.chance(30).then(|| epoch(current + 8)),
             price: MicroCurrency::new(120_000).unwrap_or_default(),
         };
-        // After a jump of the clocks, one without an end would be sealed in thousands of epochs.
+        // After a clock jump, a firm contract without an end would be sealed in thousands of epochs.
         if terms.delivery == Delivery::Firm {
             terms.valid_until.get_or_insert(epoch(current + 60));
         }
@@ -207,7 +209,7 @@ impl Client {
             priority: *self.rng.pick(&[1, LAST_PRIORITY]),
             notice,
         };
-        let signer = self.mostly(Holder::Operator(party));
+        let signer = self.usual_signer(Holder::Operator(party));
         let Some(stored) = self.submit(&signer, &proposal).await else {
             return;
         };
@@ -247,8 +249,8 @@ impl Client {
             false => Action::ChangeContract { contract, change },
         };
         let party = *self.rng.pick(&parties);
-        let signer = self.mostly(Holder::Operator(party));
-        self.ask(&signer, action).await;
+        let signer = self.usual_signer(Holder::Operator(party));
+        self.submit_and_track(&signer, action).await;
     }
 
     async fn seal(&mut self, party: usize) {
@@ -256,11 +258,11 @@ impl Client {
             epoch: epoch(self.directory.borrow().epoch() - self.rng.below(3)),
             under: Some(asset(party, ASSETS[0])),
         };
-        let signer = self.mostly(Holder::Operator(party));
-        self.ask(&signer, seal).await;
+        let signer = self.usual_signer(Holder::Operator(party));
+        self.submit_and_track(&signer, seal).await;
     }
 
-    /// The operator lets its guest read, or no longer.
+    /// The operator grants or revokes its guest's read access.
     async fn invite(&mut self, party: usize) {
         let scope = format!("{}/{}", PARTIES[party], self.rng.pick(&["", "", "roof"]));
         let grant = self.grant(Holder::Guest(party), Role::Reader, &scope);
@@ -268,11 +270,11 @@ impl Client {
             true => Action::Grant { grant },
             false => Action::Revoke { grant },
         };
-        let signer = self.mostly(Holder::Operator(party));
-        self.ask(&signer, action).await;
+        let signer = self.usual_signer(Holder::Operator(party));
+        self.submit_and_track(&signer, action).await;
     }
 
-    /// An admin proposes to replace a key, or to take away or restore a party's metering.
+    /// An admin proposes to replace a key, or to revoke or restore a party's metering role.
     async fn govern(&mut self, party: usize) {
         let grant = self.grant(
             Holder::Metering(party),
@@ -298,7 +300,7 @@ impl Client {
             }
         };
         let admin = Holder::Admin(self.rng.below(3));
-        let signer = self.mostly(admin);
-        self.ask(&signer, action).await;
+        let signer = self.usual_signer(admin);
+        self.submit_and_track(&signer, action).await;
     }
 }
