@@ -77,7 +77,7 @@ pub const STATES: &[&str] = &[
     "time went on while nobody asked",
 ];
 
-/// What a sweep of jointly founded clusters must reach.
+/// States that a sweep of jointly founded clusters must reach.
 pub const PARTIES: &[&str] = &[
     "a contract changed by both sides",
     "a contract refused to one side alone",
@@ -109,7 +109,7 @@ pub const PARTIES: &[&str] = &[
     "the past changed with the counterparties' consent",
 ];
 
-/// Of the states, those that no run of a sweep has reached.
+/// Returns the members of [`STATES`] that no run of a sweep reached.
 pub fn missing<'a>(reached: impl IntoIterator<Item = &'a str>) -> BTreeSet<&'static str> {
     let reached: BTreeSet<&str> = reached.into_iter().collect();
     STATES
@@ -119,7 +119,7 @@ pub fn missing<'a>(reached: impl IntoIterator<Item = &'a str>) -> BTreeSet<&'sta
         .collect()
 }
 
-/// Only what is listed counts: a name that is spelled otherwise would never be missed.
+/// Keeps the nonzero counters of listed states. Other names are dropped, because they could never be reported as missing.
 pub fn of(seen: &BTreeMap<&'static str, u64>) -> BTreeMap<&'static str, u64> {
     seen.iter()
         .filter(|(state, times)| **times > 0 && (STATES.contains(state) || PARTIES.contains(state)))

@@ -27,7 +27,7 @@ use crate::history::History;
 /// A violated guarantee.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Violation {
-    /// When it was noticed, in milliseconds of the run.
+    /// When the violation was detected, in milliseconds since the run began.
     pub at_ms: u64,
     /// The checker's name.
     pub checker: &'static str,
@@ -47,12 +47,12 @@ pub fn check(history: &History) -> Vec<Violation> {
         ("metrics", clients::metrics::check(history)),
     ];
     let last_ms = history.last_ms();
-    let found = checks.into_iter().flat_map(|(checker, found)| {
-        found.into_iter().map(move |(at_ms, what)| Violation {
+    let violations = checks.into_iter().flat_map(|(checker, violations)| {
+        violations.into_iter().map(move |(at_ms, what)| Violation {
             at_ms: if at_ms == 0 { last_ms } else { at_ms },
             checker,
             what,
         })
     });
-    found.collect()
+    violations.collect()
 }

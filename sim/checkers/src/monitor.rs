@@ -26,8 +26,8 @@ use crate::oracle::comparison::Payload;
 use crate::oracle::digest::Hash;
 use crate::oracle::subject::Subject;
 
-/// Complaints of one checker that are kept: a broken promise is often broken a thousand times.
-const KEPT: usize = 5;
+/// The maximum number of violations kept per checker. One defect often causes thousands.
+const MAX_VIOLATIONS_PER_CHECKER: usize = 5;
 
 #[derive(Default)]
 struct Disk {
@@ -36,15 +36,15 @@ struct Disk {
     snapshots: BTreeSet<u64>,
 }
 
-/// A cluster as seen from outside.
+/// Collects observations of a cluster and passes them to all checkers.
 #[derive(Default)]
 pub struct Monitor {
-    /// It looks at what is left, and can't tell any more what came before what.
-    afterwards: bool,
+    /// Whether the disks are read only after the run, so that the order of events is unknown.
+    is_post_mortem: bool,
     excused: BTreeSet<u64>,
-    /// Nodes whose ledgers compute wrongly.
-    wrong: BTreeSet<u64>,
-    /// Nodes that can't go on, as they should not.
+    /// Nodes whose ledgers have an injected computation error.
+    faulty_ledgers: BTreeSet<u64>,
+    /// Nodes that halted, and were right to.
     halted: BTreeSet<u64>,
     disks: BTreeMap<u64, Disk>,
     raft: Raft,
@@ -52,49 +52,50 @@ pub struct Monitor {
     recovery: Recovery,
     states: States,
     growth: LogGrowth,
-    /// When a majority was awake and connected.
+    /// The periods in which a majority was running, unpaused and connected.
     pub stability: Stability,
-    /// When one was whose nodes all serve as well: none lost its disk, computes wrongly, is of a newer build or only just begins.
+    /// The periods in which all nodes of such a majority could also serve clients: none had lost its disk, had a faulty ledger, ran a
+    /// newer build or was still starting.
     pub serving: Stability,
-    /// When nodes could not hear from one.
+    /// The periods in which nodes could not hear from a majority.
     pub isolation: Isolation,
     snapshots: Snapshots,
-    /// Who votes by each node's snapshots.
+    /// The membership in each snapshot, by node and index.
     memberships: BTreeMap<(u64, u64), replay::Membership>,
     files: Files,
     violations: Vec<Violation>,
     seen: BTreeMap<&'static str, u64>,
 }
 
-/// What a running node shows of itself at some moment.
+/// The status that a running node reports at one moment.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NodeStatus {
-    /// The term in which it takes itself for the leader.
+    /// The term in which the node considers itself leader, if it does.
     pub leads: Option<u64>,
-    /// How far it has applied the log.
+    /// The node's applied index.
     pub applied: Option<u64>,
-    /// The running digest of its ledger there.
+    /// The running digest of its ledger at that index.
     pub state: Option<Hash>,
-    /// Which of its lives this is: a process that starts has applied nothing yet.
+    /// The incarnation of the node's process. The applied index starts over with each one.
     pub life: u64,
 }
 
-/// What is known of a run once it is over.
+/// The result of checking a finished run.
 pub struct Conclusion {
-    /// What was found broken, in the order noticed.
+    /// The violations, in order of detection.
     pub violations: Vec<Violation>,
     /// States that were reached, and how often.
     pub reached: BTreeMap<&'static str, u64>,
-    /// How many entries of the log were replayed beside the oracle; none, if its beginning is not known.
+    /// The number of log entries that were replayed and compared with the oracle. `None` if the start of the log is unknown.
     pub replayed: Option<u64>,
 }
 
 impl Monitor {
-    /// Nothing seen yet. Of the excused nodes, whose disks are damaged on purpose, nothing is asked. Of those whose ledgers
-    /// compute wrongly on purpose neither states nor snapshots are looked at; all the more what they sign.
-    pub fn new(excused: BTreeSet<u64>, wrong: BTreeSet<u64>) -> Self {
+    /// Creates a monitor. `excused` nodes have deliberately corrupted disks and are not checked. The `faulty_ledgers` nodes have an
+    /// injected computation error: their states and snapshots are ignored, but their signatures are checked.
+    pub fn new(excused: BTreeSet<u64>, faulty_ledgers: BTreeSet<u64>) -> Self {
         Monitor {
-            wrong,
+            faulty_ledgers,
             raft: Raft::new(excused.clone()),
             attestations: Attestations::new(excused.clone()),
             excused,
@@ -102,20 +103,19 @@ impl Monitor {
         }
     }
 
-    /// A cluster that nobody watched while it ran: its disks when all processes are gone, and what clients saw of it. What
-    /// depends on the order of events can't be judged then; the rest can, and all that follows from the log if no node
-    /// has purged its beginning.
+    /// Checks a cluster that was not monitored while it ran, from the client history and the disks after all processes have exited.
+    /// Checks that depend on the order of events are skipped. Checks that replay the log run only if no node has purged its start.
     pub fn post_mortem<'a, S: Subject>(
         at_ms: u64,
         disks: impl IntoIterator<Item = (u64, &'a dyn DiskView)>,
         history: &History,
     ) -> Conclusion {
-        let mut watch = Monitor {
-            afterwards: true,
+        let mut monitor = Monitor {
+            is_post_mortem: true,
             raft: Raft::post_mortem(),
             ..Monitor::default()
         };
-        watch.look_at_disks(
+        monitor.look_at_disks(
             at_ms,
             disks.into_iter().map(|(node, disk_view)| (node, 0, disk_view)),
         );
@@ -124,55 +124,55 @@ impl Monitor {
                 applied: shown.status["applied"].as_u64(),
                 ..NodeStatus::default()
             };
-            watch.look_at_node(at_ms, *node, &status);
+            monitor.look_at_node(at_ms, *node, &status);
         }
-        watch.raft.end();
-        watch.collect(at_ms);
-        watch.conclude::<S>(at_ms, history)
+        monitor.raft.end();
+        monitor.collect(at_ms);
+        monitor.conclude::<S>(at_ms, history)
     }
 
-    /// The disks say that they synced, and did not.
+    /// Declares that the disks acknowledge syncs without making the data durable.
     pub fn distrust_disks(&mut self) {
         self.attestations.distrust_disks();
     }
 
-    /// A node signs falsely on purpose; nothing else is wrong with it.
+    /// Declares that a node deliberately signs wrong headers, and is otherwise correct.
     pub fn distrust_signer(&mut self, node: u64) {
         self.attestations.distrust_signer(node);
     }
 
-    /// Whether anything was found broken so far.
+    /// Whether any violation has been detected so far.
     pub fn is_broken(&self) -> bool {
         !self.violations.is_empty()
     }
 
-    /// What was found broken so far, in the order noticed.
+    /// The violations so far, in order of detection.
     pub fn violations(&self) -> &[Violation] {
         &self.violations
     }
 
-    /// How far the log is committed, as far as anyone has shown.
+    /// The highest index that any node has reported as committed.
     pub fn committed_to(&self) -> Option<u64> {
         self.raft.committed_to()
     }
 
-    /// How far any disk has the log.
+    /// The highest log index on any disk.
     pub fn written_to(&self) -> Option<u64> {
         self.raft.written_to()
     }
 
-    /// What was durable in a node's archive, under this name, before it was damaged on purpose. A snapshot may refer to it all the
-    /// same: the node is to fetch it again.
+    /// Records the durable content of an archive file before it was deliberately corrupted. A snapshot may still refer to the file,
+    /// because the node is expected to fetch it again.
     pub fn was_durable(&mut self, node: u64, name: &str, content: Bytes) {
         self.files.insert((node, name.to_owned()), content);
     }
 
-    /// A node needs what is damaged and what no one else has: it halts, rather than serve it, and is not asked to get well.
+    /// Exempts a node from the recovery check. It needs a corrupt file that no peer has, so it halts rather than serve wrong data.
     pub fn halted(&mut self, node: u64) {
         self.halted.insert(node);
     }
 
-    /// What is durable on the disks now; the version tells whether one may have changed since the last look.
+    /// Reads the durable contents of the disks, given as `(node, version, view)`. A disk whose version is unchanged is skipped.
     pub fn look_at_disks<'a>(
         &mut self,
         at_ms: u64,
@@ -185,11 +185,11 @@ impl Monitor {
                 changed.push((node, disk_view));
             }
         }
-        // What nodes say they have signed comes first: it must be there before the signature is anywhere else.
+        // Read the signing records first: each must be durable before its signature appears in any log.
         for (node, disk_view) in &changed {
             if let Some(signed) = wal::signed(*disk_view) {
-                // Who signs a block has applied it, and may be gone before he shows that.
-                if !self.afterwards {
+                // A node that signed a block has applied it, but may crash before its status reports that.
+                if !self.is_post_mortem {
                     self.raft.applied(*node, signed.0);
                 }
                 self.attestations.on_disk(at_ms, *node, signed, self.backed_to());
@@ -199,13 +199,13 @@ impl Monitor {
         for (node, disk_view) in changed {
             let disk = self.disks.entry(node).or_default();
             for index in wal::snapshots(disk_view).difference(&disk.snapshots.clone()) {
-                // A name alone covers nothing: what it names must be durable too.
+                // A snapshot counts only once its content is durable, not just its directory entry.
                 let Some(snapshot) = wal::snapshot(disk_view, *index) else {
                     continue;
                 };
                 disk.snapshots.insert(*index);
                 self.raft.snapshot(node, *index);
-                // What it refers to is durable already: it must be here now.
+                // The archive files that the snapshot refers to must already be durable, so capture them now.
                 let finished = |name: &String| !name.ends_with(".draft");
                 for name in disk_view.list("archive").into_iter().filter(finished) {
                     let file = self.files.entry((node, name));
@@ -215,13 +215,16 @@ impl Monitor {
                     }
                 }
                 self.memberships.insert((node, *index), snapshot.membership);
-                if !self.wrong.contains(&node) {
-                    keep(&mut self.snapshots, node, *index, snapshot.body);
+                if !self.faulty_ledgers.contains(&node) {
+                    store_snapshot(&mut self.snapshots, node, *index, snapshot.body);
                 }
             }
-            let news = disk.tail.news(disk_view);
-            news.breaks.iter().for_each(|what| self.raft.broken(node, what));
-            for record in &news.records {
+            let changes = disk.tail.news(disk_view);
+            changes
+                .breaks
+                .iter()
+                .for_each(|what| self.raft.broken(node, what));
+            for record in &changes.records {
                 if let Record::Entry(id, _) = record {
                     self.attestations.had(node, id.index);
                 }
@@ -234,21 +237,21 @@ impl Monitor {
         self.collect(at_ms);
     }
 
-    /// How far the log is committed, by what is on the disks.
+    /// The highest committed index that a quorum of disks backs.
     fn backed_to(&self) -> Option<u64> {
-        match self.afterwards {
+        match self.is_post_mortem {
             true => Some(u64::MAX),
             false => self.raft.backed_to(),
         }
     }
 
-    /// How far a running node has applied the log: asked at every look, since it may be gone before the next.
+    /// Records a running node's applied index. Call it at every observation, because the node may crash before the next.
     pub fn has_applied(&mut self, node: u64, applied: u64) {
         let covered = self.disks.get(&node).and_then(|disk| disk.snapshots.last());
         self.attestations.applied(node, covered.copied(), applied);
     }
 
-    /// What a running node shows of itself.
+    /// Checks the status that a running node reports.
     pub fn look_at_node(&mut self, at_ms: u64, node: u64, status: &NodeStatus) {
         if self.excused.contains(&node) {
             return;
@@ -260,29 +263,29 @@ impl Monitor {
             if self.raft.committed_to().is_none_or(|known| known < applied) {
                 self.raft.applied(node, applied);
             }
-            if !self.wrong.contains(&node) {
-                let found = self.states.look(node, status.life, applied, status.state);
-                self.note(at_ms, found);
+            if !self.faulty_ledgers.contains(&node) {
+                let findings = self.states.look(node, status.life, applied, status.state);
+                self.record_violations(at_ms, findings);
             }
         }
         self.collect(at_ms);
     }
 
-    /// All nodes, once faults have ended; `None` while they last, or while one of those that count doesn't run.
+    /// Checks recovery after the faults have ended. Pass `None` while faults last, or while a node that must recover is not running.
     pub fn look_at_all(&mut self, at_ms: u64, nodes: Option<&BTreeMap<u64, View>>) {
-        let counting = nodes.map(|nodes| {
-            let unwell = [&self.excused, &self.wrong, &self.halted];
-            let counts = |(node, _): &(&u64, &View)| !unwell.iter().any(|of| of.contains(node));
-            let counting = nodes.iter().filter(counts);
-            counting.map(|(node, view)| (*node, view.clone())).collect()
+        let required = nodes.map(|nodes| {
+            let exempt = [&self.excused, &self.faulty_ledgers, &self.halted];
+            let is_required = |(node, _): &(&u64, &View)| !exempt.iter().any(|group| group.contains(node));
+            let required = nodes.iter().filter(is_required);
+            required.map(|(node, view)| (*node, view.clone())).collect()
         });
-        let found = self.recovery.look(at_ms, counting.as_ref());
-        self.note(at_ms, found);
+        let findings = self.recovery.look(at_ms, required.as_ref());
+        self.record_violations(at_ms, findings);
     }
 
-    /// Notes what a checker that is asked elsewhere has found.
+    /// Records the violations of a checker that runs outside the monitor.
     pub fn complain(&mut self, at_ms: u64, checker: &'static str, what: impl IntoIterator<Item = String>) {
-        self.note(at_ms, what.into_iter().map(|what| (checker, what)));
+        self.record_violations(at_ms, what.into_iter().map(|what| (checker, what)));
     }
 
     /// Counts a state that was reached.
@@ -290,7 +293,7 @@ impl Monitor {
         *self.seen.entry(what).or_default() += times;
     }
 
-    /// The run is over: everything that follows from the whole of the log.
+    /// Ends the run, and runs the checkers that need the whole log or history.
     pub fn conclude<S: Subject>(mut self, at_ms: u64, history: &History) -> Conclusion {
         self.stability.end(at_ms);
         self.serving.end(at_ms);
@@ -303,10 +306,10 @@ impl Monitor {
             self.complain(at_ms, "isolation", Some(what));
         }
         self.count("a stale read refused", self.isolation.refused(history));
-        if !self.afterwards {
+        if !self.is_post_mortem {
             let early = self.attestations.tokens(history);
-            for (at_ms, found) in early.into_iter().chain(self.attestations.uncomputed(history)) {
-                self.note(at_ms, [found]);
+            for (at_ms, finding) in early.into_iter().chain(self.attestations.uncomputed(history)) {
+                self.record_violations(at_ms, [finding]);
             }
         }
         for (state, times) in self.raft.seen().clone() {
@@ -315,7 +318,7 @@ impl Monitor {
         let outcomes = history.operations.iter().map(|operation| &operation.outcome);
         let unanswered = outcomes.filter(|outcome| **outcome == Outcome::Unknown).count();
         self.count("a client gave up without an answer", unanswered as u64);
-        // Without the log's beginning there is nothing to replay; that is for whoever runs this to arrange.
+        // Replay needs the log from its start. The caller is responsible for making that available.
         let log = self.raft.committed_log().filter(|log| !log.is_empty());
         if let Some(log) = &log {
             self.replay::<S>(at_ms, history, log);
@@ -333,14 +336,14 @@ impl Monitor {
     fn replay<S: Subject>(&mut self, at_ms: u64, history: &History, log: &BTreeMap<u64, Payload>) {
         let (comparison, differences) = replay::check::<S>(log, &self.snapshots, &self.files);
         let book = &comparison.book;
-        let right = self
+        let trusted_files = self
             .files
             .iter()
-            .filter(|((node, _), _)| !self.wrong.contains(node));
-        let tables = right
+            .filter(|((node, _), _)| !self.faulty_ledgers.contains(node));
+        let tables = trusted_files
             .map(|((_, name), content)| (name.as_str(), content))
             .collect();
-        for (checker, found) in [
+        for (checker, findings) in [
             ("replay", differences),
             ("replay", replay::memberships(log, &self.memberships)),
             (
@@ -353,27 +356,27 @@ impl Monitor {
             ("certificates", certificates::check::<S>(history, book)),
             ("tokens", tokens::check(history, book)),
         ] {
-            self.note(at_ms, found.into_iter().map(|what| (checker, what)));
+            self.record_violations(at_ms, findings.into_iter().map(|what| (checker, what)));
         }
-        let parted = comparison.differences.iter();
-        self.note(
+        let oracle_differences = comparison.differences.iter();
+        self.record_violations(
             at_ms,
-            parted.map(|d| (d.kind.checker(), format!("at {}: {}", d.index, d.what))),
+            oracle_differences.map(|d| (d.kind.checker(), format!("at {}: {}", d.index, d.what))),
         );
         let covered = |node| self.disks.get(&node)?.snapshots.last().copied();
         let signed = [
             self.attestations.check(book),
             self.attestations.idle(history, covered),
         ];
-        self.note(at_ms, signed.into_iter().flatten());
-        let shown = self.states.check(&comparison.states).into_iter();
-        self.note(at_ms, shown.chain(invariants::check(book)));
+        self.record_violations(at_ms, signed.into_iter().flatten());
+        let state_findings = self.states.check(&comparison.states).into_iter();
+        self.record_violations(at_ms, state_findings.chain(invariants::check(book)));
         for (at_ms, checker, what) in exactly_once::check(history, &comparison) {
-            self.note(at_ms, [(checker, what)]);
+            self.record_violations(at_ms, [(checker, what)]);
         }
         let rights = rights::check(history, &self.growth, &comparison);
         for (at_ms, what) in rights.found {
-            self.note(at_ms, [("rights", what)]);
+            self.record_violations(at_ms, [("rights", what)]);
         }
         for (state, times) in comparison.seen.iter().chain(&rights.seen) {
             self.count(state, *times);
@@ -383,27 +386,27 @@ impl Monitor {
     fn collect(&mut self, at_ms: u64) {
         let [committed, written] = [self.committed_to(), self.written_to()].map(Option::unwrap_or_default);
         self.growth.look(at_ms, committed, written);
-        let found = [self.raft.take_found(), self.attestations.take_found()];
-        self.note(at_ms, found.into_iter().flatten());
+        let findings = [self.raft.take_found(), self.attestations.take_found()];
+        self.record_violations(at_ms, findings.into_iter().flatten());
     }
 
-    fn note(&mut self, at_ms: u64, found: impl IntoIterator<Item = Finding>) {
-        for (checker, what) in found {
+    fn record_violations(&mut self, at_ms: u64, findings: impl IntoIterator<Item = Finding>) {
+        for (checker, what) in findings {
             let known = self
                 .violations
                 .iter()
                 .filter(|violation| violation.checker == checker);
-            if known.count() < KEPT {
+            if known.count() < MAX_VIOLATIONS_PER_CHECKER {
                 self.violations.push(Violation { at_ms, checker, what });
             }
         }
     }
 }
 
-/// Keeps a snapshot, once for all nodes that have the same.
-fn keep(snapshots: &mut Snapshots, node: u64, index: u64, body: Bytes) {
-    let of = snapshots.entry(index).or_default();
-    let same = of.iter().find(|(_, known)| *known == body);
-    let same = same.map(|(_, known)| known.clone());
-    of.push((node, same.unwrap_or(body)));
+/// Stores a snapshot. Nodes with identical snapshots share one buffer.
+fn store_snapshot(snapshots: &mut Snapshots, node: u64, index: u64, body: Bytes) {
+    let group = snapshots.entry(index).or_default();
+    let identical = group.iter().find(|(_, known)| *known == body);
+    let identical = identical.map(|(_, known)| known.clone());
+    group.push((node, identical.unwrap_or(body)));
 }

@@ -18,11 +18,11 @@ const FRAME_HEAD: usize = 29;
 const HEAD_END: u8 = 0xF7;
 const BODY_END: u8 = 0xE7;
 
-/// A disk from outside.
+/// Read-only access to a node's disk.
 pub trait DiskView {
-    /// The names in a directory, sorted; none if there is no such directory.
+    /// Returns the sorted file names in a directory. The list is empty if the directory does not exist.
     fn list(&self, dir: &str) -> Vec<String>;
-    /// Up to so many bytes of a file; none if there is no such file.
+    /// Reads up to `len` bytes at `offset`. The result is empty if the file does not exist.
     fn read(&self, path: &str, offset: u64, len: usize) -> Vec<u8>;
 }
 
@@ -48,14 +48,14 @@ impl DiskView for Directory {
         if let Ok(mut file) = std::fs::File::open(self.0.join(path))
             && file.seek(SeekFrom::Start(offset)).is_ok()
         {
-            // What can't be read is as good as absent.
+            // Unreadable data is treated as absent.
             let _ = file.take(len as u64).read_to_end(&mut out);
         }
         out
     }
 }
 
-/// Who leads: a term and a node; the later one wins.
+/// A leader id: a term and a node. The greater id supersedes the lesser.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Leader {
     /// The term.
@@ -64,12 +64,12 @@ pub struct Leader {
     pub node: u64,
 }
 
-/// The name of an entry.
+/// The id of a log entry.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LogId {
-    /// Under whom it was made.
+    /// The leader that created the entry.
     pub leader: Leader,
-    /// Where it stands.
+    /// The entry's log index.
     pub index: u64,
 }
 
@@ -79,60 +79,60 @@ impl fmt::Display for LogId {
     }
 }
 
-/// A vote: for whom, and whether that one was elected.
+/// A vote: the candidate, and whether it was elected.
 pub type Vote = (Leader, bool);
 
-/// One change of what a node must not forget.
+/// A record of the write-ahead log: one change to a node's durable Raft state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Record {
-    /// Where things stood when a segment began.
+    /// The Raft state at the start of a segment.
     Checkpoint {
         /// The vote.
         vote: Option<Vote>,
-        /// The last entry that is gone.
+        /// The last purged entry.
         purged: Option<LogId>,
-        /// How far the log was known to be committed.
+        /// The last entry known to be committed.
         committed: Option<LogId>,
     },
-    /// A vote.
+    /// The node cast or updated its vote.
     Vote(Vote),
-    /// An entry.
+    /// The node appended a log entry.
     Entry(LogId, Payload),
-    /// The last entry that stays.
+    /// The log was truncated after this entry, or entirely if `None`.
     Truncate(Option<LogId>),
-    /// How far the log is known to be committed.
+    /// The commit mark advanced to this entry.
     Committed(LogId),
-    /// The last entry that goes.
+    /// The log was purged up to and including this entry.
     Purge(LogId),
 }
 
-/// A place in a log that is read while it grows.
+/// A cursor that follows a growing write-ahead log.
 #[derive(Clone, Debug, Default)]
 pub struct Tail {
-    open: Option<Open>,
+    open: Option<OpenSegment>,
     next_seq: Option<u64>,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Open {
+struct OpenSegment {
     id: u64,
     salt: u32,
     offset: u64,
 }
 
-/// What is new in a log.
+/// The data that was added to a log since the last read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Changes {
-    /// The changes, in order.
+    /// The new records, in order.
     pub records: Vec<Record>,
-    /// Where a segment does not continue what was there before it: frames are missing, or are there no more.
+    /// One message for each segment that does not continue the previous one, because frames are missing or were lost.
     pub breaks: Vec<String>,
 }
 
 impl Tail {
-    /// Everything that came since the last call.
+    /// Reads everything that was appended since the last call.
     pub fn news(&mut self, disk: &dyn DiskView) -> Changes {
-        let mut news = Changes::default();
+        let mut changes = Changes::default();
         let ids: BTreeSet<u64> = disk
             .list(DIR)
             .iter()
@@ -140,32 +140,32 @@ impl Tail {
             .collect();
         loop {
             if let Some(mut open) = self.open {
-                self.read_frames(disk, &mut open, &mut news.records);
+                self.read_frames(disk, &mut open, &mut changes.records);
                 self.open = Some(open);
             }
             let after = self.open.map_or(0, |open| open.id + 1);
             let Some(id) = ids.range(after..).next().copied() else {
-                return news;
+                return changes;
             };
             let Some((salt, first_seq)) = read_head(disk, id) else {
-                return news;
+                return changes;
             };
             match self.next_seq.replace(first_seq) {
                 Some(expected) if expected < first_seq => {
-                    news.breaks.push(format!(
+                    changes.breaks.push(format!(
                         "segment {id} counts {} earlier frames that are missing",
                         first_seq - expected
                     ));
                 }
                 Some(expected) if expected > first_seq => {
-                    news.breaks.push(format!(
+                    changes.breaks.push(format!(
                         "segment {id} has lost {} earlier frames",
                         expected - first_seq
                     ));
                 }
                 _ => {}
             }
-            self.open = Some(Open {
+            self.open = Some(OpenSegment {
                 id,
                 salt,
                 offset: SEGMENT_HEAD as u64,
@@ -173,7 +173,7 @@ impl Tail {
         }
     }
 
-    fn read_frames(&mut self, disk: &dyn DiskView, open: &mut Open, records: &mut Vec<Record>) {
+    fn read_frames(&mut self, disk: &dyn DiskView, open: &mut OpenSegment, records: &mut Vec<Record>) {
         let path = path(open.id);
         loop {
             let head = disk.read(&path, open.offset, FRAME_HEAD);
@@ -194,13 +194,13 @@ impl Tail {
     }
 }
 
-/// All segments that lie on a disk, by their numbers, each with what it says.
+/// Returns the id and the records of every segment on a disk.
 pub fn segments(disk: &dyn DiskView) -> Vec<(u64, Vec<Record>)> {
     let mut all = Vec::new();
     for id in disk.list(DIR).iter().filter_map(|name| segment_id(name)) {
         let mut records = Vec::new();
         if let Some((salt, first_seq)) = read_head(disk, id) {
-            let mut open = Open {
+            let mut open = OpenSegment {
                 id,
                 salt,
                 offset: SEGMENT_HEAD as u64,
@@ -225,7 +225,7 @@ fn path(id: u64) -> String {
     format!("{DIR}/{id:016x}.wal")
 }
 
-/// The salt of its frames and the number of the first.
+/// Reads a segment header, and returns the checksum salt of its frames and the sequence number of the first frame.
 fn read_head(disk: &dyn DiskView, id: u64) -> Option<(u32, u64)> {
     let bytes = disk.read(&path(id), 0, SEGMENT_HEAD);
     let (content, crc) = bytes.split_last_chunk::<4>()?;
@@ -237,11 +237,11 @@ fn read_head(disk: &dyn DiskView, id: u64) -> Option<(u32, u64)> {
     }
     let mut fields = Fields(content.get(48..)?.to_vec().into());
     let disk = fields.array::<16>()?;
-    let (own_id, first_seq) = (fields.u64()?, fields.u64()?);
-    (own_id == id).then(|| (crc32c_append(crc32c(&disk), &id.to_be_bytes()), first_seq))
+    let (stored_id, first_seq) = (fields.u64()?, fields.u64()?);
+    (stored_id == id).then(|| (crc32c_append(crc32c(&disk), &id.to_be_bytes()), first_seq))
 }
 
-/// Length and number of the frame that these bytes begin.
+/// Validates a frame header, and returns the body length and the sequence number.
 fn frame_head(head: &[u8], salt: u32) -> Option<(usize, u64)> {
     let mut fields = Fields(head.get(..FRAME_HEAD)?.to_vec().into());
     let (len, seq, _batch, _body_crc, crc) = (
@@ -251,8 +251,8 @@ fn frame_head(head: &[u8], salt: u32) -> Option<(usize, u64)> {
         fields.u32()?,
         fields.u32()?,
     );
-    let whole = crc32c_append(salt, &head[..24]) == crc && fields.u8()? == HEAD_END && len > 0;
-    whole.then_some((usize::try_from(len).ok()?, seq))
+    let is_valid = crc32c_append(salt, &head[..24]) == crc && fields.u8()? == HEAD_END && len > 0;
+    is_valid.then_some((usize::try_from(len).ok()?, seq))
 }
 
 fn frame_body(head: &[u8], rest: &[u8], len: usize) -> Option<Bytes> {
@@ -318,7 +318,7 @@ struct Membership {
     nodes: BTreeMap<u64, String>,
 }
 
-/// The beginning of what a snapshot says of itself, as postcard writes it; of a log id its term, leader and index.
+/// The leading fields of a snapshot's metadata, as postcard writes them. A log id is a tuple of term, leader and index.
 #[derive(serde::Deserialize)]
 struct SnapshotMeta {
     #[expect(dead_code, reason = "part of the format; the file's name says it")]
@@ -352,24 +352,24 @@ fn record(body: Bytes) -> Option<Record> {
     })
 }
 
-/// A snapshot on a disk: the last index it covers, and the machine's bytes.
+/// A snapshot read from a disk.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SnapshotFile {
     /// The last index it covers.
     pub index: u64,
-    /// Who votes behind it, and the index of the entry that says so; nothing, if it can't be read.
+    /// The index of the last membership entry that it covers, and that entry's voter sets. `None` if the metadata is undecodable.
     pub membership: Option<(Option<u64>, Vec<BTreeSet<u64>>)>,
-    /// What the machine gave.
+    /// The serialized state machine.
     pub body: Bytes,
 }
 
-/// The indices that the snapshots on a disk cover.
+/// Returns the last covered index of each snapshot on a disk.
 pub fn snapshots(disk: &dyn DiskView) -> BTreeSet<u64> {
     let index = |name: &String| name.strip_suffix(".snap")?.parse().ok();
     disk.list("snapshot").iter().filter_map(index).collect()
 }
 
-/// One of them, if it is whole.
+/// Reads the snapshot at `index`. Returns `None` if it is missing, incomplete or corrupt.
 pub fn snapshot(disk: &dyn DiskView, index: u64) -> Option<SnapshotFile> {
     const HEAD: usize = 68;
     let path = format!("snapshot/{index:020}.snap");
@@ -394,7 +394,7 @@ pub fn snapshot(disk: &dyn DiskView, index: u64) -> Option<SnapshotFile> {
     })
 }
 
-/// The last header that a node says it has signed: the block's index and the header's digest.
+/// Returns the node's durable record of the last header it signed: the block index and the header digest.
 pub fn signed(disk: &dyn DiskView) -> Option<(u64, [u8; 32])> {
     let slot = |at: u64| {
         let bytes = disk.read("signed/last", at, 68);

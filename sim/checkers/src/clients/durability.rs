@@ -7,24 +7,24 @@ use serde_json::Value;
 
 use crate::history::{self, History, Outcome};
 
-/// Looks for what clients reported in the journals that nodes show in the end.
+/// Checks the submitted settlements against every node's final journals.
 pub fn check(history: &History) -> Vec<(u64, String)> {
-    let mut found = Vec::new();
-    // How often each settlement was done, and how often it may have been.
+    let mut violations = Vec::new();
+    // For each settlement: how often it was acknowledged, and how often its outcome is unknown.
     let mut reported: BTreeMap<(&str, &str), (usize, usize)> = BTreeMap::new();
     for operation in &history.operations {
-        let (done, maybe) = match &operation.outcome {
+        let (acknowledged, unknown) = match &operation.outcome {
             Outcome::Done => (1, 0),
             Outcome::Refused(..) => (0, 0),
             Outcome::Unknown => (0, 1),
         };
         for s in &operation.settles {
             let times = reported.entry((&s.meter, &s.label)).or_default();
-            *times = (times.0 + done, times.1 + maybe);
+            *times = (times.0 + acknowledged, times.1 + unknown);
         }
     }
     for (node, shown) in &history.shown {
-        // How often each label stands in the journal of its own meter.
+        // The statements with each label in the journal of their own meter.
         let mut booked: BTreeMap<(&str, &str), Vec<&Value>> = BTreeMap::new();
         for ((asset, _), journal) in &shown.journals {
             let statements = journal["statements"].as_array().map_or(&[][..], Vec::as_slice);
@@ -42,22 +42,22 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
                         .map_or(0, Vec::len)
                 })
                 .collect();
-            let each = operation.settles.iter().zip(&times).all(|(s, n)| {
-                let (done, maybe) = reported[&(s.meter.as_str(), s.label.as_str())];
-                (done..=done + maybe).contains(n)
+            let counts_match = operation.settles.iter().zip(&times).all(|(s, n)| {
+                let (acknowledged, unknown) = reported[&(s.meter.as_str(), s.label.as_str())];
+                (acknowledged..=acknowledged + unknown).contains(n)
             });
-            // Nobody knows whether it was done, but all of it was or nothing.
-            let whole = operation.outcome != Outcome::Unknown || times.iter().all(|n| *n == times[0]);
-            let right = each && whole;
-            if !right {
+            // A batch with an unknown outcome must still be atomic.
+            let is_atomic = operation.outcome != Outcome::Unknown || times.iter().all(|n| *n == times[0]);
+            let is_valid = counts_match && is_atomic;
+            if !is_valid {
                 let labels = operation.settles.iter().map(|s| s.label.as_str());
-                let what = format!(
+                let message = format!(
                     "on n{node}, of {} settlements, {}; the outcome is {:?}",
                     times.len(),
-                    in_short(labels.zip(&times)),
+                    summarize(labels.zip(&times)),
                     operation.outcome
                 );
-                found.push((operation.ended.ms, what));
+                violations.push((operation.ended.ms, message));
             }
             for settled in &operation.settles {
                 for statement in booked
@@ -68,7 +68,7 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
                     if statement["energy"].as_u64() != Some(settled.consumption.unsigned_abs())
                         || statement["epoch"].as_u64() != Some(settled.epoch)
                     {
-                        found.push((
+                        violations.push((
                             operation.ended.ms,
                             format!("on n{node} {settled:?} is booked as {statement}"),
                         ));
@@ -76,29 +76,29 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
                 }
             }
         }
-        let known = history
+        let submitted = history
             .operations
             .iter()
             .flat_map(|operation| &operation.settles)
             .map(|s| (s.meter.as_str(), s.label.as_str()));
-        let known: BTreeSet<(&str, &str)> = known.collect();
-        for (meter, label) in booked.keys().filter(|reported| !known.contains(*reported)) {
-            found.push((
+        let submitted: BTreeSet<(&str, &str)> = submitted.collect();
+        for (meter, label) in booked.keys().filter(|reported| !submitted.contains(*reported)) {
+            violations.push((
                 0,
                 format!("n{node} has booked {label} for {meter}, which no client sent"),
             ));
         }
     }
-    found
+    violations
 }
 
-/// How often labels are booked, with two examples of each number: a large batch would fill pages.
-fn in_short<'a>(booked: impl Iterator<Item = (&'a str, &'a usize)>) -> String {
+/// Groups labels by how often they are booked. Each group shows only two examples, because a large batch would fill pages.
+fn summarize<'a>(booked: impl Iterator<Item = (&'a str, &'a usize)>) -> String {
     let mut by_times: BTreeMap<usize, Vec<&str>> = BTreeMap::new();
     for (label, times) in booked {
         by_times.entry(*times).or_default().push(label);
     }
-    let told = by_times.iter().map(|(times, labels)| {
+    let groups = by_times.iter().map(|(times, labels)| {
         let (first, rest) = labels.split_at(labels.len().min(2));
         let more = match rest.len() {
             0 => String::new(),
@@ -106,5 +106,5 @@ fn in_short<'a>(booked: impl Iterator<Item = (&'a str, &'a usize)>) -> String {
         };
         format!("{first:?}{more} are booked {times} times")
     });
-    told.collect::<Vec<_>>().join(", ")
+    groups.collect::<Vec<_>>().join(", ")
 }

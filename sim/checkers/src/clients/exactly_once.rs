@@ -8,14 +8,14 @@ use crate::oracle::comparison::{Comparison, FirstAnswer};
 use crate::oracle::digest;
 use crate::oracle::entry::Nonce;
 
-/// The nonce that every gateway makes of an idempotency key.
+/// Derives the nonce from an idempotency key, as every gateway does.
 pub fn nonce(key: &str) -> Nonce {
     let mut nonce = Nonce::default();
     nonce.copy_from_slice(&digest::digest("idempotency-key", key.as_bytes())[..16]);
     nonce
 }
 
-/// Compares what clients were told when they asked again.
+/// Checks that every retry got the same response as the first attempt.
 pub fn repeated(history: &History) -> Vec<(u64, String)> {
     let differing = history
         .repeats
@@ -31,72 +31,76 @@ pub fn repeated(history: &History) -> Vec<(u64, String)> {
         .collect()
 }
 
-/// Compares what clients were told with what the log did under the same nonce.
+/// Compares each operation's outcome with the log's result for the same nonce.
 pub fn check<S>(history: &History, comparison: &Comparison<S>) -> Vec<(u64, &'static str, String)> {
-    let mut done: BTreeMap<Nonce, Vec<&FirstAnswer>> = BTreeMap::new();
+    let mut by_nonce: BTreeMap<Nonce, Vec<&FirstAnswer>> = BTreeMap::new();
     for first in &comparison.first_answers {
-        done.entry(first.nonce).or_default().push(first);
+        by_nonce.entry(first.nonce).or_default().push(first);
     }
-    let mut found = Vec::new();
+    let mut violations = Vec::new();
     for operation in history.operations.iter().filter(|operation| operation.keyed) {
-        let first = done.get(&nonce(&operation.key)).map_or(&[][..], Vec::as_slice);
-        let wrong = match (&operation.outcome, first) {
+        let first = by_nonce
+            .get(&nonce(&operation.key))
+            .map_or(&[][..], Vec::as_slice);
+        let violation = match (&operation.outcome, first) {
             (_, [_, _, ..]) => Some(("exactly once", "was executed more than once".to_owned())),
             (Outcome::Done, []) => Some(("durability", "was acknowledged, but is not in the log".to_owned())),
             (Outcome::Done, [FirstAnswer { code: Some(_), .. }]) => Some((
                 "exactly once",
                 "was acknowledged, but refused in the log".to_owned(),
             )),
-            (Outcome::Done, [first]) => otherwise(operation, first).map(|what| ("answers", what)),
+            (Outcome::Done, [first]) => mismatch(operation, first).map(|message| ("answers", message)),
             (Outcome::Refused(..), [FirstAnswer { code: None, .. }]) => {
                 Some(("exactly once", "was refused, but executed in the log".to_owned()))
             }
-            (Outcome::Refused(_, told), [FirstAnswer { code: Some(code), .. }]) if told != code => Some((
-                "exactly once",
-                "was refused with a different code in the log".to_owned(),
-            )),
+            (Outcome::Refused(_, returned), [FirstAnswer { code: Some(code), .. }]) if returned != code => {
+                Some((
+                    "exactly once",
+                    "was refused with a different code in the log".to_owned(),
+                ))
+            }
             _ => None,
         };
-        if let Some((checker, what)) = wrong {
+        if let Some((checker, message)) = violation {
             let logged: Vec<_> = first
                 .iter()
                 .map(|first| (first.index, &first.code, &first.words))
                 .collect();
-            let what = format!(
-                "{} {} {what}: the client got {:?}, the log has {logged:?}",
+            let message = format!(
+                "{} {} {message}: the client got {:?}, the log has {logged:?}",
                 operation.key, operation.action, operation.outcome
             );
-            found.push((operation.ended.ms, checker, what));
+            violations.push((operation.ended.ms, checker, message));
         }
     }
-    found
+    violations
 }
 
-/// In what the answer to something that was done tells otherwise than the log.
-fn otherwise(operation: &Operation, first: &FirstAnswer) -> Option<String> {
+/// Describes how the request or response of an acknowledged operation differs from the log.
+fn mismatch(operation: &Operation, first: &FirstAnswer) -> Option<String> {
     // An envelope is logged as it was signed, and its response shows only what its signer may read.
     let is_signed = operation.action == "envelope.submit";
     if !is_signed && let Some(differs) = requests::differs(&operation.body, &first.asked) {
         return Some(format!("was logged as a different action ({differs})"));
     }
-    let told = operation.told.as_ref()?;
-    if told.index.is_some_and(|index| index != first.index) {
-        return Some(format!("was answered with the wrong index {:?}", told.index));
+    let response = operation.told.as_ref()?;
+    if response.index.is_some_and(|index| index != first.index) {
+        return Some(format!("was answered with the wrong index {:?}", response.index));
     }
-    let is_pending = [&told.words, &first.words]
+    let is_pending = [&response.words, &first.words]
         .iter()
         .any(|words| words.starts_with("pending"));
-    if told.words != first.words && (is_pending || !is_signed) {
-        return Some(format!("was answered {:?}", told.words));
+    if response.words != first.words && (is_pending || !is_signed) {
+        return Some(format!("was answered {:?}", response.words));
     }
     let settles = operation.settles.len() as u64;
-    if !is_signed && told.accepted.is_some_and(|accepted| accepted != settles) {
+    if !is_signed && response.accepted.is_some_and(|accepted| accepted != settles) {
         return Some(format!(
             "booked {settles} settlements, but the response counts {:?}",
-            told.accepted
+            response.accepted
         ));
     }
-    let differs = told.differs.as_ref()?;
+    let differs = response.differs.as_ref()?;
     Some(format!(
         "got a response that differs from the request ({differs})"
     ))

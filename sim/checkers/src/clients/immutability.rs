@@ -6,9 +6,9 @@ use serde_json::Value;
 
 use crate::history::History;
 
-/// Compares the sealed prefixes that were ever shown.
+/// Compares all sealed prefixes that reads and the final checks returned.
 pub fn check(history: &History) -> Vec<(u64, String)> {
-    let mut found = Vec::new();
+    let mut violations = Vec::new();
     let read = history.reads.iter();
     let read = read.map(|read| (read.answered.ms, (&*read.asset, read.epoch), &read.sealed[..]));
     let shown = history.shown.values().flat_map(|shown| &shown.journals);
@@ -17,24 +17,24 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
         let covered = journal["watermark"]
             .as_u64()
             .and_then(|n| usize::try_from(n).ok());
-        // One that ends before its watermark is none of the oracle's.
+        // A journal that is shorter than its watermark is reported by the comparison with the oracle.
         let sealed = statements.get(..covered.unwrap_or(0)).unwrap_or(statements);
         (0, (&**asset, *epoch), sealed)
     });
     let mut longest: BTreeMap<(&str, u64), &[Value]> = BTreeMap::new();
-    for (at_ms, place, sealed) in read.chain(shown) {
-        let known = longest.entry(place).or_insert(sealed);
+    for (at_ms, key, sealed) in read.chain(shown) {
+        let known = longest.entry(key).or_insert(sealed);
         let common = known.len().min(sealed.len());
-        // A read may come from a node that is behind; in the end none is.
+        // A read may come from a lagging node, but a final state (`at_ms == 0`) must have the longest prefix.
         if known[..common] != sealed[..common] || (at_ms == 0 && sealed.len() < known.len()) {
-            found.push((
+            violations.push((
                 at_ms,
-                format!("the sealed journal of {place:?} changed from {known:?} to {sealed:?}"),
+                format!("the sealed journal of {key:?} changed from {known:?} to {sealed:?}"),
             ));
         }
         if sealed.len() > known.len() {
             *known = sealed;
         }
     }
-    found
+    violations
 }

@@ -2,18 +2,18 @@
 
 use crate::history::History;
 
-/// Looks at what nodes show when all is over, all of which should be ready for work then.
+/// Checks every node's final metrics. All nodes must be ready by then.
 pub fn check(history: &History) -> Vec<(u64, String)> {
-    let mut found = Vec::new();
-    // Elsewhere nobody watches.
-    let watched = history
+    let mut violations = Vec::new();
+    // Skip nodes whose metrics were not collected.
+    let with_metrics = history
         .shown
         .iter()
         .filter(|(_, shown)| !shown.metrics.is_empty());
-    for (node, shown) in watched {
+    for (node, shown) in with_metrics {
         let count = |list: &str| shown.status[list].as_array().map_or(0, Vec::len) as u64;
         let seals = shown.blocks.iter().filter_map(|block| block["count"].as_u64());
-        let open = shown.blocks.iter().filter(|block| block["certified"] != true);
+        let uncertified = shown.blocks.iter().filter(|block| block["certified"] != true);
         for (name, expected) in [
             ("node", *node),
             ("ready", 1),
@@ -22,16 +22,16 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
             ("learners", count("learners")),
             ("blocks", shown.blocks.len() as u64),
             ("seals", seals.sum()),
-            ("uncertified_blocks", open.count() as u64),
+            ("uncertified_blocks", uncertified.count() as u64),
         ] {
-            let told = shown.metrics.get(name);
-            if told != Some(&expected) {
-                found.push((
+            let actual = shown.metrics.get(name);
+            if actual != Some(&expected) {
+                violations.push((
                     0,
-                    format!("metric {name} of n{node} is {told:?}, expected {expected}"),
+                    format!("metric {name} of n{node} is {actual:?}, expected {expected}"),
                 ));
             }
         }
     }
-    found
+    violations
 }

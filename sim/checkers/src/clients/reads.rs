@@ -13,13 +13,13 @@ use std::fmt::Debug;
 
 use crate::history::{History, Moment, Outcome, Read, reported};
 
-/// What happened to a journal of some length, and how long it was then.
+/// A read or write, with the journal's length before and after it.
 struct Event<'a> {
     asked: Moment,
     ended: Moment,
     from: usize,
     to: usize,
-    what: &'a dyn Debug,
+    operation: &'a dyn Debug,
 }
 
 const NEVER: Moment = Moment {
@@ -27,22 +27,22 @@ const NEVER: Moment = Moment {
     place: u64::MAX,
 };
 
-/// When equal writes were asked for, and acknowledged.
-type Written = (Vec<Moment>, Vec<Moment>);
+/// The request times and the acknowledgement times of identical writes.
+type WriteTimes = (Vec<Moment>, Vec<Moment>);
 
 #[derive(Default)]
 struct Journal<'a> {
-    /// The labels in it in the end, or as long as it was ever seen, if a run has none.
+    /// The final labels or, if the run has no final state, those of the longest read.
     content: Vec<&'a str>,
-    /// By the labels that they add.
-    writes: BTreeMap<Vec<&'a str>, Written>,
+    /// The writes, by the labels that they append.
+    writes: BTreeMap<Vec<&'a str>, WriteTimes>,
     reads: Vec<&'a Read>,
 }
 
-/// Looks at every journal for what comes too early or too late.
+/// Checks every journal for operations that are ordered against real time.
 pub fn check(history: &History) -> Vec<(u64, String)> {
     let mut journals: BTreeMap<(&str, u64), Journal<'_>> = BTreeMap::new();
-    // All nodes show the same in the end: that is agreement's to check.
+    // The agreement checker ensures that all nodes have the same final state, so one node is enough.
     for ((asset, epoch), shown) in history.shown.values().take(1).flat_map(|shown| &shown.journals) {
         let statements = shown["statements"].as_array().map_or(&[][..], Vec::as_slice);
         let labels = reported(asset, statements).into_iter().map(|(label, _)| label);
@@ -53,13 +53,8 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
         for s in &operation.settles {
             added.entry((&s.meter, s.epoch)).or_default().push(&s.label);
         }
-        for (place, labels) in added {
-            let (asked, ended) = journals
-                .entry(place)
-                .or_default()
-                .writes
-                .entry(labels)
-                .or_default();
+        for (key, labels) in added {
+            let (asked, ended) = journals.entry(key).or_default().writes.entry(labels).or_default();
             match operation.outcome {
                 Outcome::Refused(..) => continue,
                 Outcome::Done => ended.push(operation.ended),
@@ -75,34 +70,34 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
         }
         journal.reads.push(read);
     }
-    let found = journals.into_iter().flat_map(|(place, journal)| {
-        let found = journal.check(history).into_iter();
-        found.map(move |(at_ms, what)| (at_ms, format!("in the journal of {place:?} {what}")))
+    let violations = journals.into_iter().flat_map(|(key, journal)| {
+        let violations = journal.check(history).into_iter();
+        violations.map(move |(at_ms, message)| (at_ms, format!("in the journal of {key:?} {message}")))
     });
-    found.collect()
+    violations.collect()
 }
 
 impl Journal<'_> {
     fn check(mut self, history: &History) -> Vec<(u64, String)> {
-        let (mut found, mut events) = (Vec::new(), Vec::new());
-        let (content, whole) = (&self.content, &mut BTreeSet::from([0]));
+        let (mut violations, mut events) = (Vec::new(), Vec::new());
+        let (content, boundaries) = (&self.content, &mut BTreeSet::from([0]));
         for (labels, (asked, ended)) in &mut self.writes {
             asked.sort_unstable();
             ended.sort_unstable();
-            let places = content.windows(labels.len()).enumerate();
-            let mut places = places
+            let positions = content.windows(labels.len()).enumerate();
+            let mut positions = positions
                 .filter(|(_, window)| **window == labels[..])
-                .map(|(place, _)| place);
+                .map(|(position, _)| position);
             for (n, asked) in asked.iter().enumerate() {
-                let place = places.next();
-                whole.extend(place.map(|place| place + labels.len()));
+                let position = positions.next();
+                boundaries.extend(position.map(|position| position + labels.len()));
                 events.push(Event {
                     asked: *asked,
                     ended: ended.get(n).copied().unwrap_or(NEVER),
-                    // What nobody has seen yet comes behind all that was seen.
-                    from: place.unwrap_or(usize::MAX),
-                    to: place.unwrap_or(content.len()) + labels.len(),
-                    what: labels,
+                    // A write that was never observed is ordered after all observed ones.
+                    from: position.unwrap_or(usize::MAX),
+                    to: position.unwrap_or(content.len()) + labels.len(),
+                    operation: labels,
                 });
             }
         }
@@ -111,12 +106,12 @@ impl Journal<'_> {
             let len = read.labels.len();
             let is_prefix = content
                 .get(..len)
-                .is_some_and(|begins| begins.iter().eq(&read.labels));
-            // Whoever adds several adds them at once.
-            if !is_prefix || !whole.contains(&len) {
+                .is_some_and(|prefix| prefix.iter().eq(&read.labels));
+            // A batch is atomic, so a read must end at a write boundary.
+            if !is_prefix || !boundaries.contains(&len) {
                 let (node, labels) = (read.node, &read.labels);
-                let what = format!("n{node} returns {labels:?}, which was never a state of {content:?}");
-                found.push((read.answered.ms, what));
+                let message = format!("n{node} returns {labels:?}, which was never a state of {content:?}");
+                violations.push((read.answered.ms, message));
                 continue;
             }
             let event = |asked| Event {
@@ -124,7 +119,7 @@ impl Journal<'_> {
                 ended: read.answered,
                 from: len,
                 to: len,
-                what: *read,
+                operation: *read,
             };
             events.push(event(match read.local {
                 true => read.ready_since.unwrap_or_default(),
@@ -134,17 +129,17 @@ impl Journal<'_> {
                 processes.entry(process).or_default().push(event(read.asked));
             }
         }
-        let wrong = processes
+        let misordered = processes
             .values()
             .chain([&events])
-            .filter_map(|events| misplaced(events));
-        found.extend(wrong);
-        found
+            .filter_map(|events| first_misordered(events));
+        violations.extend(misordered);
+        violations
     }
 }
 
-/// The first that comes before one that was answered when it was asked.
-fn misplaced(events: &[Event<'_>]) -> Option<(u64, String)> {
+/// Finds the first event that is ordered before an event that had already completed when it was invoked.
+fn first_misordered(events: &[Event<'_>]) -> Option<(u64, String)> {
     let mut asked: Vec<&Event<'_>> = events.iter().collect();
     let mut answered = asked.clone();
     asked.sort_by_key(|event| event.asked);
@@ -155,25 +150,26 @@ fn misplaced(events: &[Event<'_>]) -> Option<(u64, String)> {
             last = last.filter(|last| last.to >= before.to).or(Some(before));
         }
         let missed = last.filter(|last| last.to > event.from)?;
-        let what = format!(
+        let message = format!(
             "{:?} is ordered before {:?}, which had already ended at {} ms",
-            event.what, missed.what, missed.ended.ms
+            event.operation, missed.operation, missed.ended.ms
         );
-        let noticed = if event.ended == NEVER {
+        let detected = if event.ended == NEVER {
             event.asked
         } else {
             event.ended
         };
-        Some((noticed.ms, what))
+        Some((detected.ms, message))
     })
 }
 
-/// Which process answered: its node, and how many had begun there by then. `None` if nobody knows, or another began meanwhile.
+/// Identifies the process that answered, by its node and incarnation. `None` if starts were not recorded, or the node restarted during
+/// the read.
 fn process(history: &History, read: &Read) -> Option<(u64, usize)> {
     let began = |by: Moment| {
         let began = history.began.iter();
-        let own = began.filter(|(node, at_ms)| *node == read.node && *at_ms <= by.ms);
-        own.count()
+        let starts = began.filter(|(node, at_ms)| *node == read.node && *at_ms <= by.ms);
+        starts.count()
     };
     let process = began(read.asked);
     (process > 0 && process == began(read.answered)).then_some((read.node, process))

@@ -5,8 +5,8 @@ use serde_json::{Map, Value, json};
 use crate::oracle::digest::hex;
 use crate::oracle::entry::{Action, Settlement};
 
-/// In what a logged action is not the request that it was made of. Contracts are compared as they are answered
-/// ([`crate::history::write_response`]), and an admin signs himself what he asks of nodes.
+/// Describes how a logged action differs from its request. Contracts are compared through their responses instead
+/// ([`crate::history::write_response`]). Actions on nodes are skipped, because the admin signs them directly.
 pub fn differs(request: &Value, action: &Action) -> Option<String> {
     match action {
         Action::UpsertAsset {
@@ -24,15 +24,15 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
                 |(name, text): (&String, &String)| Some((name.clone(), serde_json::from_str(text).ok()?));
             let logged: Map<String, Value> = metadata.iter().filter_map(parsed).collect();
             let sides = |rule: &Value| ["from", "to"].map(|side| rule[side].as_str().map(str::to_owned));
-            let asked = Some(&request["balancerule"]).filter(|rule| !rule.is_null());
+            let requested = Some(&request["balancerule"]).filter(|rule| !rule.is_null());
             let same = [
                 ("assetId", json!(asset)),
                 ("type", json!(kind)),
                 ("valid_from", json!(valid_from)),
             ];
-            fields(request, same)
-                .or_else(|| unlike("balancerule", &asked.map(sides), rule))
-                .or_else(|| unlike("other fields", &others, &logged))
+            field_mismatch(request, same)
+                .or_else(|| mismatch("balancerule", &requested.map(sides), rule))
+                .or_else(|| mismatch("other fields", &others, &logged))
         }
         Action::SetMeritOrder {
             asset,
@@ -40,15 +40,17 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
             valid_from,
         } => {
             let (asset, contracts) = (("assetId", json!(asset)), ("mol", json!(contracts)));
-            fields(request, [asset, contracts, ("valid_from", json!(valid_from))])
+            field_mismatch(request, [asset, contracts, ("valid_from", json!(valid_from))])
         }
-        Action::ChangeContract { valid_from, .. } => fields(request, [("valid_from", json!(valid_from))]),
+        Action::ChangeContract { valid_from, .. } => {
+            field_mismatch(request, [("valid_from", json!(valid_from))])
+        }
         Action::Settle { settlements } | Action::SetTotals { totals: settlements } => {
             let single = std::slice::from_ref(request);
             let requests = request.as_array().map_or(single, Vec::as_slice);
-            let mut both = requests.iter().zip(settlements);
-            unlike("settlements", &requests.len(), &settlements.len())
-                .or_else(|| both.find_map(|(request, settlement)| settled(request, settlement)))
+            let mut pairs = requests.iter().zip(settlements);
+            mismatch("settlements", &requests.len(), &settlements.len())
+                .or_else(|| pairs.find_map(|(request, settlement)| settlement_mismatch(request, settlement)))
         }
         Action::SettleRoster {
             roster,
@@ -59,15 +61,15 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
         } => {
             let roster = ("roster", json!(hex(roster)));
             let (epoch, label) = (("epoch", json!(epoch)), ("label", json!(label)));
-            fields(request, [roster, epoch, label, ("rows", json!(rows))])
+            field_mismatch(request, [roster, epoch, label, ("rows", json!(rows))])
         }
         Action::Seal { asset, epoch }
         | Action::Correct { asset, epoch }
         | Action::Approve { asset, epoch } => {
-            fields(request, [("assetId", json!(asset)), ("epoch", json!(epoch))])
+            field_mismatch(request, [("assetId", json!(asset)), ("epoch", json!(epoch))])
         }
         Action::SealEpoch { epoch, under } => {
-            fields(request, [("epoch", json!(epoch)), ("under", json!(under))])
+            field_mismatch(request, [("epoch", json!(epoch)), ("under", json!(under))])
         }
         Action::SetAuditRule {
             asset,
@@ -78,9 +80,9 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
             let mut listed: Vec<&str> = listed.filter_map(Value::as_str).collect();
             listed.sort_unstable();
             let logged: Vec<String> = auditors.iter().map(|key| hex(key)).collect();
-            // Who lists none means whom the node knows.
+            // A request without `auditors` means the auditors that the node knows.
             let same = request["auditors"].is_null() || listed == logged;
-            fields(
+            field_mismatch(
                 request,
                 [("assetId", json!(asset)), ("approvals", json!(approvals))],
             )
@@ -88,14 +90,14 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
         }
         Action::Batch { items } => {
             let requests = request.as_array().map_or(&[][..], Vec::as_slice);
-            let mut both = requests.iter().zip(items);
-            unlike("items", &requests.len(), &items.len())
-                .or_else(|| both.find_map(|(request, item)| batch_item(request, item)))
+            let mut pairs = requests.iter().zip(items);
+            mismatch("items", &requests.len(), &items.len())
+                .or_else(|| pairs.find_map(|(request, item)| batch_item_mismatch(request, item)))
         }
-        Action::AddRoster { meters, .. } => fields(request, [("meters", json!(meters))]),
+        Action::AddRoster { meters, .. } => field_mismatch(request, [("meters", json!(meters))]),
         Action::UpdateReading { meter, .. }
         | Action::SetDirection { meter, .. }
-        | Action::Exchange { meter, .. } => fields(request, [("meterId", json!(meter))]),
+        | Action::Exchange { meter, .. } => field_mismatch(request, [("meterId", json!(meter))]),
         Action::AddContract { .. }
         | Action::Propose { .. }
         | Action::Confirm { .. }
@@ -113,7 +115,7 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
 }
 
 /// The response to a batch doesn't show its contracts, so every field that the request gives is compared here.
-fn batch_item(request: &Value, item: &Action) -> Option<String> {
+fn batch_item_mismatch(request: &Value, item: &Action) -> Option<String> {
     let Action::AddContract {
         terms,
         status,
@@ -131,11 +133,11 @@ fn batch_item(request: &Value, item: &Action) -> Option<String> {
     let mut logged = logged.as_object()?.iter();
     logged.find_map(|(name, logged)| match &request[name] {
         Value::Null => None,
-        asked => unlike(name, asked, logged),
+        requested => mismatch(name, requested, logged),
     })
 }
 
-fn settled(request: &Value, settlement: &Settlement) -> Option<String> {
+fn settlement_mismatch(request: &Value, settlement: &Settlement) -> Option<String> {
     let same = [
         ("meterId", json!(settlement.meter)),
         ("epoch", json!(settlement.epoch)),
@@ -151,12 +153,13 @@ fn settled(request: &Value, settlement: &Settlement) -> Option<String> {
         ("co2eq", settlement.co2eq),
     ];
     let mut figures = figures.into_iter();
-    fields(request, same)
-        .or_else(|| figures.find_map(|(name, logged)| unlike(name, &whole(&request[name]), &Some(logged))))
+    field_mismatch(request, same).or_else(|| {
+        figures.find_map(|(name, logged)| mismatch(name, &round_figure(&request[name]), &Some(logged)))
+    })
 }
 
-/// A figure as it is booked: to the nearest integer, halves away from zero. What is not given is none.
-fn whole(figure: &Value) -> Option<i64> {
+/// Rounds a figure as the ledger books it: to the nearest integer, with halves away from zero. A missing figure is 0.
+fn round_figure(figure: &Value) -> Option<i64> {
     if figure.is_null() {
         return Some(0);
     }
@@ -164,22 +167,22 @@ fn whole(figure: &Value) -> Option<i64> {
     figure.as_i64().or_else(rounded)
 }
 
-fn fields<const N: usize>(request: &Value, logged: [(&str, Value); N]) -> Option<String> {
+fn field_mismatch<const N: usize>(request: &Value, logged: [(&str, Value); N]) -> Option<String> {
     let mut logged = logged.into_iter();
-    logged.find_map(|(name, logged)| unlike(name, &request[name], &logged))
+    logged.find_map(|(name, logged)| mismatch(name, &request[name], &logged))
 }
 
-fn unlike<T: PartialEq + std::fmt::Debug>(what: &str, asked: &T, logged: &T) -> Option<String> {
-    (asked != logged).then(|| format!("{what}: the request has {asked:?}, the log {logged:?}"))
+fn mismatch<T: PartialEq + std::fmt::Debug>(field: &str, requested: &T, logged: &T) -> Option<String> {
+    (requested != logged).then(|| format!("{field}: the request has {requested:?}, the log {logged:?}"))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn settlement(of: &str) -> Settlement {
+    fn settlement(meter: &str) -> Settlement {
         Settlement {
-            meter: of.to_owned(),
+            meter: meter.to_owned(),
             epoch: 7,
             consumption: -5,
             label: "l".to_owned(),
@@ -190,19 +193,19 @@ mod tests {
 
     #[test]
     fn figures_are_rounded_and_may_be_left_out() {
-        for (asked, booked) in [
+        for (requested, booked) in [
             (json!(-36.5), -37),
             (json!(8.4), 8),
             (json!(1u64 << 40), 1 << 40),
             (json!(null), 0),
         ] {
-            assert_eq!(whole(&asked), Some(booked), "{asked}");
+            assert_eq!(round_figure(&requested), Some(booked), "{requested}");
         }
-        assert_eq!(whole(&json!("8")), None);
+        assert_eq!(round_figure(&json!("8")), None);
     }
 
     #[test]
-    fn whatever_is_lost_or_swapped_on_the_way_to_the_log_is_told() {
+    fn a_field_lost_or_swapped_between_request_and_log_is_reported() {
         let (asset, epoch) = (|| "a".to_owned(), 7);
         let settle = |settlements| Action::Settle { settlements };
         let meter = json!({"meterId": "a", "epoch": 7, "consumption": -5, "label": "l", "co2eq": 3});
@@ -241,7 +244,7 @@ mod tests {
         };
         let under = |under| Action::SealEpoch { epoch, under };
         let packed = json!({"roster": "03".repeat(32), "epoch": 7, "label": "l", "rows": [[0, -5, 3]]});
-        for (request, right, wrong) in [
+        for (request, correct, wrong) in [
             (
                 &meter,
                 settle(vec![settlement("a")]),
@@ -293,7 +296,7 @@ mod tests {
                 vec![roster(["b", "a"])],
             ),
         ] {
-            assert_eq!(differs(request, &right), None);
+            assert_eq!(differs(request, &correct), None);
             for wrong in wrong {
                 assert!(differs(request, &wrong).is_some(), "{request} became {wrong:?}");
             }

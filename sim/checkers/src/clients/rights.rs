@@ -1,4 +1,4 @@
-//! Rights, in a jointly founded cluster: nothing is booked or read without the right to it, and whoever has the right is not refused.
+//! Rights, in a jointly founded cluster: no write or read succeeds without authorization, and no authorized one is refused.
 //!
 //! A request is judged by the grants in force at some log index between its start and its response. A read with `consistency=local`
 //! may see any earlier index too. The oracle judges the envelopes in the log exactly; this covers what nodes decide outside the log.
@@ -14,18 +14,18 @@ use crate::oracle::digest::Key;
 use crate::oracle::grant::Scope;
 use crate::oracle::parties::Parties;
 
-const READ_ALL_OF_IT: &[&str] = &["operator", "reader", "auditor"];
-const READ_ITS_VALUES: &[&str] = &["operator", "reader", "auditor", "metering"];
+const FULL_READ_ROLES: &[&str] = &["operator", "reader", "auditor"];
+const METER_VALUE_READ_ROLES: &[&str] = &["operator", "reader", "auditor", "metering"];
 
-/// How the log grew.
+/// The bounds of the commit index over time.
 #[derive(Clone, Debug, Default)]
 pub struct LogGrowth {
-    /// From each moment on, in milliseconds: the least and the most that can have been committed.
+    /// The time of each change in milliseconds, with the new lower and upper bound.
     steps: Vec<(u64, (u64, u64))>,
 }
 
 impl LogGrowth {
-    /// Notes how far the log is known to be committed, and how far any disk has it; in order of time.
+    /// Records the known commit index, and the highest index on any disk. Call it in chronological order.
     pub fn look(&mut self, at_ms: u64, committed: u64, written: u64) {
         let bounds = (committed, committed.max(written));
         if self.steps.last().is_none_or(|(_, last)| *last != bounds) {
@@ -45,7 +45,7 @@ impl LogGrowth {
 /// The violations, each with its time, and what the run reached.
 #[derive(Debug, Default)]
 pub struct Verdict {
-    /// What is wrong.
+    /// The violations, each as a time and a message.
     pub found: Vec<(u64, String)>,
     /// How often each kind of request was judged.
     pub seen: BTreeMap<&'static str, u64>,
@@ -60,10 +60,10 @@ fn states<S>(comparison: &Comparison<S>, indexes: RangeInclusive<u64>) -> Vec<(&
 /// Judges the signed writes and the private reads of a history.
 pub fn check<S>(history: &History, growth: &LogGrowth, comparison: &Comparison<S>) -> Verdict {
     let mut verdict = Verdict::default();
-    let mut note = |at: Moment, judged: Result<Option<&'static str>, String>| match judged {
+    let mut record = |at: Moment, result: Result<Option<&'static str>, String>| match result {
         Ok(Some(kind)) => *verdict.seen.entry(kind).or_default() += 1,
         Ok(None) => {}
-        Err(what) => verdict.found.push((at.ms, what)),
+        Err(message) => verdict.found.push((at.ms, message)),
     };
     for operation in &history.operations {
         let signer = operation.body["signer"]
@@ -71,11 +71,11 @@ pub fn check<S>(history: &History, growth: &LogGrowth, comparison: &Comparison<S
             .and_then(|key| hex::decode(key).ok()?.try_into().ok());
         if let Some(signer) = signer {
             let indexes = growth.between(operation.asked, operation.ended);
-            let judged = write(operation, &signer, &states(comparison, indexes.clone()));
+            let result = check_write(operation, &signer, &states(comparison, indexes.clone()));
             let key = &operation.key;
-            note(
+            record(
                 operation.ended,
-                judged.map_err(|what| format!("{key}, at the log indexes {indexes:?}, {what}")),
+                result.map_err(|message| format!("{key}, at the log indexes {indexes:?}, {message}")),
             );
         }
     }
@@ -84,46 +84,48 @@ pub fn check<S>(history: &History, growth: &LogGrowth, comparison: &Comparison<S
         if read.local {
             indexes = 0..=*indexes.end();
         }
-        let judged = self::read(read, &states(comparison, indexes.clone()));
-        note(
+        let result = check_read(read, &states(comparison, indexes.clone()));
+        record(
             read.answered,
-            judged.map_err(|what| format!("at the log indexes {indexes:?}, {what}: {read:?}")),
+            result.map_err(|message| format!("at the log indexes {indexes:?}, {message}: {read:?}")),
         );
     }
     verdict
 }
 
-fn write(
+fn check_write(
     operation: &Operation,
     signer: &Key,
     states: &[(&Parties, u64)],
 ) -> Result<Option<&'static str>, String> {
-    let ever = |holds: &dyn Fn(&Parties) -> bool| states.iter().any(|(rights, _)| holds(rights));
-    let meters = |rights: &Parties| {
+    let at_some_index = |holds: &dyn Fn(&Parties) -> bool| states.iter().any(|(rights, _)| holds(rights));
+    let may_meter = |rights: &Parties| {
         let mut values = operation.settles.iter();
         values.all(|value| rights.holds(signer, "metering", &Scope::Asset(value.meter.clone())))
     };
-    let (is_right, kind) = match &operation.outcome {
-        Outcome::Done if !operation.settles.is_empty() => (ever(&meters), "a value booked with its role"),
+    let (is_justified, kind) = match &operation.outcome {
+        Outcome::Done if !operation.settles.is_empty() => {
+            (at_some_index(&may_meter), "a value booked with its role")
+        }
         Outcome::Refused(_, code) => match code.as_str() {
             "signer_revoked" => (
-                ever(&|rights| rights.revoked.contains(signer)),
+                at_some_index(&|rights| rights.revoked.contains(signer)),
                 "a write of a revoked key refused",
             ),
             "unknown_signer" => (
-                ever(&|rights| !rights.has_rights(signer)),
+                at_some_index(&|rights| !rights.has_rights(signer)),
                 "a write of an unknown key refused",
             ),
             "bad_signature" => (false, ""),
             _ if !operation.settles.is_empty() => (
-                ever(&|rights| !meters(rights)),
+                at_some_index(&|rights| !may_meter(rights)),
                 "a value refused for a missing role",
             ),
             _ => return Ok(None),
         },
         _ => return Ok(None),
     };
-    match is_right {
+    match is_justified {
         true => Ok(Some(kind)),
         false => Err(format!(
             "had the outcome {:?}, which its signer's rights don't explain",
@@ -132,11 +134,11 @@ fn write(
     }
 }
 
-/// One of these roles on one of these scopes.
-type Need = (&'static [&'static str], Vec<Scope>);
+/// A requirement: any one of these roles on any one of these scopes.
+type Requirement = (&'static [&'static str], Vec<Scope>);
 
-/// What a reader needs to ask a question, and to see all that the response shows.
-fn needs(read: &PrivateRead) -> Vec<Need> {
+/// Returns the roles that a reader needs to send the query, and to see everything in the response.
+fn requirements(read: &PrivateRead) -> Vec<Requirement> {
     let (params, body) = (&read.query.params, &read.query.body);
     let asset = |id: &Value| id.as_str().map_or(Scope::All, |id| Scope::Asset(id.to_owned()));
     let listed = |list: &'_ Value| list.as_array().cloned().unwrap_or_default().into_iter();
@@ -144,23 +146,23 @@ fn needs(read: &PrivateRead) -> Vec<Need> {
     let is_own_value = |statement: Value| statement["meter"] == params["assetId"];
     match read.query.action.as_str() {
         "asset.find" => listed(body)
-            .map(|found| (READ_ITS_VALUES, vec![asset(&found["assetId"])]))
+            .map(|found| (METER_VALUE_READ_ROLES, vec![asset(&found["assetId"])]))
             .collect(),
         "contract.list" => {
             let sides = |contract: Value| vec![asset(&contract["assetId"]), asset(&contract["partnerId"])];
             listed(body)
-                .map(|contract| (READ_ALL_OF_IT, sides(contract)))
+                .map(|contract| (FULL_READ_ROLES, sides(contract)))
                 .collect()
         }
-        "asset.get" => vec![(READ_ITS_VALUES, asked)],
+        "asset.get" => vec![(METER_VALUE_READ_ROLES, asked)],
         "balancing.journal" if listed(&body["statements"]).all(is_own_value) => {
-            vec![(READ_ITS_VALUES, asked)]
+            vec![(METER_VALUE_READ_ROLES, asked)]
         }
-        _ => vec![(READ_ALL_OF_IT, asked)],
+        _ => vec![(FULL_READ_ROLES, asked)],
     }
 }
 
-fn read(read: &PrivateRead, states: &[(&Parties, u64)]) -> Result<Option<&'static str>, String> {
+fn check_read(read: &PrivateRead, states: &[(&Parties, u64)]) -> Result<Option<&'static str>, String> {
     let code = read.query.body["error"]["code"].as_str().unwrap_or_default();
     let (key, expires_ms) = match (read.credential, read.status, code) {
         (Credential::Token { key, expires_ms }, ..) => (key, expires_ms),
@@ -170,46 +172,48 @@ fn read(read: &PrivateRead, states: &[(&Parties, u64)]) -> Result<Option<&'stati
         }
         _ => return Err("a read without a valid token was not refused for that".to_owned()),
     };
-    let needs = needs(read);
+    let requirements = requirements(read);
     let has_roles = |rights: &Parties| {
-        let holds = |(roles, scopes): &Need| {
+        let holds = |(roles, scopes): &Requirement| {
             roles
                 .iter()
                 .any(|role| scopes.iter().any(|scope| rights.holds(&key, role, scope)))
         };
-        needs.iter().all(holds)
+        requirements.iter().all(holds)
     };
-    let ever = |holds: &dyn Fn(&Parties, u64) -> bool| states.iter().any(|(rights, now)| holds(rights, *now));
-    let (is_right, kind) = match (read.status, code) {
-        // Only a rightful reader learns that an asset doesn't exist.
+    let at_some_index =
+        |holds: &dyn Fn(&Parties, u64) -> bool| states.iter().any(|(rights, now)| holds(rights, *now));
+    let (is_justified, kind) = match (read.status, code) {
+        // Only an authorized reader learns that an asset doesn't exist.
         (200, _) | (404, "unknown_asset") => {
-            let is_allowed =
-                ever(&|rights, now| now <= expires_ms && rights.has_rights(&key) && has_roles(rights));
+            let is_allowed = at_some_index(&|rights, now| {
+                now <= expires_ms && rights.has_rights(&key) && has_roles(rights)
+            });
             return match is_allowed {
-                true if needs.is_empty() => Ok(None),
+                true if requirements.is_empty() => Ok(None),
                 true => Ok(Some("a read with its role answered")),
                 false => Err("a read was answered without the right to it".to_owned()),
             };
         }
         (401, "token_expired") => (
-            ever(&|_, now| now > expires_ms),
+            at_some_index(&|_, now| now > expires_ms),
             "a read with an expired token refused",
         ),
         (403, "reader_revoked") => (
-            ever(&|rights, _| rights.revoked.contains(&key)),
+            at_some_index(&|rights, _| rights.revoked.contains(&key)),
             "a read of a revoked key refused",
         ),
         (403, "reader_unknown") => (
-            ever(&|rights, _| !rights.has_rights(&key)),
+            at_some_index(&|rights, _| !rights.has_rights(&key)),
             "a read of an unknown key refused",
         ),
         (403, "missing_role") => (
-            ever(&|rights, _| !has_roles(rights)),
+            at_some_index(&|rights, _| !has_roles(rights)),
             "a read refused for a missing role",
         ),
         _ => (false, ""),
     };
-    match is_right {
+    match is_justified {
         true => Ok(Some(kind)),
         false => Err("a read was refused for a reason that doesn't apply".to_owned()),
     }

@@ -4,54 +4,61 @@
 
 use std::collections::BTreeMap;
 
-/// How long it may take to tell somebody, in milliseconds.
+/// The deadline for answering a request once its outcome is known, in milliseconds.
 pub const ANSWERED_WITHIN_MS: u64 = 1_000;
 
-/// Requests that wait, by the node, which of its lives it is, and a number.
+/// Tracks waiting requests by node, process incarnation and request number.
 #[derive(Clone, Debug, Default)]
 pub struct Waiters {
     waiting: BTreeMap<(u64, u64, u64), Since>,
 }
 
-/// Since when a request could have been told.
+/// Since when a request's outcome has been available.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Since {
-    /// It can't yet.
-    Never,
-    /// From the first look on: a retry of what was done, which is answered when it is in the log once more.
+    /// The outcome is not available yet.
+    NotYet,
+    /// The outcome was already available at the first observation. Such a request is a retry, which is answered only when it is in the
+    /// log again.
     Always,
-    /// In milliseconds; it waited before.
+    /// The outcome became available at this time, in milliseconds, while the request was waiting.
     At(u64),
-    /// And was complained of.
-    Told,
+    /// The deadline has passed, and the violation was reported.
+    Reported,
 }
 
 impl Waiters {
-    /// Looks at all who wait on a node, and for which of them its ledger has the outcome; it must have run for the last
-    /// [`ANSWERED_WITHIN_MS`], or be looked at as one that nobody waits on.
-    pub fn look(&mut self, at_ms: u64, node: u64, life: u64, waiting: &[(u64, bool)]) -> Option<String> {
+    /// Checks the requests waiting on a node, each given as its number and whether the ledger has its outcome. Pass an empty list unless
+    /// the node has been running for the last [`ANSWERED_WITHIN_MS`].
+    pub fn look(
+        &mut self,
+        at_ms: u64,
+        node: u64,
+        incarnation: u64,
+        waiting: &[(u64, bool)],
+    ) -> Option<String> {
         let mut before = std::mem::take(&mut self.waiting);
-        let mut found = None;
+        let mut violation = None;
         for (number, known) in waiting {
-            let key = (node, life, *number);
+            let key = (node, incarnation, *number);
             let since = match (before.remove(&key), known) {
                 (None, true) => Since::Always,
-                (None | Some(Since::Never), false) => Since::Never,
-                (Some(Since::Never), true) => Since::At(at_ms),
+                (None | Some(Since::NotYet), false) => Since::NotYet,
+                (Some(Since::NotYet), true) => Since::At(at_ms),
                 (Some(Since::At(since)), true) if since + ANSWERED_WITHIN_MS < at_ms => {
-                    let what = format!(
+                    let message = format!(
                         "n{node} has had the outcome of request {number} since {since} ms, but has not answered it"
                     );
-                    found = found.or(Some(what));
-                    Since::Told
+                    violation = violation.or(Some(message));
+                    Since::Reported
                 }
                 (Some(since), _) => since,
             };
             self.waiting.insert(key, since);
         }
-        before.retain(|(of, _, _), _| *of != node);
+        before.retain(|(owner, _, _), _| *owner != node);
         self.waiting.append(&mut before);
-        found
+        violation
     }
 }
 
@@ -60,27 +67,28 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_waits_is_told_soon_after_the_ledger_knows() {
-        let mut forgotten = Waiters::default();
-        let mut look = |at_ms, node, life, known| forgotten.look(at_ms, node, life, &[(7, known)]);
+    fn a_waiting_request_must_be_answered_soon_after_its_outcome_is_known() {
+        let mut waiters = Waiters::default();
+        let mut look =
+            |at_ms, node, incarnation, known| waiters.look(at_ms, node, incarnation, &[(7, known)]);
         assert_eq!(look(0, 1, 1, false), None);
         assert_eq!(look(10, 1, 1, true), None);
         assert_eq!(look(1_000, 2, 1, false), None, "another node");
         assert_eq!(look(1_010, 1, 1, true), None);
-        assert!(look(1_011, 1, 1, true).is_some_and(|what| what.contains("request 7 since 10 ms")));
-        assert_eq!(look(1_012, 1, 1, true), None, "once");
-        assert_eq!(look(2_000, 1, 2, true), None, "another life, and a retry");
+        assert!(look(1_011, 1, 1, true).is_some_and(|message| message.contains("request 7 since 10 ms")));
+        assert_eq!(look(1_012, 1, 1, true), None, "reported only once");
+        assert_eq!(look(2_000, 1, 2, true), None, "a retry at a restarted process");
         assert_eq!(look(9_000, 1, 2, true), None);
         assert_eq!(look(9_000, 2, 1, true), None);
         assert!(look(10_001, 2, 1, true).is_some());
-        // One that went before it was late, and comes again as a retry.
+        // A request that is abandoned before the deadline, and comes back as a retry.
         for (at_ms, waiting) in [
             (0, &[(8, false)][..]),
             (10, &[(8, true)]),
             (20, &[]),
             (5_000, &[(8, true)]),
         ] {
-            assert_eq!(forgotten.look(at_ms, 3, 1, waiting), None, "at {at_ms}");
+            assert_eq!(waiters.look(at_ms, 3, 1, waiting), None, "at {at_ms}");
         }
     }
 }

@@ -8,19 +8,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::history::{History, Moment};
 
-/// Notes when nodes could not hear from a majority.
+/// Records the periods in which nodes could not hear from a majority.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Isolation {
     since: BTreeMap<u64, u64>,
-    /// Of each node, from when until when, in order of time.
+    /// The completed periods of each node, as `(start, end)` in chronological order.
     periods: BTreeMap<u64, Vec<(u64, u64)>>,
 }
 
 impl Isolation {
-    /// The nodes that can't hear from a majority, at some moment. Call it whenever that changes, in order of time.
+    /// Records the nodes that currently can't hear from a majority. Call it on every change, in chronological order.
     pub fn look(&mut self, at_ms: u64, isolated: &BTreeSet<u64>) {
-        let over = self.since.extract_if(.., |node, _| !isolated.contains(node));
-        for (node, since) in over {
+        let ended = self.since.extract_if(.., |node, _| !isolated.contains(node));
+        for (node, since) in ended {
             self.periods.entry(node).or_default().push((since, at_ms));
         }
         for node in isolated {
@@ -28,58 +28,62 @@ impl Isolation {
         }
     }
 
-    /// Another majority counts, and may have for a moment: nothing is known of who is isolated now, and since when.
+    /// Discards the open periods after a membership change. The new quorum may already have applied for a moment, so it is unknown which
+    /// nodes are isolated, and since when.
     pub fn forget(&mut self) {
         self.since.clear();
     }
 
-    /// The run is over.
+    /// Closes all open periods at the end of the run.
     pub fn end(&mut self, at_ms: u64) {
         self.look(at_ms, &BTreeSet::new());
     }
 
-    /// From when until when a node was isolated that was asked something and answered meanwhile.
-    fn around(&self, node: u64, asked: Moment, answered: Moment) -> Option<(u64, u64)> {
-        // What was sent in the very millisecond may have gone before.
+    /// Returns the node's period of isolation that contains both the request and its response, if there is one.
+    fn enclosing_period(&self, node: u64, asked: Moment, answered: Moment) -> Option<(u64, u64)> {
+        // A request in the same millisecond as the partition may have preceded it.
         let within = |(since, until): &&(u64, u64)| *since < asked.ms && answered.ms < *until;
         self.periods.get(&node)?.iter().find(within).copied()
     }
 
-    /// How many linearizable reads were asked of an isolated node, and refused while it was.
+    /// Counts the linearizable reads that a node received and refused within one period of isolation.
     pub fn refused(&self, history: &History) -> u64 {
         let refused = history.refused_reads.iter();
-        let stale = refused.filter(|read| self.around(read.node, read.asked, read.answered).is_some());
+        let stale = refused.filter(|read| {
+            self.enclosing_period(read.node, read.asked, read.answered)
+                .is_some()
+        });
         stale.count() as u64
     }
 
-    /// Linearizable reads that were asked of an isolated node, and answered while it was.
+    /// Reports the linearizable reads that a node received and answered within one period of isolation.
     pub fn check(&self, history: &History) -> Vec<(u64, String)> {
         let linearizable = history.reads.iter().filter(|read| !read.local);
         let answered = linearizable.filter_map(|read| {
-            let (since, until) = self.around(read.node, read.asked, read.answered)?;
-            let what = format!(
+            let (since, until) = self.enclosing_period(read.node, read.asked, read.answered)?;
+            let message = format!(
                 "n{} was cut off from a majority from {since} to {until} ms, but answered {read:?}",
                 read.node
             );
-            Some((read.answered.ms, what))
+            Some((read.answered.ms, message))
         });
         answered.collect()
     }
 }
 
-/// How many entries must have been committed without a node for it to have missed some.
-const MISSED: u64 = 20;
+/// How many entries must be committed without a node before it counts as having missed some.
+const MIN_MISSED_ENTRIES: u64 = 20;
 
-/// Nodes whose build no other understands.
+/// Checks nodes whose peer protocol is incompatible with that of all others.
 #[derive(Clone, Debug, Default)]
 pub struct IncompatibleNodes {
-    /// How far the log was written on any disk when each was first seen. So much of it a node may have, and know to be committed.
+    /// The highest index on any disk when each node was first seen to be incompatible. The node may apply the log up to there.
     written: BTreeMap<u64, u64>,
 }
 
 impl IncompatibleNodes {
-    /// All of them, and how far each has `applied` the log; it is `written` and `committed` so far. Says how many have missed something
-    /// by now, and who was told of it after all.
+    /// Checks the `applied` index of every incompatible node, given how far the log is `written` and `committed`. Returns the number of
+    /// nodes that have missed entries, and a violation if one has applied an entry that it should not have received.
     pub fn look(
         &mut self,
         applied: &BTreeMap<u64, u64>,
@@ -87,18 +91,18 @@ impl IncompatibleNodes {
         committed: u64,
     ) -> (u64, Option<String>) {
         self.written.retain(|node, _| applied.contains_key(node));
-        let (mut missed, mut told) = (0, None);
+        let (mut missed, mut violation) = (0, None);
         for (node, applied) in applied {
             let known = *self.written.entry(*node).or_insert(written);
             if *applied > known {
-                told = Some(format!(
+                violation = Some(format!(
                     "n{node} has had an incompatible protocol since log index {known}, but has applied {applied}"
                 ));
-            } else if committed >= known + MISSED {
+            } else if committed >= known + MIN_MISSED_ENTRIES {
                 missed += 1;
             }
         }
-        (missed, told)
+        (missed, violation)
     }
 }
 
@@ -108,27 +112,32 @@ mod tests {
     use crate::history::{Read, RefusedRead};
 
     #[test]
-    fn who_speaks_another_version_applies_nothing_new() {
-        let mut strangers = IncompatibleNodes::default();
+    fn an_incompatible_node_applies_no_new_entries() {
+        let mut incompatible = IncompatibleNodes::default();
         let mut look = |applied: &[(u64, u64)], written, committed| {
-            let (missed, told) = strangers.look(&applied.iter().copied().collect(), written, committed);
-            (missed, told.is_some())
+            let (missed, violation) =
+                incompatible.look(&applied.iter().copied().collect(), written, committed);
+            (missed, violation.is_some())
         };
         assert_eq!(
             look(&[(4, 90)], 100, 95),
             (0, false),
             "others are ahead, as they often are"
         );
-        assert_eq!(look(&[(4, 100)], 119, 119), (0, false), "it had that, and knew");
+        assert_eq!(
+            look(&[(4, 100)], 119, 119),
+            (0, false),
+            "it may already have had these entries"
+        );
         assert_eq!(look(&[(4, 100)], 120, 120), (1, false));
         assert_eq!(look(&[(4, 101)], 120, 120), (0, true));
-        // The current build catches up, whatever it is replaced by later.
+        // Back on the current build, the node catches up. If it becomes incompatible again, the bound is taken anew.
         assert_eq!(look(&[], 130, 130), (0, false));
         assert_eq!(look(&[(4, 130)], 140, 140), (0, false));
     }
 
     #[test]
-    fn who_hears_from_no_majority_answers_no_read_that_is_asked_meanwhile() {
+    fn an_isolated_node_must_not_answer_linearizable_reads() {
         let read = |node, asked, answered, local| Read {
             node,
             local,
@@ -146,7 +155,7 @@ mod tests {
         isolation.look(10, &[1, 2].into());
         isolation.look(20, &[2].into());
         isolation.end(30);
-        let found = |read: Read| {
+        let violations = |read: Read| {
             let refused = RefusedRead {
                 node: read.node,
                 asked: read.asked,
@@ -157,20 +166,28 @@ mod tests {
                 reads: vec![read],
                 ..History::default()
             };
-            let found = isolation.check(&history).len();
+            let violations = isolation.check(&history).len();
             assert_eq!(
                 isolation.refused(&history),
-                found as u64,
-                "an answer is wrong where a refusal is right"
+                violations as u64,
+                "a refusal is counted exactly where an answer is a violation"
             );
-            found
+            violations
         };
-        assert_eq!(found(read(1, 11, 19, false)), 1);
-        assert_eq!(found(read(1, 11, 19, true)), 0, "a local read may be old");
-        assert_eq!(found(read(1, 10, 19, false)), 0, "asked before it was cut off");
-        assert_eq!(found(read(1, 11, 20, false)), 0, "answered when it was back");
-        assert_eq!(found(read(3, 11, 19, false)), 0, "another node");
-        assert_eq!(found(read(2, 8, 29, false)), 1, "until the end");
+        assert_eq!(violations(read(1, 11, 19, false)), 1);
+        assert_eq!(violations(read(1, 11, 19, true)), 0, "a local read may be stale");
+        assert_eq!(violations(read(1, 10, 19, false)), 0, "sent before the partition");
+        assert_eq!(
+            violations(read(1, 11, 20, false)),
+            0,
+            "answered after the partition"
+        );
+        assert_eq!(violations(read(3, 11, 19, false)), 0, "another node");
+        assert_eq!(
+            violations(read(2, 8, 29, false)),
+            1,
+            "isolated until the run ends"
+        );
         let mut joint = Isolation::default();
         joint.look(5, &[2].into());
         joint.forget();
@@ -180,6 +197,6 @@ mod tests {
             reads: vec![read(2, 8, 29, false)],
             ..History::default()
         };
-        assert_eq!(joint.check(&history), [], "asked when another majority counted");
+        assert_eq!(joint.check(&history), [], "sent before the membership changed");
     }
 }

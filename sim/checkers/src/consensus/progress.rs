@@ -6,119 +6,122 @@ use std::ops::Range;
 use crate::consensus::recovery::EQUAL_MS;
 use crate::history::{History, Outcome, Wait};
 
-/// How long a majority must be stable before anything is asked of it.
+/// How long a majority must be stable before it is required to make progress.
 pub const SETTLED_MS: u64 = 5_000;
-/// How long clients must have tried after that for one write to be done, whoever is part of the majority.
+/// How long clients must have been trying after that before one write must be acknowledged, whichever nodes form the majority.
 pub const TRIED_MS: u64 = 5_000;
-/// For how long clients may wait in vain at the nodes of one that serves. Five seconds are too few: a majority may need each of its nodes, and what
-/// happens to the others concerns it as well.
+/// How long clients may wait at a serving majority without any write being acknowledged. Five seconds are not enough, because the
+/// majority may need every one of its nodes, and is also affected by faults of the other nodes:
 ///
-/// - One that was away before may lack so much of the log that it needs a snapshot first. So it has as long as when all faults are over.
-/// - What a disk began while it hung, for up to 4 s, takes as long again: it may end 6.5 s after its node is back among the others.
-/// - A leader that is none of them serves them as long as it reaches a majority. When it goes they elect another one, which takes up to 3 s; so
-///   does a leader that hands over to a node which can't take it.
-/// - On a lossy way nothing may arrive for 2 s before a connection is given up, and the next one may be no better.
+/// - A node that was down may be so far behind that it needs a snapshot first. It gets as long as in the recovery check.
+/// - An operation that starts while a disk is stalled, for up to 4 s, takes as long again. It may complete 6.5 s after the node has
+///   rejoined the majority.
+/// - A leader outside the majority serves it as long as the leader reaches a quorum. Replacing that leader takes up to 3 s, as does a
+///   leadership transfer to a node that can't take over.
+/// - A lossy link may deliver nothing for 2 s before the connection is dropped, and the next connection may be no better.
 ///
-/// Wrong clocks and slow disks cost less than a second.
+/// Clock skew and slow disks cost less than a second.
 pub const WAITED_MS: u64 = EQUAL_MS - SETTLED_MS;
 
-/// How long a reading of another node's clock counts: five seconds from its arrival, which takes up to two, and a little.
-const READING_MS: u64 = 7_500;
-/// What clocks may gain between two looks and by their drift.
-const UNSEEN_MS: u64 = 100;
+/// How long a reading of another node's clock stays valid: 5 s from its arrival, plus up to 2 s in transit, plus a margin.
+const READING_VALID_MS: u64 = 7_500;
+/// The tolerance for drift, and for clocks advancing between two observations.
+const TOLERANCE_MS: u64 = 100;
 
 /// The latest time that the clocks of more than half of every configuration have reached. Clocks that aren't given count as 0.
 pub fn majority_ms(configs: &[BTreeSet<u64>], clocks: &BTreeMap<u64, u64>) -> u64 {
-    let of = |voters: &BTreeSet<u64>| {
+    let time_of = |voters: &BTreeSet<u64>| {
         let times = || voters.iter().filter_map(|node| clocks.get(node).copied());
         let reached = |time: &u64| 2 * times().filter(|other| other >= time).count() > voters.len();
         times().filter(reached).max().unwrap_or(0)
     };
-    configs.iter().map(of).min().unwrap_or(0)
+    configs.iter().map(time_of).min().unwrap_or(0)
 }
 
-/// How far the ledger's time can have come, in milliseconds since the cluster began: as far as the clocks of a majority of the voters have
-/// ever been, so that no minority of wrong clocks carries the cluster away.
+/// The upper bound of the ledger's time, in milliseconds since the cluster was founded. It is the latest time that the clocks of a
+/// majority of voters have ever reached, so that a minority of fast clocks can't advance the ledger.
 #[derive(Clone, Debug, Default)]
 pub struct Ceiling {
-    /// Of each node, the readings that may still count and that no later one overtakes: when, and what the clock showed.
+    /// Per node, the readings that are still valid and that no later reading exceeds, as `(observed at, clock value)`.
     readings: BTreeMap<u64, VecDeque<(u64, u64)>>,
     reached_ms: u64,
 }
 
 impl Ceiling {
-    /// What every machine's clock shows, and the voters as each node knows them; in order of time.
+    /// Records every machine's clock, and each node's view of the voter sets. Call it in chronological order.
     pub fn look<'a>(
         &mut self,
         at_ms: u64,
         clocks: &BTreeMap<u64, u64>,
         views: impl IntoIterator<Item = &'a [BTreeSet<u64>]>,
     ) {
-        let by_now = |(then, shown): &(u64, u64)| shown + (at_ms - then);
+        let extrapolated = |(then, clock_value): &(u64, u64)| clock_value + (at_ms - then);
         let mut latest = BTreeMap::new();
         for (node, clock_ms) in clocks {
             let readings = self.readings.entry(*node).or_default();
             while readings
                 .back()
-                .is_some_and(|reading| by_now(reading) <= *clock_ms)
+                .is_some_and(|reading| extrapolated(reading) <= *clock_ms)
             {
                 readings.pop_back();
             }
             while readings
                 .front()
-                .is_some_and(|(then, _)| then + READING_MS < at_ms)
+                .is_some_and(|(then, _)| then + READING_VALID_MS < at_ms)
             {
                 readings.pop_front();
             }
             readings.push_back((at_ms, *clock_ms));
-            latest.insert(*node, by_now(&readings[0]));
+            latest.insert(*node, extrapolated(&readings[0]));
         }
         let reached = views.into_iter().map(|configs| majority_ms(configs, &latest));
         self.reached_ms = reached.fold(self.reached_ms, u64::max);
     }
 
-    /// What is wrong if a node's ledger has come as far as this.
+    /// Returns a violation if a node's ledger time exceeds the bound.
     pub fn too_fast(&self, node: u64, ledger_ms: u64) -> Option<String> {
-        let most_ms = self.reached_ms + UNSEEN_MS;
-        (ledger_ms > most_ms).then(|| {
-            format!("n{node}'s ledger time is {ledger_ms}, but no majority's clocks have passed {most_ms}")
+        let upper_bound_ms = self.reached_ms + TOLERANCE_MS;
+        (ledger_ms > upper_bound_ms).then(|| {
+            format!(
+                "n{node}'s ledger time is {ledger_ms}, but no majority's clocks have passed {upper_bound_ms}"
+            )
         })
     }
 }
 
-/// How long somebody must have led in peace before the ledger's time is held against the clocks.
-const LED_MS: u64 = 8_000;
-/// How old the readings of those clocks are that must show in the ledger: what was asked since may be under way.
+/// How long a leader must have been stable before its ledger time is compared with the clocks.
+const STABLE_LEADER_MS: u64 = 8_000;
+/// How far the ledger time may lag behind the clocks, because more recent requests may still be in flight.
 const LAG_MS: u64 = 5_000;
-/// How long ago the ledger must have changed at most: its time moves only with what is written.
+/// How recent the last write must be for the check to apply. The ledger time advances only with writes.
 const FRESH_MS: u64 = 500;
 
-/// The other way round, the ledger's time follows the clocks of a majority that is left in peace: at once if all members are part of it,
-/// else at least at twice the speed of true time.
+/// The lower bound of the ledger's time: it must follow the clocks of a stable majority. It catches up at once if that majority includes
+/// all members, and otherwise at no less than twice the speed of real time.
 #[derive(Clone, Debug, Default)]
 pub struct Pace {
     /// The leader and its term.
-    leads: Option<(u64, u64)>,
+    leader: Option<(u64, u64)>,
     since_ms: u64,
-    looked_ms: u64,
-    /// How far the ledger's time can have followed those clocks.
+    observed_ms: u64,
+    /// The latest ledger time that was reachable by following those clocks.
     reached_ms: u64,
-    /// When it was looked at, and what the ledger's time could have been then by those clocks.
-    could_be: VecDeque<(u64, u64)>,
-    /// The ledger's state, and when it became that.
+    /// Recent observations, as `(observed at, reachable ledger time)`.
+    reachable: VecDeque<(u64, u64)>,
+    /// The ledger's state digest, and when it last changed.
     state: ([u8; 32], u64),
 }
 
-/// What a node that leads shows.
+/// An observation of the current leader.
 #[derive(Clone, Copy, Debug)]
 pub struct Leading {
-    /// Which node.
+    /// The leader's node id.
     pub node: u64,
-    /// In which term.
+    /// The leader's term.
     pub term: u64,
-    /// What the clocks of its majority have reached; like the ledger's time in milliseconds since the cluster began.
+    /// The time that the clocks of its majority have reached, in milliseconds since the cluster was founded, like the ledger time.
     pub clock_ms: u64,
-    /// Whether it reaches all members, and so knows that they read a jump.
+    /// Whether the leader reaches all members, and therefore knows that they can decode a time jump.
     pub may_jump: bool,
     /// The time of its ledger.
     pub ledger_ms: u64,
@@ -127,17 +130,17 @@ pub struct Leading {
 }
 
 impl Pace {
-    /// Whoever leads and belongs to a majority that runs and can talk to each other, in order of time; `None` while there is no such node.
+    /// Checks the leader of a running, connected majority. Pass `None` while there is no such leader. Call it in chronological order.
     pub fn look(&mut self, at_ms: u64, leading: Option<Leading>) -> Option<String> {
         let Some(now) = leading else {
-            self.leads = None;
+            self.leader = None;
             return None;
         };
-        if self.leads != Some((now.node, now.term)) {
+        if self.leader != Some((now.node, now.term)) {
             *self = Pace {
-                leads: Some((now.node, now.term)),
+                leader: Some((now.node, now.term)),
                 since_ms: at_ms,
-                looked_ms: at_ms,
+                observed_ms: at_ms,
                 reached_ms: now.ledger_ms,
                 ..Pace::default()
             };
@@ -147,44 +150,44 @@ impl Pace {
         }
         let fastest = match now.may_jump {
             true => u64::MAX,
-            false => self.reached_ms + 2 * (at_ms - self.looked_ms),
+            false => self.reached_ms + 2 * (at_ms - self.observed_ms),
         };
-        self.looked_ms = at_ms;
+        self.observed_ms = at_ms;
         self.reached_ms = now.clock_ms.min(fastest).max(self.reached_ms);
-        self.could_be
+        self.reachable
             .push_back((at_ms, now.clock_ms.min(self.reached_ms)));
         while self
-            .could_be
+            .reachable
             .front()
             .is_some_and(|(then, _)| then + LAG_MS < at_ms)
         {
-            self.could_be.pop_front();
+            self.reachable.pop_front();
         }
-        // A clock that was set back meanwhile asks for less.
-        let least = self.could_be.iter().map(|(_, ms)| *ms).min()?;
-        let in_peace = at_ms >= self.since_ms + LED_MS && at_ms <= self.state.1 + FRESH_MS;
-        (in_peace && now.ledger_ms < least).then(|| {
-            self.leads = None;
+        // A clock that was set back in the meantime lowers the bound.
+        let lower_bound = self.reachable.iter().map(|(_, ms)| *ms).min()?;
+        let is_applicable = at_ms >= self.since_ms + STABLE_LEADER_MS && at_ms <= self.state.1 + FRESH_MS;
+        (is_applicable && now.ledger_ms < lower_bound).then(|| {
+            self.leader = None;
             format!(
-                "n{} has led since {} ms and a majority's clocks read {least} ms {LAG_MS} ms ago, but its ledger time after a write is {} ms",
+                "n{} has led since {} ms and a majority's clocks read {lower_bound} ms {LAG_MS} ms ago, but its ledger time after a write is {} ms",
                 now.node, self.since_ms, now.ledger_ms
             )
         })
     }
 }
 
-/// A time in which a majority was left in peace.
+/// A period in which a majority was stable.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Period {
-    /// From when on.
+    /// The start of the period.
     pub since_ms: u64,
-    /// Until when.
+    /// The end of the period.
     pub until_ms: u64,
-    /// Its nodes.
+    /// The nodes of the majority.
     pub nodes: Vec<u64>,
 }
 
-/// Notes how long a majority has been connected, awake and unchanged.
+/// Records the periods in which a majority is connected, unpaused and unchanged.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Stability {
     current: Option<(u64, Vec<u64>)>,
@@ -192,8 +195,8 @@ pub struct Stability {
 }
 
 impl Stability {
-    /// The nodes of a majority that can all talk to each other and run, if there is one, at some moment. Call it at
-    /// least whenever that changes, in order of time.
+    /// Records the current majority of running, mutually connected nodes, if there is one. Call it at least on every change, in
+    /// chronological order.
     pub fn look(&mut self, at_ms: u64, majority: Option<&[u64]>) {
         let unchanged = self.current.as_ref().map(|(_, nodes)| nodes.as_slice()) == majority;
         if !unchanged {
@@ -202,7 +205,7 @@ impl Stability {
         }
     }
 
-    /// Time stops.
+    /// Ends the current period.
     pub fn end(&mut self, at_ms: u64) {
         if let Some((since_ms, nodes)) = self.current.take() {
             self.periods.push(Period {
@@ -218,13 +221,13 @@ impl Stability {
         self.current.as_ref().map_or(&[], |(_, nodes)| nodes)
     }
 
-    /// When a majority was stable, and which.
+    /// The completed periods of stability.
     pub fn periods(&self) -> &[Period] {
         &self.periods
     }
 }
 
-/// In every stable period that is long enough and in which clients asked for writes, one was acknowledged.
+/// Checks that a write was acknowledged in every sufficiently long stable period in which clients sent writes.
 pub fn check(history: &History, stability: &Stability) -> Vec<(u64, String)> {
     let writes = || {
         history
@@ -232,7 +235,7 @@ pub fn check(history: &History, stability: &Stability) -> Vec<(u64, String)> {
             .iter()
             .filter(|operation| !operation.settles.is_empty())
     };
-    let mut found = Vec::new();
+    let mut violations = Vec::new();
     for Period {
         since_ms, until_ms, ..
     } in stability.periods()
@@ -246,17 +249,17 @@ pub fn check(history: &History, stability: &Stability) -> Vec<(u64, String)> {
         let answered =
             writes().any(|operation| within(operation.ended.ms) && operation.outcome == Outcome::Done);
         if tried && !answered {
-            found.push((
+            violations.push((
                 *until_ms,
                 format!("a majority was stable from {since_ms} to {until_ms} ms, and acknowledged no write"),
             ));
         }
     }
-    found
+    violations
 }
 
-/// In every stable period of nodes that serve, once that has lasted for [`SETTLED_MS`], nobody waits in vain for long: by the time that clients have waited at nodes
-/// of that majority for [`WAITED_MS`] altogether, somebody's write is acknowledged.
+/// Checks that a serving majority keeps acknowledging writes once it has been stable for [`SETTLED_MS`]. Some write must be acknowledged
+/// before clients have waited at its nodes for a total of [`WAITED_MS`].
 pub fn steady(history: &History, serving: &Stability) -> Vec<(u64, String)> {
     let writes = history
         .operations
@@ -266,7 +269,7 @@ pub fn steady(history: &History, serving: &Stability) -> Vec<(u64, String)> {
     acknowledged.sort_unstable();
     let mut waits: Vec<&Wait> = history.waits.iter().collect();
     waits.sort_by_key(|wait| wait.since_ms);
-    let mut found = Vec::new();
+    let mut violations = Vec::new();
     for period in serving.periods() {
         let settled = period.since_ms + SETTLED_MS;
         let within = acknowledged
@@ -276,7 +279,7 @@ pub fn steady(history: &History, serving: &Stability) -> Vec<(u64, String)> {
         let mut from = settled;
         for to in within.chain([period.until_ms]) {
             if from + WAITED_MS <= to && waited(&waits, &period.nodes, from..to) >= WAITED_MS {
-                found.push((
+                violations.push((
                     to,
                     format!(
                         "nodes {:?} are a majority and stable since {} ms, and no write was acknowledged from {from} to {to} ms",
@@ -287,10 +290,10 @@ pub fn steady(history: &History, serving: &Stability) -> Vec<(u64, String)> {
             from = to;
         }
     }
-    found
+    violations
 }
 
-/// For how long somebody waited at one of these nodes. Who came first is first.
+/// Returns the time in `within` during which at least one client waited at one of `nodes`. `waits` must be sorted by start time.
 fn waited(waits: &[&Wait], nodes: &[u64], within: Range<u64>) -> u64 {
     let (mut reached, mut waited) = (within.start, 0);
     for wait in waits.iter().filter(|wait| nodes.contains(&wait.node)) {
@@ -317,7 +320,7 @@ mod tests {
     }
 
     #[test]
-    fn a_majority_is_known_as_long_as_it_lasts() {
+    fn the_current_majority_is_reported_until_its_period_ends() {
         let mut stability = Stability::default();
         assert_eq!(stability.majority(), [] as [u64; 0]);
         stability.look(1_000, Some(&[2, 3]));
@@ -327,11 +330,12 @@ mod tests {
     }
 
     #[test]
-    fn time_follows_whoever_leads_in_peace() {
-        // A leader from 10 s on; what its clock and its ledger say at each of these moments, and whether something was written just before.
+    fn ledger_time_follows_the_clocks_under_a_stable_leader() {
+        // Simulates a leader from 10 s on. The arguments give its clock and its ledger time at each moment, and whether there are
+        // writes.
         let run = |clock: fn(u64) -> u64, ledger: fn(u64) -> u64, writes: bool| {
             let mut pace = Pace::default();
-            let looks = (10_000u64..40_000).step_by(100).map(|at_ms| {
+            let results = (10_000u64..40_000).step_by(100).map(|at_ms| {
                 let leading = Leading {
                     node: 2,
                     term: 3,
@@ -342,28 +346,28 @@ mod tests {
                 };
                 pace.look(at_ms, Some(leading))
             });
-            looks.flatten().next()
+            results.flatten().next()
         };
         let behind = |at_ms: u64| at_ms - 1_000;
         assert_eq!(run(|at| at, behind, true), None);
         assert_eq!(run(|at| at, |at| at - LAG_MS, true), None, "just in time");
         assert_eq!(run(|at| at, |_| 10_000, false), None, "nothing is written");
-        let told = run(|at| at, |_| 10_000, true).expect("it stands still");
+        let message = run(|at| at, |_| 10_000, true).expect("a stalled ledger time is a violation");
         assert!(
-            told.contains("n2 has led since 10000 ms and a majority's clocks read 13000 ms 5000 ms ago"),
-            "{told}"
+            message.contains("n2 has led since 10000 ms and a majority's clocks read 13000 ms 5000 ms ago"),
+            "{message}"
         );
-        assert_eq!(run(|_| 9_000, |_| 10_000, true), None, "so does its clock");
-        // Set back, it asks for nothing; set forward, for twice the speed.
+        assert_eq!(run(|_| 9_000, |_| 10_000, true), None, "the clock is stalled too");
+        // A clock that is set back requires no progress. One that is set forward requires double speed.
         assert_eq!(
             run(|at| if at < 20_000 { at } else { 5 }, |at| at.min(19_000), true),
             None
         );
         assert_eq!(run(|at| at * 9, |at| 2 * at - 14_000, true), None);
-        // But not for what it could have done before.
-        let leaps = |at: u64| if at < 20_000 { at } else { at * 9 };
-        assert_eq!(run(leaps, |at| at.max(2 * at - 20_000), true), None);
-        assert!(run(leaps, |at| at, true).is_some());
+        // Double speed is required only from the moment of the jump.
+        let jumps = |at: u64| if at < 20_000 { at } else { at * 9 };
+        assert_eq!(run(jumps, |at| at.max(2 * at - 20_000), true), None);
+        assert!(run(jumps, |at| at, true).is_some());
         assert!(run(|at| at * 9, |at| at + 1_000, true).is_some());
         // Where it may jump, double speed is too slow.
         assert!(run(|at| at + 3_600_000, |at| 2 * at, true).is_some());

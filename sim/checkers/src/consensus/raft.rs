@@ -8,56 +8,56 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::oracle::comparison::Payload;
 use crate::wal::{Leader, LogId, Record, Vote};
 
-/// A promise that was found broken: the checker's name, and what happened.
+/// A violation: the checker's name and a message.
 pub type Finding = (&'static str, String);
 
-/// What one disk holds.
+/// The Raft state on one disk.
 #[derive(Clone, Debug, Default)]
 struct Disk {
     vote: Option<Vote>,
     committed: Option<LogId>,
-    /// Up to here a snapshot stands for the log.
+    /// The last index that a snapshot covers.
     covered: Option<u64>,
     entries: BTreeMap<u64, LogId>,
 }
 
 impl Disk {
-    /// Whether it stands for the entry, by the entry itself or by a snapshot that covers it.
+    /// Whether the disk has the entry, either in its log or covered by a snapshot.
     fn holds(&self, id: LogId) -> bool {
         self.covered.is_some_and(|covered| id.index <= covered) || self.entries.get(&id.index) == Some(&id)
     }
 }
 
-/// An entry.
+/// A log entry that was seen on some disk.
 #[derive(Clone, Debug)]
-struct Known {
+struct KnownEntry {
     payload: Payload,
     before: Option<LogId>,
-    /// The membership in force behind it, in its own log.
+    /// The latest membership entry at or before this entry, in the log that contains it.
     membership: Option<LogId>,
 }
 
-/// All disks, and what is known of the log they make.
+/// Tracks the Raft state of all disks, and checks the replicated log that they form.
 #[derive(Clone, Debug, Default)]
 pub struct Raft {
-    /// Nobody saw what came before what between two disks.
-    afterwards: bool,
+    /// Whether the disks are read only after the run, so that the order of events across disks is unknown.
+    is_post_mortem: bool,
     excused: BTreeSet<u64>,
     disks: BTreeMap<u64, Disk>,
     /// Every entry that ever was on a disk.
-    known: BTreeMap<LogId, Known>,
-    /// Where the membership changes, in any log.
+    known: BTreeMap<LogId, KnownEntry>,
+    /// The membership entries of all logs, committed or not.
     memberships: BTreeMap<LogId, Vec<BTreeSet<u64>>>,
     leaders: BTreeSet<Leader>,
     committed: BTreeMap<u64, LogId>,
-    /// The first entry that was applied somewhere and was not on a quorum of disks.
-    hasty: Option<u64>,
-    found: Vec<Finding>,
+    /// The first index that a node applied before the entry was on a quorum of disks.
+    first_unbacked: Option<u64>,
+    findings: Vec<Finding>,
     seen: BTreeMap<&'static str, u64>,
 }
 
 impl Raft {
-    /// Nothing seen yet. Excused disks are damaged on purpose: nobody looks at them, and they may hold anything.
+    /// Creates the checker. The disks of `excused` nodes are deliberately corrupted: they are not read, and count towards every quorum.
     pub fn new(excused: BTreeSet<u64>) -> Self {
         Raft {
             excused,
@@ -65,39 +65,39 @@ impl Raft {
         }
     }
 
-    /// For disks that are read one after the other when all is over. What is committed follows from what they say
-    /// themselves; see [`Raft::end`].
+    /// Creates a checker for disks that are read one by one after the run. The committed log is derived from their commit marks; see
+    /// [`Raft::end`].
     pub fn post_mortem() -> Self {
         Raft {
-            afterwards: true,
+            is_post_mortem: true,
             ..Raft::default()
         }
     }
 
-    /// What was found broken since the last call.
+    /// Returns the violations detected since the last call.
     pub fn take_found(&mut self) -> Vec<Finding> {
-        std::mem::take(&mut self.found)
+        std::mem::take(&mut self.findings)
     }
 
-    /// How often what occurred.
+    /// How often each coverage state was reached.
     pub fn seen(&self) -> &BTreeMap<&'static str, u64> {
         &self.seen
     }
 
-    /// How far the log is committed, as far as anyone has shown.
+    /// The highest index that any node has reported as committed.
     pub fn committed_to(&self) -> Option<u64> {
         self.committed.last_key_value().map(|(index, _)| *index)
     }
 
-    /// How far it is committed in truth: a node that applies what no quorum has on its disks shows nothing.
+    /// The highest index that is really committed. It stops before the first entry that a node applied without a quorum of disks.
     pub fn backed_to(&self) -> Option<u64> {
-        match self.hasty {
+        match self.first_unbacked {
             Some(first) => first.checked_sub(1),
             None => self.committed_to(),
         }
     }
 
-    /// How far any disk has the log.
+    /// The highest log index on any disk.
     pub fn written_to(&self) -> Option<u64> {
         let last = |disk: &Disk| {
             let last = disk.entries.last_key_value().map(|(index, _)| *index);
@@ -129,21 +129,23 @@ impl Raft {
                 purged,
                 committed,
             } => {
-                // What stood before it may be gone from here on.
+                // Earlier segments may be deleted from now on, so the checkpoint must repeat the vote.
                 let voted = self.disks.get(&node).and_then(|disk| disk.vote);
                 if let (Some(before), None) = (voted, vote) {
-                    let what = format!("n{node} started a log segment without its vote {before:?}");
-                    self.found.push(("monotonic", what));
+                    let message = format!("n{node} started a log segment without its vote {before:?}");
+                    self.findings.push(("monotonic", message));
                 }
                 vote.iter().for_each(|vote| self.vote(node, *vote));
                 committed.iter().for_each(|mark| self.mark(node, *mark));
                 purged.iter().for_each(|upto| self.purge(node, *upto));
-                committed.iter().for_each(|mark| self.reaches(node, *mark));
+                committed
+                    .iter()
+                    .for_each(|mark| self.check_mark_is_covered(node, *mark));
             }
             Record::Vote(vote) => self.vote(node, *vote),
             Record::Committed(mark) => {
                 self.mark(node, *mark);
-                self.reaches(node, *mark);
+                self.check_mark_is_covered(node, *mark);
             }
             Record::Purge(upto) => self.purge(node, *upto),
             Record::Entry(id, payload) => self.append(node, *id, payload),
@@ -151,7 +153,7 @@ impl Raft {
         }
     }
 
-    /// A snapshot that covers the log up to here became durable on a node's disk.
+    /// A snapshot that covers the log up to `index` became durable on a node's disk.
     pub fn snapshot(&mut self, node: u64, index: u64) {
         let disk = self.disks.entry(node).or_default();
         let behind = disk
@@ -159,8 +161,8 @@ impl Raft {
             .last_key_value()
             .is_none_or(|(last, _)| *last < index);
         disk.covered = disk.covered.max(Some(index));
-        // When all is over snapshots are read before the log: whose they are can't be told.
-        if !self.afterwards {
+        // In a post-mortem, snapshots are read before the log, so an installed one can't be distinguished from a local one.
+        if !self.is_post_mortem {
             self.count(match behind {
                 true => "a snapshot installed",
                 false => "a snapshot taken",
@@ -168,13 +170,13 @@ impl Raft {
         }
     }
 
-    /// A disk does not continue what was on it.
-    pub fn broken(&mut self, node: u64, what: &str) {
-        self.found
-            .push(("fail-stop", format!("the log of n{node}: {what}")));
+    /// Reports a discontinuity in a node's write-ahead log.
+    pub fn broken(&mut self, node: u64, message: &str) {
+        self.findings
+            .push(("fail-stop", format!("the log of n{node}: {message}")));
     }
 
-    /// A node shows that it has applied everything up to here.
+    /// A node reports that it has applied the log up to `index`.
     pub fn applied(&mut self, node: u64, index: u64) {
         let first = self.committed_to().map_or(0, |committed| committed + 1);
         for i in first..=index {
@@ -191,29 +193,34 @@ impl Raft {
                     .map(|(holder, _)| *holder)
                     .collect()
             };
-            // A majority of voters stands before as many disks of others, who may hold what a leader lost. Where excused disks hide
-            // which entry has it, as when each founder has written the first one, it is the one of whoever has applied it.
+            // Prefer the entry that a quorum of voters has: as many non-voters may hold an entry of a deposed leader. If excused disks
+            // make that ambiguous, as when each founder has written its own first entry, prefer the entry of the node that applied it.
             let rank = |id: &LogId| {
-                let on = covering(id);
-                let own = on.contains(&node);
-                (self.is_backed(i, Some(*id), &on), on.len(), own)
+                let stored_on = covering(id);
+                let is_local = stored_on.contains(&node);
+                (
+                    self.is_backed(i, Some(*id), &stored_on),
+                    stored_on.len(),
+                    is_local,
+                )
             };
             let best = holders.keys().copied().max_by_key(rank);
-            let on = best.as_ref().map(&covering).unwrap_or_default();
-            if !self.is_backed(i, best, &on) {
-                let what =
-                    format!("n{node} has applied entry {i}, which is on the synced disks of {on:?} only");
-                self.found.push(("durability", what));
-                self.hasty.get_or_insert(i);
+            let stored_on = best.as_ref().map(&covering).unwrap_or_default();
+            if !self.is_backed(i, best, &stored_on) {
+                let message = format!(
+                    "n{node} has applied entry {i}, which is on the synced disks of {stored_on:?} only"
+                );
+                self.findings.push(("durability", message));
+                self.first_unbacked.get_or_insert(i);
             }
             match best {
                 Some(id) => {
                     self.committed.insert(i, id);
-                    let gone = |configs: &Vec<BTreeSet<u64>>| {
+                    let excludes_leader = |configs: &Vec<BTreeSet<u64>>| {
                         !configs.iter().any(|config| config.contains(&id.leader.node))
                     };
-                    // Nobody leads when the first membership is written.
-                    if i > 0 && self.memberships.get(&id).is_some_and(gone) {
+                    // The first membership entry is written before there is a leader.
+                    if i > 0 && self.memberships.get(&id).is_some_and(excludes_leader) {
                         self.count("a leader removed while it led");
                     }
                 }
@@ -222,7 +229,7 @@ impl Raft {
         }
     }
 
-    /// A node takes itself for the leader of a term.
+    /// A node claims to be the leader of a term. A quorum must have durably voted for it, or for a later leader.
     pub fn leads(&mut self, node: u64, term: u64) {
         let leader = Leader { term, node };
         if !self.leaders.insert(leader) {
@@ -242,38 +249,38 @@ impl Raft {
             .map(|(index, id)| (*index, *id));
         let (index, last) = last.unzip();
         if !self.is_quorum(index.unwrap_or(0), last, &voters) {
-            let what =
+            let message =
                 format!("n{node} leads term {term}, but only {voters:?} have a vote for it on their disks");
-            self.found.push(("election safety", what));
+            self.findings.push(("election safety", message));
         }
     }
 
-    /// All disks have been read, of processes that are gone: whatever any of them holds for committed is on a majority.
+    /// Finishes a post-mortem, after all disks have been read: every entry that any disk marks as committed must be on a quorum.
     pub fn end(&mut self) {
         for (index, id) in &self.committed {
-            let on: BTreeSet<u64> = self
+            let stored_on: BTreeSet<u64> = self
                 .disks
                 .iter()
                 .filter(|(_, disk)| disk.holds(*id))
                 .map(|(holder, _)| *holder)
                 .collect();
-            if !self.is_quorum(*index, Some(*id), &on) {
-                let what = format!("entry {id} is committed, but ends up on the disks of {on:?} only");
-                self.found.push(("durability", what));
+            if !self.is_quorum(*index, Some(*id), &stored_on) {
+                let message =
+                    format!("entry {id} is committed, but ends up on the disks of {stored_on:?} only");
+                self.findings.push(("durability", message));
             }
         }
     }
 
-    fn count(&mut self, what: &'static str) {
-        *self.seen.entry(what).or_default() += 1;
+    fn count(&mut self, state: &'static str) {
+        *self.seen.entry(state).or_default() += 1;
     }
 
-    /// Whether these are a majority of every configuration in force at an index, in the log of the entry there, or of
-    /// one made later.
+    /// Whether `nodes` are a quorum of the membership in force at `index` in the log that contains `entry`, or of a later membership.
     fn is_quorum(&self, index: u64, entry: Option<LogId>, nodes: &BTreeSet<u64>) -> bool {
         let before = self.in_force(index, entry);
         let later = self.memberships.iter().filter(|(id, _)| id.index > index);
-        // Before there is a first membership nobody can say what a majority is.
+        // A quorum is undefined before the first membership entry.
         before.is_none()
             || before
                 .into_iter()
@@ -281,11 +288,11 @@ impl Raft {
                 .any(|(_, configs)| self.is_majority(configs, nodes))
     }
 
-    /// Whether these nodes' disks commit an entry.
+    /// Whether the disks of `nodes` suffice to commit an entry.
     ///
-    /// Once a joint configuration is committed, its leader counts by the one that follows as soon as that is in its own
-    /// log, on no disk yet. No leader without the entry can be elected then, for whoever has not seen the end of the
-    /// joint one still needs a majority of both.
+    /// Once a joint configuration is committed, its leader uses the new configuration as soon as that is in its in-memory log, before it
+    /// is on any disk. No node without the entry can be elected then, because a candidate that is still in the joint configuration needs
+    /// a majority of both voter sets.
     fn is_backed(&self, index: u64, entry: Option<LogId>, nodes: &BTreeSet<u64>) -> bool {
         let before = self.in_force(index, entry);
         let joint = before.filter(|(id, _)| self.committed.get(&id.index) == Some(id));
@@ -301,11 +308,11 @@ impl Raft {
             .all(|config| 2 * config.iter().filter(counts).count() > config.len())
     }
 
-    /// The membership in force at an index, in the log of the entry there.
+    /// The membership in force at `index`, in the log that contains `entry`.
     fn in_force(&self, index: u64, entry: Option<LogId>) -> Option<(&LogId, &Vec<BTreeSet<u64>>)> {
         match entry.and_then(|id| self.known.get(&id)?.membership) {
-            Some(own) => self.memberships.get_key_value(&own),
-            // What stands before the entry is not known: it was in a snapshot.
+            Some(membership) => self.memberships.get_key_value(&membership),
+            // The preceding entries are unknown, because they were in a snapshot.
             None => self
                 .memberships
                 .iter()
@@ -317,7 +324,7 @@ impl Raft {
     fn vote(&mut self, node: u64, vote: Vote) {
         let disk = self.disks.entry(node).or_default();
         if let Some(before) = disk.vote.filter(|before| *before > vote) {
-            self.found.push((
+            self.findings.push((
                 "monotonic",
                 format!("the vote of n{node} went from {before:?} back to {vote:?}"),
             ));
@@ -328,22 +335,23 @@ impl Raft {
     fn mark(&mut self, node: u64, mark: LogId) {
         let disk = self.disks.entry(node).or_default();
         if let Some(before) = disk.committed.filter(|before| before.index > mark.index) {
-            self.found.push((
+            self.findings.push((
                 "monotonic",
                 format!("the commit mark of n{node} went from {before} back to {mark}"),
             ));
         }
         let first = disk.committed.replace(mark).map_or(0, |before| before.index + 1);
-        // What stands before the mark on the same disk is committed with it.
+        // The mark also commits all earlier entries on the same disk.
         let entries = disk.entries.range(first.min(mark.index)..mark.index);
         let claimed: Vec<LogId> = entries.map(|(_, id)| *id).chain([mark]).collect();
         for id in claimed {
             match self.committed.get(&id.index) {
                 Some(known) if *known != id => {
-                    let what = format!("n{node} marks {id} as committed, but the committed entry is {known}");
-                    self.found.push(("state machine safety", what));
+                    let message =
+                        format!("n{node} marks {id} as committed, but the committed entry is {known}");
+                    self.findings.push(("state machine safety", message));
                 }
-                None if self.afterwards && self.known.contains_key(&id) => {
+                None if self.is_post_mortem && self.known.contains_key(&id) => {
                     self.committed.insert(id.index, id);
                 }
                 _ => {}
@@ -351,30 +359,29 @@ impl Raft {
         }
     }
 
-    /// What a disk holds for committed is on that disk already: a mark that comes before its entries stands for nothing, if they
-    /// never come.
-    fn reaches(&mut self, node: u64, mark: LogId) {
+    /// Checks that a disk already has the entries that it marks as committed. A crash could otherwise leave a mark without its entries.
+    fn check_mark_is_covered(&mut self, node: u64, mark: LogId) {
         let disk = self.disks.entry(node).or_default();
         let last = disk.entries.last_key_value().map(|(index, _)| *index);
         if last.max(disk.covered) < Some(mark.index) {
-            let what =
+            let message =
                 format!("n{node} marks {mark} as committed, but the last entry on its disk is {last:?}");
-            self.found.push(("state machine safety", what));
+            self.findings.push(("state machine safety", message));
         }
     }
 
     fn purge(&mut self, node: u64, upto: LogId) {
         let disk = self.disks.entry(node).or_default();
-        let first_time = disk
+        let removes_entries = disk
             .entries
             .first_key_value()
             .is_some_and(|(first, _)| *first <= upto.index);
-        if first_time && disk.covered.is_none_or(|covered| covered < upto.index) {
-            let what =
+        if removes_entries && disk.covered.is_none_or(|covered| covered < upto.index) {
+            let message =
                 format!("n{node} purged its log up to {upto}, but no snapshot on its disk covers that");
-            self.found.push(("durability", what));
+            self.findings.push(("durability", message));
         }
-        if first_time {
+        if removes_entries {
             *self.seen.entry("a log purged").or_default() += 1;
         }
         disk.covered = disk.covered.max(Some(upto.index));
@@ -386,13 +393,13 @@ impl Raft {
         let before = disk.entries.last_key_value().map(|(_, id)| *id);
         match before {
             Some(last) if last.index + 1 != id.index => {
-                self.found.push((
+                self.findings.push((
                     "log matching",
                     format!("on the disk of n{node}, {id} follows {last}"),
                 ));
             }
             Some(last) if last.leader > id.leader => {
-                self.found.push((
+                self.findings.push((
                     "log matching",
                     format!("on the disk of n{node}, {id} follows the newer {last}"),
                 ));
@@ -412,7 +419,7 @@ impl Raft {
                 let payload = payload.clone();
                 self.known.insert(
                     id,
-                    Known {
+                    KnownEntry {
                         payload,
                         before,
                         membership,
@@ -420,16 +427,16 @@ impl Raft {
                 );
             }
             Some(known) if known.payload != *payload => {
-                self.found.push((
+                self.findings.push((
                     "log matching",
                     format!("n{node} has a different command for {id} than was seen before"),
                 ));
             }
             Some(known) if before.is_some() && known.before.is_some() && known.before != before => {
-                let stands = known.before;
-                self.found.push((
+                let expected = known.before;
+                self.findings.push((
                     "log matching",
-                    format!("the entry before {id} is {stands:?}, but on n{node} it is {before:?}"),
+                    format!("the entry before {id} is {expected:?}, but on n{node} it is {before:?}"),
                 ));
             }
             Some(known) => {
@@ -437,11 +444,11 @@ impl Raft {
                 known.membership = known.membership.or(membership);
             }
         }
-        self.complete(node, id);
+        self.check_leader_completeness(node, id);
     }
 
-    /// Whoever extends the log behind a newer leader has all that was committed under older ones.
-    fn complete(&mut self, node: u64, id: LogId) {
+    /// Checks leader completeness: a node that appends an entry of a newer leader must have everything committed under older leaders.
+    fn check_leader_completeness(&mut self, node: u64, id: LogId) {
         let Some((index, committed)) = self.committed.last_key_value().map(|(index, id)| (*index, *id))
         else {
             return;
@@ -451,36 +458,36 @@ impl Raft {
         }
         let lacks = id.index <= index || !self.disks.get(&node).is_some_and(|disk| disk.holds(committed));
         if lacks {
-            let what = format!("n{node} appends {id}, but lacks the earlier committed entry {committed}");
-            self.found.push(("leader completeness", what));
+            let message = format!("n{node} appends {id}, but lacks the earlier committed entry {committed}");
+            self.findings.push(("leader completeness", message));
         }
     }
 
     fn truncate(&mut self, node: u64, last: Option<LogId>) {
         let disk = self.disks.entry(node).or_default();
-        let gone = disk.entries.split_off(&last.map_or(0, |last| last.index + 1));
+        let removed = disk.entries.split_off(&last.map_or(0, |last| last.index + 1));
         let mark = disk.committed;
-        // A disk that is read when all is over may have dropped what was committed only later. While things happen: whoever
-        // is sent a snapshot that another leader committed without it first drops whatever it has beyond what it knows to be
-        // committed, some of which may be, unknown to it. That others have it for certain is what makes it right.
+        // In a post-mortem, a truncated entry may have been committed only later, so only the disk's own commit mark counts. During a
+        // run, a node that receives a snapshot first truncates everything after its commit mark, which may include entries that were
+        // committed without its knowledge. That is safe as long as a quorum still has them.
         let needed = |index: u64, id: LogId| {
-            let on = self.disks.iter().filter(|(_, disk)| disk.holds(id));
-            let on: BTreeSet<u64> = on.map(|(holder, _)| *holder).collect();
-            self.committed.get(&index) == Some(&id) && !self.is_backed(index, Some(id), &on)
+            let stored_on = self.disks.iter().filter(|(_, disk)| disk.holds(id));
+            let stored_on: BTreeSet<u64> = stored_on.map(|(holder, _)| *holder).collect();
+            self.committed.get(&index) == Some(&id) && !self.is_backed(index, Some(id), &stored_on)
         };
         let committed = |(index, id): &(&u64, &LogId)| {
-            mark.is_some_and(|mark| **index <= mark.index) || !self.afterwards && needed(**index, **id)
+            mark.is_some_and(|mark| **index <= mark.index) || !self.is_post_mortem && needed(**index, **id)
         };
-        if let Some((index, id)) = gone.iter().find(committed) {
-            let what = format!("n{node} drops entry {index} ({id}), which is committed");
-            self.found.push(("state machine safety", what));
+        if let Some((index, id)) = removed.iter().find(committed) {
+            let message = format!("n{node} drops entry {index} ({id}), which is committed");
+            self.findings.push(("state machine safety", message));
         }
-        let commands = gone
+        let commands = removed
             .values()
             .filter(|id| {
                 matches!(
                     self.known.get(id),
-                    Some(Known {
+                    Some(KnownEntry {
                         payload: Payload::App(_),
                         ..
                     })
@@ -498,8 +505,8 @@ impl Raft {
             && last.is_some()
             && !disk.entries.is_empty()
         {
-            let what = format!("n{node} truncates after {last:?}, which it does not have");
-            self.found.push(("log matching", what));
+            let message = format!("n{node} truncates after {last:?}, which it does not have");
+            self.findings.push(("log matching", message));
         }
     }
 }

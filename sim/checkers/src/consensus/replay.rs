@@ -11,133 +11,137 @@ use crate::oracle::comparison::{Comparison, Payload};
 use crate::oracle::digest::hex;
 use crate::oracle::subject::{Applied, Subject};
 
-/// Snapshots that are restored and compared in full, beside each node's newest.
-const COMPARED: usize = 6;
+/// How many snapshots are sampled for a full restore and comparison, in addition to each node's newest.
+const SAMPLED_SNAPSHOTS: usize = 6;
 
-/// Snapshots by the index they cover: from which node, and the machine's bytes.
+/// Snapshots by the last index they cover, each as the node and the serialized state machine.
 pub type Snapshots = BTreeMap<u64, Vec<(u64, Bytes)>>;
 
 /// Files that snapshots refer to: by node and name.
 pub type Files = BTreeMap<(u64, String), Bytes>;
 
-/// Who votes by a snapshot, and the index of the entry that says so; nothing, if it can't be read.
+/// A snapshot's membership: the index of the membership entry, and its voter sets. `None` if the metadata is undecodable.
 pub type Membership = Option<(Option<u64>, Vec<BTreeSet<u64>>)>;
 
-/// Whether snapshots, by node and index, say of the members what the log says there: whoever starts with one, or is sent it, counts
-/// majorities by it.
+/// Checks that each snapshot, keyed by node and index, has the membership that the log has at that index. A node that starts from a
+/// snapshot, or receives one, computes quorums from it.
 pub fn memberships(
     log: &BTreeMap<u64, Payload>,
     snapshots: &BTreeMap<(u64, u64), Membership>,
 ) -> Vec<String> {
-    let of_log = |index: u64| {
+    let membership_at = |index: u64| {
         log.range(..=index).rev().find_map(|(at, payload)| match payload {
             Payload::Membership(configs) => Some((Some(*at), configs.clone())),
             _ => None,
         })
     };
     let known = snapshots.iter().filter(|((_, index), _)| log.contains_key(index));
-    let wrong = known.filter_map(|((node, index), shown)| {
-        let logged = of_log(*index);
+    let mismatches = known.filter_map(|((node, index), shown)| {
+        let logged = membership_at(*index);
         (*shown != logged).then(|| {
             format!("the snapshot of n{node} at {index} has the members {shown:?}, the log {logged:?}")
         })
     });
-    wrong.collect()
+    mismatches.collect()
 }
 
-/// A change of voters that the log begins and does not end, though all was over when nodes showed everything: from then on majorities of
-/// the old voters are needed as well, whatever nodes say of it.
+/// Reports a joint configuration that is still in force at the final checks. The cluster then keeps needing a majority of the old voters
+/// too, whatever the nodes report.
 pub fn half_changed(history: &History, log: &BTreeMap<u64, Payload>) -> Option<String> {
     let mut newest_first = log.iter().rev();
     let (index, configs) = newest_first.find_map(|(index, payload)| match payload {
         Payload::Membership(configs) => Some((index, configs)),
         _ => None,
     })?;
-    let left = configs.len() > 1 && !history.shown.is_empty();
-    left.then(|| format!("the joint configuration {configs:?} of entry {index} is never completed"))
+    let is_incomplete = configs.len() > 1 && !history.shown.is_empty();
+    is_incomplete.then(|| format!("the joint configuration {configs:?} of entry {index} is never completed"))
 }
 
-/// A ledger out of a snapshot, for all nodes at once that have the same one and the same files.
+/// A ledger restored from a snapshot. It is shared by all nodes that have the same snapshot and the same files.
 struct Restored<S> {
     bytes: Bytes,
-    /// The files it asked for.
+    /// The files that were read during the restore.
     files: Vec<(String, Option<Bytes>)>,
-    /// Those of whom it is the newest.
+    /// The nodes whose newest snapshot this is.
     newest_of: Vec<u64>,
     ledger: S,
-    /// At which entry of the rest of the log it did something else than replay, if it did.
-    parted: Option<u64>,
+    /// The first later log entry at which this ledger's result differed from the full replay.
+    diverged_at: Option<u64>,
 }
 
 impl<S: Subject> Restored<S> {
     fn new(bytes: &Bytes, file: impl Fn(&str) -> Option<Bytes>) -> Result<Self, String> {
-        let asked = RefCell::new(Vec::new());
-        let noted = |name: &str| {
+        let requested = RefCell::new(Vec::new());
+        let recording = |name: &str| {
             let content = file(name);
-            asked.borrow_mut().push((name.to_owned(), content.clone()));
+            requested.borrow_mut().push((name.to_owned(), content.clone()));
             content
         };
-        let ledger = S::restore_with(bytes, &noted)?;
+        let ledger = S::restore_with(bytes, &recording)?;
         Ok(Restored {
             bytes: bytes.clone(),
-            files: asked.into_inner(),
+            files: requested.into_inner(),
             newest_of: Vec::new(),
             ledger,
-            parted: None,
+            diverged_at: None,
         })
     }
 
-    fn is(&self, bytes: &Bytes, file: impl Fn(&str) -> Option<Bytes>) -> bool {
+    fn matches(&self, bytes: &Bytes, file: impl Fn(&str) -> Option<Bytes>) -> bool {
         self.bytes == bytes && self.files.iter().all(|(name, content)| file(name) == *content)
     }
 }
 
-/// Replays the log, beside the oracle, and compares snapshots on the way.
+/// Replays the log on both the ledger and the oracle, and compares the snapshots along the way.
 pub fn check<S: Subject>(
     log: &BTreeMap<u64, Payload>,
     snapshots: &Snapshots,
     files: &Files,
 ) -> (Comparison<S>, Vec<String>) {
-    let mut found = Vec::new();
+    let mut violations = Vec::new();
     let mut comparison = Comparison::<S>::new();
-    let mut newest_ones: Vec<Restored<S>> = Vec::new();
+    let mut newest_restored: Vec<Restored<S>> = Vec::new();
     let newest: BTreeMap<u64, u64> = snapshots
         .iter()
-        .flat_map(|(index, of)| of.iter().map(|(node, _)| (*node, *index)))
+        .flat_map(|(index, copies)| copies.iter().map(|(node, _)| (*node, *index)))
         .collect();
-    let step = (snapshots.len() / COMPARED).max(1);
+    let step = (snapshots.len() / SAMPLED_SNAPSHOTS).max(1);
     for (index, payload) in log {
         comparison.apply(*index, payload);
-        for restored in &mut newest_ones {
-            if feed(&mut restored.ledger, *index, payload) != comparison.newest {
-                restored.parted.get_or_insert(*index);
+        for restored in &mut newest_restored {
+            if apply_entry(&mut restored.ledger, *index, payload) != comparison.newest {
+                restored.diverged_at.get_or_insert(*index);
             }
         }
-        let Some(of) = snapshots.get(index) else { continue };
+        let Some(copies) = snapshots.get(index) else {
+            continue;
+        };
         let sampled = snapshots.range(..index).count().is_multiple_of(step);
         let live = comparison.ledger.snapshot();
-        let mut here: Vec<Restored<S>> = Vec::new();
-        for (node, bytes) in of {
+        let mut restored_here: Vec<Restored<S>> = Vec::new();
+        for (node, bytes) in copies {
             let is_newest = newest.get(node) == Some(index);
-            // One that refers to files is only equal once they are taken in.
+            // Different bytes are no violation yet: a snapshot that refers to files is equal only after a restore has loaded them.
             if !(sampled || is_newest || *bytes != live) {
                 continue;
             }
             let file = |name: &str| files.get(&(*node, name.to_owned())).cloned();
-            let known = here.iter().position(|restored| restored.is(bytes, file));
-            let place = match known {
-                Some(place) => place,
+            let known = restored_here
+                .iter()
+                .position(|restored| restored.matches(bytes, file));
+            let position = match known {
+                Some(position) => position,
                 None => match Restored::new(bytes, file) {
                     Ok(restored) => {
-                        found.extend(
-                            unlike(&restored.ledger, &live, &comparison)
-                                .map(|what| format!("the snapshot of n{node} at {index}: {what}")),
+                        violations.extend(
+                            ledger_difference(&restored.ledger, &live, &comparison)
+                                .map(|message| format!("the snapshot of n{node} at {index}: {message}")),
                         );
-                        here.push(restored);
-                        here.len() - 1
+                        restored_here.push(restored);
+                        restored_here.len() - 1
                     }
                     Err(error) => {
-                        found.push(format!(
+                        violations.push(format!(
                             "the snapshot of n{node} at {index} can't be restored: {error}"
                         ));
                         continue;
@@ -145,29 +149,34 @@ pub fn check<S: Subject>(
                 },
             };
             if is_newest {
-                here[place].newest_of.push(*node);
+                restored_here[position].newest_of.push(*node);
             }
         }
-        newest_ones.extend(here.into_iter().filter(|restored| !restored.newest_of.is_empty()));
+        newest_restored.extend(
+            restored_here
+                .into_iter()
+                .filter(|restored| !restored.newest_of.is_empty()),
+        );
     }
     let live = comparison.ledger.snapshot();
-    for restored in &newest_ones {
-        let parted = restored.parted;
-        let parted = parted.map(|index| format!("the result of entry {index} differs from replay's"));
-        found.extend(
-            parted
-                .or_else(|| unlike(&restored.ledger, &live, &comparison))
-                .map(|what| {
+    for restored in &newest_restored {
+        let diverged_at = restored.diverged_at;
+        let divergence =
+            diverged_at.map(|index| format!("the result of entry {index} differs from replay's"));
+        violations.extend(
+            divergence
+                .or_else(|| ledger_difference(&restored.ledger, &live, &comparison))
+                .map(|message| {
                     let nodes = &restored.newest_of;
-                    format!("the newest snapshot of nodes {nodes:?} and the rest of the log: {what}")
+                    format!("the newest snapshot of nodes {nodes:?} and the rest of the log: {message}")
                 }),
         );
     }
-    (comparison, found)
+    (comparison, violations)
 }
 
-/// Applies one entry, and says what was done with it.
-fn feed<S: Subject>(ledger: &mut S, index: u64, payload: &Payload) -> Applied {
+/// Applies one entry, and returns its result.
+fn apply_entry<S: Subject>(ledger: &mut S, index: u64, payload: &Payload) -> Applied {
     match payload {
         Payload::Blank => ledger.apply_blank(index),
         Payload::App(bytes) => return ledger.apply(index, bytes),
@@ -176,39 +185,39 @@ fn feed<S: Subject>(ledger: &mut S, index: u64, payload: &Payload) -> Applied {
     Applied::default()
 }
 
-/// In what a ledger differs from the replayed one, whose snapshot this is, if it does.
-fn unlike<S: Subject>(ledger: &S, live: &[u8], comparison: &Comparison<S>) -> Option<String> {
+/// Describes how `ledger` differs from the replayed ledger, whose snapshot is `live`.
+fn ledger_difference<S: Subject>(ledger: &S, live: &[u8], comparison: &Comparison<S>) -> Option<String> {
     for (signer, nonce) in comparison.book.nonces() {
-        if let Err(what) = ledger.remembers_like(&comparison.ledger, signer, nonce) {
+        if let Err(message) = ledger.remembers_like(&comparison.ledger, signer, nonce) {
             return Some(format!(
-                "the stored outcome of {}/{} is {what}",
+                "the stored outcome of {}/{} is {message}",
                 hex(signer),
                 hex(nonce)
             ));
         }
     }
     ledger.difference(&comparison.ledger).or_else(|| {
-        let own = ledger.snapshot();
-        (own != live).then(|| {
+        let actual = ledger.snapshot();
+        (actual != live).then(|| {
             format!(
                 "its snapshot of {} bytes differs from replay's of {} bytes",
-                own.len(),
+                actual.len(),
                 live.len()
             )
         })
     })
 }
 
-/// What nodes show of their state is what replay gives at that index.
+/// Checks the states, blocks and seal digests that nodes reported against the replay.
 pub fn shown<S>(history: &History, comparison: &Comparison<S>) -> Vec<String> {
-    let mut found = Vec::new();
+    let mut violations = Vec::new();
     for (node, shown) in &history.shown {
         let applied = shown.status["applied"].as_u64();
         let replayed = applied.and_then(|applied| Some((applied, comparison.states.get(&applied)?)));
         if let Some((applied, replayed)) =
             replayed.filter(|(_, replayed)| shown.status["state"] != **replayed)
         {
-            found.push(format!(
+            violations.push(format!(
                 "n{node} reports state {} at {applied}, replay gives {replayed}",
                 shown.status["state"]
             ));
@@ -217,15 +226,15 @@ pub fn shown<S>(history: &History, comparison: &Comparison<S>) -> Vec<String> {
             let Some(index) = block["index"].as_u64() else {
                 continue;
             };
-            let own = comparison.book.blocks.get(&index);
-            if own.is_none_or(|own| block["digest"] != hex(&own.digest)) {
-                found.push(format!(
+            let expected = comparison.book.blocks.get(&index);
+            if expected.is_none_or(|expected| block["digest"] != hex(&expected.digest)) {
+                violations.push(format!(
                     "n{node} returns the block {block}, the oracle computes {:?}",
-                    own.map(|own| &own.header)
+                    expected.map(|expected| &expected.header)
                 ));
             }
-            if own.is_some_and(|own| block["certified"] == true && !own.certified) {
-                found.push(format!(
+            if expected.is_some_and(|expected| block["certified"] == true && !expected.certified) {
+                violations.push(format!(
                     "n{node} reports block {index} as certified, but the log does not certify it"
                 ));
             }
@@ -233,18 +242,18 @@ pub fn shown<S>(history: &History, comparison: &Comparison<S>) -> Vec<String> {
     }
     for seen in &history.seals {
         let versions = comparison.book.versions(&seen.asset, seen.epoch);
-        let own = usize::try_from(seen.version)
+        let expected = usize::try_from(seen.version)
             .ok()
             .and_then(|version| versions.get(version));
-        if own.is_none_or(|own| hex(own) != seen.digest) {
-            found.push(format!(
+        if expected.is_none_or(|expected| hex(expected) != seen.digest) {
+            violations.push(format!(
                 "n{} answered with {seen:?}, the oracle seals {:?}",
                 seen.node,
-                own.map(|own| hex(own))
+                expected.map(|expected| hex(expected))
             ));
         }
     }
-    found
+    violations
 }
 
 #[cfg(test)]
@@ -253,14 +262,14 @@ mod tests {
     use crate::history::Shown;
 
     #[test]
-    fn a_change_of_voters_is_over_when_all_is() {
+    fn a_joint_configuration_must_be_completed_by_the_final_checks() {
         let change = |configs: &[&[u64]]| {
             let configs = configs.iter().map(|config| config.iter().copied().collect());
             Payload::Membership(configs.collect())
         };
         let mut log = BTreeMap::from([(3, change(&[&[1, 2, 3], &[1, 2]])), (4, Payload::Blank)]);
         let mut history = History::default();
-        assert_eq!(half_changed(&history, &log), None, "it may go on");
+        assert_eq!(half_changed(&history, &log), None, "no final checks yet");
         history.shown.insert(1, Shown::default());
         assert!(half_changed(&history, &log).is_some());
         log.insert(5, change(&[&[1, 2]]));
@@ -268,21 +277,25 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_has_the_members_of_the_log_before_it() {
+    fn a_snapshot_has_the_membership_of_the_log_at_its_index() {
         let three = Payload::Membership(vec![[1, 2, 3].into()]);
         let joint = Payload::Membership(vec![[1, 2, 3].into(), [1, 2, 4].into()]);
         let log = [(0, three), (1, Payload::Blank), (2, joint), (3, Payload::Blank)].into();
-        let shown = |index, at, configs: &[&[u64]]| {
+        let mismatches = |index, at, configs: &[&[u64]]| {
             let configs = configs.iter().map(|config| config.iter().copied().collect());
             let snapshots = [((7, index), Some((Some(at), configs.collect())))].into();
             memberships(&log, &snapshots).len()
         };
-        assert_eq!(shown(1, 0, &[&[1, 2, 3]]), 0);
-        assert_eq!(shown(3, 2, &[&[1, 2, 3], &[1, 2, 4]]), 0);
-        assert_eq!(shown(3, 0, &[&[1, 2, 3]]), 1, "those of before");
-        assert_eq!(shown(3, 2, &[&[1, 2, 4]]), 1);
-        assert_eq!(shown(1, 2, &[&[1, 2, 3]]), 1);
-        assert_eq!(shown(9, 0, &[&[1]]), 0, "beyond what is known");
-        assert_eq!(memberships(&log, &[((7, 3), None)].into()).len(), 1, "none");
+        assert_eq!(mismatches(1, 0, &[&[1, 2, 3]]), 0);
+        assert_eq!(mismatches(3, 2, &[&[1, 2, 3], &[1, 2, 4]]), 0);
+        assert_eq!(mismatches(3, 0, &[&[1, 2, 3]]), 1, "an outdated membership");
+        assert_eq!(mismatches(3, 2, &[&[1, 2, 4]]), 1);
+        assert_eq!(mismatches(1, 2, &[&[1, 2, 3]]), 1);
+        assert_eq!(mismatches(9, 0, &[&[1]]), 0, "beyond the known log");
+        assert_eq!(
+            memberships(&log, &[((7, 3), None)].into()).len(),
+            1,
+            "undecodable metadata"
+        );
     }
 }

@@ -7,57 +7,58 @@ use std::collections::BTreeMap;
 use crate::history::write_response::WriteResponse;
 use serde_json::Value;
 
-/// When a client asked or heard something. Many things happen in one millisecond; whoever wrote them down knows which
-/// came first, and what was heard before another question was asked must be seen by who answers that.
+/// The time of a request or response. Many events share a millisecond, so the recorder also numbers them: a request must observe every
+/// response that was received before it was sent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Moment {
     /// Milliseconds since the run began.
     pub ms: u64,
-    /// Its place among all that was asked and heard. Moments of one millisecond and one place count as simultaneous.
+    /// The sequence number among all requests and responses. Moments with equal `ms` and `place` are concurrent.
     pub place: u64,
 }
 
 impl Moment {
-    /// All of a millisecond, where nobody knows more.
+    /// A moment whose order within its millisecond is unknown.
     pub const fn at(ms: u64) -> Self {
         Moment { ms, place: 0 }
     }
 }
 
-/// One settlement that a client reported, under a label that no other of its meter has.
+/// A settlement that a client submitted. Its label is unique for its meter.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Reported {
-    /// Whose.
+    /// The meter's id.
     pub meter: String,
-    /// For when.
+    /// The epoch of the value.
     pub epoch: u64,
-    /// How much, in watt-hours.
+    /// The energy, in watt-hours.
     pub consumption: i64,
-    /// Tells it from all others of its meter.
+    /// Distinguishes this settlement from all others of its meter.
     pub label: String,
 }
 
-/// An asset's own metered statements as they were reported, each with its label; those of meters below it are in its journal, too. Under rules 2
-/// a closing moves what has not the upstream of the epoch: it takes it back and books it anew.
+/// Returns an asset's own metered statements as clients submitted them, each with its label. Statements of downstream meters, which are
+/// in the same journal, are skipped. So are rebookings: under rules 2, closing an epoch reverses each statement that was booked against
+/// a different upstream than the epoch's, and books it again.
 pub fn reported<'a>(asset: &str, statements: &'a [Value]) -> Vec<(&'a str, &'a Value)> {
-    let (mut reported, mut moving, mut empty) = (Vec::new(), Vec::new(), BTreeMap::new());
+    let (mut reported, mut reversed, mut zero_energy_co2) = (Vec::new(), Vec::new(), BTreeMap::new());
     for statement in statements {
-        let own = statement["kind"] == "metered" && statement["meter"] == *asset;
-        let Some(label) = statement["label"].as_str().filter(|_| own) else {
+        let is_own = statement["kind"] == "metered" && statement["meter"] == *asset;
+        let Some(label) = statement["label"].as_str().filter(|_| is_own) else {
             continue;
         };
-        // Of 0 Wh only the CO2 is taken back, which needs no mark: all that the line has.
+        // The reversal of a 0 Wh statement has no `back` flag. It is recognized by cancelling all the CO2 of its line.
         let co2 = statement["co2eq"].as_i64().unwrap_or(0);
-        let undoes = statement["energy"] == 0 && co2 != 0 && {
+        let cancels_co2 = statement["energy"] == 0 && co2 != 0 && {
             let line = (label, statement["from"].as_str(), statement["to"].as_str());
-            let has = empty.entry(line).or_insert(0);
-            *has += co2;
-            *has == 0
+            let net_co2 = zero_energy_co2.entry(line).or_insert(0);
+            *net_co2 += co2;
+            *net_co2 == 0
         };
-        if statement["back"] == true || undoes {
-            moving.push(label);
-        } else if let Some(place) = moving.iter().position(|moved| *moved == label) {
-            moving.swap_remove(place);
+        if statement["back"] == true || cancels_co2 {
+            reversed.push(label);
+        } else if let Some(place) = reversed.iter().position(|pending| *pending == label) {
+            reversed.swap_remove(place);
         } else {
             reported.push((label, statement));
         }
@@ -65,64 +66,64 @@ pub fn reported<'a>(asset: &str, statements: &'a [Value]) -> Vec<(&'a str, &'a V
     reported
 }
 
-/// What became of an operation.
+/// The outcome of an operation.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub enum Outcome {
-    /// No one knows: it may have been done, or may yet be.
+    /// The outcome is unknown: the operation may have taken effect, or may do so later.
     #[default]
     Unknown,
-    /// Done.
+    /// The operation was acknowledged.
     Done,
-    /// Certainly not done, and why: HTTP's number and the code.
+    /// The operation definitely did not take effect. Holds the HTTP status and the error code.
     Refused(u16, String),
 }
 
-/// Something a client wanted.
+/// A client's write, including its retries.
 #[derive(Clone, Debug, Default)]
 pub struct Operation {
-    /// What it is called, and its idempotency key: whoever retries it uses the same.
+    /// The operation's name, which is also the idempotency key of all its retries.
     pub key: String,
-    /// Whether that was told to the cluster. If not, it was asked once, and only what it settles can be told again.
+    /// Whether the key was sent to the cluster. If not, the request was sent only once, and can be recognized only by its settlements.
     pub keyed: bool,
     /// `service.action`.
     pub action: String,
     /// Its parameters.
     pub body: Value,
-    /// What it settles, if it does.
+    /// The settlements that it submits, if any.
     pub settles: Vec<Reported>,
-    /// When it was first asked.
+    /// When it was first sent.
     pub asked: Moment,
-    /// When it was answered, or given up.
+    /// When the response arrived, or the client gave up.
     pub ended: Moment,
-    /// What became of it.
+    /// Its outcome.
     pub outcome: Outcome,
-    /// What more was told of it, if it was done.
+    /// The parsed response, if the operation was acknowledged.
     pub told: Option<WriteResponse>,
 }
 
-/// A time for which a client waited at a node for a settlement, answered or not.
+/// An interval in which a client waited at a node for the response to a settlement, whether or not one came.
 #[derive(Clone, Copy, Debug)]
 pub struct Wait {
-    /// At which node.
+    /// The node that received the request.
     pub node: u64,
-    /// When it asked.
+    /// When the request was sent.
     pub since_ms: u64,
-    /// When it was answered, or asked elsewhere.
+    /// When the response arrived, or the client moved to another node.
     pub until_ms: u64,
 }
 
-/// An answered operation that was sent once more.
+/// A retry of an operation that had already been answered.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Repeat {
     /// Its idempotency key.
     pub key: String,
-    /// When it was answered again.
+    /// When the retry was answered.
     pub at_ms: u64,
-    /// By which node.
+    /// The node that answered the retry.
     pub node: u64,
-    /// What it had been answered: HTTP's number, and the body but for what may differ.
+    /// The first response: the HTTP status, and the body without the fields that may differ.
     pub first: (u16, Value),
-    /// What it was answered again.
+    /// The response to the retry, in the same form.
     pub again: (u16, Value),
 }
 
@@ -130,13 +131,13 @@ pub struct Repeat {
 #[derive(Clone, Debug, Default)]
 #[allow(missing_docs, reason = "self-explanatory fields")]
 pub struct Read {
-    /// Which node answered.
+    /// The node that answered.
     pub node: u64,
-    /// Whether what the node itself knows was enough, as old as it may be.
+    /// Whether this was a local read, which may be stale.
     pub local: bool,
-    /// Since when the node had run that had said before a local read that it was ready.
+    /// When the node's process started, if that process had reported ready before this local read.
     pub ready_since: Option<Moment>,
-    /// Whose journal.
+    /// The asset whose journal was read.
     pub asset: String,
     pub epoch: u64,
     pub asked: Moment,
@@ -145,49 +146,49 @@ pub struct Read {
     pub labels: Vec<String>,
     /// How many statements the newest seal covers.
     pub watermark: u64,
-    /// All statements of the sealed prefix, as shown.
+    /// All statements of the sealed prefix, as returned.
     pub sealed: Vec<Value>,
 }
 
-/// A linearizable read that was refused by a node that knew of no leader: it could not say how things stand.
+/// A linearizable read that a node refused because it knew no leader, and so could not confirm that its state was current.
 #[derive(Clone, Copy, Debug)]
 pub struct RefusedRead {
-    /// Which node.
+    /// The node that refused.
     pub node: u64,
-    /// When it was asked.
+    /// When the read was sent.
     pub asked: Moment,
-    /// When it refused.
+    /// When the refusal arrived.
     pub answered: Moment,
 }
 
-/// An answer that names a seal's digest.
+/// A response that contains a seal's digest.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[allow(missing_docs, reason = "self-explanatory fields")]
 pub struct SealSeen {
     /// When it was answered, in virtual milliseconds.
     pub at_ms: u64,
     pub node: u64,
-    /// Whose seal.
+    /// The sealed asset.
     pub asset: String,
     pub epoch: u64,
     pub version: u64,
     pub digest: String,
-    /// The block for whose seal the node gave its own token as well, if it did.
+    /// The index of the seal's block, if the response included the node's own token for the seal.
     pub token: Option<u64>,
 }
 
-/// A question, and its answer.
+/// A read request and its response.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Query {
     /// `service.action`.
     pub action: String,
-    /// Of what.
+    /// The request's parameters.
     pub params: Value,
-    /// The answer's body.
+    /// The response body.
     pub body: Value,
 }
 
-/// What a reader presented.
+/// The credential that a reader presented.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Credential {
     /// No token.
@@ -213,12 +214,12 @@ pub struct PrivateRead {
     pub credential: Credential,
     pub asked: Moment,
     pub answered: Moment,
-    /// HTTP's number.
+    /// The HTTP status.
     pub status: u16,
     pub query: Query,
 }
 
-/// What a node shows when all is over.
+/// A node's final state, as its API returns it during the final checks.
 #[derive(Clone, Debug, Default)]
 pub struct Shown {
     /// `cluster.status`.
@@ -231,45 +232,45 @@ pub struct Shown {
     pub proofs: BTreeMap<(String, u64, u64), Value>,
     /// All contracts.
     pub contracts: Vec<Value>,
-    /// What it tells whoever watches it, by name.
+    /// Its metrics, by name.
     pub metrics: BTreeMap<String, u64>,
-    /// What else it was asked, and what it answered.
+    /// The other queries of the final checks, with their responses.
     pub asked: Vec<Query>,
 }
 
-/// Everything that was seen.
+/// Everything that the clients observed in a run.
 #[derive(Clone, Debug, Default)]
 pub struct History {
-    /// In the order in which they ended.
+    /// The writes, in order of completion.
     pub operations: Vec<Operation>,
-    /// In the order in which they ended.
+    /// The intervals in which clients waited, in order of completion.
     pub waits: Vec<Wait>,
-    /// In the order in which they were answered.
+    /// The retries of answered operations, in order of response.
     pub repeats: Vec<Repeat>,
-    /// In the order in which they were answered.
+    /// The journal reads, in order of response.
     pub reads: Vec<Read>,
-    /// In the order in which they were answered.
+    /// The reads of a jointly founded cluster, in order of response.
     pub private_reads: Vec<PrivateRead>,
-    /// In the order in which they were refused.
+    /// The refused linearizable reads, in order of response.
     pub refused_reads: Vec<RefusedRead>,
-    /// In the order in which they were answered.
+    /// The seal digests that clients received, in order of response.
     pub seals: Vec<SealSeen>,
-    /// Answers no node should give: when, and what.
+    /// Responses that no node should ever give, each as a time and a message.
     pub oddities: Vec<(u64, String)>,
-    /// The nodes whose processes began, and when, in milliseconds; empty if nobody noted it.
+    /// Every process start, as the node and the time in milliseconds. Empty if starts were not recorded.
     pub began: Vec<(u64, u64)>,
-    /// What every node shows when all is over.
+    /// The final state of every node.
     pub shown: BTreeMap<u64, Shown>,
-    /// How often there was what.
+    /// Event counters, by name.
     pub counts: BTreeMap<&'static str, u64>,
-    /// How far the clients came: what they are at now.
+    /// The current phase of the workload.
     pub phase: String,
-    /// How many moments there were.
+    /// The number of moments issued so far.
     pub moments: u64,
 }
 
 impl History {
-    /// This moment, behind all before it.
+    /// Returns a new moment that is ordered after all earlier ones.
     pub fn moment(&mut self, now_ms: u64) -> Moment {
         self.moments += 1;
         Moment {
@@ -285,7 +286,7 @@ impl History {
         operations.chain(reads).max().unwrap_or_default().ms
     }
 
-    /// Counts something.
+    /// Increments an event counter.
     pub fn count(&mut self, what: &'static str) {
         *self.counts.entry(what).or_default() += 1;
     }
@@ -297,7 +298,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn moments_follow_one_another_and_what_is_counted_adds_up() {
+    fn moments_are_strictly_ordered_and_counters_accumulate() {
         let mut history = History::default();
         let moments = [3, 3, 4].map(|ms| history.moment(ms));
         assert!(moments.is_sorted_by(|a, b| a < b), "{moments:?}");
@@ -309,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn what_moves_to_another_upstream_and_back_is_reported_once() {
+    fn a_statement_rebooked_to_another_upstream_and_back_is_reported_once() {
         let line = |upstream: &str, energy: u64, co2: i64, back: bool| {
             let mut line =
                 json!({"kind": "metered", "meter": "m", "label": "a", "from": upstream, "to": "m"});
@@ -319,12 +320,12 @@ mod tests {
             line
         };
         for (energy, back) in [(0, false), (5, true)] {
-            let taken_back = |upstream| line(upstream, energy, -7, back);
+            let reversal = |upstream| line(upstream, energy, -7, back);
             let journal = [
                 line("east", energy, 7, false),
-                taken_back("east"),
+                reversal("east"),
                 line("west", energy, 7, false),
-                taken_back("west"),
+                reversal("west"),
                 line("east", energy, 7, false),
             ];
             assert_eq!(reported("m", &journal), [("a", &journal[0])], "{energy} Wh");

@@ -2,28 +2,30 @@
 
 use serde_json::{Value, json};
 
-/// What a client was told.
+/// The parsed response to an acknowledged write.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct WriteResponse {
-    /// The log index of the entry, where it is told.
+    /// The log index of the entry, if the response has one.
     pub index: Option<u64>,
-    /// What became of it, as [`crate::oracle::answer::Answer::heard`] says it.
+    /// The outcome, in the notation of [`crate::oracle::answer::Answer::heard`].
     pub words: String,
-    /// How many settlements were booked, where it is told.
+    /// The number of booked settlements, if the response has one.
     pub accepted: Option<u64>,
-    /// In what a contract that is told differs from the one that was asked for.
+    /// How the response differs from the request, such as a returned contract with other terms.
     pub differs: Option<String>,
 }
 
-/// What the answer to a request that was done tells.
+/// Parses the response to an acknowledged write.
 pub fn parse(action: &str, request: &Value, body: &Value) -> WriteResponse {
     let words = match action {
-        "balancing.addSettlement" => settled(std::slice::from_ref(&body["autoseal"])),
-        "balancing.addSettlements" => settled(body["autoseals"].as_array().map_or(&[], Vec::as_slice)),
-        "balancing.seal" | "balancing.correct" => format!("sealed: {}", seal(body)),
+        "balancing.addSettlement" => format_autoseals(std::slice::from_ref(&body["autoseal"])),
+        "balancing.addSettlements" => {
+            format_autoseals(body["autoseals"].as_array().map_or(&[], Vec::as_slice))
+        }
+        "balancing.seal" | "balancing.correct" => format!("sealed: {}", format_seal(body)),
         "balancing.sealEpoch" => {
             let list = |name: &str| body[name].as_array().cloned().unwrap_or_default();
-            let seals: Vec<String> = list("seals").iter().map(seal).collect();
+            let seals: Vec<String> = list("seals").iter().map(format_seal).collect();
             let held: Vec<String> = list("held")
                 .iter()
                 .map(|held| format!("{} {}", text(&held["assetId"]), text(&held["code"])))
@@ -51,7 +53,7 @@ pub fn parse(action: &str, request: &Value, body: &Value) -> WriteResponse {
             index: body["index"].as_u64(),
             words,
             accepted: None,
-            differs: batch(action, request, body),
+            differs: batch_mismatch(action, request, body),
         };
     }
     WriteResponse {
@@ -59,7 +61,8 @@ pub fn parse(action: &str, request: &Value, body: &Value) -> WriteResponse {
         words,
         // Totals that are sent twice count once.
         accepted: body["accepted"].as_u64().filter(|_| body["unchanged"].is_null()),
-        differs: contract(action, request, body).or_else(|| places(request, body)),
+        differs: contract_mismatch(action, request, body)
+            .or_else(|| autoseal_position_mismatch(request, body)),
     }
 }
 
@@ -67,7 +70,7 @@ fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-fn seal(body: &Value) -> String {
+fn format_seal(body: &Value) -> String {
     format!(
         "{}/{} v{}",
         text(&body["assetId"]),
@@ -76,10 +79,10 @@ fn seal(body: &Value) -> String {
     )
 }
 
-/// What became of each `autoseal`; nothing is told of a settlement that had none.
-fn settled(autoseals: &[Value]) -> String {
+/// Formats the outcome of each `autoseal`. Settlements without one are left out.
+fn format_autoseals(autoseals: &[Value]) -> String {
     let one = |autoseal: &Value| match &autoseal["error"] {
-        Value::Null => seal(&autoseal["seal"]),
+        Value::Null => format_seal(&autoseal["seal"]),
         error => text(&error["code"]).to_owned(),
     };
     let all: Vec<String> = autoseals
@@ -90,21 +93,21 @@ fn settled(autoseals: &[Value]) -> String {
     format!("settled: {all:?}")
 }
 
-/// Of a list of settlements it is told which one's `autoseal` each was.
-fn places(request: &Value, body: &Value) -> Option<String> {
-    let told = body["autoseals"].as_array()?;
-    let told: Vec<&Value> = told.iter().map(|autoseal| &autoseal["settlement"]).collect();
-    let asked = request.as_array()?.iter().enumerate();
-    let asked: Vec<usize> = asked
+/// Checks that each `autoseal` result has the position of the settlement that requested it.
+fn autoseal_position_mismatch(request: &Value, body: &Value) -> Option<String> {
+    let actual = body["autoseals"].as_array()?;
+    let actual: Vec<&Value> = actual.iter().map(|autoseal| &autoseal["settlement"]).collect();
+    let requested = request.as_array()?.iter().enumerate();
+    let requested: Vec<usize> = requested
         .filter(|(_, settlement)| !settlement["autoseal"].is_null())
-        .map(|(place, _)| place)
+        .map(|(position, _)| position)
         .collect();
-    (json!(told) != json!(asked))
-        .then(|| format!("autoseals are reported for the settlements {told:?}, expected {asked:?}"))
+    (json!(actual) != json!(requested))
+        .then(|| format!("autoseals are reported for the settlements {actual:?}, expected {requested:?}"))
 }
 
-/// The response to a batch counts all items, and lists the ids of contracts in their order.
-fn batch(action: &str, request: &Value, body: &Value) -> Option<String> {
+/// Checks that the response to a batch counts all items, and lists the contract ids in request order.
+fn batch_mismatch(action: &str, request: &Value, body: &Value) -> Option<String> {
     let items = request.as_array()?;
     if body["accepted"] != items.len() {
         return Some(format!(
@@ -122,8 +125,8 @@ fn batch(action: &str, request: &Value, body: &Value) -> Option<String> {
         .then(|| format!("contractIds is {ids}"))
 }
 
-/// A contract that is told is the one asked for, in the status that the change gives it.
-fn contract(action: &str, request: &Value, body: &Value) -> Option<String> {
+/// Checks that the returned contract is the requested one, and has the status that the action gives it.
+fn contract_mismatch(action: &str, request: &Value, body: &Value) -> Option<String> {
     let status = match action {
         "contract.add" => request["status"].as_str().unwrap_or("active"),
         "contract.confirm" | "contract.activate" => "active",
@@ -134,13 +137,13 @@ fn contract(action: &str, request: &Value, body: &Value) -> Option<String> {
     if body["status"] != status {
         return Some(format!("status is {}, expected {status}", body["status"]));
     }
-    let asked = request.as_object().into_iter().flatten();
-    // What was left open is made up.
-    let mut asked = asked.filter(|(name, value)| match value {
+    let requested = request.as_object().into_iter().flatten();
+    // The server must fill in a field that was `null` in the request.
+    let mut requested = requested.filter(|(name, value)| match value {
         Value::Null => body[*name].is_null(),
         value => body[*name] != **value,
     });
-    asked
+    requested
         .next()
         .map(|(name, value)| format!("{name} is {}, expected {value}", body[name]))
 }
@@ -154,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_sealed_and_what_was_not() {
+    fn seals_held_assets_and_approvals_are_parsed() {
         let one = json!({"assetId": "a", "epoch": 7, "version": 1, "index": 9});
         assert_eq!(words("balancing.seal", &one), "sealed: a/7 v1");
         assert_eq!(parse("balancing.correct", &json!({}), &one).index, Some(9));
@@ -167,8 +170,8 @@ mod tests {
 
     #[test]
     fn a_batch_is_answered_with_its_count_and_ids() {
-        let asked = json!([{"contractId": "c"}, {}]);
-        for (accepted, ids, is_right) in [
+        let requested = json!([{"contractId": "c"}, {}]);
+        for (accepted, ids, is_valid) in [
             (2, json!(["c", "generated"]), true),
             (1, json!(["c", "generated"]), false),
             (2, json!(["generated", "c"]), false),
@@ -176,48 +179,55 @@ mod tests {
         ] {
             let body = json!({"accepted": accepted, "contractIds": ids});
             assert_eq!(
-                parse("contract.addMany", &asked, &body).differs.is_none(),
-                is_right,
+                parse("contract.addMany", &requested, &body).differs.is_none(),
+                is_valid,
                 "{body}"
             );
         }
     }
 
     #[test]
-    fn what_became_of_autoseals() {
-        let (made, not) = (
+    fn autoseal_outcomes_are_parsed() {
+        let (succeeded, failed) = (
             json!({"settlement": 0, "seal": {"assetId": "a", "epoch": 7, "version": 0}}),
             json!({"settlement": 2, "error": {"code": "already_sealed", "message": "x"}}),
         );
-        let many = json!({"accepted": 3, "index": 4, "autoseals": [made, not]});
-        let asked = json!([{"autoseal": 0}, {}, {"autoseal": 3}]);
-        let told_of = parse("balancing.addSettlements", &asked, &many);
-        assert_eq!(told_of.differs, None);
+        let many = json!({"accepted": 3, "index": 4, "autoseals": [succeeded, failed]});
+        let requested = json!([{"autoseal": 0}, {}, {"autoseal": 3}]);
+        let parsed = parse("balancing.addSettlements", &requested, &many);
+        assert_eq!(parsed.differs, None);
         let others = parse(
             "balancing.addSettlements",
             &json!([{}, {"autoseal": 0}, {"autoseal": 3}]),
             &many,
         );
         assert!(others.differs.is_some());
-        assert_eq!(told_of.words, "settled: [\"a/7 v0\", \"already_sealed\"]");
-        assert_eq!((told_of.accepted, told_of.index), (Some(3), Some(4)));
+        assert_eq!(parsed.words, "settled: [\"a/7 v0\", \"already_sealed\"]");
+        assert_eq!((parsed.accepted, parsed.index), (Some(3), Some(4)));
         assert_eq!(
             words("balancing.addSettlements", &json!({"accepted": 1})),
             "settled: []"
         );
-        let single = json!({"statement": {}, "autoseal": made});
+        let single = json!({"statement": {}, "autoseal": succeeded});
         assert_eq!(words("balancing.addSettlement", &single), "settled: [\"a/7 v0\"]");
         assert_eq!(words("balancing.addSettlement", &json!({})), "settled: []");
     }
 
     #[test]
-    fn a_contract_is_the_one_that_was_asked_for() {
+    fn the_returned_contract_must_match_the_request() {
         let differs = |action: &str, request: Value, body: Value| parse(action, &request, &body).differs;
-        let asked = json!({"contractId": "c", "energy": 5});
-        let given = |status: &str| json!({"contractId": "c", "energy": 5, "priority": 1, "status": status});
-        assert_eq!(differs("contract.add", asked.clone(), given("active")), None);
+        let requested = json!({"contractId": "c", "energy": 5});
+        let returned =
+            |status: &str| json!({"contractId": "c", "energy": 5, "priority": 1, "status": status});
+        assert_eq!(
+            differs("contract.add", requested.clone(), returned("active")),
+            None
+        );
         let proposed = json!({"contractId": "c", "status": "proposed"});
-        assert_eq!(differs("contract.add", proposed.clone(), given("proposed")), None);
+        assert_eq!(
+            differs("contract.add", proposed.clone(), returned("proposed")),
+            None
+        );
         for (action, status) in [
             ("contract.confirm", "active"),
             ("contract.activate", "active"),
@@ -225,20 +235,30 @@ mod tests {
             ("contract.cancel", "cancelled"),
         ] {
             let request = json!({"contractId": "c"});
-            assert_eq!(differs(action, request.clone(), given(status)), None, "{action}");
-            assert!(differs(action, request, given("proposed")).is_some(), "{action}");
+            assert_eq!(
+                differs(action, request.clone(), returned(status)),
+                None,
+                "{action}"
+            );
+            assert!(
+                differs(action, request, returned("proposed")).is_some(),
+                "{action}"
+            );
         }
         assert!(
             differs(
                 "contract.add",
-                asked,
+                requested,
                 json!({"contractId": "c", "energy": 6, "status": "active"})
             )
             .is_some()
         );
-        assert!(differs("contract.add", proposed, given("active")).is_some());
-        let nameless = json!({"contractId": null});
-        assert_eq!(differs("contract.add", nameless.clone(), given("active")), None);
-        assert!(differs("contract.add", nameless, json!({"status": "active"})).is_some());
+        assert!(differs("contract.add", proposed, returned("active")).is_some());
+        let without_id = json!({"contractId": null});
+        assert_eq!(
+            differs("contract.add", without_id.clone(), returned("active")),
+            None
+        );
+        assert!(differs("contract.add", without_id, json!({"status": "active"})).is_some());
     }
 }

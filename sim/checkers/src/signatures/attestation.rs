@@ -13,28 +13,28 @@ use crate::oracle::book::Book;
 use crate::oracle::digest::{Hash, hex};
 use crate::oracle::entry::{self, Body};
 
-/// What nodes were seen to sign.
+/// Tracks and checks the headers that nodes sign.
 #[derive(Clone, Debug, Default)]
 pub struct Attestations {
-    /// Known to sign anything, or to have a damaged disk.
+    /// Nodes that are not checked, because they may sign anything or have a corrupted disk.
     excused: BTreeSet<u64>,
-    /// Those that sign falsely on purpose.
-    liars: BTreeSet<u64>,
+    /// Nodes that deliberately sign wrong headers.
+    faulty_signers: BTreeSet<u64>,
     /// Headers by node and index.
     signed: BTreeMap<(u64, u64), BTreeSet<Hash>>,
-    /// The newest index that a node's own disk says it has signed.
+    /// The last signed index that each node's own disk records.
     on_disk: BTreeMap<u64, u64>,
-    /// The disks lie about what is durable, and so say nothing of what was signed.
-    disks_lie: bool,
-    /// When each node's disk began to say so, in order of time.
+    /// Whether the disks acknowledge syncs without being durable, which makes their signing records meaningless.
+    disks_untrusted: bool,
+    /// The history of each node's signing record, as `(time, index)` in chronological order.
     recorded: BTreeMap<u64, Vec<(u64, u64)>>,
     /// The entries that each node had, on its disk or in memory.
     had: BTreeMap<u64, BTreeSet<u64>>,
-    found: Vec<Finding>,
+    findings: Vec<Finding>,
 }
 
 impl Attestations {
-    /// Nothing seen yet; of the excused nodes nothing is asked.
+    /// Creates the checker. `excused` nodes are not checked.
     pub fn new(excused: BTreeSet<u64>) -> Self {
         Attestations {
             excused,
@@ -42,41 +42,41 @@ impl Attestations {
         }
     }
 
-    /// No disk is to be believed.
+    /// Declares that the disks acknowledge syncs without being durable, which disables the token checks.
     pub fn distrust_disks(&mut self) {
-        self.disks_lie = true;
+        self.disks_untrusted = true;
     }
 
-    /// This node signs falsely on purpose. Its disk must say all the same what it computed, and before anything is signed.
+    /// Declares that a node deliberately signs wrong headers. It must still persist the header that it computed before it signs.
     pub fn distrust_signer(&mut self, node: u64) {
-        self.liars.insert(node);
+        self.faulty_signers.insert(node);
     }
 
-    /// What was found broken since the last call.
+    /// Returns the violations detected since the last call.
     pub fn take_found(&mut self) -> Vec<Finding> {
-        std::mem::take(&mut self.found)
+        std::mem::take(&mut self.findings)
     }
 
-    /// A node's disk says, from this moment on, that this is the last header it signed; the log is committed up to `committed`.
+    /// Checks the last signed header that a node's disk now records. The log is committed up to `committed`.
     pub fn on_disk(&mut self, at_ms: u64, node: u64, (index, header): (u64, Hash), committed: Option<u64>) {
         if self.on_disk.get(&node) != Some(&index) {
             self.recorded.entry(node).or_default().push((at_ms, index));
         }
         if let Some(before) = self.on_disk.insert(node, index).filter(|before| *before > index) {
-            let what =
+            let message =
                 format!("the last signed block on the disk of n{node} went back from {before} to {index}");
-            self.found.push(("one header", what));
+            self.findings.push(("one header", message));
         }
         self.sign(node, index, header, committed);
     }
 
-    /// This entry was on a node's disk.
+    /// Records that the entry at `index` was on a node's disk.
     pub fn had(&mut self, node: u64, index: u64) {
         self.had.entry(node).or_default().insert(index);
     }
 
-    /// A node has applied so much, and its snapshots cover so much. What lies between came to it as entries, which others may
-    /// have committed while its own disk was slow: if that fails, they never get there.
+    /// Records that a node received all entries after its snapshot (`covered`) up to `applied`. They may never reach its disk: the other
+    /// nodes can commit them while that disk is slow, and it may then fail.
     pub fn applied(&mut self, node: u64, covered: Option<u64>, applied: u64) {
         let had = self.had.entry(node).or_default();
         let between = covered.map_or(0, |covered| covered + 1)..=applied;
@@ -86,9 +86,9 @@ impl Attestations {
             .for_each(drop);
     }
 
-    /// An entry was seen on some disk.
+    /// Checks the attestations in a log entry that was seen on some disk.
     pub fn entry(&mut self, bytes: &[u8], committed: Option<u64>) {
-        // Most entries are no attestations: the kind stands behind version and time.
+        // Skip other entries without decoding them: the kind byte follows the version and the timestamp.
         if bytes.get(9) != Some(&2) {
             return;
         }
@@ -105,10 +105,10 @@ impl Attestations {
             }
             let (node, index) = (attestation.node, attestation.index);
             if self.on_disk.get(&node).is_none_or(|recorded| *recorded < index) {
-                let what = format!("n{node} sent a signature for block {index} before persisting it");
-                self.found.push(("one header", what));
+                let message = format!("n{node} sent a signature for block {index} before persisting it");
+                self.findings.push(("one header", message));
             }
-            if !self.liars.contains(&node) {
+            if !self.faulty_signers.contains(&node) {
                 self.sign(node, index, attestation.header, committed);
             }
         }
@@ -121,64 +121,64 @@ impl Attestations {
         }
         if headers.len() > 1 {
             let headers: Vec<String> = headers.iter().map(|header| hex(header)).collect();
-            self.found.push((
+            self.findings.push((
                 "one header",
                 format!("n{node} signed several headers for block {index}: {headers:?}"),
             ));
         }
         if committed.is_none_or(|committed| committed < index) {
-            let what =
+            let message =
                 format!("n{node} signed block {index}, but the log is committed only up to {committed:?}");
-            self.found.push(("attestation", what));
+            self.findings.push(("attestation", message));
         }
     }
 
-    /// Tokens that clients were given for blocks which the node's disk did not yet say it had signed.
+    /// Reports tokens that a node issued before its disk recorded the block as signed.
     pub fn tokens(&self, history: &History) -> Vec<(u64, Finding)> {
-        if self.disks_lie {
+        if self.disks_untrusted {
             return Vec::new();
         }
         let early = history.seals.iter().filter_map(|seal| {
             let token = seal.token.filter(|_| !self.excused.contains(&seal.node))?;
             let recorded = self.recorded.get(&seal.node).into_iter().flatten();
-            // Disks are looked at once a millisecond.
+            // Disks are observed once per millisecond.
             let known = recorded.take_while(|(since, _)| *since <= seal.at_ms + 1);
             let signed = known.map(|(_, index)| *index).max();
             let (node, asset, epoch) = (seal.node, &seal.asset, seal.epoch);
-            let what = format!(
+            let message = format!(
                 "n{node} issued a token for {asset}/{epoch} of block {token}, but its last signed block was {signed:?}"
             );
-            (signed < Some(token)).then_some((seal.at_ms, ("attestation", what)))
+            (signed < Some(token)).then_some((seal.at_ms, ("attestation", message)))
         });
         early.collect()
     }
 
-    /// Tokens for blocks whose entries the node never had, those included that it gives in the end.
+    /// Reports tokens for blocks whose entries the node never had, including tokens returned in the final checks.
     pub fn uncomputed(&self, history: &History) -> Vec<(u64, Finding)> {
-        if self.disks_lie {
+        if self.disks_untrusted {
             return Vec::new();
         }
-        let heard = history.seals.iter();
-        let heard = heard.filter_map(|seal| Some((seal.at_ms, seal.node, seal.token?)));
+        let during_run = history.seals.iter();
+        let during_run = during_run.filter_map(|seal| Some((seal.at_ms, seal.node, seal.token?)));
         let shown = history.shown.iter().flat_map(|(node, shown)| {
             let seals = shown.asked.iter().flat_map(|asked| tokens::seals(&asked.body));
-            let given = seals.filter(|seal| seal["seal"].is_string());
-            given.filter_map(|seal| Some((0, *node, seal["block"].as_u64()?)))
+            let with_token = seals.filter(|seal| seal["seal"].is_string());
+            with_token.filter_map(|seal| Some((0, *node, seal["block"].as_u64()?)))
         });
         let had = |node, block| self.had.get(&node).is_some_and(|had| had.contains(&block));
-        let strange = heard
+        let unjustified = during_run
             .chain(shown)
             .filter(|(_, node, block)| !self.excused.contains(node) && !had(*node, *block));
-        strange
+        unjustified
             .map(|(at_ms, node, block)| {
-                let what = format!("n{node} issued a token for block {block}, whose entry it never had");
-                (at_ms, ("attestation", what))
+                let message = format!("n{node} issued a token for block {block}, whose entry it never had");
+                (at_ms, ("attestation", message))
             })
             .collect()
     }
 
-    /// Nodes that show a newer block in the end than the last one that their disk says they signed. `covered` says up to
-    /// where a node has a snapshot: what came with one it need not have computed itself.
+    /// Reports nodes whose newest block in the final checks is later than the last one that their disk records as signed. `covered`
+    /// gives a node's snapshot index: the node need not have computed the blocks up to there itself.
     pub fn idle(&self, history: &History, covered: impl Fn(u64) -> Option<u64>) -> Vec<Finding> {
         let newest = |shown: &Shown| shown.blocks.last().and_then(|block| block["index"].as_u64());
         let shown = history
@@ -190,25 +190,26 @@ impl Attestations {
             .filter(|(node, newest)| covered(*node) < Some(*newest))
             .filter_map(|(node, newest)| {
                 let signed = self.on_disk.get(&node).copied();
-                let what = format!("n{node} returns block {newest}, but its last signed block is {signed:?}");
-                (signed < Some(newest)).then_some(("attestation", what))
+                let message =
+                    format!("n{node} returns block {newest}, but its last signed block is {signed:?}");
+                (signed < Some(newest)).then_some(("attestation", message))
             })
             .collect()
     }
 
-    /// Everything that was signed is what replay gives.
+    /// Checks every signed header against the replayed one.
     pub fn check(&self, book: &Book) -> Vec<Finding> {
-        let mut found = Vec::new();
+        let mut findings = Vec::new();
         for ((node, index), headers) in &self.signed {
             let replayed = book.blocks.get(index).map(|block| block.digest);
             if let Some(wrong) = headers.iter().find(|header| Some(**header) != replayed) {
                 let (wrong, replayed) = (hex(wrong), replayed.map(|digest| hex(&digest)));
-                found.push((
+                findings.push((
                     "attestation",
                     format!("n{node} signed {wrong} for block {index}; replay gives {replayed:?}"),
                 ));
             }
         }
-        found
+        findings
     }
 }

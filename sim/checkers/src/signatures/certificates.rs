@@ -11,20 +11,20 @@ use crate::oracle::digest::{Hash, hex};
 use crate::oracle::proof;
 use crate::oracle::subject::Subject;
 
-/// Judges the proofs that nodes show in the end by the log.
+/// Checks the proofs from the final checks against the log.
 pub fn check<S: Subject>(history: &History, book: &Book) -> Vec<String> {
-    let mut found = Vec::new();
+    let mut violations = Vec::new();
     let mut proven = BTreeSet::new();
     for (node, shown) in &history.shown {
-        for (place @ (asset, epoch, version), proof) in &shown.proofs {
+        for (key @ (asset, epoch, version), proof) in &shown.proofs {
             let version = usize::try_from(*version).unwrap_or(usize::MAX);
             let seal = book.versions(asset, *epoch).get(version);
-            let sound = seal.ok_or_else(|| "the oracle never sealed it".to_owned());
-            match sound.and_then(|seal| sound_by::<S>(proof, seal, book)) {
+            let expected_seal = seal.ok_or_else(|| "the oracle never sealed it".to_owned());
+            match expected_seal.and_then(|seal| check_proof::<S>(proof, seal, book)) {
                 Ok(()) => {
-                    proven.insert(place.clone());
+                    proven.insert(key.clone());
                 }
-                Err(why) => found.push(format!("n{node}'s proof of {place:?}: {why}")),
+                Err(why) => violations.push(format!("n{node}'s proof of {key:?}: {why}")),
             }
         }
     }
@@ -32,20 +32,20 @@ pub fn check<S: Subject>(history: &History, book: &Book) -> Vec<String> {
         .seals
         .iter()
         .map(|seal| (seal.asset.clone(), seal.epoch, seal.version));
-    let mut lacking = acknowledged.filter(|place| !proven.contains(place));
+    let mut unproven = acknowledged.filter(|key| !proven.contains(key));
     if !history.shown.is_empty()
-        && let Some(first) = lacking.next()
+        && let Some(first) = unproven.next()
     {
-        let more = lacking.count();
-        found.push(format!(
+        let more = unproven.count();
+        violations.push(format!(
             "{first:?} and {more} more acknowledged seals have no proof"
         ));
     }
-    found
+    violations
 }
 
-/// Whether a proof is of this seal and final.
-fn sound_by<S: Subject>(proof: &Value, seal: &Hash, book: &Book) -> Result<(), String> {
+/// Checks that a proof is for this seal, and that its certificate is valid according to the log.
+fn check_proof<S: Subject>(proof: &Value, seal: &Hash, book: &Book) -> Result<(), String> {
     let block = |header: &Value| {
         let block = book.blocks.get(&header["index"].as_u64()?)?;
         (serde_json::from_str::<Value>(&block.header).ok()? == *header).then_some(block)
@@ -57,16 +57,16 @@ fn sound_by<S: Subject>(proof: &Value, seal: &Hash, book: &Book) -> Result<(), S
             Some(block(header).ok_or_else(|| format!("the header {header} is not in the replayed chain"))?);
     }
     let last = last.ok_or("no header")?;
-    // Whoever votes at the index, with the key of then: so a verifier who knows the log would have it.
+    // Use the voters at the block's index with the keys they had then, as a verifier that knows the log would.
     let voters = last.voters.first().into_iter().flatten();
     let keys: Vec<_> = voters.filter_map(|(node, key)| Some((*node, (*key)?))).collect();
-    let (own, theirs) = (proof::verify(proof, &keys), S::verify(proof, &keys));
-    if own.as_ref().ok().map(|proven| &proven.digest) != theirs.as_ref().ok() {
+    let (by_oracle, by_product) = (proof::verify(proof, &keys), S::verify(proof, &keys));
+    if by_oracle.as_ref().ok().map(|proven| &proven.digest) != by_product.as_ref().ok() {
         return Err(format!(
-            "the product's verifier returns {theirs:?}, the oracle's {own:?}"
+            "the product's verifier returns {by_product:?}, the oracle's {by_oracle:?}"
         ));
     }
-    let proven = own?;
+    let proven = by_oracle?;
     if proven.digest != *seal {
         return Err(format!("it proves {}, not {}", hex(&proven.digest), hex(seal)));
     }

@@ -10,8 +10,8 @@ use crate::oracle::book::Book;
 use crate::oracle::digest::{TYP_BLOCK, base64url, from_base64url, protected, thumbprint, verifies};
 use crate::oracle::entry::Key;
 
-/// Claims that stand in the answer as well, under the same name.
-const SHOWN: [&str; 9] = [
+/// Claims that also appear in the response under the same name.
+const SHARED_CLAIMS: [&str; 9] = [
     "assetId",
     "epoch",
     "upstream",
@@ -23,37 +23,37 @@ const SHOWN: [&str; 9] = [
     "digest",
 ];
 
-/// Judges the seals that nodes show in the end. What else they say of them is for [`crate::clients::answers`] to judge.
+/// Checks the tokens of the seals returned in the final checks. [`crate::clients::answers`] checks the seals' other fields.
 pub fn check(history: &History, book: &Book) -> Vec<String> {
     let signed = signed(history, &book.all_keys);
-    let mut found = Vec::new();
+    let mut violations = Vec::new();
     for (node, shown) in &history.shown {
-        let own = book.all_keys.iter().filter(|(of, _)| of == node);
-        let keys: Vec<&Key> = own.map(|(_, key)| key).collect();
+        let own_keys = book.all_keys.iter().filter(|(owner, _)| owner == node);
+        let keys: Vec<&Key> = own_keys.map(|(_, key)| key).collect();
         let cluster = &shown.status["cluster"];
         for seal in shown.asked.iter().flat_map(|asked| seals(&asked.body)) {
-            let wrong = match &seal["seal"] {
+            let violation = match &seal["seal"] {
                 Value::Null => {
-                    let own = |block| signed.get(node).is_some_and(|blocks| blocks.contains(&block));
+                    let has_signed = |block| signed.get(node).is_some_and(|blocks| blocks.contains(&block));
                     seal["block"]
                         .as_u64()
-                        .is_some_and(own)
+                        .is_some_and(has_signed)
                         .then(|| "missing, although the node signed the block".to_owned())
                 }
-                token => judge(token.as_str().unwrap_or_default(), seal, cluster, &keys).err(),
+                token => check_token(token.as_str().unwrap_or_default(), seal, cluster, &keys).err(),
             };
-            if let Some(wrong) = wrong {
-                found.push(format!(
-                    "n{node}'s token for {}/{} v{}: {wrong}",
+            if let Some(violation) = violation {
+                violations.push(format!(
+                    "n{node}'s token for {}/{} v{}: {violation}",
                     seal["assetId"], seal["epoch"], seal["version"]
                 ));
             }
         }
     }
-    found
+    violations
 }
 
-/// The blocks under which proofs show a node's signature, by node.
+/// Returns, by node, the blocks for which some proof contains that node's signature.
 fn signed(history: &History, node_keys: &BTreeSet<(u64, Key)>) -> BTreeMap<u64, BTreeSet<u64>> {
     let heads: BTreeMap<String, u64> = node_keys
         .iter()
@@ -61,7 +61,7 @@ fn signed(history: &History, node_keys: &BTreeSet<(u64, Key)>) -> BTreeMap<u64, 
         .collect();
     let mut signed: BTreeMap<u64, BTreeSet<u64>> = BTreeMap::new();
     for proof in history.shown.values().flat_map(|shown| shown.proofs.values()) {
-        // With a chain, the signatures are under its last header.
+        // If the proof has a chain, the signatures are over its last header.
         let last = proof["chain"].as_array().and_then(|chain| chain.last());
         let block = last.unwrap_or(&proof["header"])["index"].as_u64();
         let signatures = proof["certificate"]["signatures"].as_array();
@@ -75,25 +75,25 @@ fn signed(history: &History, node_keys: &BTreeSet<(u64, Key)>) -> BTreeMap<u64, 
     signed
 }
 
-/// The sealed balances in an answer.
+/// Returns the sealed balances in a response.
 pub(crate) fn seals(body: &Value) -> Vec<&Value> {
     let one = std::slice::from_ref(body);
     let all = body.as_array().map_or(one, Vec::as_slice);
     all.iter().filter(|seal| seal["digest"].is_string()).collect()
 }
 
-fn judge(token: &str, seal: &Value, cluster: &Value, keys: &[&Key]) -> Result<(), String> {
+fn check_token(token: &str, seal: &Value, cluster: &Value, keys: &[&Key]) -> Result<(), String> {
     let parts: Vec<&str> = token.split('.').collect();
     let [header, payload, signature] = parts[..] else {
         return Err(format!("{token} is not a compact JWT"));
     };
     let signature: Option<[u8; 64]> = from_base64url(signature).and_then(|bytes| bytes.try_into().ok());
     let message = format!("{header}.{payload}");
-    let signs = |key: &&&Key| {
+    let is_signer = |key: &&&Key| {
         header == base64url(protected(key, "gridseal-seal+jwt").as_bytes())
             && signature.is_some_and(|signature| verifies(key, message.as_bytes(), &signature))
     };
-    let Some(key) = keys.iter().find(signs) else {
+    let Some(key) = keys.iter().find(is_signer) else {
         return Err("no key of the node signed it".to_owned());
     };
     let claims: Option<Value> = from_base64url(payload).and_then(|bytes| serde_json::from_slice(&bytes).ok());
@@ -104,10 +104,10 @@ fn judge(token: &str, seal: &Value, cluster: &Value, keys: &[&Key]) -> Result<()
         "block": seal["block"], "cluster": cluster, "aud": cluster, "sub": "EAF",
         "iss": format!("gridseal:{}", thumbprint(key)),
     });
-    for name in SHOWN {
+    for name in SHARED_CLAIMS {
         expected[name] = seal[name].clone();
     }
-    // When it was issued nobody else says.
+    // The response has no issue time to compare with, so `iat` only has to be a number.
     let issued = claims.as_object_mut().and_then(|claims| claims.remove("iat"));
     if !issued.is_some_and(|issued| issued.is_u64()) || claims != expected {
         return Err(format!("it claims {claims}, expected {expected}"));

@@ -18,39 +18,39 @@ use crate::wal::DiskView;
 /// Hexadecimal digits of a SHA-256 in a file's name.
 const DIGITS: usize = 16;
 
-/// The file of its archive for want of which a process stops, if that is why it does.
+/// Returns the name of the archive file that no peer could supply, if that is the reason `why` a process stopped.
 pub fn wanting(why: &str) -> Option<&str> {
     let (_, rest) = why.split_once("archive/")?;
-    let (name, what) = rest.split_once(" is ")?;
-    what.contains("no other member gave it").then_some(name)
+    let (name, message) = rest.split_once(" is ")?;
+    message.contains("no other member gave it").then_some(name)
 }
 
-/// Looks at the disk of a node that has had time to mend what was damaged: `needed` are the files to which its ledger refers,
-/// with the SHA-256 that it has noted of each.
+/// Checks the archive of a node that has had time to repair corrupt files. `needed` holds the files that its ledger refers to, each with
+/// the recorded SHA-256.
 pub fn at_rest(node: u64, disk_view: &dyn DiskView, needed: &BTreeMap<String, Hash>) -> Vec<String> {
     let durable = disk_view.list("archive");
-    // What is not there at all is for upkeep to say.
-    let there = needed.iter().filter(|(name, _)| durable.contains(name));
-    let wrong = there.filter_map(|(name, noted)| {
+    // Missing files are reported by the retention checker.
+    let present = needed.iter().filter(|(name, _)| durable.contains(name));
+    let violations = present.filter_map(|(name, recorded)| {
         let digest: Hash = Sha256::digest(disk_view.read(&format!("archive/{name}"), 0, usize::MAX)).into();
-        let own = hex(&digest);
-        let is_named = name
+        let actual = hex(&digest);
+        let matches_name = name
             .strip_suffix(".parquet")
-            .is_some_and(|name| name.ends_with(&format!("-{}", &own[..DIGITS])));
-        match (digest == *noted, is_named) {
+            .is_some_and(|name| name.ends_with(&format!("-{}", &actual[..DIGITS])));
+        match (digest == *recorded, matches_name) {
             (true, true) => None,
             (false, true) => Some(format!(
-                "the ledger of n{node} records digest {} for {name}, whose SHA-256 is {own}",
-                hex(noted)
+                "the ledger of n{node} records digest {} for {name}, whose SHA-256 is {actual}",
+                hex(recorded)
             )),
-            (_, false) => Some(format!("{name} of n{node} is corrupt: its SHA-256 is {own}")),
+            (_, false) => Some(format!("{name} of n{node} is corrupt: its SHA-256 is {actual}")),
         }
     });
-    wrong.collect()
+    violations.collect()
 }
 
-/// Whether tables by these names, read by `rows`, tell what the oracle's books say: the statements of an epoch as far as there were any
-/// then, or its seals.
+/// Checks the archived tables, decoded by `rows`, against the oracle's books. A table holds either seals, or the statements that its
+/// epochs had when it was written.
 pub fn tables(
     files: &BTreeMap<&str, &Bytes>,
     book: &Book,
@@ -64,7 +64,7 @@ pub fn tables(
     let seals: Seals<'_> = seals
         .map(|seal| ((&*seal.asset, seal.epoch, seal.version), seal))
         .collect();
-    let wrong = |(name, content): (&&str, &&Bytes)| {
+    let check_file = |(name, content): (&&str, &&Bytes)| {
         let parts: Vec<&str> = name.split('-').collect();
         let first: u64 = parts.first()?.parse().ok()?;
         let last = parts.get(1)?.parse().unwrap_or(first);
@@ -78,9 +78,10 @@ pub fn tables(
             .iter()
             .filter_map(|rows| rows[0]["epoch"].as_u64())
             .collect();
-        let as_named = numbers.first() == Some(&first) && numbers.last() == Some(&last);
+        let epochs_match_name = numbers.first() == Some(&first) && numbers.last() == Some(&last);
         // A correction need not add to both tables.
-        let ordered = as_named && numbers.len() == epochs.len() && numbers.is_sorted_by(|a, b| a < b);
+        let ordered =
+            epochs_match_name && numbers.len() == epochs.len() && numbers.is_sorted_by(|a, b| a < b);
         if !(ordered || late && rows.is_empty()) {
             return Some(format!("{name} has the epochs {numbers:?}"));
         }
@@ -88,12 +89,12 @@ pub fn tables(
             if !parts.contains(&"statements") {
                 return rows
                     .iter()
-                    .find_map(|row| differs(row, sealed(book, &seals, row)));
+                    .find_map(|row| differs(row, seal_row(book, &seals, row)));
             }
             let all = statements.get(&epoch).map_or(&[][..], Vec::as_slice);
             let from = |start: usize| {
                 let mut rows = rows.iter().zip(start..);
-                rows.find_map(|(row, place)| differs(row, all.get(place).map(|s| booked(s))))
+                rows.find_map(|(row, position)| differs(row, all.get(position).map(|s| statement_row(s))))
             };
             match late {
                 // Where the group ends is for the replay to check, which restores the epoch from both.
@@ -101,9 +102,9 @@ pub fn tables(
                 false => from(0),
             }
         });
-        differing.map(|what| format!("{name} has {what}"))
+        differing.map(|message| format!("{name} has {message}"))
     };
-    files.iter().filter_map(wrong).collect()
+    files.iter().filter_map(check_file).collect()
 }
 
 /// Describes a row that lacks one of the expected fields, or that wasn't expected at all.
@@ -114,8 +115,8 @@ fn differs(row: &Value, expected: Option<Value>) -> Option<String> {
     differs.then(|| format!("{row}, expected {expected}"))
 }
 
-/// A statement's row, as it counts: sums over the tables are what was delivered.
-fn booked(s: &Statement) -> Value {
+/// The expected row of a statement. It holds the effective figures, so that sums over the tables give what was delivered.
+fn statement_row(s: &Statement) -> Value {
     let (from, to, energy, co2) = s.counts();
     json!({
         "from": from, "to": to, "epoch": s.epoch, "energy_wh": energy, "co2eq_g": co2, "kind": s.kind,
@@ -127,8 +128,8 @@ fn booked(s: &Statement) -> Value {
 /// Seals by asset, epoch and version.
 type Seals<'a> = BTreeMap<(&'a str, u64, usize), &'a Seal>;
 
-/// The row of the seal that this one is of.
-fn sealed(book: &Book, seals: &Seals<'_>, row: &Value) -> Option<Value> {
+/// The expected fields of the seal that `row` identifies.
+fn seal_row(book: &Book, seals: &Seals<'_>, row: &Value) -> Option<Value> {
     let version = usize::try_from(row["version"].as_u64()?).ok()?;
     let seal = seals.get(&(row["asset"].as_str()?, row["epoch"].as_u64()?, version))?;
     let digest = book.versions(&seal.asset, seal.epoch).get(seal.version)?;

@@ -4,34 +4,34 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::wal::{self, DiskView, Record};
 
-/// Snapshots that may lie on a disk at once: the newest, the one that it replaces, whose removal need not be durable yet, and
-/// one that was still being built when a newer one was received.
-const SNAPSHOTS: usize = 3;
-/// Segments of the log of which nothing is needed: one may have been filled since the log was last purged.
-const SPENT: usize = 1;
+/// The most snapshots that a disk may hold at once: the newest, its predecessor, whose removal may not be durable yet, and one that was
+/// still being built when a newer one was received.
+const MAX_SNAPSHOTS: usize = 3;
+/// The most obsolete log segments that a disk may hold. One may have filled up since the last purge.
+const MAX_OBSOLETE_SEGMENTS: usize = 1;
 
-/// Entries that may come while a snapshot is taken or log is dropped.
-const MEANWHILE: u64 = 20;
+/// The number of entries that may arrive while a snapshot is taken or the log is purged.
+const SLACK_ENTRIES: u64 = 20;
 
-/// Looks at disks, at any moment.
+/// Checks the retention invariants that must hold at all times.
 #[derive(Clone, Debug, Default)]
 pub struct Retention {
-    /// What each node's newest snapshot covers, and the files of the archive that it names.
+    /// By node: the index of its newest snapshot, and the archive files that the snapshot refers to.
     newest: BTreeMap<u64, (u64, Vec<String>)>,
-    /// Files that were taken away on purpose, and have not come back.
-    taken: BTreeMap<u64, BTreeSet<String>>,
+    /// Files that were deliberately removed, and have not been restored yet.
+    removed: BTreeMap<u64, BTreeSet<String>>,
 }
 
 impl Retention {
-    /// A file of a node's archive was taken away on purpose, or may have been.
+    /// Records that a file of a node's archive was, or may have been, deliberately removed.
     pub fn taken(&mut self, node: u64, name: &str) {
-        self.taken.entry(node).or_default().insert(name.to_owned());
+        self.removed.entry(node).or_default().insert(name.to_owned());
     }
 
-    /// Looks at a node's.
+    /// Checks that a node has few enough snapshots, and all archive files that the newest one refers to.
     pub fn look(&mut self, node: u64, disk_view: &dyn DiskView) -> Option<String> {
         let covered = wal::snapshots(disk_view);
-        if covered.len() > SNAPSHOTS {
+        if covered.len() > MAX_SNAPSHOTS {
             let finished = covered.len();
             return Some(format!(
                 "n{node} keeps {finished} snapshots, {covered:?}, although each supersedes the earlier ones"
@@ -41,30 +41,31 @@ impl Retention {
         let files = disk_view.list("archive");
         let known = self.newest.get(&node).is_some_and(|(index, _)| *index == newest);
         if !known && let Some(snapshot) = wal::snapshot(disk_view, newest) {
-            self.newest.insert(node, (newest, named(&snapshot.body)));
+            self.newest
+                .insert(node, (newest, referenced_files(&snapshot.body)));
         }
-        let taken = self.taken.entry(node).or_default();
-        taken.retain(|name| !files.contains(name));
-        let (index, named) = self.newest.get(&node)?;
-        // Another snapshot may name it again, before another node has given it.
-        let is_gone = |name: &&String| !files.contains(name) && !taken.contains(*name);
-        let gone = named.iter().find(is_gone)?;
+        let removed = self.removed.entry(node).or_default();
+        removed.retain(|name| !files.contains(name));
+        let (index, referenced) = self.newest.get(&node)?;
+        // A newer snapshot may refer to a deliberately removed file before a peer has supplied it again.
+        let is_missing = |name: &&String| !files.contains(name) && !removed.contains(*name);
+        let missing = referenced.iter().find(is_missing)?;
         Some(format!(
-            "n{node} is missing {gone}, which its newest snapshot, of {index} entries, refers to"
+            "n{node} is missing {missing}, which its newest snapshot, of {index} entries, refers to"
         ))
     }
 }
 
-/// The files of an archive that the newest snapshot names.
+/// Returns the archive files that the newest snapshot refers to.
 pub fn of_newest_snapshot(disk_view: &dyn DiskView) -> Vec<String> {
     let newest = wal::snapshots(disk_view).last().copied();
     let snapshot = newest.and_then(|newest| wal::snapshot(disk_view, newest));
-    snapshot.map_or_else(Vec::new, |snapshot| named(&snapshot.body))
+    snapshot.map_or_else(Vec::new, |snapshot| referenced_files(&snapshot.body))
 }
 
-/// The files of the archive that a snapshot names: an epoch of 13 digits; a last epoch, `late` or neither; the table; and 16 digits
-/// of the digest.
-fn named(snapshot: &[u8]) -> Vec<String> {
+/// Scans a snapshot for archive file names. A name consists of a 13-digit epoch, optionally a last epoch or `late`, the table, and 16
+/// digits of the digest.
+fn referenced_files(snapshot: &[u8]) -> Vec<String> {
     const ENDING: &[u8] = b".parquet";
     let epoch_before = |bytes: &[u8]| {
         let start = bytes.len().checked_sub(13)?;
@@ -85,8 +86,8 @@ fn named(snapshot: &[u8]) -> Vec<String> {
     ends.filter_map(name).collect()
 }
 
-/// Looks at the disk of a node that has applied the log up to `applied`, and has had a while since: by itself it takes a snapshot
-/// after `every` so many entries, and drops the log that one covers, but for the last `keep`.
+/// Checks automatic compaction on a node that applied the log up to `applied` some time ago. It must take a snapshot every `every`
+/// entries, and purge the covered log except for the last `keep` entries.
 pub fn left_alone(
     node: u64,
     disk_view: &dyn DiskView,
@@ -96,65 +97,66 @@ pub fn left_alone(
 ) -> Option<String> {
     let covered = wal::snapshots(disk_view).last().map_or(0, |last| last + 1);
     let since = (applied + 1).saturating_sub(covered);
-    if since > every + MEANWHILE {
+    if since > every + SLACK_ENTRIES {
         return Some(format!(
             "n{node} has applied {since} entries since its newest snapshot, but should take one every {every}"
         ));
     }
     let purged = purged(&wal::segments(disk_view)).map_or(0, |last| last + 1);
     let kept = covered.saturating_sub(purged);
-    (kept > keep + MEANWHILE)
+    (kept > keep + SLACK_ENTRIES)
         .then(|| format!("n{node} keeps {kept} entries that its snapshot covers, but should keep {keep}"))
 }
 
-/// Looks at the disk of a node that was told to take a snapshot and to drop the log that it covers, and was asked for nothing
-/// since. Of that log at most `keep` entries stay. `shown` are the paths of its files, those aside whose removal a power cut would undo
-/// until the next start, and `needed` the names of those in the archive that its ledger refers to; what it referred to then may lie
-/// there as well.
+/// Checks a node that was ordered to take a snapshot and purge its log, and has been idle since. At most `keep` covered entries may
+/// remain. `paths` lists its files, except deleted ones that a power cut would bring back until the next start. `needed` lists the
+/// archive files that its ledger refers to; those that the snapshot refers to may exist too.
 pub fn at_rest(
     node: u64,
     disk_view: &dyn DiskView,
     keep: u64,
-    shown: &[String],
+    paths: &[String],
     needed: &BTreeSet<String>,
 ) -> Vec<String> {
-    let mut found = Vec::new();
+    let mut violations = Vec::new();
     let Some(covered) = wal::snapshots(disk_view).last().copied() else {
         return vec![format!("n{node} has no snapshot, although one was requested")];
     };
     let segments = wal::segments(disk_view);
     let purged = purged(&segments);
     if purged.map_or(0, |last| last + 1) + keep < covered + 1 {
-        found.push(format!(
+        violations.push(format!(
             "n{node} has purged its log only up to {purged:?}, but its snapshot covers {covered} entries"
         ));
     }
-    let spent = spent(&segments, purged);
-    if spent.len() > SPENT {
-        found.push(format!("n{node} keeps the obsolete log segments {spent:?}"));
+    let obsolete = obsolete_segments(&segments, purged);
+    if obsolete.len() > MAX_OBSOLETE_SEGMENTS {
+        violations.push(format!("n{node} keeps the obsolete log segments {obsolete:?}"));
     }
     let unfinished = |path: &&String| path.starts_with("snapshot/") && !path.ends_with(".snap");
-    if let Some(draft) = shown.iter().find(unfinished) {
-        found.push(format!("n{node} keeps the abandoned temporary file {draft}"));
+    if let Some(draft) = paths.iter().find(unfinished) {
+        violations.push(format!("n{node} keeps the abandoned temporary file {draft}"));
     }
-    let named = of_newest_snapshot(disk_view);
-    let archived = shown.iter().filter_map(|path| path.strip_prefix("archive/"));
-    let mut idle =
-        archived.filter(|name| !needed.contains(*name) && !named.iter().any(|named| named == name));
-    if let Some(first) = idle.next() {
-        found.push(format!(
+    let referenced = of_newest_snapshot(disk_view);
+    let archived = paths.iter().filter_map(|path| path.strip_prefix("archive/"));
+    let mut unreferenced = archived
+        .filter(|name| !needed.contains(*name) && !referenced.iter().any(|referenced| referenced == name));
+    if let Some(first) = unreferenced.next() {
+        violations.push(format!(
             "n{node} keeps {first} and {} more files to which neither its ledger nor its snapshot refers",
-            idle.count()
+            unreferenced.count()
         ));
     }
     let durable = disk_view.list("archive");
-    if let Some(gone) = needed.iter().find(|name| !durable.contains(name)) {
-        found.push(format!("n{node} is missing {gone}, which its ledger refers to"));
+    if let Some(missing) = needed.iter().find(|name| !durable.contains(name)) {
+        violations.push(format!(
+            "n{node} is missing {missing}, which its ledger refers to"
+        ));
     }
-    found
+    violations
 }
 
-/// The last entry that is gone.
+/// Returns the index of the last purged entry.
 fn purged(segments: &[(u64, Vec<Record>)]) -> Option<u64> {
     let records = segments.iter().flat_map(|(_, records)| records);
     let purged = records.filter_map(|record| match record {
@@ -167,9 +169,9 @@ fn purged(segments: &[(u64, Vec<Record>)]) -> Option<u64> {
     purged.max()
 }
 
-/// Segments before the last one whose entries are all gone.
-fn spent(segments: &[(u64, Vec<Record>)], purged: Option<u64>) -> Vec<u64> {
-    let is_gone = |record: &Record| match record {
+/// Returns the segments, other than the last, whose entries are all purged.
+fn obsolete_segments(segments: &[(u64, Vec<Record>)], purged: Option<u64>) -> Vec<u64> {
+    let is_purged = |record: &Record| match record {
         Record::Entry(id, _) => Some(id.index) <= purged,
         _ => true,
     };
@@ -177,7 +179,7 @@ fn spent(segments: &[(u64, Vec<Record>)], purged: Option<u64>) -> Vec<u64> {
     segments
         .iter()
         .take(before_last)
-        .filter(|(_, records)| records.iter().all(is_gone))
+        .filter(|(_, records)| records.iter().all(is_purged))
         .map(|(id, _)| *id)
         .collect()
 }
@@ -187,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_snapshot_says_itself_which_files_it_names() {
+    fn archive_file_names_are_found_in_a_snapshot() {
         let names = [
             "0000000001003-statements-0123456789abcdef",
             "0000000001004-seals-fedcba9876543210",
@@ -201,7 +203,10 @@ mod tests {
             snapshot.extend(b".parquet");
         }
         snapshot.extend(b"x.parquet");
-        assert_eq!(named(&snapshot), names.map(|name| format!("{name}.parquet")));
-        assert_eq!(named(b".parquet"), Vec::<String>::new());
+        assert_eq!(
+            referenced_files(&snapshot),
+            names.map(|name| format!("{name}.parquet"))
+        );
+        assert_eq!(referenced_files(b".parquet"), Vec::<String>::new());
     }
 }

@@ -24,9 +24,9 @@ use tower::ServiceExt as _;
 use super::common::{Cluster, node_key, public, script};
 use super::log::Compared;
 
-/// EAF's reference lesson with a price, a late value that is corrected, an audit rule, and a contract that is out of the way. Then whoever
-/// draws from one upstream and delivers to another: a consumer, of whom nothing is left to book; the house around it, whose deficit sealing
-/// books; a neighbour whose meter counted nothing; and the same once more that nobody seals.
+/// EAF's reference lesson, extended by a price, a corrected late value, an audit rule, and a contract that never applies. The later
+/// lines cover assets with different upstreams for drawing and delivering: a consumer with no residual, its house, whose deficit is
+/// booked by sealing, a neighbour with a zero reading, and unsealed variants of these.
 const LINES: [&str; 30] = [
     "rule production1 to=seller1",
     "rule seller1 from=bigbalancer to=bigbalancer",
@@ -60,17 +60,17 @@ const LINES: [&str; 30] = [
     "settle nothing1 1337 0",
 ];
 
-/// What is said of a balance, a statement or an asset and is not for this checker: tokens have one of their own.
-const OTHERS: [&str; 1] = ["seal"];
+/// Response fields that other checkers cover: seal tokens have their own checker.
+const CHECKED_ELSEWHERE: [&str; 1] = ["seal"];
 
 pub(super) fn book() -> Book {
     Node::new().book
 }
 
-/// A node that shows a ledger, and takes nothing in.
-struct Showing(Arc<RwLock<Ledger>>);
+/// A backend that serves reads from a ledger and rejects all writes.
+struct ReadOnlyBackend(Arc<RwLock<Ledger>>);
 
-impl Backend for Showing {
+impl Backend for ReadOnlyBackend {
     fn submit(&self, _: Action, _: Option<Nonce>) -> BoxFuture<'_, Result<Receipt, RequestError>> {
         Box::pin(ready(Err(RequestError::Stopping)))
     }
@@ -124,7 +124,7 @@ impl Backend for Showing {
     }
 }
 
-/// What the product says of a log, and the oracle's books after it.
+/// The product's API over a log, and the oracle's books for the same log.
 struct Node {
     book: Book,
     router: axum::Router,
@@ -149,10 +149,10 @@ impl Node {
         let log: BTreeMap<u64, Payload> = entries
             .map(|(index, bytes)| (*index, Payload::App(Bytes::from(bytes.clone()))))
             .collect();
-        let showing = Showing(Arc::new(RwLock::new(cluster.ledger)));
+        let backend = ReadOnlyBackend(Arc::new(RwLock::new(cluster.ledger)));
         Node {
             book: Compared::of(&log).book,
-            router: server::api::router(Arc::new(showing), &Config::shipped()),
+            router: server::api::router(Arc::new(backend), &Config::shipped()),
         }
     }
 
@@ -170,20 +170,20 @@ impl Node {
         })
     }
 
-    /// What the checker says of a node that answers so.
-    fn complaints(&self, action: &str, params: &Value, body: Value) -> Vec<String> {
+    /// Returns the violations for a node that answers this request with `body`.
+    fn violations(&self, action: &str, params: &Value, body: Value) -> Vec<String> {
         let asked = Query {
             action: action.to_owned(),
             params: params.clone(),
             body,
         };
-        self.judge(Shown {
+        self.check(Shown {
             asked: vec![asked],
             ..self.shown()
         })
     }
 
-    /// Contracts are always looked at.
+    /// A minimal final state. It includes the contracts, because they are always checked.
     fn shown(&self) -> Shown {
         let contracts = self.ask("contract.list", &json!({}));
         Shown {
@@ -192,7 +192,7 @@ impl Node {
         }
     }
 
-    fn judge(&self, shown: Shown) -> Vec<String> {
+    fn check(&self, shown: Shown) -> Vec<String> {
         let history = History {
             shown: [(1, shown)].into(),
             ..History::default()
@@ -209,8 +209,8 @@ fn of(asset: &str) -> Value {
     json!({ "assetId": asset })
 }
 
-/// Every question there is.
-fn questions() -> Vec<(&'static str, Value)> {
+/// Requests for every kind of query that the checker supports.
+fn queries() -> Vec<(&'static str, Value)> {
     let mut asked = vec![
         ("balancing.latestBalances", of("buyer1")),
         (
@@ -303,8 +303,8 @@ fn questions() -> Vec<(&'static str, Value)> {
     asked
 }
 
-/// What nobody looks at in an answer to this.
-fn unseen(action: &str) -> &'static [&'static str] {
+/// The fields of this action's response that the checker ignores.
+fn unchecked_fields(action: &str) -> &'static [&'static str] {
     match action {
         "audit.requestApproval" => &["assetId", "epoch", "service", "type"],
         "balancing.balance" | "balancing.sealedBalance" => &["index"],
@@ -314,8 +314,9 @@ fn unseen(action: &str) -> &'static [&'static str] {
     }
 }
 
-/// The same with any one value in it another; ids of statements may be any, as long as they differ. Of errors the code counts.
-fn altered(value: &Value, unseen: &[&str]) -> Vec<Value> {
+/// Returns every variant of `value` with one value changed. Statement ids are skipped, because they only have to be unique. In an error,
+/// only the code is changed.
+fn altered(value: &Value, unchecked_fields: &[&str]) -> Vec<Value> {
     match value {
         Value::Object(fields) if fields.contains_key("error") => vec![json!({"error": {"code": "another"}})],
         Value::Object(fields) => {
@@ -324,9 +325,11 @@ fn altered(value: &Value, unseen: &[&str]) -> Vec<Value> {
                 fields.insert(name.clone(), value);
                 fields.into()
             };
-            let is_unseen = |name: &str| name == "id" || OTHERS.contains(&name) || unseen.contains(&name);
-            let fields = fields.iter().filter(|(name, _)| !is_unseen(name));
-            let altered = fields.map(|(name, value)| (name, altered(value, unseen)));
+            let is_unchecked = |name: &str| {
+                name == "id" || CHECKED_ELSEWHERE.contains(&name) || unchecked_fields.contains(&name)
+            };
+            let fields = fields.iter().filter(|(name, _)| !is_unchecked(name));
+            let altered = fields.map(|(name, value)| (name, altered(value, unchecked_fields)));
             altered
                 .flat_map(|(name, all)| all.into_iter().map(move |value| with(name, value)))
                 .collect()
@@ -339,7 +342,11 @@ fn altered(value: &Value, unseen: &[&str]) -> Vec<Value> {
                     items.splice(place..=place, value);
                     Value::Array(items)
                 };
-                all.extend(altered(item, unseen).into_iter().map(|value| with(Some(value))));
+                all.extend(
+                    altered(item, unchecked_fields)
+                        .into_iter()
+                        .map(|value| with(Some(value))),
+                );
                 all.push(with(None));
             }
             if items.is_empty() {
@@ -355,22 +362,22 @@ fn altered(value: &Value, unseen: &[&str]) -> Vec<Value> {
 }
 
 #[test]
-fn answers_that_are_right_are_accepted_and_all_others_told() {
+fn correct_responses_are_accepted_and_altered_ones_are_reported() {
     let node = Node::new();
     let (mut tried, mut missed) = (0, Vec::new());
-    for (action, params) in questions() {
-        let right = node.ask(action, &params);
-        assert_eq!(node.complaints(action, &params, right.clone()), [""; 0]);
-        for wrong in altered(&right, unseen(action)) {
+    for (action, params) in queries() {
+        let correct = node.ask(action, &params);
+        assert_eq!(node.violations(action, &params, correct.clone()), [""; 0]);
+        for wrong in altered(&correct, unchecked_fields(action)) {
             tried += 1;
-            if node.complaints(action, &params, wrong.clone()).len() != 1 {
-                missed.push(format!("{action} {params}: {right} became {wrong}"));
+            if node.violations(action, &params, wrong.clone()).len() != 1 {
+                missed.push(format!("{action} {params}: {correct} became {wrong}"));
             }
         }
     }
     assert!(
         missed.is_empty(),
-        "{} are not told:\n{}",
+        "{} are not detected:\n{}",
         missed.len(),
         missed.join("\n")
     );
@@ -378,35 +385,38 @@ fn answers_that_are_right_are_accepted_and_all_others_told() {
 }
 
 #[test]
-fn journals_and_contracts_are_the_books() {
+fn final_journals_and_contracts_must_match_the_books() {
     let node = Node::new();
     let places = [("seller1", 1337), ("buyer1", 1337)];
     let journals = places.map(|(asset, epoch)| {
         let journal = node.ask("balancing.journal", &at(asset, epoch));
         ((asset.to_owned(), epoch), journal)
     });
-    let right = || Shown {
+    let correct = || Shown {
         journals: journals.clone().into(),
         ..node.shown()
     };
-    assert_eq!(node.judge(right()), [""; 0]);
+    assert_eq!(node.check(correct()), [""; 0]);
     for (place, journal) in &journals {
         for wrong in altered(journal, &[]) {
-            let mut shown = right();
+            let mut shown = correct();
             shown.journals.insert(place.clone(), wrong.clone());
-            assert_eq!(node.judge(shown).len(), 1, "{wrong} is not told");
+            assert_eq!(node.check(shown).len(), 1, "{wrong} is not detected");
         }
     }
-    for wrong in altered(&json!(right().contracts), &[]) {
-        let mut shown = right();
+    for wrong in altered(&json!(correct().contracts), &[]) {
+        let mut shown = correct();
         shown.contracts = wrong.as_array().expect("a list").clone();
-        assert_eq!(node.judge(shown).len(), 1, "{wrong} is not told");
+        assert_eq!(node.check(shown).len(), 1, "{wrong} is not detected");
     }
-    // Two statements that have one id are one too many.
-    let mut twice = right();
-    let statements = &mut twice.journals.get_mut(&journals[0].0).expect("it is there")["statements"];
+    // A duplicate statement id is a violation.
+    let mut twice = correct();
+    let statements = &mut twice
+        .journals
+        .get_mut(&journals[0].0)
+        .expect("the journal exists")["statements"];
     statements[4]["id"] = statements[0]["id"].clone();
-    assert_eq!(node.judge(twice).len(), 1);
+    assert_eq!(node.check(twice).len(), 1);
 }
 
 #[test]
@@ -416,7 +426,7 @@ fn without_a_version_the_newest_is_proved() {
     let proved = |version: Value| {
         let asked = json!({"assetId": "seller1", "epoch": 1337, "version": version});
         let proof = node.ask("balancing.proof", &asked);
-        node.complaints("balancing.proof", &place, proof).len()
+        node.violations("balancing.proof", &place, proof).len()
     };
     assert_eq!(
         (proved(json!(null)), proved(json!(1)), proved(json!(0))),
@@ -425,10 +435,10 @@ fn without_a_version_the_newest_is_proved() {
 }
 
 #[test]
-fn a_question_that_nobody_knows_is_told() {
-    let told = Node::new().complaints("weather.forecast", &of("seller1"), json!("sunny"));
+fn an_unsupported_query_is_reported() {
+    let messages = Node::new().violations("weather.forecast", &of("seller1"), json!("sunny"));
     assert!(
-        told[0].contains("the checker has no expectation for weather.forecast"),
-        "{told:?}"
+        messages[0].contains("the checker has no expectation for weather.forecast"),
+        "{messages:?}"
     );
 }

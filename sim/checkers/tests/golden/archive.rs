@@ -11,7 +11,7 @@ use sha2::{Digest as _, Sha256};
 use crate::answers::book;
 use crate::wal::Files;
 
-/// The name that belongs to a content.
+/// The archive file name for this content.
 fn name(content: &[u8]) -> String {
     format!(
         "0000000000009-seals-{}.parquet",
@@ -28,32 +28,32 @@ fn disk(files: &[(&str, &[u8])]) -> Files {
 }
 
 #[test]
-fn what_a_ledger_refers_to_is_what_it_has_noted_in_the_end() {
+fn referenced_files_must_match_their_names_and_recorded_digests() {
     let (own, other) = (name(b"own"), name(b"other"));
-    let noted = |content: &[u8]| -> [u8; 32] { Sha256::digest(content).into() };
-    let needed = BTreeMap::from([(own.clone(), noted(b"own"))]);
-    let complaints = |content: &[u8]| archive::at_rest(7, &disk(&[(&own, content)]), &needed);
-    assert_eq!(complaints(b"own"), [""; 0]);
+    let digest = |content: &[u8]| -> [u8; 32] { Sha256::digest(content).into() };
+    let needed = BTreeMap::from([(own.clone(), digest(b"own"))]);
+    let violations = |content: &[u8]| archive::at_rest(7, &disk(&[(&own, content)]), &needed);
+    assert_eq!(violations(b"own"), [""; 0]);
     for wrong in [&b"owm"[..], b"ow", b"own ", b""] {
-        let told = complaints(wrong);
+        let messages = violations(wrong);
         assert!(
-            told.len() == 1 && told[0].contains("of n7 is corrupt"),
-            "{told:?}"
+            messages.len() == 1 && messages[0].contains("of n7 is corrupt"),
+            "{messages:?}"
         );
     }
-    // What nobody refers to is nobody's concern, and what is not there is upkeep's.
+    // Unreferenced files are ignored, and missing ones are left to the retention checker.
     assert_eq!(archive::at_rest(7, &disk(&[(&other, b"?")]), &needed), [""; 0]);
-    // A ledger that has noted something else than it wrote.
-    let needed = BTreeMap::from([(own.clone(), noted(b"other"))]);
-    let told = archive::at_rest(7, &disk(&[(&own, b"own")]), &needed);
+    // The ledger recorded a digest that differs from the file it wrote.
+    let needed = BTreeMap::from([(own.clone(), digest(b"other"))]);
+    let messages = archive::at_rest(7, &disk(&[(&own, b"own")]), &needed);
     assert!(
-        told.len() == 1 && told[0].contains("ledger of n7 records digest"),
-        "{told:?}"
+        messages.len() == 1 && messages[0].contains("ledger of n7 records digest"),
+        "{messages:?}"
     );
 }
 
 #[test]
-fn a_process_that_stops_for_want_of_a_file_says_which() {
+fn the_missing_file_is_parsed_from_the_stop_reason() {
     let why = "disk fault: applying 7: archive/0-seals-1.parquet is missing, and no other member gave it (node 1: no such file)";
     assert_eq!(archive::wanting(why), Some("0-seals-1.parquet"));
     assert_eq!(
@@ -63,21 +63,21 @@ fn a_process_that_stops_for_want_of_a_file_says_which() {
     assert_eq!(
         archive::wanting("archive/0-seals-1.parquet is damaged"),
         None,
-        "nobody was asked"
+        "no peer was asked for the file"
     );
 }
 
 #[test]
-fn tables_tell_what_the_log_says() {
+fn archived_tables_must_match_the_log() {
     let book = book();
-    let complaints = |name: &str, rows: &Value| {
+    let violations = |name: &str, rows: &Value| {
         let content = Bytes::from(rows.to_string());
         let files = BTreeMap::from([(name, &content)]);
         let read = |content: &Bytes| serde_json::from_slice(content).map_err(|error| error.to_string());
         archive::tables(&files, &book, read).len()
     };
     let (production, seller) = ("production1", "seller1");
-    // As much of the epoch as there was before something came late.
+    // The epoch's statements before the late value arrived.
     let statements = json!([
         {"from": production, "to": seller, "epoch": 1337, "energy_wh": 500, "co2eq_g": 70, "kind": "metered", "label": "virtual_1", "meter": production},
         {"from": seller, "to": "bigbalancer", "epoch": 1337, "energy_wh": 500, "co2eq_g": 70, "kind": "residual"},
@@ -94,29 +94,29 @@ fn tables_tell_what_the_log_says() {
         json!(statements.as_array().expect("rows")[2..]),
     );
     let supplement = "0000000001337-late-statements-0.parquet";
-    assert_eq!(complaints(supplement, &later), 0);
-    assert_eq!(complaints(supplement, &json!([])), 0);
-    assert_eq!(complaints(supplement, &all), 1, "it repeats its group's rows");
-    assert_eq!(complaints("0000000001337-statements-0.parquet", &later), 1);
+    assert_eq!(violations(supplement, &later), 0);
+    assert_eq!(violations(supplement, &json!([])), 0);
+    assert_eq!(violations(supplement, &all), 1, "it repeats its group's rows");
+    assert_eq!(violations("0000000001337-statements-0.parquet", &later), 1);
     let group = "0000000001337-0000000001338-statements-0.parquet";
-    assert_eq!(complaints(group, &all), 1, "its last epoch is missing");
-    for (name, right) in [
+    assert_eq!(violations(group, &all), 1, "its last epoch is missing");
+    for (name, correct) in [
         ("0000000001337-statements-0.parquet", statements),
         ("0000000001337-seals-0.parquet", seals),
     ] {
-        assert_eq!(complaints(name, &right), 0, "{name}");
-        assert_eq!(complaints(name, &json!([])), 1, "{name} is empty");
-        assert_eq!(complaints(name, &json!("none")), 1, "{name} can't be read");
-        for (place, row) in right.as_array().expect("rows").iter().enumerate() {
+        assert_eq!(violations(name, &correct), 0, "{name}");
+        assert_eq!(violations(name, &json!([])), 1, "{name} is empty");
+        assert_eq!(violations(name, &json!("none")), 1, "{name} can't be read");
+        for (position, row) in correct.as_array().expect("rows").iter().enumerate() {
             for field in row.as_object().expect("fields").keys() {
-                let mut wrong = right.clone();
-                wrong[place][field] = json!("another");
-                assert_eq!(complaints(name, &wrong), 1, "{name}: {field} of {place}");
+                let mut wrong = correct.clone();
+                wrong[position][field] = json!("another");
+                assert_eq!(violations(name, &wrong), 1, "{name}: {field} of {position}");
             }
         }
-        let mut twice = right.clone();
-        twice.as_array_mut().expect("rows").insert(0, right[0].clone());
+        let mut twice = correct.clone();
+        twice.as_array_mut().expect("rows").insert(0, correct[0].clone());
         let expected = usize::from(name.contains("statements"));
-        assert_eq!(complaints(name, &twice), expected, "{name}: a row too many");
+        assert_eq!(violations(name, &twice), expected, "{name}: a row too many");
     }
 }

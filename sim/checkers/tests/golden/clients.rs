@@ -5,9 +5,9 @@ use serde_json::{Value, json};
 use checkers::check;
 use checkers::history::{History, Moment, Operation, Outcome, Read, Repeat, Reported, SealSeen, Shown};
 
-const GOOD: [&str; 0] = [];
+const NONE: [&str; 0] = [];
 
-/// What a client reported under this label, as it stands in the meter's journal.
+/// The journal statement for a settlement with this label.
 fn booked(label: &str, energy: u64) -> Value {
     json!({"epoch": 7, "energy": energy, "kind": "metered", "label": label, "meter": "pv"})
 }
@@ -29,7 +29,7 @@ fn settle(n: u64, asked_ms: u64, outcome: Outcome) -> Operation {
     }
 }
 
-/// One settlement was done, one refused, and of one nobody knows. Two nodes show the same, all of it sealed.
+/// Three settlements: one acknowledged, one refused, and one with an unknown outcome. Two nodes return the same sealed journal.
 fn good() -> History {
     let shown = Shown {
         journals: [(
@@ -51,18 +51,18 @@ fn good() -> History {
     }
 }
 
-/// The checkers that complain when a good history is changed like this.
-fn complaints(change: impl FnOnce(&mut History)) -> Vec<&'static str> {
+/// Returns the checkers that fire after this change to the valid history.
+fn failed_checkers(change: impl FnOnce(&mut History)) -> Vec<&'static str> {
     let mut history = good();
     change(&mut history);
-    let mut who: Vec<_> = check(&history).into_iter().map(|found| found.checker).collect();
-    who.dedup();
-    who
+    let mut checkers: Vec<_> = check(&history).into_iter().map(|found| found.checker).collect();
+    checkers.dedup();
+    checkers
 }
 
-/// The same where it is the journal that every node shows.
-fn complaints_of(change: impl Fn(&mut Value)) -> Vec<&'static str> {
-    complaints(|history| {
+/// Returns the checkers that fire after this change to the final journal of every node.
+fn failed_checkers_for_journal(change: impl Fn(&mut Value)) -> Vec<&'static str> {
+    failed_checkers(|history| {
         let shown = history.shown.values_mut();
         shown
             .flat_map(|shown| shown.journals.values_mut())
@@ -78,19 +78,19 @@ fn push(journal: &mut Value, statement: Value) {
 }
 
 #[test]
-fn agreement_sees_nodes_that_differ() {
-    assert_eq!(complaints(|_| {}), GOOD);
+fn agreement_detects_nodes_that_differ() {
+    assert_eq!(failed_checkers(|_| {}), NONE);
     let second =
-        |change: fn(&mut Shown)| complaints(|history| change(history.shown.get_mut(&2).expect("n2")));
+        |change: fn(&mut Shown)| failed_checkers(|history| change(history.shown.get_mut(&2).expect("n2")));
     assert_eq!(
         second(|shown| shown.contracts[0]["status"] = json!("suspended")),
         ["agreement"]
     );
-    // What it lacks was acknowledged.
+    // The missing journal contains an acknowledged settlement.
     let lacking = second(|shown| shown.journals.clear());
     assert_eq!(lacking, ["agreement", "durability"]);
     let seals = |digests: [&str; 3]| {
-        complaints(|history| {
+        failed_checkers(|history| {
             let seen = digests
                 .into_iter()
                 .zip([0, 0, 1])
@@ -102,54 +102,58 @@ fn agreement_sees_nodes_that_differ() {
             history.seals = seen.collect();
         })
     };
-    assert_eq!(seals(["a", "a", "b"]), GOOD);
+    assert_eq!(seals(["a", "a", "b"]), NONE);
     assert_eq!(seals(["a", "b", "b"]), ["agreement"]);
 }
 
 #[test]
-fn durability_sees_what_was_lost_doubled_or_made_up() {
+fn durability_detects_lost_duplicated_and_invented_settlements() {
     let durability = ["durability"];
     assert_eq!(
-        complaints(|h| h.operations.push(settle(9, 400, Outcome::Done))),
+        failed_checkers(|h| h.operations.push(settle(9, 400, Outcome::Done))),
         durability
     );
-    let first = |outcome| complaints(|h| h.operations[0].outcome = outcome);
+    let first = |outcome| failed_checkers(|h| h.operations[0].outcome = outcome);
     assert_eq!(first(Outcome::Refused(409, "expired".into())), durability);
-    assert_eq!(first(Outcome::Unknown), GOOD, "it may be either");
     assert_eq!(
-        complaints(|h| h.operations[0].settles[0].consumption = 501),
+        first(Outcome::Unknown),
+        NONE,
+        "an unknown outcome may have been booked"
+    );
+    assert_eq!(
+        failed_checkers(|h| h.operations[0].settles[0].consumption = 501),
         durability
     );
     assert_eq!(
-        complaints(|h| drop(h.operations.remove(0))),
+        failed_checkers(|h| drop(h.operations.remove(0))),
         durability,
-        "made up"
+        "booked, but never sent"
     );
 
     let twice = |journal: &mut Value| push(journal, booked("c1-1-0", 500));
-    assert_eq!(complaints_of(twice), durability);
+    assert_eq!(failed_checkers_for_journal(twice), durability);
     let mut doubled = good();
     doubled
         .shown
         .values_mut()
         .flat_map(|shown| shown.journals.values_mut())
         .for_each(twice);
-    let told = &check(&doubled)[0].what;
-    assert!(told.contains("[\"c1-1-0\"] are booked 2 times"), "{told}");
-    // Whoever reports the same again, without a key, means it.
-    let twin = Operation {
+    let message = &check(&doubled)[0].what;
+    assert!(message.contains("[\"c1-1-0\"] are booked 2 times"), "{message}");
+    // A settlement that is sent again without a key must be booked again.
+    let duplicate = Operation {
         keyed: false,
         ..settle(1, 100, Outcome::Done)
     };
-    doubled.operations.push(twin.clone());
+    doubled.operations.push(duplicate.clone());
     assert_eq!(check(&doubled), []);
     assert_eq!(
-        complaints(|h| h.operations.push(twin)),
+        failed_checkers(|h| h.operations.push(duplicate)),
         durability,
         "two are booked as one"
     );
 
-    let half = complaints(|history| {
+    let half = failed_checkers(|history| {
         history.operations[0].outcome = Outcome::Unknown;
         let second = settle(10, 0, Outcome::Unknown).settles;
         history.operations[0].settles.extend(second);
@@ -158,22 +162,22 @@ fn durability_sees_what_was_lost_doubled_or_made_up() {
 }
 
 #[test]
-fn values_of_a_meter_below_are_not_the_meters_own() {
+fn a_downstream_meters_values_are_not_attributed_to_its_upstream() {
     let of = |meter: &str| {
-        complaints_of(|journal| {
-            let mut theirs = booked("nobody-1", 20);
-            theirs["meter"] = json!(meter);
-            push(journal, theirs);
+        failed_checkers_for_journal(|journal| {
+            let mut statement = booked("nobody-1", 20);
+            statement["meter"] = json!(meter);
+            push(journal, statement);
         })
     };
-    assert_eq!(of("heater"), GOOD);
-    assert_eq!(of("pv"), ["durability"], "nobody reported it for pv");
+    assert_eq!(of("heater"), NONE);
+    assert_eq!(of("pv"), ["durability"], "no client sent it for pv");
 }
 
 #[test]
-fn immutability_sees_a_sealed_prefix_that_changes() {
+fn immutability_detects_a_changed_sealed_prefix() {
     let sealed = |energy, watermark: u64| {
-        complaints(|history| {
+        failed_checkers(|history| {
             history.reads.push(Read {
                 local: true,
                 asset: "pv".into(),
@@ -190,15 +194,15 @@ fn immutability_sees_a_sealed_prefix_that_changes() {
             }
         })
     };
-    assert_eq!(sealed(500, 1), GOOD);
+    assert_eq!(sealed(500, 1), NONE);
     assert_eq!(sealed(499, 1), ["immutability"]);
-    assert_eq!(sealed(500, 0), ["immutability"], "it covers less");
+    assert_eq!(sealed(500, 0), ["immutability"], "the sealed prefix shrank");
 }
 
 #[test]
-fn whoever_asks_again_is_told_the_same() {
+fn a_retry_must_get_the_same_response() {
     let repeated = |again: (u16, Value)| {
-        complaints(|history| {
+        failed_checkers(|history| {
             history.repeats.push(Repeat {
                 key: "c1-1".into(),
                 at_ms: 400,
@@ -208,15 +212,15 @@ fn whoever_asks_again_is_told_the_same() {
             });
         })
     };
-    assert_eq!(repeated((200, json!({"index": 5}))), GOOD);
+    assert_eq!(repeated((200, json!({"index": 5}))), NONE);
     assert_eq!(repeated((200, json!({"index": 6}))), ["exactly once"]);
     assert_eq!(repeated((409, json!({"index": 5}))), ["exactly once"]);
 }
 
 #[test]
-fn odd_answers_are_told() {
+fn unexpected_responses_are_reported() {
     assert_eq!(
-        complaints(|h| h.oddities.push((1, "a 500".into()))),
+        failed_checkers(|h| h.oddities.push((1, "a 500".into()))),
         ["honest answers"]
     );
 }

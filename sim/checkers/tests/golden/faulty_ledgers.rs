@@ -8,37 +8,37 @@ use serde_json::Value;
 use super::product::Product;
 use checkers::subject::{Applied, Subject};
 
-/// Once restored it hands on one byte more in its snapshots.
-pub(super) type HandsOnMore = Odd<MORE>;
-/// Its snapshots refer to a file, `a file`, whose content is `whole`.
-pub(super) type Filed = Odd<FILED>;
-/// It says that it booked a watt-hour more in entry 3.
-pub(super) type Liar = Odd<LIES>;
-/// Once restored it certifies nothing in entry 5.
-pub(super) type Forgetful = Odd<FORGETS>;
+/// After a restore, this ledger appends an extra byte to its snapshots.
+pub(super) type PadsSnapshots = Faulty<PADS_SNAPSHOTS>;
+/// Restoring this ledger requires a file named `a file` with the content `whole`.
+pub(super) type NeedsFile = Faulty<NEEDS_FILE>;
+/// This ledger reports one watt-hour too much for entry 3.
+pub(super) type Overreports = Faulty<OVERREPORTS>;
+/// After a restore, this ledger reports no certified blocks for entry 5.
+pub(super) type DropsCertificates = Faulty<DROPS_CERTIFICATES>;
 
-const MORE: char = 'm';
-const FILED: char = 'f';
-const LIES: char = 'l';
-const FORGETS: char = 'g';
+const PADS_SNAPSHOTS: char = 'm';
+const NEEDS_FILE: char = 'f';
+const OVERREPORTS: char = 'l';
+const DROPS_CERTIFICATES: char = 'g';
 
-/// The product's ledger, and what is odd about it.
-pub(super) struct Odd<const WHAT: char> {
+/// The product's ledger with the defect that `DEFECT` selects.
+pub(super) struct Faulty<const DEFECT: char> {
     ledger: Product,
-    /// Of which entry it says that it did something else, and what.
+    /// The index of the entry whose result `falsify` alters.
     pub(super) at: u64,
-    pub(super) how: fn(&mut Applied),
+    pub(super) falsify: fn(&mut Applied),
     restored: bool,
 }
 
-impl<const WHAT: char> Subject for Odd<WHAT> {
+impl<const DEFECT: char> Subject for Faulty<DEFECT> {
     fn new() -> Self {
-        Odd {
+        Faulty {
             ledger: Product::new(),
-            at: if WHAT == LIES { 3 } else { 0 },
-            how: |applied| match WHAT {
-                LIES => applied.booked[0].1.energy += 1,
-                FORGETS => applied.certified.clear(),
+            at: if DEFECT == OVERREPORTS { 3 } else { 0 },
+            falsify: |applied| match DEFECT {
+                OVERREPORTS => applied.booked[0].1.energy += 1,
+                DROPS_CERTIFICATES => applied.certified.clear(),
                 _ => {}
             },
             restored: false,
@@ -46,19 +46,23 @@ impl<const WHAT: char> Subject for Odd<WHAT> {
     }
 
     fn restore(snapshot: &[u8]) -> Result<Self, String> {
-        Product::restore(snapshot).map(|ledger| Odd {
+        Product::restore(snapshot).map(|ledger| Faulty {
             ledger,
             restored: true,
-            at: if WHAT == FORGETS { 5 } else { Self::new().at },
-            ..Odd::new()
+            at: if DEFECT == DROPS_CERTIFICATES {
+                5
+            } else {
+                Self::new().at
+            },
+            ..Faulty::new()
         })
     }
 
     fn restore_with(snapshot: &[u8], file: &dyn Fn(&str) -> Option<Bytes>) -> Result<Self, String> {
-        let content = (WHAT == FILED).then(|| file("a file"));
+        let content = (DEFECT == NEEDS_FILE).then(|| file("a file"));
         match content {
-            None => Odd::restore(snapshot),
-            Some(Some(content)) if content == "whole" => Odd::restore(snapshot),
+            None => Faulty::restore(snapshot),
+            Some(Some(content)) if content == "whole" => Faulty::restore(snapshot),
             Some(content) => Err(format!("{content:?}")),
         }
     }
@@ -74,7 +78,7 @@ impl<const WHAT: char> Subject for Odd<WHAT> {
     fn apply(&mut self, index: u64, bytes: &[u8]) -> Applied {
         let mut applied = self.ledger.apply(index, bytes);
         if index == self.at {
-            (self.how)(&mut applied);
+            (self.falsify)(&mut applied);
         }
         applied
     }
@@ -85,7 +89,7 @@ impl<const WHAT: char> Subject for Odd<WHAT> {
 
     fn snapshot(&self) -> Vec<u8> {
         let mut bytes = self.ledger.snapshot();
-        bytes.extend((WHAT == MORE && self.restored).then_some(0));
+        bytes.extend((DEFECT == PADS_SNAPSHOTS && self.restored).then_some(0));
         bytes
     }
 

@@ -17,14 +17,14 @@ use super::product::{Product, plain};
 
 const ACTIONS: usize = 120;
 
-/// What occurred in the histories, so that it shows when they no longer reach something.
+/// The outcomes that the histories reached, so that a loss of coverage is detected.
 #[derive(Default)]
 struct Seen(BTreeSet<String>);
 
 impl Seen {
-    fn note(&mut self, what: &str, occurred: bool) {
+    fn note(&mut self, outcome_name: &str, occurred: bool) {
         if occurred {
-            self.0.insert(what.to_owned());
+            self.0.insert(outcome_name.to_owned());
         }
     }
 
@@ -52,28 +52,28 @@ impl Seen {
     }
 }
 
-/// One history: under rules 1, under later rules, or with an adoption in between.
+/// Runs one history: under rules 1, under later rules, or with an adoption of later rules partway through.
 fn run(seed: u64, seen: &mut Seen) {
     let mut rng = Rng(seed);
     let auditors: Vec<_> = ["a1", "a2", "a3"].map(script::auditor).into();
-    let mut style = ActionGenerator::draw(&mut rng, auditors.iter().map(public).collect());
+    let mut generator = ActionGenerator::draw(&mut rng, auditors.iter().map(public).collect());
     let adopts = rng.pick(&[None, Some(0), Some(ACTIONS / 3)]);
     let mut cluster = Cluster::new();
-    let (mut compared, mut read, mut witness) = (Compared::new(), 0, InvariantChecker::new());
+    let (mut compared, mut read, mut invariants) = (Compared::new(), 0, InvariantChecker::new());
     let mut lines: Vec<String> = Vec::new();
     for number in 0..ACTIONS {
         if adopts == Some(number) {
             cluster.adopt(if seed.is_multiple_of(2) { NEWEST } else { 2 });
-            style.rules = cluster.ledger.rules();
-            lines.push(format!("rules {}", style.rules));
+            generator.rules = cluster.ledger.rules();
+            lines.push(format!("rules {}", generator.rules));
         }
-        // Time goes on, so that what changes from now on has another epoch.
+        // Advance the time occasionally, so that changes that apply from now on fall into different epochs.
         cluster.now += if rng.chance(10) { rng.below(3_000_000) } else { 0 };
-        let (action, auditor) = style.action(&mut rng);
+        let (action, auditor) = generator.action(&mut rng);
         lines.push(script::line(&action));
         let envelope = match auditor {
-            // The same in bulk must do the same.
-            None if let Some(batch) = in_bulk(&mut cluster, &action).filter(|_| rng.chance(50)) => {
+            // The equivalent roster batch must have the same effect.
+            None if let Some(batch) = as_roster_batch(&mut cluster, &action).filter(|_| rng.chance(50)) => {
                 seen.note("in_bulk", true);
                 cluster.envelope(batch)
             }
@@ -87,26 +87,26 @@ fn run(seed: u64, seen: &mut Seen) {
             compared.apply(*index, &Payload::App(bytes.clone().into()));
         }
         read = cluster.log.len();
-        let story = || format!("seed {seed}:\n{}\n", lines.join("\n"));
-        assert_eq!(compared.differences, [], "{}", story());
+        let context = || format!("seed {seed}:\n{}\n", lines.join("\n"));
+        assert_eq!(compared.differences, [], "{}", context());
         seen.outcome(&applied.answers[0].outcome);
-        if let Err(violation) = witness.observe(&cluster.ledger, &applied) {
-            panic!("{}{violation}", story());
+        if let Err(violation) = invariants.observe(&cluster.ledger, &applied) {
+            panic!("{}{violation}", context());
         }
         if rng.chance(1) {
             let bytes = cluster.ledger.snapshot();
-            let restored = Ledger::restore(&bytes).unwrap_or_else(|error| panic!("{}{error}", story()));
-            assert_eq!(restored.snapshot(), bytes, "{}snapshots differ", story());
+            let restored = Ledger::restore(&bytes).unwrap_or_else(|error| panic!("{}{error}", context()));
+            assert_eq!(restored.snapshot(), bytes, "{}snapshots differ", context());
             compared.ledger = Product(restored);
         }
     }
-    seen.note("upstream_checked", witness.upstreams_checked() > 0);
+    seen.note("upstream_checked", invariants.upstreams_checked() > 0);
     compared.book.oracle.seals.iter().for_each(|seal| seen.seal(seal));
-    same_in_the_end(&compared.ledger.0, &compared.book.oracle, &lines);
+    assert_same_final_state(&compared.ledger.0, &compared.book.oracle, &lines);
 }
 
-fn same_in_the_end(ledger: &Ledger, oracle: &Oracle, lines: &[String]) {
-    let story = lines.join("\n");
+fn assert_same_final_state(ledger: &Ledger, oracle: &Oracle, lines: &[String]) {
+    let context = lines.join("\n");
     let assets: Vec<_> = ledger
         .assets()
         .map(|a| a.id.to_string())
@@ -115,7 +115,7 @@ fn same_in_the_end(ledger: &Ledger, oracle: &Oracle, lines: &[String]) {
     assert_eq!(
         assets,
         oracle.assets.iter().cloned().collect::<Vec<_>>(),
-        "{story}\nassets differ"
+        "{context}\nassets differ"
     );
     for seal in &oracle.seals {
         let asset = seal.asset.as_str().try_into().expect("an id");
@@ -124,39 +124,43 @@ fn same_in_the_end(ledger: &Ledger, oracle: &Oracle, lines: &[String]) {
         assert_eq!(
             record.map(|record| record.booked as usize),
             Some(seal.booked),
-            "{story}\n{seal:?}"
+            "{context}\n{seal:?}"
         );
     }
     for (id, contract) in &oracle.contracts {
-        let ours = ledger
+        let actual = ledger
             .contract(&id.as_str().try_into().expect("an id"))
-            .expect("the contract is there");
+            .expect("the contract exists");
         assert_eq!(
-            ours.balanced,
+            actual.balanced,
             oracle.balanced(id),
-            "{story}\n{id} balanced differs"
+            "{context}\n{id} balanced differs"
         );
         assert_eq!(
-            ours.priority,
+            actual.priority,
             *contract.priority.newest(),
-            "{story}\n{id} priority differs"
+            "{context}\n{id} priority differs"
         );
     }
     for asset in ledger.assets() {
         for epoch in ledger.epochs() {
             let journal = ledger.journal(&asset.id, epoch).unwrap_or_default();
-            let ours: Vec<Statement> = journal.statements.iter().map(plain).collect();
-            let theirs = oracle.journal(asset.id.as_str(), epoch.get());
-            assert_eq!(ours, theirs, "{story}\njournal of {}/{epoch} differs", asset.id);
+            let actual: Vec<Statement> = journal.statements.iter().map(plain).collect();
+            let expected = oracle.journal(asset.id.as_str(), epoch.get());
+            assert_eq!(
+                actual, expected,
+                "{context}\njournal of {}/{epoch} differs",
+                asset.id
+            );
             let open = oracle.unsealed(asset.id.as_str(), epoch.get()).len();
             assert_eq!(
                 journal.statements.len() - journal.watermark,
                 open,
-                "{story}\nwatermark differs"
+                "{context}\nwatermark differs"
             );
             let balance = ledger.balance(&asset.id, epoch).unwrap_or_default();
             let sum = |incoming: bool| -> i128 {
-                theirs
+                expected
                     .iter()
                     .filter(|s| (s.to == asset.id.as_str()) == incoming)
                     .map(|s| s.energy)
@@ -170,24 +174,24 @@ fn same_in_the_end(ledger: &Ledger, oracle: &Oracle, lines: &[String]) {
     }
 }
 
-/// Settlements or totals as a batch of a roster, if they can be one: of one epoch and label, without autoseals. The roster is given first.
-fn in_bulk(cluster: &mut Cluster, action: &Action) -> Option<Action> {
+/// Converts settlements or totals to a roster batch, and registers the roster. That requires one epoch, one label and no autoseals.
+fn as_roster_batch(cluster: &mut Cluster, action: &Action) -> Option<Action> {
     let (settlements, are_totals) = match action {
         Action::Settle { settlements } => (settlements, false),
         Action::SetTotals { totals } => (totals, true),
         _ => return None,
     };
     let first = settlements.first()?;
-    let alike = settlements.iter().all(|s| {
+    let is_uniform = settlements.iter().all(|s| {
         s.epoch == first.epoch
             && s.label == first.label
             && s.autoseal.is_none()
             && s.meter.as_str() != model::ROOT
     });
-    if !alike {
+    if !is_uniform {
         return None;
     }
-    // From behind, with a meter that reports nothing, so that places are no accident.
+    // Reverse the order and add a meter without values, so that roster positions can't match by accident.
     let mut meters: Vec<AssetId> = settlements.iter().rev().map(|s| s.meter.clone()).collect();
     meters.insert(0, AssetId::try_from("silent").expect("a name"));
     let rows = (1..u32::try_from(meters.len()).expect("few"))
@@ -224,7 +228,7 @@ fn random_histories_agree_with_the_oracle() {
 fn a_thousand_histories_agree_with_the_oracle_and_reach_every_outcome() {
     let mut seen = Seen::default();
     (0..1000).for_each(|seed| run(seed, &mut seen));
-    for what in [
+    for outcome_name in [
         "seal",
         "correction",
         "served",
@@ -264,6 +268,10 @@ fn a_thousand_histories_agree_with_the_oracle_and_reach_every_outcome() {
         "ended",
         "rules_too_old",
     ] {
-        assert!(seen.0.contains(what), "no history reaches {what}: {:?}", seen.0);
+        assert!(
+            seen.0.contains(outcome_name),
+            "no history reaches {outcome_name}: {:?}",
+            seen.0
+        );
     }
 }

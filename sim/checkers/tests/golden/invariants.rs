@@ -30,8 +30,7 @@ fn trade(id: &str, (asset, direction, partner): (&str, &str, &str), energy: i64)
     }
 }
 
-/// The roof delivers 500, of which it sells 200 to home and 100 to a stranger; home uses 300, of which it buys 50 from that
-/// stranger.
+/// The roof delivers 500 Wh, and sells 200 to the home and 100 to an outsider (`stranger`). The home uses 300 Wh, and buys 50 from the outsider.
 fn sealed_by(rules: Rules) -> Oracle {
     let mut oracle = Oracle::default();
     oracle.in_force = rules;
@@ -57,43 +56,43 @@ fn sealed() -> Oracle {
     sealed_by(Rules::One)
 }
 
-/// How often one of them complains.
-fn complaints_of(checker: &str, oracle: Oracle) -> usize {
+/// Counts the violations that `checker` reports.
+fn violations_of(checker: &str, oracle: Oracle) -> usize {
     let mut book = Book::default();
     book.oracle = oracle;
     let found = check(&book).into_iter();
-    found.filter(|(who, _)| *who == checker).count()
+    found.filter(|(name, _)| *name == checker).count()
 }
 
-fn complaints(oracle: Oracle) -> usize {
-    complaints_of("upstream", oracle)
+fn upstream_violations(oracle: Oracle) -> usize {
+    violations_of("upstream", oracle)
 }
 
 #[test]
-fn whatever_is_sealed_passes_on_what_came_in() {
+fn sealed_balances_conserve_energy() {
     for rules in [Rules::One, Rules::Two] {
         let booked = sealed_by(rules).statements;
-        assert_eq!(complaints_of("conservation", sealed_by(rules)), 0);
+        assert_eq!(violations_of("conservation", sealed_by(rules)), 0);
         for (at, s) in booked.iter().enumerate().filter(|(_, s)| s.kind != "metered") {
             let mut more = sealed_by(rules);
             more.statements[at].energy += 1;
-            assert!(complaints_of("conservation", more) > 0, "{s:?}");
+            assert!(violations_of("conservation", more) > 0, "{s:?}");
             let mut dirtier = sealed_by(rules);
             dirtier.statements[at].co2 += 1;
-            assert_eq!(complaints_of("conservation", dirtier) > 0, rules == Rules::One);
+            assert_eq!(violations_of("conservation", dirtier) > 0, rules == Rules::One);
         }
     }
 }
 
 #[test]
-fn a_contract_books_no_more_than_it_may() {
+fn a_contract_must_not_exceed_its_caps() {
     let found = |change: fn(&mut Terms)| {
         let mut oracle = sealed();
         oracle
             .contracts
             .values_mut()
             .for_each(|contract| change(&mut contract.terms));
-        complaints_of("contract caps", oracle)
+        violations_of("contract caps", oracle)
     };
     assert_eq!(found(|terms| terms.energy_total = Some(terms.energy)), 0);
     assert_eq!(found(|terms| terms.energy -= 1), 3);
@@ -102,16 +101,16 @@ fn a_contract_books_no_more_than_it_may() {
 }
 
 #[test]
-fn what_a_group_passes_up_is_what_it_measured_and_traded_outside() {
-    assert_eq!(complaints(sealed()), 0);
+fn a_groups_upstream_flow_is_its_metered_energy_and_external_trades() {
+    assert_eq!(upstream_violations(sealed()), 0);
     let booked = sealed().statements;
     for kind in ["metered", "residual", "contract", "counter"] {
         let at = booked.iter().position(|s| s.kind == kind).expect("one of each");
-        // (A trade within the group moves nothing that is passed up.)
+        // A trade within the group does not change what the group passes upstream.
         let inside = kind == "contract";
         let mut more = sealed();
         more.statements[at].energy += 1;
-        assert_eq!(complaints(more) > 0, !inside, "{kind}: {:?}", booked[at]);
+        assert_eq!(upstream_violations(more) > 0, !inside, "{kind}: {:?}", booked[at]);
     }
     let sold = |s: &Statement| s.to == "stranger";
     let bought = |s: &Statement| s.from == "stranger";
@@ -119,39 +118,43 @@ fn what_a_group_passes_up_is_what_it_measured_and_traded_outside() {
         let outside = booked.iter().position(|s| s.kind == "contract" && outside(s));
         let mut more = sealed();
         more.statements[outside.expect("traded")].energy += 1;
-        assert_eq!(complaints(more), 2, "neither street's sum nor town's is right");
+        assert_eq!(
+            upstream_violations(more),
+            2,
+            "neither street's sum nor town's is right"
+        );
     }
 }
 
 #[test]
-fn what_is_taken_back_counts_against_what_it_undoes() {
+fn a_reversal_offsets_the_original_statement() {
     let mut oracle = sealed_by(Rules::Two);
     let sold = oracle.balanced("2");
     oracle.change_contract("2", "cancel", Some(7)).expect("cancelled");
     let (seals, _) = oracle.seal_epoch(7, None).expect("an epoch");
     assert!(sold > 0 && !seals.is_empty() && oracle.balanced("2") == 0);
-    assert_eq!(complaints(oracle.clone()), 0);
+    assert_eq!(upstream_violations(oracle.clone()), 0);
     let back = oracle
         .statements
         .iter()
         .position(|s| s.back && s.kind == "contract");
-    oracle.statements[back.expect("taken back")].energy += 1;
-    assert!(complaints(oracle) > 0);
+    oracle.statements[back.expect("a reversal")].energy += 1;
+    assert!(upstream_violations(oracle) > 0);
 }
 
 #[test]
-fn of_groups_that_are_open_nothing_is_asked() {
+fn open_groups_are_not_checked() {
     let wrong = || {
         let mut oracle = sealed();
         let residual = oracle.statements.iter().position(|s| s.kind == "residual");
-        oracle.statements[residual.expect("one")].energy += 1;
+        oracle.statements[residual.expect("a residual")].energy += 1;
         oracle
     };
-    assert!(complaints(wrong()) > 0);
+    assert!(upstream_violations(wrong()) > 0);
     let mut late = wrong();
     late.settle("roof", 7, 1, 0, "late");
     late.settle("home", 7, 1, 0, "late");
-    assert_eq!(complaints(late), 0, "something came late");
+    assert_eq!(upstream_violations(late), 0, "a late value reopens the group");
     let mut elsewhere = wrong();
     for asset in ["roof", "home", "street"] {
         let own = Rule {
@@ -160,5 +163,9 @@ fn of_groups_that_are_open_nothing_is_asked() {
         };
         elsewhere.upsert(asset, own, 0).expect("a rule");
     }
-    assert_eq!(complaints(elsewhere), 0, "its members deliver to the root");
+    assert_eq!(
+        upstream_violations(elsewhere),
+        0,
+        "its members deliver to the root"
+    );
 }

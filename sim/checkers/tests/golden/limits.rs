@@ -6,7 +6,7 @@ use checkers::oracle::model::{Oracle, Rule};
 /// The largest figure of a statement or a seal.
 const LARGEST: i128 = (1 << 53) - 1;
 
-/// A roof and a home below a street, both sealed; they delivered so much with so much CO2.
+/// A sealed roof and a sealed home below a street. Each argument is the delivered `(energy, CO2)`.
 fn street(roof: (i128, i128), home: (i128, i128)) -> Oracle {
     let mut oracle = Oracle::default();
     for (asset, upstream) in [("roof", "street"), ("home", "street"), ("street", "town")] {
@@ -28,7 +28,7 @@ fn street(roof: (i128, i128), home: (i128, i128)) -> Oracle {
 fn a_group_may_pass_up_the_largest_figure_and_no_larger_one() {
     for (most, more) in [((LARGEST, 0), (1, 0)), ((1, LARGEST), (1, 1))] {
         let mut good = street(most, (0, 0));
-        good.seal("street", 7).expect("as much as there may be");
+        good.seal("street", 7).expect("exactly the limit");
         let residual = good.statements.last().expect("booked");
         assert_eq!((residual.energy, residual.co2), most);
 
@@ -37,12 +37,12 @@ fn a_group_may_pass_up_the_largest_figure_and_no_larger_one() {
         let why = refused.seal("street", 7).expect_err("too much");
         assert_eq!(format!("{why:?}"), "\"out_of_range\"");
         let after = (refused.statements.len(), refused.journal("street", 7));
-        assert_eq!(before, after, "nothing is half done");
+        assert_eq!(before, after, "a refused seal books nothing");
     }
 }
 
 #[test]
-fn a_contract_books_its_total_and_no_more_and_in_an_epoch_no_more_than_its_cap() {
+fn a_contract_respects_its_total_and_its_cap_per_epoch() {
     let mut oracle = Oracle::default();
     let sale = Terms {
         id: "1".into(),
@@ -80,13 +80,9 @@ fn a_contract_books_its_total_and_no_more_and_in_an_epoch_no_more_than_its_cap()
     assert_eq!(
         taken(&mut oracle, 7, 100, true),
         0,
-        "80 are left, less than it takes"
+        "the remaining 80 Wh are below load_min"
     );
-    assert_eq!(taken(&mut oracle, 8, 100, false), 100, "just as much as it takes");
-    assert_eq!(
-        taken(&mut oracle, 9, 500, false),
-        130,
-        "what is left of its total"
-    );
+    assert_eq!(taken(&mut oracle, 8, 100, false), 100, "exactly load_min");
+    assert_eq!(taken(&mut oracle, 9, 500, false), 130, "the rest of energy_total");
     assert_eq!(taken(&mut oracle, 10, 500, false), 0, "it is fulfilled");
 }

@@ -10,7 +10,7 @@ use checkers::coverage;
 use checkers::history::{History, Moment, Operation, Outcome, Reported, Wait};
 use checkers::oracle::digest::hex;
 
-fn well() -> BTreeMap<u64, View> {
+fn healthy() -> BTreeMap<u64, View> {
     let view = View {
         term: 2,
         leader: Some(1),
@@ -22,29 +22,34 @@ fn well() -> BTreeMap<u64, View> {
     (1..=3).map(|node| (node, view.clone())).collect()
 }
 
-/// Shows one state from 100 ms on; when was what complained about?
-fn complaints(nodes: &BTreeMap<u64, View>) -> Vec<(u64, String)> {
+/// Reports the same status from 100 ms on, and returns each violation with the time elapsed until it.
+fn violations(nodes: &BTreeMap<u64, View>) -> Vec<(u64, String)> {
     let mut recovery = Recovery::default();
     let mut found = Vec::new();
     for at in (100..=30_100).step_by(100) {
-        found.extend(recovery.look(at, Some(nodes)).into_iter().map(|(checker, what)| {
-            assert_eq!(checker, "recovery");
-            (at - 100, what)
-        }));
+        found.extend(
+            recovery
+                .look(at, Some(nodes))
+                .into_iter()
+                .map(|(checker, message)| {
+                    assert_eq!(checker, "recovery");
+                    (at - 100, message)
+                }),
+        );
     }
     found
 }
 
-/// The bound that was missed, if it was one.
+/// Returns the deadlines that are missed after this change to n2's status.
 fn missed(change: impl FnOnce(&mut View)) -> Vec<u64> {
-    let mut nodes = well();
+    let mut nodes = healthy();
     change(nodes.get_mut(&2).unwrap());
-    complaints(&nodes).into_iter().map(|(at, _)| at - 100).collect()
+    violations(&nodes).into_iter().map(|(at, _)| at - 100).collect()
 }
 
 #[test]
-fn a_cluster_gets_well_in_time_or_is_told() {
-    assert_eq!(complaints(&well()), []);
+fn each_missed_recovery_deadline_is_reported() {
+    assert_eq!(violations(&healthy()), []);
     assert_eq!(missed(|view| view.leader = None), [LEADER_MS]);
     assert_eq!(missed(|view| view.leader = Some(2)), [LEADER_MS]);
     assert_eq!(missed(|view| view.term = 3), [LEADER_MS]);
@@ -52,8 +57,14 @@ fn a_cluster_gets_well_in_time_or_is_told() {
     assert_eq!(missed(|view| view.state = [2; 32]), [EQUAL_MS]);
     assert_eq!(missed(|view| view.certified = Some(7)), [CERTIFIED_MS]);
     assert_eq!(missed(|view| view.certified = None), [CERTIFIED_MS]);
-    let nobody: BTreeMap<u64, View> = well().into_keys().map(|node| (node, View::default())).collect();
-    let bounds: Vec<u64> = complaints(&nobody).into_iter().map(|(at, _)| at - 100).collect();
+    let empty_views: BTreeMap<u64, View> = healthy()
+        .into_keys()
+        .map(|node| (node, View::default()))
+        .collect();
+    let bounds: Vec<u64> = violations(&empty_views)
+        .into_iter()
+        .map(|(at, _)| at - 100)
+        .collect();
     assert_eq!(
         bounds,
         [LEADER_MS, EQUAL_MS],
@@ -62,29 +73,33 @@ fn a_cluster_gets_well_in_time_or_is_told() {
 }
 
 #[test]
-fn once_well_is_enough_and_a_relapse_begins_anew() {
-    let mut ill = well();
-    ill.get_mut(&1).unwrap().leader = None;
+fn recovering_once_is_enough_and_a_new_fault_resets_the_deadlines() {
+    let mut leaderless = healthy();
+    leaderless.get_mut(&1).unwrap().leader = None;
     let mut recovery = Recovery::default();
-    assert_eq!(recovery.look(0, Some(&well())), []);
-    assert_eq!(recovery.look(10_000, Some(&ill)), []);
+    assert_eq!(recovery.look(0, Some(&healthy())), []);
+    assert_eq!(recovery.look(10_000, Some(&leaderless)), []);
     recovery.look(10_001, None);
-    assert_eq!(recovery.look(11_000, Some(&ill)), []);
+    assert_eq!(recovery.look(11_000, Some(&leaderless)), []);
     assert_eq!(
-        recovery.look(11_000 + LEADER_MS, Some(&ill)),
+        recovery.look(11_000 + LEADER_MS, Some(&leaderless)),
         [],
-        "in time to the millisecond"
+        "exactly at the deadline"
     );
-    assert_eq!(recovery.look(11_001 + LEADER_MS, Some(&ill)).len(), 1);
-    assert_eq!(recovery.look(11_002 + LEADER_MS, Some(&ill)), [], "told once");
+    assert_eq!(recovery.look(11_001 + LEADER_MS, Some(&leaderless)).len(), 1);
+    assert_eq!(
+        recovery.look(11_002 + LEADER_MS, Some(&leaderless)),
+        [],
+        "reported only once"
+    );
 }
 
 #[test]
-fn only_blocks_of_before_must_be_certified() {
-    let mut busy = well();
+fn only_blocks_from_before_the_recovery_must_be_certified() {
+    let mut busy = healthy();
     busy.values_mut().for_each(|view| view.newest_block = Some(50));
     let mut recovery = Recovery::default();
-    recovery.look(0, Some(&well()));
+    recovery.look(0, Some(&healthy()));
     assert_eq!(recovery.look(CERTIFIED_MS + 1, Some(&busy)), []);
 }
 
@@ -104,7 +119,7 @@ fn write(asked_ms: u64, ended_ms: u64, outcome: Outcome) -> Operation {
     }
 }
 
-/// A majority of n1, n2 and n3, stable from 1 s until then.
+/// A majority of n1, n2 and n3 that is stable from 1 s to `until`.
 fn stable(until: u64) -> Stability {
     let mut stability = Stability::default();
     stability.look(1_000, Some(&[1, 2, 3]));
@@ -123,16 +138,46 @@ fn a_stable_majority_acknowledges_writes() {
     let mut reading = unknown(settled);
     reading.settles.clear();
     for (until, operations, stuck, why) in [
-        (until, vec![unknown(settled)], 1, "nothing is"),
-        (until - 1, vec![tries(settled + 1)], 0, "too short a time"),
-        (until, vec![unknown(settled - 1)], 0, "nobody asked then"),
-        (until, vec![tries(until + 1)], 0, "or still asks"),
-        (until, vec![], 0, "nobody asks"),
-        (until, vec![unknown(settled), done(settled)], 0, "at first"),
-        (until, vec![unknown(settled), done(until)], 0, "at last"),
-        (until, vec![unknown(settled), done(settled - 1)], 1, "before"),
-        (until, vec![unknown(settled), done(until + 1)], 1, "after"),
-        (until, vec![unknown(settled), refused()], 1, "a refusal is none"),
+        (until, vec![unknown(settled)], 1, "nothing is acknowledged"),
+        (until - 1, vec![tries(settled + 1)], 0, "the period is too short"),
+        (
+            until,
+            vec![unknown(settled - 1)],
+            0,
+            "the write was sent too early",
+        ),
+        (until, vec![tries(until + 1)], 0, "the write is still pending"),
+        (until, vec![], 0, "no writes"),
+        (
+            until,
+            vec![unknown(settled), done(settled)],
+            0,
+            "acknowledged at the start",
+        ),
+        (
+            until,
+            vec![unknown(settled), done(until)],
+            0,
+            "acknowledged at the end",
+        ),
+        (
+            until,
+            vec![unknown(settled), done(settled - 1)],
+            1,
+            "acknowledged too early",
+        ),
+        (
+            until,
+            vec![unknown(settled), done(until + 1)],
+            1,
+            "acknowledged too late",
+        ),
+        (
+            until,
+            vec![unknown(settled), refused()],
+            1,
+            "a refusal is not an acknowledgement",
+        ),
         (until, vec![reading], 0, "only writes count"),
     ] {
         let history = History {
@@ -146,8 +191,7 @@ fn a_stable_majority_acknowledges_writes() {
 
 const NEVER: [u64; 0] = [];
 
-/// When a majority that is stable until then is found to acknowledge nothing, if clients wait for writes at nodes at these times, and the
-/// operations end as they do.
+/// Returns the times at which [`progress::steady`] reports a violation, for a majority that is stable until `until`.
 fn stuck(until: u64, waits: &[(u64, Range<u64>)], operations: Vec<Operation>) -> Vec<u64> {
     let waits = waits.iter().map(|(node, during)| Wait {
         node: *node,
@@ -164,21 +208,21 @@ fn stuck(until: u64, waits: &[(u64, Range<u64>)], operations: Vec<Operation>) ->
 }
 
 #[test]
-fn a_stable_majority_goes_on_acknowledging_writes() {
+fn a_stable_majority_keeps_acknowledging_writes() {
     let settled = 1_000 + SETTLED_MS;
     let waited = settled + WAITED_MS;
     let always = [(2, 0..50_000)];
     let done = |at: &u64| write(0, *at, Outcome::Done);
     for (until, acknowledged, expected) in [
         (waited, &[][..], &[waited][..]),
-        // Too short a time.
+        // The period is too short.
         (waited - 1, &[], &NEVER),
         (40_000, &[7_000, 16_000, 25_000, 34_000], &NEVER),
         (40_000, &[7_000, 16_999, 26_998, 36_997], &NEVER),
-        // Once is not enough.
+        // One acknowledgement is not enough.
         (40_000, &[7_000], &[40_000]),
         (40_000, &[7_000, 30_000, 39_000], &[30_000]),
-        // That was before, and after.
+        // Acknowledgements before and after the period don't count.
         (waited, &[settled - 1, waited + 1], &[waited]),
     ] {
         let operations = acknowledged.iter().map(done).collect();
@@ -190,17 +234,17 @@ fn a_stable_majority_goes_on_acknowledging_writes() {
     let unknown = write(0, 12_000, Outcome::Unknown);
     for other in [reading, refused, unknown] {
         let found = stuck(20_000, &always, vec![other]);
-        assert_eq!(found, [20_000], "it acknowledges nothing");
+        assert_eq!(found, [20_000], "only acknowledged writes count");
     }
 }
 
 #[test]
-fn nothing_is_asked_of_a_majority_at_which_nobody_waits() {
+fn progress_is_required_only_while_clients_wait_at_the_majority() {
     let found = |waits: &[(u64, Range<u64>)]| stuck(40_000, waits, Vec::new());
     assert_eq!(found(&[]), NEVER);
     assert_eq!(found(&[(4, 0..50_000)]), NEVER, "n4 is cut off");
     assert_eq!(found(&[(1, 0..7_000), (1, 39_000..50_000)]), NEVER, "two seconds");
-    // In whatever order they ended, what they wait adds up, and the same time counts once.
+    // Waits add up regardless of their order in the history, and overlapping time counts once.
     assert_eq!(found(&[(2, 20_000..25_000), (1, 10_000..15_000)]), [40_000]);
     assert_eq!(found(&[(2, 20_000..24_999), (1, 10_000..15_000)]), NEVER);
     assert_eq!(found(&[(1, 10_000..16_000), (2, 10_000..16_000)]), NEVER);
@@ -209,7 +253,7 @@ fn nothing_is_asked_of_a_majority_at_which_nobody_waits() {
 }
 
 #[test]
-fn stable_is_who_stays_the_same() {
+fn a_stable_period_ends_when_the_majority_changes() {
     let mut stability = Stability::default();
     stability.look(0, None);
     stability.look(10, Some(&[1, 2]));
@@ -235,7 +279,7 @@ fn stable_is_who_stays_the_same() {
 }
 
 #[test]
-fn coverage_knows_what_there_is_to_reach() {
+fn coverage_reports_missing_states_and_ignores_unlisted_ones() {
     assert!(coverage::STATES.is_sorted());
     assert_eq!(
         coverage::missing(coverage::STATES.iter().copied()),
@@ -246,41 +290,49 @@ fn coverage_knows_what_there_is_to_reach() {
             .iter()
             .copied()
             .skip(1)
-            .chain(["a word of no list"]),
+            .chain(["an unlisted state"]),
     );
     assert_eq!(missing.into_iter().collect::<Vec<_>>(), [coverage::STATES[0]]);
-    let seen = BTreeMap::from([("a seal", 2), ("a late value", 0), ("a word of no list", 1)]);
+    let seen = BTreeMap::from([("a seal", 2), ("a late value", 0), ("an unlisted state", 1)]);
     assert_eq!(coverage::of(&seen), BTreeMap::from([("a seal", 2)]));
 }
 
 #[test]
-fn at_one_index_there_is_one_state() {
+fn all_nodes_must_have_the_same_state_at_an_index() {
     let mut states = States::default();
-    let who = |found: Vec<(&'static str, String)>| -> Vec<&'static str> {
+    let checkers = |found: Vec<(&'static str, String)>| -> Vec<&'static str> {
         found.into_iter().map(|(checker, _)| checker).collect()
     };
     assert_eq!(states.look(1, 1, 5, Some([5; 32])), []);
     assert_eq!(states.look(2, 1, 5, Some([5; 32])), []);
-    assert_eq!(states.look(2, 1, 6, None), [], "it shows none");
-    assert_eq!(who(states.look(3, 1, 5, Some([6; 32]))), ["state machine safety"]);
+    assert_eq!(states.look(2, 1, 6, None), [], "no digest is reported");
     assert_eq!(
-        who(states.look(2, 1, 5, Some([5; 32]))),
+        checkers(states.look(3, 1, 5, Some([6; 32]))),
+        ["state machine safety"]
+    );
+    assert_eq!(
+        checkers(states.look(2, 1, 5, Some([5; 32]))),
         ["monotonic"],
         "from 6 to 5"
     );
-    assert_eq!(states.look(2, 2, 4, Some([4; 32])), [], "a new life begins anew");
+    assert_eq!(
+        states.look(2, 2, 4, Some([4; 32])),
+        [],
+        "a restart resets the applied index"
+    );
     assert_eq!(states.look(2, 2, 4, Some([4; 32])), []);
     let replayed = |four: u8| [(4, hex(&[four; 32])), (5, hex(&[5; 32]))].into();
     assert_eq!(states.check(&replayed(4)), []);
-    assert_eq!(who(states.check(&replayed(9))), ["replay"]);
+    assert_eq!(checkers(states.check(&replayed(9))), ["replay"]);
     assert_eq!(
         states.check(&BTreeMap::new()),
         [],
-        "of what nobody replayed nothing is known"
+        "indexes that were not replayed are not checked"
     );
 }
 
-/// When the ledger's time is found to have moved too fast, if three voters' clocks and the ledger say this at each moment.
+/// Returns when the ledger time is first reported as too fast. The arguments give the three voters' clocks and the ledger time at each
+/// moment.
 fn too_fast(clocks: [fn(u64) -> u64; 3], ledger: fn(u64) -> u64) -> Option<u64> {
     let (mut ceiling, voters) = (Ceiling::default(), [[1, 2, 3].into()]);
     (10..60_000).step_by(10).find(|at| {
@@ -292,14 +344,14 @@ fn too_fast(clocks: [fn(u64) -> u64; 3], ledger: fn(u64) -> u64) -> Option<u64> 
 
 #[test]
 fn time_is_never_ahead_of_a_majority_of_the_clocks() {
-    let right = |at| at;
+    let accurate = |at| at;
     let ahead = |at| at + 3_600_000;
-    assert_eq!(too_fast([right, right, right], right), None);
-    assert_eq!(too_fast([right, right, right], |at| at + 110), Some(10));
-    assert_eq!(too_fast([ahead, right, right], |at| 2 * at), Some(110));
-    assert_eq!(too_fast([ahead, ahead, right], ahead), None);
-    // Clocks that are set back make time stand, once their last readings count no more.
+    assert_eq!(too_fast([accurate, accurate, accurate], accurate), None);
+    assert_eq!(too_fast([accurate, accurate, accurate], |at| at + 110), Some(10));
+    assert_eq!(too_fast([ahead, accurate, accurate], |at| 2 * at), Some(110));
+    assert_eq!(too_fast([ahead, ahead, accurate], ahead), None);
+    // When a majority's clocks are set back, the bound stops advancing once their earlier readings have expired.
     let back = |at| if at <= 40_000 { at } else { 0 };
-    assert_eq!(too_fast([back, back, right], |at| at.min(47_500)), None);
-    assert_eq!(too_fast([back, back, right], right), Some(47_610));
+    assert_eq!(too_fast([back, back, accurate], |at| at.min(47_500)), None);
+    assert_eq!(too_fast([back, back, accurate], accurate), Some(47_610));
 }

@@ -12,15 +12,15 @@ use serde_json::{Value, json};
 
 use checkers::clients::exactly_once;
 use checkers::consensus::replay::{self, Files, Snapshots};
-use checkers::history::{History, Operation, Outcome as Told, SealSeen, Shown, write_response};
+use checkers::history::{History, Operation, Outcome, SealSeen, Shown, write_response};
 use checkers::oracle::comparison::{Comparison, Kind, Payload};
 use checkers::oracle::digest::{self, hex};
 use checkers::subject::{Applied, Subject};
 
-use crate::faulty_ledgers::{Filed, Forgetful, HandsOnMore};
+use crate::faulty_ledgers::{DropsCertificates, NeedsFile, PadsSnapshots};
 use crate::product::Product;
 
-/// The product's ledger beside the oracle.
+/// A comparison of the product's ledger with the oracle.
 pub(super) type Compared = Comparison<Product>;
 
 pub(super) fn key(n: u8) -> SigningKey {
@@ -37,7 +37,7 @@ fn asset(name: &str) -> AssetId {
     name.try_into().unwrap()
 }
 
-/// A log, and the ledger that it makes.
+/// A log, and the ledger that results from it.
 pub(super) struct Fixture {
     pub(super) log: BTreeMap<u64, Payload>,
     pub(super) ledger: Ledger,
@@ -45,7 +45,7 @@ pub(super) struct Fixture {
 }
 
 impl Fixture {
-    /// Begins, settles, seals, retries, is refused, and is signed by n1 and n2.
+    /// Builds a log with a genesis, a settlement, a seal, a retry, a refused second seal, and the signatures of n1 and n2.
     pub(super) fn new() -> Fixture {
         let mut fixture = Fixture {
             log: BTreeMap::new(),
@@ -113,7 +113,7 @@ impl Fixture {
         self.body(Body::Envelopes { envelopes });
     }
 
-    /// As a gateway makes it of an idempotency key.
+    /// Builds an envelope as a gateway would for the idempotency key `name`.
     fn envelope(&self, name: &str, not_after: u64, action: Action) -> Envelope {
         let signer = key(GATEWAY);
         let mut nonce = [0; 16];
@@ -149,7 +149,7 @@ impl Fixture {
         self.body(Body::Attestations { attestations });
     }
 
-    /// The newest block: where it stands and what its header's digest is.
+    /// The index and the header digest of the newest block.
     pub(super) fn block(&self) -> (u64, [u8; 32]) {
         let block = self.ledger.head().unwrap();
         (block.header.index, block.digest.0)
@@ -164,9 +164,9 @@ impl Fixture {
         .unwrap()
     }
 
-    /// What clients heard and nodes show.
+    /// A client history and a final state that match the log.
     pub(super) fn history(&self) -> History {
-        let operation = |key: &str, outcome: Told| Operation {
+        let operation = |key: &str, outcome: Outcome| Operation {
             key: key.into(),
             keyed: true,
             outcome,
@@ -186,16 +186,16 @@ impl Fixture {
                     body: json!({
                         "meterId": "pv", "epoch": 7, "consumption": 500, "label": "virtual_1", "co2eq": 3,
                     }),
-                    ..operation("settle", Told::Done)
+                    ..operation("settle", Outcome::Done)
                 },
-                operation("seal", Told::Unknown),
-                operation("again", Told::Refused(409, "already_sealed".into())),
-                operation("never", Told::Unknown),
-                operation("edge", Told::Refused(422, "invalid".into())),
-                // Of what was asked without a key the log has another nonce.
+                operation("seal", Outcome::Unknown),
+                operation("again", Outcome::Refused(409, "already_sealed".into())),
+                operation("never", Outcome::Unknown),
+                operation("edge", Outcome::Refused(422, "invalid".into())),
+                // A request without a key has an unrelated nonce in the log.
                 Operation {
                     keyed: false,
-                    ..operation("keyless", Told::Done)
+                    ..operation("keyless", Outcome::Done)
                 },
             ],
             seals: vec![SealSeen {
@@ -222,7 +222,7 @@ fn kinds(log: &BTreeMap<u64, Payload>) -> Vec<Kind> {
 }
 
 #[test]
-fn ledger_and_oracle_agree_on_a_good_log() {
+fn ledger_and_oracle_agree_on_a_valid_log() {
     let fixture = Fixture::new();
     let comparison = Compared::of(&fixture.log);
     assert_eq!(comparison.differences, []);
@@ -234,20 +234,20 @@ fn ledger_and_oracle_agree_on_a_good_log() {
 }
 
 #[test]
-fn ledger_and_oracle_refuse_alike_what_is_forged_late_or_odd() {
+fn ledger_and_oracle_agree_on_forged_expired_and_unusual_entries() {
     let mut fixture = Fixture::new();
     let settle = |name, until, wh| fixture.envelope(name, until, fixture.settle(wh));
     let mut forged = settle("forged", 61_000, 1);
     forged.signature.0[0] ^= 1;
-    let mut stranger = settle("stranger", 61_000, 1);
-    stranger.signer = public(&key(99));
+    let mut unknown_signer = settle("stranger", 61_000, 1);
+    unknown_signer.signer = public(&key(99));
     let latest = 1_000 + 15 * 60_000;
     let (asset, epoch) = (asset("pv"), Epoch::new(7).unwrap());
     let correct = Action::Correct { asset, epoch };
     let all = Action::SealEpoch { epoch, under: None };
     let envelopes = vec![
         forged,
-        stranger,
+        unknown_signer,
         settle("early", latest + 1, 1),
         settle("latest", latest, 1),
         settle("expired", 999, 1),
@@ -258,17 +258,17 @@ fn ledger_and_oracle_refuse_alike_what_is_forged_late_or_odd() {
         fixture.envelope("all", 61_000, all),
     ];
     fixture.envelopes(envelopes);
-    // A stranger's signature, a second one, and one of a learner: none counts.
-    let doubtful = vec![
+    // A signature by an unknown key, a duplicate, and a learner's signature: none of these counts.
+    let questionable = vec![
         fixture.attestation(1, &key(9)),
         fixture.attestation(1, &key(1)),
         fixture.attestation(1, &key(1)),
         fixture.attestation(4, &key(4)),
     ];
     fixture.body(Body::Attestations {
-        attestations: doubtful,
+        attestations: questionable,
     });
-    // Time forgets.
+    // Much later the nonce has expired, and can be used again.
     fixture.now = 10_000_000;
     let again = fixture.envelope("settle", 10_000_001, fixture.settle(500));
     fixture.envelopes(vec![again]);
@@ -302,12 +302,12 @@ fn ledger_and_oracle_refuse_alike_what_is_forged_late_or_odd() {
     }
 }
 
-/// The ledger's side of an entry, falsified: the oracle must notice, and say what about.
+/// Falsifies the ledger's result for one entry. The comparison must detect that, and classify it correctly.
 #[test]
-fn the_judge_notices_whatever_a_ledger_might_do_otherwise() {
-    let falsify = |at: u64, how: fn(&mut Applied)| -> Vec<Kind> {
-        let mut comparison = Comparison::<HandsOnMore>::new();
-        (comparison.ledger.at, comparison.ledger.how) = (at, how);
+fn the_comparison_detects_every_falsified_result() {
+    let falsify = |at: u64, change: fn(&mut Applied)| -> Vec<Kind> {
+        let mut comparison = Comparison::<PadsSnapshots>::new();
+        (comparison.ledger.at, comparison.ledger.falsify) = (at, change);
         for (index, payload) in &Fixture::new().log {
             comparison.apply(*index, payload);
         }
@@ -347,7 +347,7 @@ fn the_judge_notices_whatever_a_ledger_might_do_otherwise() {
 }
 
 #[test]
-fn a_snapshot_must_be_what_replay_gives() {
+fn a_snapshot_must_match_the_replay() {
     let fixture = Fixture::new();
     let last = fixture.ledger.applied().unwrap();
     let snapshots =
@@ -360,38 +360,44 @@ fn a_snapshot_must_be_what_replay_gives() {
             .for_each(|(index, payload)| comparison.apply(*index, payload));
         comparison.ledger.snapshot()
     };
-    let complaints = |snapshots: &Snapshots| {
+    let violations = |snapshots: &Snapshots| {
         replay::check::<Product>(&fixture.log, snapshots, &Files::new())
             .1
             .len()
     };
-    assert_eq!(complaints(&snapshots(4, at(4))), 0);
-    assert_eq!(complaints(&snapshots(last, fixture.ledger.snapshot())), 0);
-    assert!(complaints(&snapshots(4, at(3))) > 0, "of an earlier state");
-    assert!(complaints(&snapshots(3, at(4))) > 0, "of a later state");
+    assert_eq!(violations(&snapshots(4, at(4))), 0);
+    assert_eq!(violations(&snapshots(last, fixture.ledger.snapshot())), 0);
+    assert!(
+        violations(&snapshots(4, at(3))) > 0,
+        "a snapshot of an earlier state"
+    );
+    assert!(
+        violations(&snapshots(3, at(4))) > 0,
+        "a snapshot of a later state"
+    );
     let mut damaged = at(4);
     damaged.pop();
-    assert!(complaints(&snapshots(4, damaged)) > 0);
-    // One that shows the same, and would hand on something else.
-    let (_, found) = replay::check::<HandsOnMore>(&fixture.log, &snapshots(4, at(4)), &Files::new());
+    assert!(violations(&snapshots(4, damaged)) > 0);
+    // A restored ledger that has the same state, but writes a different snapshot.
+    let (_, found) = replay::check::<PadsSnapshots>(&fixture.log, &snapshots(4, at(4)), &Files::new());
     assert!(
         found.iter().all(|what| what.contains("its snapshot of")),
         "{found:?}"
     );
-    assert_eq!(found.len(), 2, "as it is restored, and with the rest of the log");
-    // One that is the same, and does something else with what follows.
-    let (_, found) = replay::check::<Forgetful>(&fixture.log, &snapshots(4, at(4)), &Files::new());
+    assert_eq!(found.len(), 2, "after the restore, and after the rest of the log");
+    // A restored ledger that has the same state, but applies later entries differently.
+    let (_, found) = replay::check::<DropsCertificates>(&fixture.log, &snapshots(4, at(4)), &Files::new());
     assert_eq!(found.len(), 1, "{found:?}");
     assert!(found[0].contains("the result of entry 5 differs"), "{found:?}");
-    // What two nodes have alike is restored once; what only one of them has is looked at as well.
-    let both = |of_two: Vec<u8>| -> Snapshots {
-        [(4, vec![(1, Bytes::from(at(4))), (2, Bytes::from(of_two))])].into()
+    // A snapshot that two nodes share is restored once. One that only one node has is checked too.
+    let both = |on_n2: Vec<u8>| -> Snapshots {
+        [(4, vec![(1, Bytes::from(at(4))), (2, Bytes::from(on_n2))])].into()
     };
-    let (_, found) = replay::check::<HandsOnMore>(&fixture.log, &both(at(4)), &Files::new());
+    let (_, found) = replay::check::<PadsSnapshots>(&fixture.log, &both(at(4)), &Files::new());
     assert_eq!(found.len(), 2, "{found:?}");
     assert!(found[1].contains("[1, 2]"), "{found:?}");
-    assert_eq!(complaints(&both(at(4))), 0);
-    assert!(complaints(&both(at(3))) > 0);
+    assert_eq!(violations(&both(at(4))), 0);
+    assert!(violations(&both(at(3))) > 0);
 }
 
 #[test]
@@ -400,19 +406,21 @@ fn a_snapshot_is_equal_only_with_the_files_it_refers_to() {
     let last = fixture.ledger.applied().unwrap();
     let bytes = Bytes::from(fixture.ledger.snapshot());
     let snapshots: Snapshots = [(last, vec![(1, bytes.clone()), (2, bytes)])].into();
-    let complaints = |of_two: Option<&'static str>| {
+    let violations = |on_n2: Option<&'static str>| {
         let mut files = Files::from([((1, "a file".to_owned()), Bytes::from("whole"))]);
-        files.extend(of_two.map(|content| ((2, "a file".to_owned()), Bytes::from(content))));
-        replay::check::<Filed>(&fixture.log, &snapshots, &files).1.len()
+        files.extend(on_n2.map(|content| ((2, "a file".to_owned()), Bytes::from(content))));
+        replay::check::<NeedsFile>(&fixture.log, &snapshots, &files)
+            .1
+            .len()
     };
-    assert_eq!(complaints(Some("whole")), 0);
-    assert_eq!(complaints(Some("damaged")), 1);
-    assert_eq!(complaints(None), 1);
+    assert_eq!(violations(Some("whole")), 0);
+    assert_eq!(violations(Some("damaged")), 1);
+    assert_eq!(violations(None), 1);
 }
 
-/// Of many snapshots six are restored, and each node's newest, and whatever differs from replay's.
+/// The checker restores a sample of six snapshots, each node's newest, and any whose bytes differ from the replay's.
 #[test]
-fn of_many_snapshots_some_are_looked_at_closely() {
+fn many_snapshots_are_sampled() {
     let mut log = Fixture::new().log;
     let first = log.len() as u64;
     log.extend((first..first + 12).map(|index| (index, Payload::Blank)));
@@ -425,42 +433,42 @@ fn of_many_snapshots_some_are_looked_at_closely() {
             snapshots.insert(*index, vec![(1, bytes)]);
         }
     }
-    let found = replay::check::<HandsOnMore>(&log, &snapshots, &Files::new()).1;
-    assert_eq!(found.len(), 6 + 1 + 1, "the newest twice: {found:?}");
+    let found = replay::check::<PadsSnapshots>(&log, &snapshots, &Files::new()).1;
+    assert_eq!(found.len(), 6 + 1 + 1, "the newest is reported twice: {found:?}");
     let older = snapshots[&first].clone();
     snapshots.insert(first + 5, older);
     let found = replay::check::<Product>(&log, &snapshots, &Files::new()).1;
-    assert_eq!(found.len(), 1, "one that is not among the six: {found:?}");
+    assert_eq!(found.len(), 1, "a snapshot outside the sample: {found:?}");
 }
 
 #[test]
-fn nodes_show_what_replay_gives() {
+fn reported_states_blocks_and_seals_must_match_the_replay() {
     let fixture = Fixture::new();
     let comparison = Compared::of(&fixture.log);
-    let complaints = |change: &dyn Fn(&mut History)| {
+    let violations = |change: &dyn Fn(&mut History)| {
         let mut history = fixture.history();
         change(&mut history);
         replay::shown(&history, &comparison).len()
     };
     let shown =
         |history: &mut History, change: &dyn Fn(&mut Shown)| history.shown.values_mut().for_each(change);
-    assert_eq!(complaints(&|_| {}), 0);
-    assert_eq!(complaints(&|h| shown(h, &|s| s.status["state"] = json!("00"))), 1);
+    assert_eq!(violations(&|_| {}), 0);
+    assert_eq!(violations(&|h| shown(h, &|s| s.status["state"] = json!("00"))), 1);
     assert_eq!(
-        complaints(&|h| shown(h, &|s| s.status["applied"] = json!(1_000))),
+        violations(&|h| shown(h, &|s| s.status["applied"] = json!(1_000))),
         0,
-        "of later nothing is known"
+        "an index beyond the known log is not checked"
     );
     assert_eq!(
-        complaints(&|h| shown(h, &|s| s.blocks[0]["digest"] = json!("00"))),
+        violations(&|h| shown(h, &|s| s.blocks[0]["digest"] = json!("00"))),
         1
     );
     assert_eq!(
-        complaints(&|h| shown(h, &|s| s.blocks[0]["index"] = json!(99))),
+        violations(&|h| shown(h, &|s| s.blocks[0]["index"] = json!(99))),
         1
     );
-    assert_eq!(complaints(&|h| h.seals[0].digest = "00".into()), 1);
-    assert_eq!(complaints(&|h| h.seals[0].version = 1), 1);
+    assert_eq!(violations(&|h| h.seals[0].digest = "00".into()), 1);
+    assert_eq!(violations(&|h| h.seals[0].version = 1), 1);
     let mut uncertified = Fixture::new();
     let signatures = uncertified.log.len() as u64 - 1;
     uncertified.log.remove(&signatures);
@@ -470,15 +478,15 @@ fn nodes_show_what_replay_gives() {
     assert_eq!(
         replay::shown(&history, &comparison).len(),
         1,
-        "shown as certified, and isn't"
+        "wrongly reported as certified"
     );
 }
 
 #[test]
-fn clients_were_told_what_the_log_did() {
+fn client_outcomes_must_match_the_log() {
     let fixture = Fixture::new();
     let comparison = Compared::of(&fixture.log);
-    let complaints = |operation: usize, outcome: Told| -> Vec<&'static str> {
+    let violations = |operation: usize, outcome: Outcome| -> Vec<&'static str> {
         let mut history = fixture.history();
         history.operations[operation].outcome = outcome;
         exactly_once::check(&history, &comparison)
@@ -486,21 +494,29 @@ fn clients_were_told_what_the_log_did() {
             .map(|(_, checker, _)| checker)
             .collect()
     };
-    let done = || Told::Done;
-    let refused = |code: &str| Told::Refused(409, code.into());
-    assert_eq!(complaints(0, done()), [""; 0]);
+    let done = || Outcome::Done;
+    let refused = |code: &str| Outcome::Refused(409, code.into());
+    assert_eq!(violations(0, done()), [""; 0]);
     assert_eq!(
-        complaints(0, refused("out_of_range")),
+        violations(0, refused("out_of_range")),
         ["exactly once"],
         "refused, but executed"
     );
-    assert_eq!(complaints(2, done()), ["exactly once"], "done, and refused");
     assert_eq!(
-        complaints(2, refused("out_of_range")),
+        violations(2, done()),
+        ["exactly once"],
+        "acknowledged, but refused in the log"
+    );
+    assert_eq!(
+        violations(2, refused("out_of_range")),
         ["exactly once"],
         "refused with a different code"
     );
-    assert_eq!(complaints(3, done()), ["durability"], "acknowledged, and nowhere");
+    assert_eq!(
+        violations(3, done()),
+        ["durability"],
+        "acknowledged, but not in the log"
+    );
     let mut other = fixture.history();
     other.operations[0].body["consumption"] = json!(499);
     let found = exactly_once::check(&other, &comparison);
@@ -516,56 +532,56 @@ fn clients_were_told_what_the_log_did() {
 }
 
 #[test]
-fn clients_were_told_by_which_entry_and_what_became_of_it() {
+fn the_index_and_result_in_a_response_must_match_the_log() {
     let fixture = Fixture::new();
     let comparison = Compared::of(&fixture.log);
     // The fixture's first operation settles one value, with an entry of its own.
     let first = &comparison.first_answers[0];
-    let right = write_response::WriteResponse {
+    let correct = write_response::WriteResponse {
         index: Some(first.index),
         words: first.words.clone(),
         accepted: Some(0),
         differs: None,
     };
-    assert_eq!(right.words, "settled: []");
-    let complaints = |told: write_response::WriteResponse| -> Vec<(&'static str, String)> {
+    assert_eq!(correct.words, "settled: []");
+    let violations = |response: write_response::WriteResponse| -> Vec<(&'static str, String)> {
         let mut history = fixture.history();
-        history.operations[0].told = Some(told);
+        history.operations[0].told = Some(response);
         let found = exactly_once::check(&history, &comparison);
         found
             .into_iter()
             .map(|(_, checker, what)| (checker, what))
             .collect()
     };
-    assert_eq!(complaints(right.clone()), []);
-    let silent = write_response::WriteResponse {
+    assert_eq!(violations(correct.clone()), []);
+    let minimal = write_response::WriteResponse {
         words: first.words.clone(),
         ..write_response::WriteResponse::default()
     };
-    assert_eq!(complaints(silent), []);
+    assert_eq!(violations(minimal), []);
     let wrong = |change: fn(&mut write_response::WriteResponse), what: &str| {
-        let mut told = right.clone();
-        change(&mut told);
-        let found = complaints(told);
+        let mut response = correct.clone();
+        change(&mut response);
+        let found = violations(response);
         assert!(
             found.len() == 1 && found[0].0 == "answers" && found[0].1.contains(what),
             "{found:?}"
         );
     };
     wrong(
-        |told| told.index = told.index.map(|index| index + 1),
+        |response| response.index = response.index.map(|index| index + 1),
         "the wrong index",
     );
-    wrong(|told| told.words.push('x'), "was answered");
-    wrong(|told| told.accepted = Some(1), "booked 0 settlements");
+    wrong(|response| response.words.push('x'), "was answered");
+    wrong(|response| response.accepted = Some(1), "booked 0 settlements");
     wrong(
-        |told| told.differs = Some("all differs".to_owned()),
+        |response| response.differs = Some("all differs".to_owned()),
         "all differs",
     );
 }
 
 #[test]
-fn a_log_that_was_tampered_with_is_refused_alike() {
+fn ledger_and_oracle_agree_on_a_tampered_log() {
     let fixture = Fixture::new();
     for at in [3, 4, 5] {
         let mut log = fixture.log.clone();

@@ -6,7 +6,7 @@ use checkers::clients::metrics;
 use checkers::history::{History, Shown};
 use serde_json::json;
 
-fn complaints(metrics: BTreeMap<String, u64>) -> usize {
+fn violations(metrics: BTreeMap<String, u64>) -> usize {
     let shown = Shown {
         status: json!({"alarms": [], "voters": [1, 2, 3], "learners": [4]}),
         blocks: vec![
@@ -24,8 +24,8 @@ fn complaints(metrics: BTreeMap<String, u64>) -> usize {
 }
 
 #[test]
-fn whoever_watches_is_told_what_is_shown() {
-    let right = [
+fn metrics_must_match_the_api_responses() {
+    let correct = [
         ("node", 7),
         ("ready", 1),
         ("alarms", 0),
@@ -36,14 +36,14 @@ fn whoever_watches_is_told_what_is_shown() {
         ("uncertified_blocks", 1),
         ("term", 9),
     ];
-    let right: BTreeMap<String, u64> = right.map(|(name, figure)| (name.to_owned(), figure)).into();
-    assert_eq!(complaints(right.clone()), 0);
-    assert_eq!(complaints(BTreeMap::new()), 0, "nobody watches");
-    for name in right.keys().filter(|name| *name != "term") {
-        let mut wrong = right.clone();
-        *wrong.get_mut(name).expect("it is there") += 1;
-        assert_eq!(complaints(wrong.clone()), 1, "{name}");
+    let correct: BTreeMap<String, u64> = correct.map(|(name, figure)| (name.to_owned(), figure)).into();
+    assert_eq!(violations(correct.clone()), 0);
+    assert_eq!(violations(BTreeMap::new()), 0, "metrics were not collected");
+    for name in correct.keys().filter(|name| *name != "term") {
+        let mut wrong = correct.clone();
+        *wrong.get_mut(name).expect("the metric exists") += 1;
+        assert_eq!(violations(wrong.clone()), 1, "{name}");
         wrong.remove(name);
-        assert_eq!(complaints(wrong), 1, "{name}");
+        assert_eq!(violations(wrong), 1, "{name}");
     }
 }

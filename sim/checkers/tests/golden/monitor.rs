@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::faulty_ledgers::Liar;
+use super::faulty_ledgers::Overreports;
 use super::log::Fixture;
 use super::product::Product;
 use super::wal::{Files, frame, head, path};
@@ -13,15 +13,15 @@ use checkers::oracle::comparison::Payload;
 use checkers::subject::Subject;
 use checkers::wal::DiskView;
 
-/// The log of a fixture up to an index, as it lies on a disk, and what was signed.
+/// A disk with the fixture's log up to `upto`, and its signing record. The entry at `damage` is altered.
 fn disk(fixture: &Fixture, upto: u64, damage: Option<u64>) -> Files {
-    let disk = logged(fixture, upto, damage);
+    let disk = log_only_disk(fixture, upto, damage);
     sign(&disk, fixture.block());
     disk
 }
 
-/// The log alone.
-fn logged(fixture: &Fixture, upto: u64, damage: Option<u64>) -> Files {
+/// The same disk without the signing record.
+fn log_only_disk(fixture: &Fixture, upto: u64, damage: Option<u64>) -> Files {
     let disk = Files::default();
     disk.put(&path(1), &head(1, 1));
     for (seq, (index, payload)) in (1..).zip(fixture.log.range(..=upto)) {
@@ -44,7 +44,7 @@ fn logged(fixture: &Fixture, upto: u64, damage: Option<u64>) -> Files {
     disk
 }
 
-/// The last header signed, and its block.
+/// Writes the signing record: the block index and the header digest.
 fn sign(disk: &Files, (block, header): (u64, [u8; 32])) {
     let mut signed = b"GSSIGND2".to_vec();
     signed.extend(1_u64.to_be_bytes());
@@ -55,12 +55,12 @@ fn sign(disk: &Files, (block, header): (u64, [u8; 32])) {
     disk.put("signed/last", &signed);
 }
 
-/// A snapshot with the first bytes of a body that is no ledger's.
+/// A snapshot file with only the first `body_bytes` of its body. The body is not a valid ledger snapshot.
 fn snapshot(body_bytes: usize) -> Vec<u8> {
     let body = b"what a machine gave";
     let mut file = b"GRIDSNP\x02".to_vec();
     file.extend([7; 40]);
-    // No last entry; n1, n2 and n3 vote by the first one; no files.
+    // The metadata has no last entry, the voters n1, n2 and n3 from the first entry, and no files.
     let meta = [0, 1, 1, 1, 0, 1, 3, 1, 2, 3, 0, 0];
     file.extend((meta.len() as u32).to_be_bytes());
     file.extend((body.len() as u64).to_be_bytes());
@@ -71,38 +71,43 @@ fn snapshot(body_bytes: usize) -> Vec<u8> {
     file
 }
 
-/// Three nodes, watched while they run. The third shows a state, has a snapshot to match if it isn't the others', and signs
-/// a header; `wrong` says whether its ledger computes wrongly on purpose.
-fn watched(wrong: bool, state: [u8; 32], header: [u8; 32]) -> Vec<&'static str> {
+/// Monitors three running nodes, and returns the checkers that fire. n3 reports `state` and signs `header`. If its state differs from
+/// the others', it also has an invalid snapshot. `is_faulty` declares that its ledger has an injected error.
+fn monitor_three_nodes(is_faulty: bool, state: [u8; 32], header: [u8; 32]) -> Vec<&'static str> {
     let fixture = Fixture::new();
-    let (block, right) = fixture.block();
+    let (block, correct_header) = fixture.block();
     let last = *fixture.log.keys().next_back().unwrap();
-    let mut watch = Monitor::new(BTreeSet::new(), wrong.then_some(3).into_iter().collect());
+    let mut monitor = Monitor::new(BTreeSet::new(), is_faulty.then_some(3).into_iter().collect());
     let mut look = |version, disks: &[Files; 3], applied, state: Option<[u8; 32]>| {
-        let own = Some(fixture.ledger.state().0).filter(|_| state.is_some());
+        let correct_state = Some(fixture.ledger.state().0).filter(|_| state.is_some());
         let all = (1..)
             .zip(disks)
             .map(|(node, disk)| (node, version, disk as &dyn DiskView));
-        watch.look_at_disks(version, all);
-        for (node, state) in [(1, own), (2, own), (3, state)] {
+        monitor.look_at_disks(version, all);
+        for (node, state) in [(1, correct_state), (2, correct_state), (3, state)] {
             let status = NodeStatus {
                 applied: Some(applied),
                 state,
                 life: 1,
                 ..NodeStatus::default()
             };
-            watch.look_at_node(version, node, &status);
+            monitor.look_at_node(version, node, &status);
         }
     };
     // A block is signed once it is committed, and not before.
-    look(1, &[(); 3].map(|()| logged(&fixture, block, None)), block, None);
-    let disks = [right, right, header].map(|header| {
-        let disk = logged(&fixture, last, None);
+    look(
+        1,
+        &[(); 3].map(|()| log_only_disk(&fixture, block, None)),
+        block,
+        None,
+    );
+    let disks = [correct_header, correct_header, header].map(|header| {
+        let disk = log_only_disk(&fixture, last, None);
         sign(&disk, (block, header));
         disk
     });
-    let own = fixture.ledger.state().0;
-    if state != own {
+    let correct_state = fixture.ledger.state().0;
+    if state != correct_state {
         disks[2].put("snapshot/00000000000000000002.snap", &snapshot(19));
     }
     look(2, &disks, last, Some(state));
@@ -114,34 +119,39 @@ fn watched(wrong: bool, state: [u8; 32], header: [u8; 32]) -> Vec<&'static str> 
         newest_block: Some(block),
         certified: Some(block),
     };
-    assert_eq!(watch.committed_to(), Some(last));
-    assert_eq!(watch.is_broken(), !watch.violations().is_empty());
-    assert_eq!(watch.is_broken(), !wrong && state != own);
-    let views = [(1, view(own)), (2, view(own)), (3, view(state))].into();
-    watch.look_at_all(3, Some(&views));
-    watch.look_at_all(4 + EQUAL_MS, Some(&views));
-    complaints(&watch.conclude::<Product>(5 + EQUAL_MS, &fixture.history()))
+    assert_eq!(monitor.committed_to(), Some(last));
+    assert_eq!(monitor.is_broken(), !monitor.violations().is_empty());
+    assert_eq!(monitor.is_broken(), !is_faulty && state != correct_state);
+    let views = [
+        (1, view(correct_state)),
+        (2, view(correct_state)),
+        (3, view(state)),
+    ]
+    .into();
+    monitor.look_at_all(3, Some(&views));
+    monitor.look_at_all(4 + EQUAL_MS, Some(&views));
+    failed_checkers(&monitor.conclude::<Product>(5 + EQUAL_MS, &fixture.history()))
 }
 
-/// As soon as a quorum has it on disk, which nobody may live to tell.
+/// A block is committed as soon as a quorum has it on disk, even if every node crashes before reporting that.
 #[test]
 fn a_block_is_signed_once_it_is_committed() {
     let fixture = Fixture::new();
     let (block, header) = fixture.block();
     let found = |others: u64| {
-        let mut watch = Monitor::new(BTreeSet::new(), BTreeSet::new());
+        let mut monitor = Monitor::new(BTreeSet::new(), BTreeSet::new());
         for version in [1, 2] {
-            let disks = [block, others, others].map(|upto| logged(&fixture, upto, None));
+            let disks = [block, others, others].map(|upto| log_only_disk(&fixture, upto, None));
             if version == 2 {
                 sign(&disks[0], (block, header));
             }
             let disks = (1..).zip(&disks);
-            watch.look_at_disks(
+            monitor.look_at_disks(
                 version,
                 disks.map(|(node, disk)| (node, version, disk as &dyn DiskView)),
             );
         }
-        let found = watch.violations().iter().map(|violation| violation.checker);
+        let found = monitor.violations().iter().map(|violation| violation.checker);
         found.collect::<Vec<_>>()
     };
     assert_eq!(found(block), [""; 0]);
@@ -151,12 +161,12 @@ fn a_block_is_signed_once_it_is_committed() {
     );
 }
 
-fn autopsy<S: Subject>(disks: &[Files], history: &History) -> Conclusion {
+fn post_mortem<S: Subject>(disks: &[Files], history: &History) -> Conclusion {
     let disks = (1..).zip(disks.iter().map(|disk| disk as &dyn DiskView));
     Monitor::post_mortem::<S>(1, disks, history)
 }
 
-fn complaints(conclusion: &Conclusion) -> Vec<&'static str> {
+fn failed_checkers(conclusion: &Conclusion) -> Vec<&'static str> {
     let mut checkers: Vec<_> = conclusion
         .violations
         .iter()
@@ -167,11 +177,11 @@ fn complaints(conclusion: &Conclusion) -> Vec<&'static str> {
 }
 
 #[test]
-fn what_a_good_cluster_leaves_is_good() {
+fn a_correct_cluster_passes_the_post_mortem() {
     let fixture = Fixture::new();
     let all = fixture.log.len() as u64;
     let disks = [all, all, 2].map(|upto| disk(&fixture, upto, None));
-    let good = autopsy::<Product>(&disks, &fixture.history());
+    let good = post_mortem::<Product>(&disks, &fixture.history());
     assert_eq!(good.violations, []);
     let reached: Vec<_> = good.reached.keys().copied().collect();
     assert_eq!(
@@ -187,7 +197,7 @@ fn what_a_good_cluster_leaves_is_good() {
 }
 
 #[test]
-fn what_is_committed_is_known_from_the_disks_alone() {
+fn the_committed_log_is_derived_from_the_disks_alone() {
     let fixture = Fixture::new();
     let all = *fixture.log.keys().next_back().unwrap();
     let disks = [(); 3].map(|()| {
@@ -197,87 +207,91 @@ fn what_is_committed_is_known_from_the_disks_alone() {
         disk.put(&path(1), &frame(1, all + 2, &mark));
         disk
     });
-    let conclusion = autopsy::<Product>(&disks, &History::default());
+    let conclusion = post_mortem::<Product>(&disks, &History::default());
     assert_eq!(conclusion.replayed, Some(all + 1));
 }
 
 #[test]
-fn what_others_find_is_told_five_times_at_most() {
-    let mut watch = Monitor::default();
-    watch.complain(1, "liveness", None);
-    assert!(!watch.is_broken());
+fn at_most_five_violations_are_kept_per_checker() {
+    let mut monitor = Monitor::default();
+    monitor.complain(1, "liveness", None);
+    assert!(!monitor.is_broken());
     for at_ms in 1..=9 {
-        watch.complain(at_ms, "liveness", Some("it spins".into()));
+        monitor.complain(at_ms, "liveness", Some("a busy loop".into()));
     }
-    watch.complain(10, "fail-stop", Some("it goes on".into()));
-    let told: Vec<_> = watch.violations().iter().map(|v| (v.at_ms, v.checker)).collect();
-    assert_eq!(told[..5], [1, 2, 3, 4, 5].map(|at_ms| (at_ms, "liveness")));
-    assert_eq!(told[5..], [(10, "fail-stop")]);
+    monitor.complain(10, "fail-stop", Some("still running".into()));
+    let reported: Vec<_> = monitor
+        .violations()
+        .iter()
+        .map(|v| (v.at_ms, v.checker))
+        .collect();
+    assert_eq!(reported[..5], [1, 2, 3, 4, 5].map(|at_ms| (at_ms, "liveness")));
+    assert_eq!(reported[5..], [(10, "fail-stop")]);
 }
 
 #[test]
-fn of_an_excused_disk_nothing_is_asked() {
+fn an_excused_disk_is_not_checked() {
     let fixture = Fixture::new();
-    // Up to before anything is signed.
-    let complaints = |excused: &[u64]| {
-        let mut watch = Monitor::new(excused.iter().copied().collect(), BTreeSet::new());
-        let disks = [None, None, Some(4)].map(|damage| logged(&fixture, 4, damage));
+    // The log ends before the first signature.
+    let violations = |excused: &[u64]| {
+        let mut monitor = Monitor::new(excused.iter().copied().collect(), BTreeSet::new());
+        let disks = [None, None, Some(4)].map(|damage| log_only_disk(&fixture, 4, damage));
         let disks = (1..).zip(&disks);
-        watch.look_at_disks(1, disks.map(|(node, disk)| (node, 1, disk as &dyn DiskView)));
-        watch.violations().len()
+        monitor.look_at_disks(1, disks.map(|(node, disk)| (node, 1, disk as &dyn DiskView)));
+        monitor.violations().len()
     };
-    assert!(complaints(&[]) > 0);
-    assert_eq!(complaints(&[3]), 0);
+    assert!(violations(&[]) > 0);
+    assert_eq!(violations(&[3]), 0);
 }
 
 #[test]
-fn a_node_whose_ledger_is_wrong_is_judged_by_what_it_signs_alone() {
+fn only_the_signatures_of_a_node_with_a_faulty_ledger_are_checked() {
     let fixture = Fixture::new();
     let (state, (_, header)) = (fixture.ledger.state().0, fixture.block());
-    assert_eq!(watched(false, state, header), [""; 0]);
-    assert_eq!(watched(true, [9; 32], header), [""; 0]);
+    assert_eq!(monitor_three_nodes(false, state, header), [""; 0]);
+    assert_eq!(monitor_three_nodes(true, [9; 32], header), [""; 0]);
     assert_eq!(
-        watched(false, [9; 32], header),
+        monitor_three_nodes(false, [9; 32], header),
         ["state machine safety", "recovery", "replay"]
     );
-    assert_eq!(watched(true, [9; 32], [9; 32]), ["attestation"]);
+    assert_eq!(monitor_three_nodes(true, [9; 32], [9; 32]), ["attestation"]);
 }
 
 #[test]
-fn what_it_must_not_leave_is_told() {
+fn the_post_mortem_detects_violations() {
     let fixture = Fixture::new();
     let (all, history) = (fixture.log.len() as u64, fixture.history());
     let upto = |end| disk(&fixture, end, None);
-    let found = |disks: &[Files], history: &History| complaints(&autopsy::<Product>(disks, history));
+    let found = |disks: &[Files], history: &History| failed_checkers(&post_mortem::<Product>(disks, history));
     assert_eq!(found(&[upto(all), upto(4), upto(4)], &history), ["durability"]);
     let torn = disk(&fixture, all, Some(4));
     assert_eq!(found(&[upto(all), torn, upto(all)], &history), ["log matching"]);
-    let mut told_wrong = fixture.history();
-    told_wrong.operations.remove(1);
-    told_wrong.operations[1].outcome = checkers::history::Outcome::Done;
-    told_wrong.seals[0].digest = "00".into();
+    let mut wrong_responses = fixture.history();
+    wrong_responses.operations.remove(1);
+    wrong_responses.operations[1].outcome = checkers::history::Outcome::Done;
+    wrong_responses.seals[0].digest = "00".into();
     let both = [upto(all), upto(all)];
-    assert_eq!(found(&both, &told_wrong), ["replay", "exactly once"]);
-    // What the ledger says it did is held against the oracle.
-    assert!(complaints(&autopsy::<Liar>(&both, &history)).contains(&"oracle"));
+    assert_eq!(found(&both, &wrong_responses), ["replay", "exactly once"]);
+    // The ledger's results are compared with the oracle's.
+    assert!(failed_checkers(&post_mortem::<Overreports>(&both, &history)).contains(&"oracle"));
 }
 
 #[test]
-fn a_snapshot_covers_what_was_dropped_only_if_its_bytes_are_there() {
+fn only_a_complete_snapshot_covers_purged_entries() {
     let fixture = Fixture::new();
     let all = fixture.log.len() as u64;
-    let dropping = |body_bytes: usize| {
-        let dropping = disk(&fixture, all, None);
-        dropping.put("snapshot/00000000000000000002.snap", &snapshot(body_bytes));
+    let purged = |body_bytes: usize| {
+        let purged = disk(&fixture, all, None);
+        purged.put("snapshot/00000000000000000002.snap", &snapshot(body_bytes));
         let mut purge = vec![6];
         purge.extend([1_u64, 1, 2].into_iter().flat_map(u64::to_be_bytes));
         let seq = fixture.log.range(..=all).count() as u64 + 1;
-        dropping.put(&path(1), &frame(1, seq, &purge));
-        let disks = [dropping, disk(&fixture, all, None), disk(&fixture, all, None)];
-        let conclusion = autopsy::<Product>(&disks, &fixture.history());
-        complaints(&conclusion)
+        purged.put(&path(1), &frame(1, seq, &purge));
+        let disks = [purged, disk(&fixture, all, None), disk(&fixture, all, None)];
+        let conclusion = post_mortem::<Product>(&disks, &fixture.history());
+        failed_checkers(&conclusion)
     };
-    // Whole, it covers them; that it is no ledger's snapshot is another matter.
-    assert_eq!(dropping(19), ["replay"]);
-    assert_eq!(dropping(18), ["durability"]);
+    // A complete snapshot covers the purged entries. Only replay fails, because the body is not a valid ledger snapshot.
+    assert_eq!(purged(19), ["replay"]);
+    assert_eq!(purged(18), ["durability"]);
 }

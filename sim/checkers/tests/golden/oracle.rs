@@ -15,7 +15,7 @@ use super::common::{made_up, node_key, public};
 use super::log::Compared;
 use super::product::Product;
 
-/// So many entries a log.
+/// The number of entries per generated log.
 const ENTRIES: usize = 40;
 
 /// Every key that any node may ever have had.
@@ -23,11 +23,11 @@ fn keys() -> Vec<(u64, [u8; 32])> {
     let both = |node: u64| [(node, node), (node, node + 10)];
     (1..=6)
         .flat_map(both)
-        .map(|(node, of)| (node, public(&node_key(of)).0))
+        .map(|(node, key_id)| (node, public(&node_key(key_id)).0))
         .collect()
 }
 
-/// Any one value in it is another.
+/// Returns a copy with one randomly chosen value changed.
 fn damaged(value: &Value, rng: &mut Rng) -> Value {
     match value {
         Value::Object(fields) if !fields.is_empty() => {
@@ -69,19 +69,19 @@ pub(super) fn histories() -> u64 {
 }
 
 #[test]
-fn whatever_the_log_the_oracle_says_what_the_product_does() {
+fn the_oracle_and_the_product_agree_on_generated_logs() {
     let mut seen: BTreeMap<&'static str, u64> = BTreeMap::new();
     let logs = |seed| [Log::draw(seed, ENTRIES), Log::market(seed, ENTRIES)].map(|log| (seed, log));
-    for (seed, drawn) in (0..histories()).flat_map(logs) {
-        let comparison = Compared::of(&drawn.entries);
+    for (seed, generated) in (0..histories()).flat_map(logs) {
+        let comparison = Compared::of(&generated.entries);
         assert_eq!(comparison.differences, [], "seed {seed}");
         assert_eq!(invariants::check(&comparison.book), [], "seed {seed}");
-        for (what, times) in comparison.seen {
-            *seen.entry(what).or_default() += times;
+        for (state, times) in comparison.seen {
+            *seen.entry(state).or_default() += times;
         }
     }
-    // So that it shows when the logs no longer reach something.
-    for what in [
+    // Fail if the generated logs stop reaching one of these states.
+    for state in [
         "a joint configuration",
         "a retry that was a duplicate",
         "a batch of assets or contracts accepted",
@@ -107,7 +107,7 @@ fn whatever_the_log_the_oracle_says_what_the_product_does() {
         "a signature under another header, refused",
         "a block certified by a later one",
     ] {
-        assert!(seen.contains_key(what), "no log reaches {what}: {seen:?}");
+        assert!(seen.contains_key(state), "no log reaches {state}: {seen:?}");
     }
 }
 
@@ -129,7 +129,7 @@ fn every_action_is_generated_by_the_simulator_and_known_to_the_oracle() {
             };
             if let entry::Body::Envelopes(envelopes) = decoded.body {
                 let answered = envelopes.iter().zip(&comparison.newest.answers);
-                let done = answered.filter(|(_, told)| !told.answer.starts_with("refused"));
+                let done = answered.filter(|(_, result)| !result.answer.starts_with("refused"));
                 accepted.extend(done.map(|(envelope, _)| envelope.action_bytes[0]));
             }
         }
@@ -143,12 +143,12 @@ fn every_action_is_generated_by_the_simulator_and_known_to_the_oracle() {
 }
 
 #[test]
-fn of_every_proof_both_verifiers_say_the_same() {
+fn both_verifiers_agree_on_every_proof() {
     let (mut good, mut bad) = (0, 0);
     for seed in 0..histories() {
-        let drawn = Log::draw(seed, ENTRIES);
+        let generated = Log::draw(seed, ENTRIES);
         let mut rng = Rng(seed);
-        let ledger = &drawn.cluster.ledger;
+        let ledger = &generated.cluster.ledger;
         for asset in ledger.assets() {
             for epoch in ledger.epochs() {
                 let Some(proof) = ledger.proof(&asset.id, epoch, None) else {
@@ -158,21 +158,21 @@ fn of_every_proof_both_verifiers_say_the_same() {
                 let list = voters.filter_map(|voter| Some((voter.node, voter.key?.0)));
                 let list: Vec<(u64, [u8; 32])> = list.collect();
                 let proof = serde_json::to_value(proof).expect("a proof is JSON");
-                // Whoever lists more than voted is convinced of nothing.
+                // Verification fails with a key list that has more than the actual voters.
                 assert!(proof::verify(&proof, &keys()).is_err() && Product::verify(&proof, &keys()).is_err());
                 for proof in [
                     proof.clone(),
                     damaged(&proof, &mut rng),
                     damaged(&proof, &mut rng),
                 ] {
-                    let own = proof::verify(&proof, &list).map(|proven| proven.digest);
-                    let theirs = Product::verify(&proof, &list);
+                    let by_oracle = proof::verify(&proof, &list).map(|proven| proven.digest);
+                    let by_product = Product::verify(&proof, &list);
                     assert_eq!(
-                        own.as_ref().ok(),
-                        theirs.as_ref().ok(),
-                        "seed {seed}: {own:?}, {theirs:?}: {proof}"
+                        by_oracle.as_ref().ok(),
+                        by_product.as_ref().ok(),
+                        "seed {seed}: {by_oracle:?}, {by_product:?}: {proof}"
                     );
-                    *(if own.is_ok() { &mut good } else { &mut bad }) += 1;
+                    *(if by_oracle.is_ok() { &mut good } else { &mut bad }) += 1;
                 }
             }
         }
@@ -180,15 +180,15 @@ fn of_every_proof_both_verifiers_say_the_same() {
     assert!(good > 20 && bad > 20, "{good} good, {bad} bad");
 }
 
-/// Whoever has no quorum of the list's keys can't make up for it by a second configuration of his own.
+/// A forger without a quorum of the trusted keys can't compensate by adding a second configuration with other keys.
 #[test]
 fn the_same_nodes_with_other_keys_prove_nothing() {
-    let keyed = |node, of| Voter {
+    let keyed = |node, key_id| Voter {
         node,
-        key: Some(public(&node_key(of))),
+        key: Some(public(&node_key(key_id))),
     };
-    let drawn = Log::draw(0, ENTRIES);
-    let ledger = &drawn.cluster.ledger;
+    let generated = Log::draw(0, ENTRIES);
+    let ledger = &generated.cluster.ledger;
     let proof = ledger
         .assets()
         .find_map(|asset| {
@@ -199,7 +199,7 @@ fn the_same_nodes_with_other_keys_prove_nothing() {
         .expect("a seal");
     let all = || vec![keyed(1, 1), keyed(2, 2), keyed(3, 3)];
     let list: Vec<_> = (1..=3).map(|node| (node, public(&node_key(node)).0)).collect();
-    let says = |other, signers: &[u64]| {
+    let verifies = |other, signers: &[u64]| {
         let proof = made_up(proof.clone(), vec![all(), other], signers);
         let proof = serde_json::to_value(proof).expect("a proof is JSON");
         [
@@ -207,22 +207,26 @@ fn the_same_nodes_with_other_keys_prove_nothing() {
             Product::verify(&proof, &list).is_ok(),
         ]
     };
-    assert_eq!(says(vec![keyed(1, 17), keyed(2, 18)], &[17, 18]), [false; 2]);
-    assert_eq!(says(all(), &[1, 2]), [true; 2], "it is well made");
+    assert_eq!(verifies(vec![keyed(1, 17), keyed(2, 18)], &[17, 18]), [false; 2]);
+    assert_eq!(
+        verifies(all(), &[1, 2]),
+        [true; 2],
+        "the same construction with the trusted keys is valid"
+    );
 }
 
-/// A key of nobody's is no one's.
+/// A proof must not verify against a key that belongs to no node.
 #[test]
-fn a_stranger_proves_nothing() {
-    let nobody: &[(u64, [u8; 32])] = &[(1, PublicKey([7; 32]).0)];
+fn a_proof_does_not_verify_against_an_unknown_key() {
+    let unknown_keys: &[(u64, [u8; 32])] = &[(1, PublicKey([7; 32]).0)];
     for seed in 0..histories() {
-        let drawn = Log::draw(seed, ENTRIES);
-        let ledger = &drawn.cluster.ledger;
+        let generated = Log::draw(seed, ENTRIES);
+        let ledger = &generated.cluster.ledger;
         for asset in ledger.assets() {
             for epoch in ledger.epochs() {
                 if let Some(proof) = ledger.proof(&asset.id, epoch, None) {
                     let proof = serde_json::to_value(proof).expect("a proof is JSON");
-                    assert!(proof::verify(&proof, nobody).is_err());
+                    assert!(proof::verify(&proof, unknown_keys).is_err());
                     return;
                 }
             }

@@ -1,4 +1,5 @@
-//! Several parties: on generated logs, the ledger and the oracle agree, also after restores, and nobody's past changes without consent.
+//! Several parties: on generated logs, the ledger and the oracle agree, also after restores, and no party's past bookings change without
+//! consent.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +13,7 @@ use super::oracle::histories;
 use super::product::Product;
 
 #[test]
-fn the_ledger_and_the_oracle_agree_on_who_may_do_what() {
+fn the_ledger_and_the_oracle_agree_on_authorization() {
     let (mut seen, mut codes) = (BTreeMap::<&str, u64>::new(), BTreeSet::new());
     for seed in 0..histories() {
         let log = Log::parties(seed, 120);
@@ -28,8 +29,8 @@ fn the_ledger_and_the_oracle_agree_on_who_may_do_what() {
         assert_eq!(invariants::check(&comparison.book), [], "seed {seed}");
         assert_eq!(comparison.differences.first(), None, "seed {seed}");
         assert_eq!(restored, [""; 0], "seed {seed}");
-        for (what, times) in comparison.seen {
-            *seen.entry(what).or_default() += times;
+        for (state, times) in comparison.seen {
+            *seen.entry(state).or_default() += times;
         }
         codes.extend(
             comparison
@@ -38,7 +39,7 @@ fn the_ledger_and_the_oracle_agree_on_who_may_do_what() {
                 .filter_map(|first| first.code),
         );
     }
-    for what in [
+    for state in [
         "a pending action",
         "an action of the admins' majority",
         "a proposal confirmed",
@@ -58,7 +59,7 @@ fn the_ledger_and_the_oracle_agree_on_who_may_do_what() {
         "a billing run recorded",
         "billed terms changed",
     ] {
-        assert!(seen.get(what) >= Some(&10), "few logs reach {what}: {seen:?}");
+        assert!(seen.get(state) >= Some(&10), "few logs reach {state}: {seen:?}");
     }
     for code in [
         "missing_role",

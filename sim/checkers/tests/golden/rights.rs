@@ -14,7 +14,8 @@ const TOKEN: Credential = Credential::Token {
     expires_ms: 100,
 };
 
-/// Entry `n` is committed at `10 n` ms, which is also its time. The key meters `coop/` from entry 1, and is revoked by entry 5.
+/// Counts the violations in a history. Entry `n` is committed at `10 n` ms, which is also its ledger time. Entry 1 grants the key the
+/// metering role on `coop/`, and entry 5 revokes the key.
 fn violations(history: &History) -> usize {
     let (mut comparison, mut growth) = (Compared::new(), LogGrowth::default());
     for index in 0..10 {
@@ -50,7 +51,7 @@ fn journal(at_ms: u64, asset: &str, credential: Credential, (status, body): (u16
 }
 
 #[test]
-fn a_read_needs_its_role_and_a_refusal_its_reason() {
+fn a_read_requires_a_role_and_a_refusal_must_be_justified() {
     let values = || (200, json!({"statements": [{"meter": "coop/roof"}]}));
     let trades = || (200, json!({"statements": [{"contractId": "k"}]}));
     let refused = |status, code| (status, json!({"error": {"code": code}}));
@@ -65,7 +66,7 @@ fn a_read_needs_its_role_and_a_refusal_its_reason() {
         key: KEY,
         expires_ms: 15,
     };
-    for (read, is_right) in [
+    for (read, is_valid) in [
         (own(25, values()), true),
         (own(25, trades()), false),
         (journal(25, "town/roof", TOKEN, (200, json!({}))), false),
@@ -109,14 +110,14 @@ fn a_read_needs_its_role_and_a_refusal_its_reason() {
             private_reads: vec![read.clone()],
             ..History::default()
         };
-        assert_eq!(violations(&history), usize::from(!is_right), "{read:?}");
+        assert_eq!(violations(&history), usize::from(!is_valid), "{read:?}");
     }
 }
 
 #[test]
-fn a_value_needs_its_role_and_a_refusal_its_reason() {
+fn a_settlement_requires_a_role_and_a_refusal_must_be_justified() {
     let refused = |code: &str| Outcome::Refused(403, code.to_owned());
-    for (at_ms, meter, outcome, is_right) in [
+    for (at_ms, meter, outcome, is_valid) in [
         (25, "coop/roof", Outcome::Done, true),
         (25, "town/roof", Outcome::Done, false),
         (55, "coop/roof", Outcome::Done, false),
@@ -144,6 +145,6 @@ fn a_value_needs_its_role_and_a_refusal_its_reason() {
             operations: vec![operation.clone()],
             ..History::default()
         };
-        assert_eq!(violations(&history), usize::from(!is_right), "{operation:?}");
+        assert_eq!(violations(&history), usize::from(!is_valid), "{operation:?}");
     }
 }

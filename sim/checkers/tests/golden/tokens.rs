@@ -14,7 +14,7 @@ use super::log::{Fixture, key};
 
 const CLUSTER: &str = "00";
 
-/// Node 1 had its fixture's key first and has another now.
+/// Node 1 started with its key from the fixture, and has since replaced it.
 fn book() -> Book {
     let keys = [(1, 1), (1, 9), (2, 2)].map(|(node, n)| (node, public(&key(n)).0));
     let mut book = Book::default();
@@ -50,13 +50,13 @@ fn token(seal: &Value, key: &SigningKey, edit: impl FnOnce(&mut Claims)) -> Valu
     issue(&claims, &public(key), sign).into()
 }
 
-/// What node 1 answers, beside the fixture's proof, which shows that it signed that block.
-fn complaints(seals: impl Fn(u64) -> Value) -> Vec<String> {
-    complaints_beside(|_| {}, seals)
+/// Returns the violations if node 1 responds with `seals(block)`. The fixture's proof shows that it signed that block.
+fn violations(seals: impl Fn(u64) -> Value) -> Vec<String> {
+    violations_with_proof(|_| {}, seals)
 }
 
-/// The same beside another proof.
-fn complaints_beside(edit: impl Fn(&mut Value), seals: impl Fn(u64) -> Value) -> Vec<String> {
+/// Like [`violations`], but applies `edit` to the proof first.
+fn violations_with_proof(edit: impl Fn(&mut Value), seals: impl Fn(u64) -> Value) -> Vec<String> {
     let mut history: History = Fixture::new().history();
     for shown in history.shown.values_mut() {
         let block = shown.blocks[0]["index"].as_u64().expect("an index");
@@ -77,29 +77,29 @@ fn with(mut seal: Value, token: Value) -> Value {
 }
 
 #[test]
-fn a_token_of_what_is_shown_under_any_key_of_the_node_is_accepted() {
+fn a_matching_token_signed_with_any_key_of_the_node_is_accepted() {
     for signer in [1, 9] {
-        let right = |block| {
+        let correct = |block| {
             let seal = seal(block);
             let token = token(&seal, &key(signer), |_| {});
             json!([with(seal, token)])
         };
-        assert_eq!(complaints(right), [""; 0]);
+        assert_eq!(violations(correct), [""; 0]);
     }
-    assert_eq!(complaints(|_| json!([])), [""; 0]);
+    assert_eq!(violations(|_| json!([])), [""; 0]);
     assert_eq!(
-        complaints(|_| json!({"transactions": [], "seal": "no seal's"})),
+        violations(|_| json!({"transactions": [], "seal": "not in a sealed balance"})),
         [""; 0]
     );
 }
 
 #[test]
-fn a_node_may_have_no_token_only_for_a_block_that_it_is_not_seen_to_have_signed() {
-    assert_eq!(complaints(|block| with(seal(block + 1), Value::Null)), [""; 0]);
-    let [told] = &complaints(|block| json!([with(seal(block), Value::Null)]))[..] else {
-        panic!("one complaint");
+fn a_token_may_be_missing_only_if_no_proof_shows_the_nodes_signature() {
+    assert_eq!(violations(|block| with(seal(block + 1), Value::Null)), [""; 0]);
+    let [message] = &violations(|block| json!([with(seal(block), Value::Null)]))[..] else {
+        panic!("expected one violation");
     };
-    assert!(told.contains("though the node signed"), "{told}");
+    assert!(message.contains("though the node signed"), "{message}");
 }
 
 #[test]
@@ -108,14 +108,14 @@ fn with_a_chain_of_headers_the_last_is_the_one_that_was_signed() {
         let index = proof["header"]["index"].as_u64().expect("an index");
         proof["chain"] = json!([{"index": index + 1}, {"index": index + 2}]);
     };
-    for (later, told) in [(0, 0), (1, 0), (2, 1)] {
-        let complaints = complaints_beside(chained, |block| with(seal(block + later), Value::Null));
-        assert_eq!(complaints.len(), told, "{later}: {complaints:?}");
+    for (later, expected) in [(0, 0), (1, 0), (2, 1)] {
+        let messages = violations_with_proof(chained, |block| with(seal(block + later), Value::Null));
+        assert_eq!(messages.len(), expected, "{later}: {messages:?}");
     }
 }
 
 #[test]
-fn a_token_that_claims_anything_else_is_told() {
+fn a_token_with_any_wrong_claim_is_reported() {
     let edits: [fn(&mut Claims); 11] = [
         |claims| claims.asset_id.push('x'),
         |claims| claims.epoch += 1,
@@ -130,40 +130,52 @@ fn a_token_that_claims_anything_else_is_told() {
         |claims| claims.cluster.push('0'),
     ];
     for (n, edit) in edits.into_iter().enumerate() {
-        let told = complaints(|block| {
+        let messages = violations(|block| {
             let seal = seal(block);
             let token = token(&seal, &key(1), edit);
             with(seal, token)
         });
-        assert!(told.len() == 1 && told[0].contains("it claims"), "{n}: {told:?}");
+        assert!(
+            messages.len() == 1 && messages[0].contains("it claims"),
+            "{n}: {messages:?}"
+        );
     }
 }
 
 #[test]
-fn a_token_that_no_key_of_the_node_signed_is_told() {
-    let of = |edit: fn(String) -> String, signer: u8| {
-        complaints(|block| {
+fn a_token_that_no_key_of_the_node_signed_is_reported() {
+    let check_edited = |edit: fn(String) -> String, signer: u8| {
+        violations(|block| {
             let seal = seal(block);
             let token = token(&seal, &key(signer), |_| {});
             let edited = edit(token.as_str().expect("text").to_owned());
             with(seal, edited.into())
         })
     };
-    let as_it_is: fn(String) -> String = |token| token;
+    let unchanged: fn(String) -> String = |token| token;
     for signer in [2, 5] {
-        let told = of(as_it_is, signer);
-        assert!(told.len() == 1 && told[0].contains("no key"), "{told:?}");
+        let messages = check_edited(unchanged, signer);
+        assert!(
+            messages.len() == 1 && messages[0].contains("no key"),
+            "{messages:?}"
+        );
     }
     let other_header = |token: String| format!("e30{}", &token[token.find('.').expect("a dot")..]);
-    let told = of(other_header, 1);
-    assert!(told.len() == 1 && told[0].contains("no key"), "{told:?}");
+    let messages = check_edited(other_header, 1);
+    assert!(
+        messages.len() == 1 && messages[0].contains("no key"),
+        "{messages:?}"
+    );
     let other_signature = |token: String| {
         let dot = token.rfind('.').expect("a dot");
         format!("{}.{}", &token[..dot], base64url(&[7; 64]))
     };
-    let told = of(other_signature, 1);
-    assert!(told.len() == 1 && told[0].contains("no key"), "{told:?}");
-    // What the node signed as a block is no seal.
+    let messages = check_edited(other_signature, 1);
+    assert!(
+        messages.len() == 1 && messages[0].contains("no key"),
+        "{messages:?}"
+    );
+    // A signature with the block type is not valid for a seal token.
     let other_type = |token: String| {
         let payload = token.split('.').nth(1).expect("claims");
         let header = base64url(protected(&public(&key(1)).0, TYP_BLOCK).as_bytes());
@@ -171,12 +183,15 @@ fn a_token_that_no_key_of_the_node_signed_is_told() {
         let signature = key(1).sign(message.as_bytes()).to_bytes();
         format!("{message}.{}", base64url(&signature))
     };
-    let told = of(other_type, 1);
-    assert!(told.len() == 1 && told[0].contains("no key"), "{told:?}");
-    let no_jwt = |token: String| token.replace('.', "");
-    let told = of(no_jwt, 1);
+    let messages = check_edited(other_type, 1);
     assert!(
-        told.len() == 1 && told[0].contains("not a compact JWT"),
-        "{told:?}"
+        messages.len() == 1 && messages[0].contains("no key"),
+        "{messages:?}"
+    );
+    let no_jwt = |token: String| token.replace('.', "");
+    let messages = check_edited(no_jwt, 1);
+    assert!(
+        messages.len() == 1 && messages[0].contains("not a compact JWT"),
+        "{messages:?}"
     );
 }

@@ -96,7 +96,7 @@ fn vote() -> Vec<u8> {
     [&log_id(0)[..16], &[1]].concat()
 }
 
-/// Every kind of record, as bytes and as read.
+/// Every kind of record, encoded and decoded.
 fn records() -> Vec<(Vec<u8>, Record)> {
     let with = |kind: u8, rest: &[u8]| [&[kind], rest].concat();
     let voted = (Leader { term: 2, node: 3 }, true);
@@ -136,7 +136,7 @@ fn records() -> Vec<(Vec<u8>, Record)> {
 }
 
 #[test]
-fn a_directory_is_a_disk_too() {
+fn a_directory_can_be_read_as_a_disk() {
     let root = tempfile::tempdir().unwrap();
     std::fs::create_dir(root.path().join("log")).unwrap();
     for (name, content) in [("log/b", "of b"), ("log/a", "of a")] {
@@ -161,23 +161,23 @@ fn a_log_is_followed_while_it_grows() {
         let frame = frame(1, seq, &bytes);
         let (begin, rest) = frame.split_at(frame.len() / 2);
         disk.put(&path(1), begin);
-        assert_eq!(tail.news(&disk).records, [], "half a frame is none");
+        assert_eq!(tail.news(&disk).records, [], "a partial frame is not returned");
         disk.put(&path(1), rest);
-        let news = tail.news(&disk);
-        assert_eq!((news.records, news.breaks), (vec![record], vec![]));
+        let changes = tail.news(&disk);
+        assert_eq!((changes.records, changes.breaks), (vec![record], vec![]));
     }
-    // The rest is zeros, and then another segment.
+    // The segment ends with zero padding, and a second segment follows.
     disk.put(&path(1), &[0; 100]);
     disk.put("log/0000000000000003.spare", &[0; 100]);
     disk.put(&path(2), &head(2, 10));
     disk.put(&path(2), &frame(2, 10, &records()[1].0));
     disk.0.borrow_mut().remove(&path(1));
-    let news = tail.news(&disk);
+    let changes = tail.news(&disk);
     assert_eq!(
-        (news.records, news.breaks),
+        (changes.records, changes.breaks),
         (vec![records()[1].1.clone()], vec![])
     );
-    // All at once is the same.
+    // A new reader that reads everything at once gets the same records.
     let mut late = Tail::default();
     assert_eq!(late.news(&disk).records, [records()[1].1.clone()]);
 }
@@ -190,19 +190,19 @@ fn a_segment_that_does_not_continue_the_one_before_is_a_break() {
         disk.put(&path(1), &frame(1, 1, &records()[1].0));
         disk.put(&path(2), &head(2, first));
         disk.put(&path(2), &frame(2, first, &records()[1].0));
-        let news = Tail::default().news(&disk);
-        assert_eq!(news.breaks.len(), 1);
+        let changes = Tail::default().news(&disk);
+        assert_eq!(changes.breaks.len(), 1);
         assert!(
-            news.breaks[0].contains(word) && news.breaks[0].contains(" 1 earlier frames"),
+            changes.breaks[0].contains(word) && changes.breaks[0].contains(" 1 earlier frames"),
             "{:?}",
-            news.breaks
+            changes.breaks
         );
-        assert_eq!(news.records.len(), 2, "reading goes on");
+        assert_eq!(changes.records.len(), 2, "reading continues after the break");
     }
 }
 
 #[test]
-fn a_damaged_log_may_end_but_not_forget() {
+fn a_corrupt_log_must_not_be_continued_after_losing_frames() {
     let disk = |number: u128, first: u64| {
         let disk = Files::default();
         for (segment, first) in [(1, 1), (2, first)] {
@@ -221,20 +221,20 @@ fn a_damaged_log_may_end_but_not_forget() {
     let mut damaged = Damaged::default();
     assert_eq!(damaged.look(4, &grown, true), None);
     assert_eq!(damaged.look(5, &Files::default(), true), None, "no log at all");
-    // Another disk knows nothing of the first, and may begin at its beginning.
+    // A replacement disk is independent of the first, and may restart its sequence numbers.
     assert_eq!(damaged.look(4, &disk(78, 1), true), None);
-    assert_eq!(damaged.look(4, &grown, true), None, "the first again");
+    assert_eq!(damaged.look(4, &grown, true), None, "the first disk again");
     let cut = disk(DISK, 1);
     cut.put(&path(1), &frame(1, 1, &records()[1].0));
-    let told = damaged.look(4, &cut, true).expect("a frame is gone");
+    let message = damaged.look(4, &cut, true).expect("a frame was lost");
     assert!(
-        told.contains("n4") && told.contains("has lost 1 earlier frames"),
-        "{told}"
+        message.contains("n4") && message.contains("has lost 1 earlier frames"),
+        "{message}"
     );
 }
 
 #[test]
-fn a_node_that_lost_its_disk_gets_nothing_of_the_log() {
+fn a_node_that_lost_its_disk_must_not_receive_log_entries() {
     let disk = |number: u128, entries: &[usize]| {
         let disk = Files::default();
         let mut head = head(1, 1);
@@ -243,22 +243,37 @@ fn a_node_that_lost_its_disk_gets_nothing_of_the_log() {
         let sum = crc32c(&head[..end]).to_be_bytes();
         head[end..].copy_from_slice(&sum);
         disk.put(&path(1), &head);
-        for (seq, place) in (1..).zip(entries) {
-            disk.put(&path(1), &frame_of(number, 1, seq, &records()[*place].0));
+        for (seq, position) in (1..).zip(entries) {
+            disk.put(&path(1), &frame_of(number, 1, seq, &records()[*position].0));
         }
         disk
     };
     let (vote, entry, purge) = (1, 3, 8);
     let mut damaged = Damaged::default();
     let mut look = |node, disk: &Files, met| damaged.look(node, disk, met);
-    assert_eq!(look(3, &disk(1, &[vote, entry]), true), None, "it is the first");
+    assert_eq!(
+        look(3, &disk(1, &[vote, entry]), true),
+        None,
+        "the node's first disk"
+    );
     assert_eq!(look(3, &disk(2, &[vote]), true), None, "it may ask for votes");
-    let told = look(3, &disk(2, &[vote, entry]), true).expect("an offence");
-    assert!(told.contains("n3 lost its disk"), "{told}");
-    assert_eq!(look(3, &disk(2, &[vote, entry, entry]), true), None, "once");
-    assert!(look(3, &disk(4, &[purge]), true).is_some(), "a snapshot came");
-    assert_eq!(look(3, &disk(5, &[entry]), false), None, "someone had not met it");
-    // The heads here are of n3.
+    let message = look(3, &disk(2, &[vote, entry]), true).expect("a violation");
+    assert!(message.contains("n3 lost its disk"), "{message}");
+    assert_eq!(
+        look(3, &disk(2, &[vote, entry, entry]), true),
+        None,
+        "reported only once"
+    );
+    assert!(
+        look(3, &disk(4, &[purge]), true).is_some(),
+        "it received a snapshot"
+    );
+    assert_eq!(
+        look(3, &disk(5, &[entry]), false),
+        None,
+        "not all peers had met the node"
+    );
+    // These segment headers carry the id of n3.
     assert_eq!(look(4, &disk(1, &[vote]), true), None);
     assert_eq!(look(4, &disk(2, &[entry]), true), None, "it is n3's disk");
 }
@@ -278,7 +293,7 @@ fn every_flipped_bit_ends_the_log_there() {
     assert_eq!(
         Tail::default().news(&disk).records,
         [],
-        "a frame that is not the next"
+        "a frame with the wrong sequence number"
     );
     let mut other = head(1, 1);
     let end = other.len() - 4;
@@ -292,11 +307,12 @@ fn every_flipped_bit_ends_the_log_there() {
     assert_eq!(
         Tail::default().news(&disk).breaks,
         [""; 0],
-        "a segment under another's name"
+        "a segment whose id differs from its file name"
     );
 }
 
-/// A snapshot's own words: up to entry 42 of term 3 under n1; by entry 300 of term 2 under n2 n1 and n2 vote and n1 is there; no files.
+/// Snapshot metadata. The last entry is 42 (term 3, leader n1). The membership is from entry 300 (term 2, leader n2), with the voters n1
+/// and n2 and a node record for n1. There are no files.
 fn meta() -> Vec<u8> {
     let membership = [&[1, 2, 1, 2], &[1, 1][..], b"\x01a"].concat();
     [&[1, 3, 1, 42], &[1, 2, 2, 0xac, 2][..], &membership, &[0]].concat()
@@ -316,7 +332,7 @@ fn snapshot(body: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn snapshots_are_whole_or_absent() {
+fn a_truncated_or_corrupt_snapshot_is_not_read() {
     let body = b"the machine's bytes";
     let file = snapshot(body);
     let read = |bytes: &[u8]| {
@@ -339,7 +355,7 @@ fn snapshots_are_whole_or_absent() {
         if at == 64 {
             assert!(
                 read(&bytes).is_some(),
-                "the head's own checksum is the replica's to check"
+                "only the replica verifies the header checksum"
             );
         } else {
             assert_eq!(read(&bytes), None, "byte {at}");
@@ -348,7 +364,7 @@ fn snapshots_are_whole_or_absent() {
 }
 
 #[test]
-fn the_newest_whole_slot_says_what_was_signed() {
+fn the_newest_valid_slot_gives_the_last_signed_header() {
     let slot = |sequence: u64, index: u64| {
         let mut out = b"GSSIGND2".to_vec();
         out.extend(sequence.to_be_bytes());
@@ -377,22 +393,22 @@ fn the_newest_whole_slot_says_what_was_signed() {
 }
 
 #[test]
-fn a_disk_full_of_old_snapshots_is_not_kept_up() {
+fn keeping_too_many_snapshots_is_a_violation() {
     let disk = Files::default();
     for index in 1..=3 {
         disk.put(&format!("snapshot/{index:020}.snap"), &[1]);
         disk.put(&format!("snapshot/{index}.draft"), &[1]);
         disk.put(&format!("archive/{index}.snap"), &[1]);
     }
-    let mut upkeep = Retention::default();
-    assert_eq!(upkeep.look(7, &disk), None);
+    let mut checker = Retention::default();
+    assert_eq!(checker.look(7, &disk), None);
     disk.put(&format!("snapshot/{:020}.snap", 4), &[1]);
-    let told = upkeep.look(7, &disk).expect("four snapshots");
-    assert!(told.contains("n7 keeps 4 snapshots"), "{told}");
+    let message = checker.look(7, &disk).expect("four snapshots");
+    assert!(message.contains("n7 keeps 4 snapshots"), "{message}");
 }
 
 #[test]
-fn what_the_newest_snapshot_names_stays() {
+fn files_that_the_newest_snapshot_refers_to_must_be_kept() {
     let disk = |covered: u64, body: &[u8], files: &[&str]| {
         let disk = Files::default();
         disk.put(&format!("snapshot/{covered:020}.snap"), &snapshot(body));
@@ -403,44 +419,46 @@ fn what_the_newest_snapshot_names_stays() {
     };
     let [first, second] = [archived(1), archived(2)];
     let names = format!("-{first}-{second}");
-    let look_with = |upkeep: &mut Retention, disk: Files| upkeep.look(7, &disk);
-    let mut upkeep = Retention::default();
-    let mut look = |disk: Files| look_with(&mut upkeep, disk);
+    let look_with = |checker: &mut Retention, disk: Files| checker.look(7, &disk);
+    let mut checker = Retention::default();
+    let mut look = |disk: Files| look_with(&mut checker, disk);
     let whole = [&first[..], &second[..], "x.parquet"];
     assert_eq!(look(disk(3, names.as_bytes(), &whole)), None);
-    // What it does not name may go.
+    // A file that the snapshot does not refer to may be deleted.
     assert_eq!(look(disk(3, names.as_bytes(), &whole[..2])), None);
-    let told = look(disk(3, names.as_bytes(), &whole[..1])).expect("a file is gone");
-    assert!(told.contains(&format!("n7 is missing {second}")), "{told}");
-    // Nor need it ever have been seen.
+    let message = look(disk(3, names.as_bytes(), &whole[..1])).expect("a file is missing");
+    assert!(message.contains(&format!("n7 is missing {second}")), "{message}");
+    // A file is missing even if it was never seen on the disk.
     assert!(look(disk(5, names.as_bytes(), &[])).is_some());
-    // What was taken away on purpose is for others to give again.
-    upkeep.taken(7, &second);
-    upkeep.taken(8, &first);
+    // A deliberately removed file may be absent until a peer supplies it again.
+    checker.taken(7, &second);
+    checker.taken(8, &first);
     assert_eq!(
-        look_with(&mut upkeep, disk(5, names.as_bytes(), &whole[..1])),
+        look_with(&mut checker, disk(5, names.as_bytes(), &whole[..1])),
         None
     );
-    let named_again = disk(6, names.as_bytes(), &whole[..1]);
-    assert_eq!(look_with(&mut upkeep, named_again), None);
-    let told = look_with(&mut upkeep, disk(6, names.as_bytes(), &[])).expect("the other is gone, too");
-    assert!(told.contains(&format!("n7 is missing {first}")), "{told}");
-    // It came back, and is gone once more.
-    assert_eq!(look_with(&mut upkeep, disk(6, names.as_bytes(), &whole)), None);
-    let told = look_with(&mut upkeep, disk(6, names.as_bytes(), &whole[..1])).expect("gone");
-    assert!(told.contains(&format!("n7 is missing {second}")), "{told}");
-    let mut look = |disk: Files| look_with(&mut upkeep, disk);
-    // And what only an older one named.
+    let referenced_again = disk(6, names.as_bytes(), &whole[..1]);
+    assert_eq!(look_with(&mut checker, referenced_again), None);
+    let message =
+        look_with(&mut checker, disk(6, names.as_bytes(), &[])).expect("the other file is missing too");
+    assert!(message.contains(&format!("n7 is missing {first}")), "{message}");
+    // Once the file has been restored, losing it again is a violation.
+    assert_eq!(look_with(&mut checker, disk(6, names.as_bytes(), &whole)), None);
+    let message =
+        look_with(&mut checker, disk(6, names.as_bytes(), &whole[..1])).expect("the file is missing again");
+    assert!(message.contains(&format!("n7 is missing {second}")), "{message}");
+    let mut look = |disk: Files| look_with(&mut checker, disk);
+    // A file that only an older snapshot referred to may be deleted.
     assert_eq!(look(disk(7, first.as_bytes(), &whole[..1])), None);
     assert_eq!(look(Files::default()), None);
 }
 
-/// What a file of the archive is called.
+/// The name of an archive file.
 fn archived(number: u64) -> String {
     format!("{number:013}-seals-{number:016x}.parquet")
 }
 
-/// A segment with these entries.
+/// Writes a segment with these record bodies.
 fn segment(disk: &Files, number: u64, first_seq: u64, bodies: &[Vec<u8>]) {
     disk.put(&path(number), &head(number, first_seq));
     for (seq, body) in (first_seq..).zip(bodies) {
@@ -449,10 +467,10 @@ fn segment(disk: &Files, number: u64, first_seq: u64, bodies: &[Vec<u8>]) {
 }
 
 #[test]
-fn a_node_at_rest_keeps_nothing_that_it_does_not_need() {
+fn an_idle_node_keeps_no_obsolete_files() {
     let entry = |index: u64| [&[3], &log_id(index)[..], &[0]].concat();
     let purge = |index: u64| [&[6], &log_id(index)[..]].concat();
-    let complaints = |covered: u64, purges: &[u64], keep: u64, files: &[u64]| {
+    let violations = |covered: u64, purges: &[u64], keep: u64, files: &[u64]| {
         let disk = Files::default();
         segment(&disk, 1, 1, &[entry(1), entry(2)]);
         segment(&disk, 2, 3, &[entry(3), entry(4)]);
@@ -466,31 +484,36 @@ fn a_node_at_rest_keeps_nothing_that_it_does_not_need() {
         for file in files {
             disk.put(&format!("archive/{}", archived(*file)), &[1]);
         }
-        let shown = disk.paths();
+        let paths = disk.paths();
         let needed = BTreeSet::from([archived(2)]);
-        retention::at_rest(7, &disk, keep, &shown, &needed)
+        retention::at_rest(7, &disk, keep, &paths, &needed)
     };
     let needed = [1, 2];
-    assert_eq!(complaints(3, &[1, 3], 0, &needed), [""; 0]);
-    assert_eq!(complaints(4, &[1, 3], 1, &needed), [""; 0]);
-    assert_eq!(complaints(4, &[], 5, &needed), [""; 0]);
-    let one = |told: Vec<String>, what: &str| assert!(told.len() == 1 && told[0].contains(what), "{told:?}");
-    one(
-        complaints(4, &[1, 2], 1, &needed),
+    assert_eq!(violations(3, &[1, 3], 0, &needed), [""; 0]);
+    assert_eq!(violations(4, &[1, 3], 1, &needed), [""; 0]);
+    assert_eq!(violations(4, &[], 5, &needed), [""; 0]);
+    let assert_one = |messages: Vec<String>, expected: &str| {
+        assert!(
+            messages.len() == 1 && messages[0].contains(expected),
+            "{messages:?}"
+        )
+    };
+    assert_one(
+        violations(4, &[1, 2], 1, &needed),
         "purged its log only up to Some(2)",
     );
-    one(complaints(4, &[], 4, &needed), "purged its log only up to None");
-    one(complaints(4, &[4], 0, &needed), "segments [1, 2]");
+    assert_one(violations(4, &[], 4, &needed), "purged its log only up to None");
+    assert_one(violations(4, &[4], 0, &needed), "segments [1, 2]");
     let more = [0, 2, 3];
-    one(
-        complaints(3, &[3], 0, &more),
+    assert_one(
+        violations(3, &[3], 0, &more),
         &format!("keeps {} and 1 more files", archived(0)),
     );
-    one(
-        complaints(3, &[3], 0, &[]),
+    assert_one(
+        violations(3, &[3], 0, &[]),
         &format!("is missing {}", archived(2)),
     );
-    // The last one is written to, even if nothing in it is needed any more.
+    // The last segment is still being appended to, so it stays even if all its entries are purged.
     let disk = Files::default();
     segment(&disk, 2, 3, &[entry(3), entry(4)]);
     segment(&disk, 3, 5, &[entry(5), purge(5)]);
@@ -500,17 +523,17 @@ fn a_node_at_rest_keeps_nothing_that_it_does_not_need() {
         [""; 0]
     );
     disk.put("snapshot/4.draft", b"half of one");
-    one(
+    assert_one(
         retention::at_rest(7, &disk, 0, &disk.paths(), &BTreeSet::new()),
         "temporary file snapshot/4.draft",
     );
     let nothing = retention::at_rest(7, &Files::default(), 0, &[], &BTreeSet::new());
-    one(nothing, "has no snapshot");
+    assert_one(nothing, "has no snapshot");
 }
 
 #[test]
-fn a_node_that_is_left_alone_takes_snapshots_and_drops_log() {
-    let complaint = |applied: u64, covered: Option<u64>, purged: Option<u64>| {
+fn a_node_takes_snapshots_and_purges_its_log_automatically() {
+    let violation = |applied: u64, covered: Option<u64>, purged: Option<u64>| {
         let disk = Files::default();
         let purge = purged.map(|index| [&[6], &log_id(index)[..]].concat());
         segment(&disk, 1, 1, purge.as_slice());
@@ -519,18 +542,18 @@ fn a_node_that_is_left_alone_takes_snapshots_and_drops_log() {
         }
         retention::left_alone(7, &disk, applied, 400, 100)
     };
-    let told = |found: Option<String>, what: &str| {
-        assert!(found.is_some_and(|found| found.contains(what)), "{what}")
+    let assert_reports = |found: Option<String>, expected: &str| {
+        assert!(found.is_some_and(|found| found.contains(expected)), "{expected}")
     };
-    // Some entries may have come meanwhile.
-    assert_eq!(complaint(419, None, None), None);
-    told(complaint(420, None, None), "applied 421 entries since");
-    assert_eq!(complaint(1_420, Some(1_000), Some(900)), None);
-    told(
-        complaint(1_421, Some(1_000), Some(900)),
+    // Up to 20 entries of slack are allowed.
+    assert_eq!(violation(419, None, None), None);
+    assert_reports(violation(420, None, None), "applied 421 entries since");
+    assert_eq!(violation(1_420, Some(1_000), Some(900)), None);
+    assert_reports(
+        violation(1_421, Some(1_000), Some(900)),
         "applied 421 entries since",
     );
-    assert_eq!(complaint(1_000, Some(1_000), Some(880)), None);
-    told(complaint(1_000, Some(1_000), Some(879)), "keeps 121 entries");
-    told(complaint(1_000, Some(1_000), None), "keeps 1001 entries");
+    assert_eq!(violation(1_000, Some(1_000), Some(880)), None);
+    assert_reports(violation(1_000, Some(1_000), Some(879)), "keeps 121 entries");
+    assert_reports(violation(1_000, Some(1_000), None), "keeps 1001 entries");
 }

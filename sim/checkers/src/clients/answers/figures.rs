@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::{Verdict, all_same};
+use super::{Verdict, check_fields};
 use crate::oracle::model::Statement;
 
-/// A figure in JSON; sums may be wider than 64 bits.
+/// Converts a figure to JSON. Sums may be wider than 64 bits.
 pub(super) fn figure(figure: i128) -> Value {
     i64::try_from(figure).map_or_else(|_| Value::from(figure as f64), Value::from)
 }
 
-/// Energy and CO2 in and out of an asset, and what came from its upstream less what went to it.
+/// An asset's inflow, its outflow, and its net inflow from its upstream, each as `(energy, CO2)`.
 pub(super) struct Flows {
     pub(super) inward: (i128, i128),
     pub(super) outward: (i128, i128),
@@ -35,9 +35,9 @@ impl Flows {
         }
     }
 
-    pub(super) fn shown(&self, shown: &Value) -> Verdict {
-        all_same(
-            shown,
+    pub(super) fn check(&self, actual: &Value) -> Verdict {
+        check_fields(
+            actual,
             [
                 ("in", figure(self.inward.0)),
                 ("out", figure(self.outward.0)),
@@ -50,7 +50,7 @@ impl Flows {
     }
 }
 
-/// As EAF computes it.
+/// Computes `balancesum` as EAF does.
 pub(super) fn balance_sum(flows: &Flows) -> i128 {
     if flows.outward.0 > flows.inward.0 {
         -flows.outward.0
@@ -59,8 +59,8 @@ pub(super) fn balance_sum(flows: &Flows) -> i128 {
     }
 }
 
-/// Who delivered how much to whom: each peer's share in proportion, the remainder to the largest fractions, and among
-/// equals to the least id. The closing entry is no peer's.
+/// The expected `peers` field: how much each peer delivered to each other one. A peer's energy is split in proportion by the largest
+/// remainder method, with ties going to the smallest id. Residual statements belong to no peer.
 pub(super) fn peers(asset: &str, statements: &[&Statement]) -> Value {
     let (mut from, mut to) = (BTreeMap::<&str, i128>::new(), BTreeMap::<&str, i128>::new());
     for s in statements.iter().filter(|s| s.kind != "residual") {
@@ -90,11 +90,11 @@ fn shares(total: i128, weights: &BTreeMap<&str, i128>) -> Value {
     let of = |weight: i128| if sum > 0 { total * weight } else { 0 };
     let floor = |weight: i128| if sum > 0 { of(weight) / sum } else { 0 };
     let mut by_fraction: Vec<(&str, i128)> = weights.iter().map(|(id, weight)| (*id, *weight)).collect();
-    let given: i128 = by_fraction.iter().map(|(_, weight)| floor(*weight)).sum();
+    let distributed: i128 = by_fraction.iter().map(|(_, weight)| floor(*weight)).sum();
     by_fraction.sort_by_key(|(_, weight)| std::cmp::Reverse(of(*weight) - floor(*weight) * sum));
-    let left = if sum > 0 { total - given } else { 0 };
-    let shares = (0..).zip(by_fraction).map(|(place, (id, weight))| {
-        let share = floor(weight) + i128::from(place < left);
+    let remainder = if sum > 0 { total - distributed } else { 0 };
+    let shares = (0..).zip(by_fraction).map(|(rank, (id, weight))| {
+        let share = floor(weight) + i128::from(rank < remainder);
         (id.to_owned(), figure(share))
     });
     shares.collect::<serde_json::Map<_, _>>().into()

@@ -17,41 +17,43 @@ use crate::oracle::digest::{self, hex};
 use crate::oracle::model::{Contract, ROOT, Rule, Seal, Statement};
 use crate::oracle::proof;
 
-/// The name under which an audit of a version is known: so many bytes of a digest of which it is.
+/// Returns the audit id of a seal version: the first 12 bytes of a digest of its asset, epoch and version.
 pub fn audit_id(asset: &str, epoch: u64, version: usize) -> String {
     let name = format!("{asset}/{epoch}/{version}");
     digest::base64url(&digest::digest("audit-id", name.as_bytes())[..12])
 }
 
-/// Everything that nodes show in the end, against the oracle's books after the whole log.
+/// Checks the responses of the final checks against the oracle's books after the whole log.
 pub fn check(history: &History, book: &Book) -> Vec<String> {
     let books = Books::new(book);
-    let mut found = Vec::new();
-    // All nodes show the same journals and contracts (that is agreement's to check), so one is enough.
-    if let Some((node, shown)) = history.shown.iter().next() {
-        for ((asset, epoch), journal) in &shown.journals {
-            if let Err(what) = books.journal(asset, *epoch, journal) {
-                found.push(format!(
-                    "n{node} returns a wrong journal of {asset} in {epoch}: {what}"
+    let mut violations = Vec::new();
+    // The agreement checker ensures that all nodes return the same journals and contracts, so checking one node is enough.
+    if let Some((node, final_state)) = history.shown.iter().next() {
+        for ((asset, epoch), journal) in &final_state.journals {
+            if let Err(message) = books.journal(asset, *epoch, journal) {
+                violations.push(format!(
+                    "n{node} returns a wrong journal of {asset} in {epoch}: {message}"
                 ));
             }
         }
-        if let Err(what) = books.contracts(book.oracle.contracts.values().collect(), &shown.contracts) {
-            found.push(format!("n{node} returns wrong contracts: {what}"));
+        if let Err(message) =
+            books.contracts(book.oracle.contracts.values().collect(), &final_state.contracts)
+        {
+            violations.push(format!("n{node} returns wrong contracts: {message}"));
         }
     }
-    for (node, shown) in &history.shown {
-        for asked in &shown.asked {
-            if let Err(what) = books.answer(asked) {
-                let (action, params) = (&asked.action, &asked.params);
-                found.push(format!("n{node} answers {action} {params}: {what}"));
+    for (node, final_state) in &history.shown {
+        for query in &final_state.asked {
+            if let Err(message) = books.answer(query) {
+                let (action, params) = (&query.action, &query.params);
+                violations.push(format!("n{node} answers {action} {params}: {message}"));
             }
         }
     }
-    found
+    violations
 }
 
-/// By asset and epoch, in order.
+/// Items by asset and epoch, in booking order.
 type ByAsset<'a, T> = BTreeMap<&'a str, BTreeMap<u64, Vec<&'a T>>>;
 
 /// The oracle's books, and an index to them.
@@ -63,48 +65,48 @@ struct Books<'a> {
 
 type Verdict = Result<(), String>;
 
-/// What an open balance calls its energy: out less in; or what will have come from the upstream, less what went there, once it is
-/// sealed and no contract is served.
+/// The meaning of `energy` in an open balance. `Net` is outflow minus inflow. `Upstream` is the net inflow from the upstream that
+/// sealing would give if no contract were served.
 #[derive(Clone, Copy)]
 enum Energy {
     Net,
     Upstream,
 }
 
-/// What a balance lists: of one among many that is over more than a thousand statements, nothing.
-fn listed_of<'s, T>(shown: &Value, statements: &'s [T]) -> &'s [T] {
-    if shown["omitted"].is_null() {
+/// The statements that a balance must list. In a response with many balances, one with over 1,000 statements lists none.
+fn listed_statements<'s, T>(actual: &Value, statements: &'s [T]) -> &'s [T] {
+    if actual["omitted"].is_null() {
         statements
     } else {
         &[]
     }
 }
 
-/// Who leaves them out says how many they are, and only if they are that many.
-fn left_out<T>(shown: &Value, statements: &[T]) -> Verdict {
-    match &shown["omitted"] {
+/// Checks that a balance omits its statements only if there are more than 1,000, and then reports their number.
+fn check_omitted<T>(actual: &Value, statements: &[T]) -> Verdict {
+    match &actual["omitted"] {
         Value::Null => Ok(()),
         _ if statements.len() <= 1_000 => Err("a list of at most 1,000 statements is omitted".to_owned()),
-        omitted => same("omitted", omitted, &json!(statements.len())),
+        omitted => check_equal("omitted", omitted, &json!(statements.len())),
     }
 }
 
-fn same(what: &str, shown: &Value, expected: &Value) -> Verdict {
-    if shown == expected {
+fn check_equal(subject: &str, actual: &Value, expected: &Value) -> Verdict {
+    if actual == expected {
         return Ok(());
     }
-    Err(format!("{what} is {shown}, expected {expected}"))
+    Err(format!("{subject} is {actual}, expected {expected}"))
 }
 
-/// An asset that nobody ever named has no books.
-fn unknown(shown: &Value) -> Verdict {
-    same("its code", &shown["error"]["code"], &json!("unknown_asset"))
+/// Checks the error response for an asset that the log never mentions.
+fn check_unknown_asset(actual: &Value) -> Verdict {
+    check_equal("its code", &actual["error"]["code"], &json!("unknown_asset"))
 }
 
-fn all_same<const N: usize>(shown: &Value, expected: [(&str, Value); N]) -> Verdict {
+fn check_fields<const N: usize>(actual: &Value, expected: [(&str, Value); N]) -> Verdict {
     expected
         .into_iter()
-        .try_for_each(|(field, value)| same(field, &shown[field], &value))
+        .try_for_each(|(field, value)| check_equal(field, &actual[field], &value))
 }
 
 impl<'a> Books<'a> {
@@ -138,7 +140,7 @@ impl<'a> Books<'a> {
         of.map_or(&[], Vec::as_slice)
     }
 
-    /// The epoch whose terms are shown where none is asked for.
+    /// The current epoch, whose terms are returned if a request gives no epoch.
     fn now(&self) -> u64 {
         let (now, epoch_ms) = self.book.oracle.clock;
         now / epoch_ms.max(1)
@@ -148,54 +150,54 @@ impl<'a> Books<'a> {
         self.book.oracle.rule(asset, self.now())
     }
 
-    /// What was answered to a question of any kind.
-    fn answer(&self, asked: &Query) -> Verdict {
-        let (params, body) = (&asked.params, &asked.body);
+    /// Checks the response to any query.
+    fn answer(&self, query: &Query) -> Verdict {
+        let (params, body) = (&query.params, &query.body);
         let asset = params["assetId"].as_str().unwrap_or_default();
         let epoch = params["epoch"].as_u64().unwrap_or_default();
         let seals = self.seals(asset, epoch);
-        if asked.action == "contract.list" {
-            return self.listed(params, body.as_array().map_or(&[], Vec::as_slice));
+        if query.action == "contract.list" {
+            return self.contract_list(params, body.as_array().map_or(&[], Vec::as_slice));
         }
-        if asked.action == "balancing.late" && params["assetId"].is_null() {
+        if query.action == "balancing.late" && params["assetId"].is_null() {
             return self.late(params, body);
         }
-        if asked.action == "balancing.assets" {
+        if query.action == "balancing.assets" {
             return self.newest_open(&params["q"], body);
         }
-        if asked.action == "asset.find" {
-            return self.found(self.matching(&params["q"]), params, body);
+        if query.action == "asset.find" {
+            return self.asset_list(self.matching(&params["q"]), params, body);
         }
-        if asked.action == "asset.query" {
-            return self.found(self.queried(&params["q"]), params, body);
+        if query.action == "asset.query" {
+            return self.asset_list(self.queried(&params["q"]), params, body);
         }
         if !self.book.oracle.known(asset) {
-            return unknown(body);
+            return check_unknown_asset(body);
         }
-        if asked.action == "balancing.unsealedBalance" && !seals.is_empty() {
-            return same("its code", &body["error"]["code"], &json!("already_sealed"));
+        if query.action == "balancing.unsealedBalance" && !seals.is_empty() {
+            return check_equal("its code", &body["error"]["code"], &json!("already_sealed"));
         }
-        match asked.action.as_str() {
+        match query.action.as_str() {
             "balancing.balance" => self.balance(asset, epoch, body),
             "balancing.unsealedBalance" => self.open(asset, epoch, Energy::Net, body),
             "balancing.sealedBalance" => {
-                let shown = body.as_array().map_or(&[][..], Vec::as_slice);
-                same("how many", &json!(shown.len()), &json!(seals.len()))?;
-                let newest_first = shown.iter().zip((0..seals.len()).rev());
+                let actual = body.as_array().map_or(&[][..], Vec::as_slice);
+                check_equal("how many", &json!(actual.len()), &json!(seals.len()))?;
+                let newest_first = actual.iter().zip((0..seals.len()).rev());
                 newest_first
                     .into_iter()
-                    .try_for_each(|(shown, version)| self.sealed(asset, epoch, version, shown))
+                    .try_for_each(|(actual, version)| self.sealed(asset, epoch, version, actual))
             }
-            "balancing.isSealed" => same("it", body, &json!(!seals.is_empty())),
+            "balancing.isSealed" => check_equal("it", body, &json!(!seals.is_empty())),
             "balancing.latestBalances" => self.latest(asset, params, body),
             "balancing.journal" => self.page(asset, epoch, params, body),
             "balancing.late" => self.late(params, body),
-            "balancing.statements" if params["epoch"].is_null() => self.newest_marked(asset, body),
-            "balancing.statements" => self.marked(asset, epoch, body),
+            "balancing.statements" if params["epoch"].is_null() => self.newest_statements(asset, body),
+            "balancing.statements" => self.flagged_statements(asset, epoch, body),
             "balancing.proof" => self.newest_proof(asset, epoch, body),
             "balancing.peers" => {
                 let ids: Vec<&Value> = ids(body, "assetId");
-                same(
+                check_equal(
                     "the list",
                     &json!(ids),
                     &json!(self.book.oracle.downstream(asset, self.now())),
@@ -204,68 +206,68 @@ impl<'a> Books<'a> {
             "balancing.getUpstream" => {
                 let (from, to) = self.book.oracle.upstreams(asset, self.now());
                 let draws = params["energy"].as_i64().unwrap_or(-1) < 0;
-                same("it", body, &json!(if draws { from } else { to }))
+                check_equal("it", body, &json!(if draws { from } else { to }))
             }
             "meritorder.get" => {
-                let own = self.book.oracle.merit_order(asset, self.now());
-                self.contracts(own, body.as_array().map_or(&[], Vec::as_slice))
+                let expected = self.book.oracle.merit_order(asset, self.now());
+                self.contracts(expected, body.as_array().map_or(&[], Vec::as_slice))
             }
             "asset.get" => self.asset(asset, body),
             "audit.requestApproval" => {
                 let (want, auditors) = self.book.oracle.audit.get(asset).cloned().unwrap_or_default();
-                same("success", &body["success"], &json!(want == 0))?;
+                check_equal("success", &body["success"], &json!(want == 0))?;
                 let audit = audit_id(asset, epoch, seals.len());
-                same("auditId", &body["auditId"], &json!(audit))?;
+                check_equal("auditId", &body["auditId"], &json!(audit))?;
                 let next = [
                     ("want", json!(want)),
                     ("auditors", json!(auditors)),
                     ("version", json!(seals.len())),
                 ];
-                all_same(&body["payload"], next)
+                check_fields(&body["payload"], next)
             }
             other => Err(format!("the checker has no expectation for {other}")),
         }
     }
 
-    fn journal(&self, asset: &str, epoch: u64, shown: &Value) -> Verdict {
+    fn journal(&self, asset: &str, epoch: u64, actual: &Value) -> Verdict {
         if !self.book.oracle.known(asset) {
-            return unknown(shown);
+            return check_unknown_asset(actual);
         }
-        self.page(asset, epoch, &Value::Null, shown)
+        self.page(asset, epoch, &Value::Null, actual)
     }
 
-    /// A journal, or the part of it that was asked for.
-    fn page(&self, asset: &str, epoch: u64, params: &Value, shown: &Value) -> Verdict {
+    /// Checks a journal, or the requested page of it.
+    fn page(&self, asset: &str, epoch: u64, params: &Value, actual: &Value) -> Verdict {
         let newest = self.seals(asset, epoch).last();
-        same(
+        check_equal(
             "the watermark",
-            &shown["watermark"],
+            &actual["watermark"],
             &json!(newest.map_or(0, |seal| seal.watermark)),
         )?;
-        same(
+        check_equal(
             "the version",
-            &shown["version"],
+            &actual["version"],
             &json!(newest.map(|seal| seal.version)),
         )?;
         let number = |name: &str| params[name].as_u64().and_then(|n| usize::try_from(n).ok());
         let all = self.statements(asset, epoch);
         let from = &all[number("offset").unwrap_or(0).min(all.len())..];
         let page = &from[..number("limit").unwrap_or(from.len()).min(from.len())];
-        list(&shown["statements"], page)
+        check_statements(&actual["statements"], page)
     }
 
-    /// Statements as EAF shows them: what is sealed, and which are with an upstream.
-    fn marked(&self, asset: &str, epoch: u64, shown: &Value) -> Verdict {
+    /// Checks statements in EAF's format, with the flags `sealed` and `isUpstream`.
+    fn flagged_statements(&self, asset: &str, epoch: u64, actual: &Value) -> Verdict {
         let statements = self.statements(asset, epoch);
-        list(shown, statements)?;
+        check_statements(actual, statements)?;
         let watermark = self.seals(asset, epoch).last().map_or(0, |seal| seal.watermark);
-        for (place, s) in statements.iter().enumerate() {
-            all_same(&shown[place], self.marks(asset, s, place < watermark))?;
+        for (position, s) in statements.iter().enumerate() {
+            check_fields(&actual[position], self.flags(asset, s, position < watermark))?;
         }
         Ok(())
     }
 
-    fn marks(&self, asset: &str, s: &Statement, sealed: bool) -> [(&'static str, Value); 2] {
+    fn flags(&self, asset: &str, s: &Statement, sealed: bool) -> [(&'static str, Value); 2] {
         let (from, to) = self.book.oracle.upstreams(asset, s.epoch);
         let other = if s.from == asset { &s.to } else { &s.from };
         [
@@ -274,11 +276,12 @@ impl<'a> Books<'a> {
         ]
     }
 
-    /// What came after a seal and is in none yet: of one asset or all, in one epoch or all; by epoch, then by asset.
-    fn late(&self, params: &Value, shown: &Value) -> Verdict {
-        let is_asked = |asset: &str, epoch: u64| {
-            params["assetId"].as_str().is_none_or(|own| own == asset)
-                && params["epoch"].as_u64().is_none_or(|own| own == epoch)
+    /// Checks the late statements, which arrived after a seal and are in no seal yet. The request may filter by asset and by epoch. They
+    /// are ordered by epoch, then by asset.
+    fn late(&self, params: &Value, actual: &Value) -> Verdict {
+        let is_requested = |asset: &str, epoch: u64| {
+            params["assetId"].as_str().is_none_or(|wanted| wanted == asset)
+                && params["epoch"].as_u64().is_none_or(|wanted| wanted == epoch)
         };
         let sealed = self.versions.iter().flat_map(|(asset, epochs)| {
             let newest = epochs
@@ -286,48 +289,48 @@ impl<'a> Books<'a> {
                 .filter_map(|(epoch, seals)| Some((*epoch, seals.last()?)));
             newest.map(move |(epoch, seal)| (epoch, *asset, seal.watermark))
         });
-        let mut places: Vec<(u64, &str, usize)> = sealed
-            .filter(|(epoch, asset, _)| is_asked(asset, *epoch))
+        let mut sealed_journals: Vec<(u64, &str, usize)> = sealed
+            .filter(|(epoch, asset, _)| is_requested(asset, *epoch))
             .collect();
-        places.sort_unstable();
-        let late = places.into_iter().flat_map(|(epoch, asset, watermark)| {
+        sealed_journals.sort_unstable();
+        let late = sealed_journals.into_iter().flat_map(|(epoch, asset, watermark)| {
             let late = self.statements(asset, epoch).get(watermark..).unwrap_or_default();
             late.iter().map(move |statement| (asset, *statement))
         });
         let (assets, late): (Vec<&str>, Vec<&Statement>) = late.take(limit(params)).unzip();
-        same("whose", &json!(ids(shown, "assetId")), &json!(assets))?;
-        list(shown, &late)
+        check_equal("whose", &json!(ids(actual, "assetId")), &json!(assets))?;
+        check_statements(actual, &late)
     }
 
-    /// The newest statements of all epochs, the last one first.
-    fn newest_marked(&self, asset: &str, shown: &Value) -> Verdict {
+    /// Checks an asset's newest statements across all epochs, newest first.
+    fn newest_statements(&self, asset: &str, actual: &Value) -> Verdict {
         const NEWEST: usize = 50;
         let epochs = self.journals.get(asset).into_iter().flatten();
         let newest = epochs.rev().flat_map(|(_, statements)| statements.iter().rev());
         let newest: Vec<&Statement> = newest.take(NEWEST).copied().collect();
-        list(shown, &newest)?;
-        let marked = newest.iter().zip(shown.as_array().into_iter().flatten());
-        marked.into_iter().try_for_each(|(s, shown)| {
+        check_statements(actual, &newest)?;
+        let pairs = newest.iter().zip(actual.as_array().into_iter().flatten());
+        pairs.into_iter().try_for_each(|(s, actual)| {
             let watermark = self.seals(asset, s.epoch).last().map_or(0, |seal| seal.watermark);
             let sealed = &self.statements(asset, s.epoch)[..watermark];
             let is_sealed = sealed.iter().any(|sealed| std::ptr::eq(*sealed, *s));
-            all_same(shown, self.marks(asset, s, is_sealed))
+            check_fields(actual, self.flags(asset, s, is_sealed))
         })
     }
 
-    /// The assets that are asked for by a name, or by `^` and how their names begin; all, if by neither.
+    /// Returns the assets that `q` selects: by name, by `^` and a name prefix, or all of them if `q` is not a string.
     fn matching(&self, q: &Value) -> BTreeSet<&'a str> {
         let assets = self.book.oracle.assets.iter().map(String::as_str);
-        let is_meant = |asset: &&str| match q.as_str() {
+        let is_selected = |asset: &&str| match q.as_str() {
             None => true,
             Some(q) => q
                 .strip_prefix('^')
-                .map_or(*asset == q, |begins| asset.starts_with(begins)),
+                .map_or(*asset == q, |prefix| asset.starts_with(prefix)),
         };
-        assets.chain([ROOT]).filter(is_meant).collect()
+        assets.chain([ROOT]).filter(is_selected).collect()
     }
 
-    /// The assets of which something is so: what stands at one path is a value, or is not.
+    /// Returns the assets that match a query on one field: equal to a value or, with `$ne`, different from it.
     fn queried(&self, q: &Value) -> BTreeSet<&'a str> {
         let Some((path, value)) = q.as_object().and_then(|q| q.iter().next()) else {
             return BTreeSet::new();
@@ -337,38 +340,45 @@ impl<'a> Books<'a> {
             "balancerule.from" => json!(self.rule(asset).from),
             _ => json!(self.rule(asset).to),
         };
-        let is_meant = |asset: &&str| match value.get("$ne") {
+        let is_selected = |asset: &&str| match value.get("$ne") {
             Some(not) => at(asset) != *not,
             None => at(asset) == *value,
         };
-        self.matching(&Value::Null).into_iter().filter(is_meant).collect()
+        self.matching(&Value::Null)
+            .into_iter()
+            .filter(is_selected)
+            .collect()
     }
 
-    /// Assets as they are found, in the order of their names: those of a type, and not too many, where that was asked for.
-    fn found(&self, among: BTreeSet<&'a str>, params: &Value, shown: &Value) -> Verdict {
+    /// Checks a list of assets, which is ordered by name and respects the request's `type` and `limit`.
+    fn asset_list(&self, candidates: BTreeSet<&'a str>, params: &Value, actual: &Value) -> Verdict {
         let of_type = |asset: &&str| {
             let wanted = params["type"].as_str();
             wanted.is_none() || self.book.type_of(asset) == wanted
         };
-        let expected: Vec<&str> = among.into_iter().filter(of_type).take(limit(params)).collect();
-        same("the list", &json!(ids(shown, "assetId")), &json!(expected))?;
-        let mut assets = expected.into_iter().zip(shown.as_array().into_iter().flatten());
-        assets.try_for_each(|(asset, shown)| self.asset(asset, shown))
+        let expected: Vec<&str> = candidates
+            .into_iter()
+            .filter(of_type)
+            .take(limit(params))
+            .collect();
+        check_equal("the list", &json!(ids(actual, "assetId")), &json!(expected))?;
+        let mut assets = expected.into_iter().zip(actual.as_array().into_iter().flatten());
+        assets.try_for_each(|(asset, actual)| self.asset(asset, actual))
     }
 
-    /// The newest statements that no seal covers yet, the last one first. Of the root, which has no seals, the newest epoch's.
-    fn newest_open(&self, q: &Value, shown: &Value) -> Verdict {
+    /// Checks the newest unsealed statements, newest first. For the root, which has no seals, only the newest epoch counts.
+    fn newest_open(&self, q: &Value, actual: &Value) -> Verdict {
         const NEWEST: usize = 50;
-        let mut among: Vec<&str> = self.matching(q).into_iter().collect();
+        let mut candidates: Vec<&str> = self.matching(q).into_iter().collect();
         if q.is_null() {
-            // Of all assets those count that were booked on last.
+            // Without a query, only the assets with the most recent bookings count.
             let last = |asset: &str| self.book.booked_last.get(asset);
-            among.retain(|asset| last(asset).is_some());
-            among.sort_by_key(|asset| Reverse(last(asset)));
+            candidates.retain(|asset| last(asset).is_some());
+            candidates.sort_by_key(|asset| Reverse(last(asset)));
         }
-        among.truncate(NEWEST);
+        candidates.truncate(NEWEST);
         let mut open: BTreeSet<*const Statement> = BTreeSet::new();
-        for (asset, epochs) in among
+        for (asset, epochs) in candidates
             .iter()
             .filter_map(|asset| Some((*asset, self.journals.get(asset)?)))
         {
@@ -380,73 +390,74 @@ impl<'a> Books<'a> {
         }
         let newest_first = self.book.oracle.statements.iter().rev();
         let newest = newest_first.filter(|s| open.contains(&std::ptr::from_ref(*s)));
-        list(shown, &newest.take(NEWEST).collect::<Vec<_>>())
+        check_statements(actual, &newest.take(NEWEST).collect::<Vec<_>>())
     }
 
-    /// The proof of the newest version, where none was asked for.
-    fn newest_proof(&self, asset: &str, epoch: u64, shown: &Value) -> Verdict {
+    /// Checks that a request without a version returns the proof of the newest one.
+    fn newest_proof(&self, asset: &str, epoch: u64, actual: &Value) -> Verdict {
         let Some(newest) = self.book.versions(asset, epoch).last() else {
-            return same("its code", &shown["error"]["code"], &json!("not_sealed"));
+            return check_equal("its code", &actual["error"]["code"], &json!("not_sealed"));
         };
-        match proof::seal_digest(&shown["seal"]) {
+        match proof::seal_digest(&actual["seal"]) {
             Some(digest) if digest == *newest => Ok(()),
             _ => Err(format!(
                 "the proof is for {}, but the newest seal is {}",
-                shown["seal"],
+                actual["seal"],
                 hex(newest)
             )),
         }
     }
 
-    /// Epochs in a row, back from the newest with a statement that is before the one given, or not in the future.
-    fn latest(&self, asset: &str, params: &Value, shown: &Value) -> Verdict {
+    /// Checks the balances of `n` consecutive epochs, newest first. They start at the newest epoch with a statement that precedes
+    /// `before` or, without that parameter, is not in the future.
+    fn latest(&self, asset: &str, params: &Value, actual: &Value) -> Verdict {
         let n = params["n"].as_u64().unwrap_or(1);
         let has_begun = |epoch: &u64| self.book.time(*epoch) <= self.book.now;
-        let is_meant = |epoch: &u64| match params["before"].as_u64() {
+        let is_selected = |epoch: &u64| match params["before"].as_u64() {
             Some(before) => *epoch < before,
             None => has_begun(epoch),
         };
         let mut epochs = self.journals.get(asset).into_iter().flat_map(BTreeMap::keys);
-        let first = epochs.rfind(|epoch| is_meant(epoch));
+        let first = epochs.rfind(|epoch| is_selected(epoch));
         let newest: Vec<u64> = first
             .into_iter()
             .flat_map(|first| (0..n).map_while(|back| first.checked_sub(back)))
             .collect();
-        same("the epochs", &json!(ids(shown, "epoch")), &json!(newest))?;
-        let balances = shown.as_array().into_iter().flatten().zip(newest);
-        balances.into_iter().try_for_each(|(shown, epoch)| {
-            same("the time", &shown["time"], &json!(self.book.time(epoch)))?;
-            self.balance(asset, epoch, shown)
+        check_equal("the epochs", &json!(ids(actual, "epoch")), &json!(newest))?;
+        let balances = actual.as_array().into_iter().flatten().zip(newest);
+        balances.into_iter().try_for_each(|(actual, epoch)| {
+            check_equal("the time", &actual["time"], &json!(self.book.time(epoch)))?;
+            self.balance(asset, epoch, actual)
         })
     }
 
-    /// The newest sealed balance, or the open one.
-    fn balance(&self, asset: &str, epoch: u64, shown: &Value) -> Verdict {
+    /// Checks a balance: the newest sealed version, or the open balance if there is no seal.
+    fn balance(&self, asset: &str, epoch: u64, actual: &Value) -> Verdict {
         match self.seals(asset, epoch).len().checked_sub(1) {
-            Some(newest) => self.sealed(asset, epoch, newest, shown),
-            None => self.open(asset, epoch, Energy::Upstream, shown),
+            Some(newest) => self.sealed(asset, epoch, newest, actual),
+            None => self.open(asset, epoch, Energy::Upstream, actual),
         }
     }
 
-    fn open(&self, asset: &str, epoch: u64, said: Energy, shown: &Value) -> Verdict {
+    fn open(&self, asset: &str, epoch: u64, meaning: Energy, actual: &Value) -> Verdict {
         let statements = self.statements(asset, epoch);
         let (upstream_from, upstream_to) = self.book.oracle.upstreams(asset, epoch);
         let flows = Flows::of(asset, statements, &upstream_from, &upstream_to);
         let (energy, co2) = (flows.outward.0 - flows.inward.0, flows.outward.1 - flows.inward.1);
-        // What sealing would book has this sign; where nothing is left, the side on which something flowed.
-        let left = energy + flows.upstream.0;
-        let draws = left > 0 || (left == 0 && flows.upstream.0 > 0);
-        let energy = match said {
+        // The sign of the residual that sealing would book selects the upstream. If it is zero, the sign of the upstream flow does.
+        let residual = energy + flows.upstream.0;
+        let draws = residual > 0 || (residual == 0 && flows.upstream.0 > 0);
+        let energy = match meaning {
             Energy::Net => energy,
-            Energy::Upstream => flows.upstream.0 + left,
+            Energy::Upstream => flows.upstream.0 + residual,
         };
         let (upstream, from, to) = if draws {
             (&upstream_from, upstream_from.as_str(), asset)
         } else {
             (&upstream_to, asset, upstream_to.as_str())
         };
-        all_same(
-            shown,
+        check_fields(
+            actual,
             [
                 ("assetId", json!(asset)),
                 ("epoch", json!(epoch)),
@@ -459,18 +470,18 @@ impl<'a> Books<'a> {
                 (
                     "clearing",
                     json!({
-                        "from": from, "to": to, "epoch": epoch, "energy": figure(left), "co2eq": figure(co2 + flows.upstream.1),
+                        "from": from, "to": to, "epoch": epoch, "energy": figure(residual), "co2eq": figure(co2 + flows.upstream.1),
                     }),
                 ),
-                ("peers", peers(asset, listed_of(shown, statements))),
+                ("peers", peers(asset, listed_statements(actual, statements))),
             ],
         )?;
-        flows.shown(shown)?;
-        left_out(shown, statements)?;
-        list(&shown["transactions"], listed_of(shown, statements))
+        flows.check(actual)?;
+        check_omitted(actual, statements)?;
+        check_statements(&actual["transactions"], listed_statements(actual, statements))
     }
 
-    fn sealed(&self, asset: &str, epoch: u64, version: usize, shown: &Value) -> Verdict {
+    fn sealed(&self, asset: &str, epoch: u64, version: usize, actual: &Value) -> Verdict {
         let (seals, digests) = (self.seals(asset, epoch), self.book.versions(asset, epoch));
         let (Some(seal), Some(digest)) = (seals.get(version), digests.get(version)) else {
             return Err(format!("there is no version {version}"));
@@ -498,20 +509,20 @@ impl<'a> Books<'a> {
             _ => (&seal.asset, &seal.upstream_to),
         };
         let contracts = seal.contracts.iter().map(|served| {
-            let mut shown = json!({"contractId": served.contract, "energy": figure(served.energy)});
+            let mut item = json!({"contractId": served.contract, "energy": figure(served.energy)});
             if let Some(total) = served.total {
-                shown["total"] = figure(total);
+                item["total"] = figure(total);
             }
             if let Some(reason) = served.reason {
-                shown["reason"] = json!(reason);
+                item["reason"] = json!(reason);
             }
-            shown
+            item
         });
         let previous = version
             .checked_sub(1)
             .map_or_else(|| hex(&[0; 32]), |v| hex(&digests[v]));
-        all_same(
-            shown,
+        check_fields(
+            actual,
             [
                 ("assetId", json!(asset)),
                 ("epoch", json!(epoch)),
@@ -536,40 +547,40 @@ impl<'a> Books<'a> {
                         "from": from, "to": to, "epoch": epoch, "energy": figure(-seal.residual), "co2eq": figure(co2),
                     }),
                 ),
-                ("peers", peers(asset, listed_of(shown, statements))),
+                ("peers", peers(asset, listed_statements(actual, statements))),
             ],
         )?;
-        flows.shown(shown)?;
-        left_out(shown, statements)?;
-        list(&shown["transactions"], listed_of(shown, statements))?;
-        let block = shown["block"]
+        flows.check(actual)?;
+        check_omitted(actual, statements)?;
+        check_statements(&actual["transactions"], listed_statements(actual, statements))?;
+        let block = actual["block"]
             .as_u64()
             .and_then(|index| self.book.blocks.get(&index));
         match block {
             Some(block) if block.seals.contains(digest) => Ok(()),
-            _ => Err(format!("it is not in the block {}", shown["block"])),
+            _ => Err(format!("it is not in the block {}", actual["block"])),
         }
     }
 
-    /// Contracts in the order of their names, filtered.
-    fn listed(&self, params: &Value, shown: &[Value]) -> Verdict {
-        let is = |name: &str, own: &str| params[name].as_str().is_none_or(|wanted| wanted == own);
+    /// Checks a filtered list of contracts, which is ordered by id.
+    fn contract_list(&self, params: &Value, actual: &[Value]) -> Verdict {
+        let matches = |name: &str, value: &str| params[name].as_str().is_none_or(|wanted| wanted == value);
         let listed = self.book.oracle.contracts.values().filter(|contract| {
-            is("assetId", &contract.terms.asset)
-                && is("partnerId", &contract.terms.partner)
-                && is("status", contract.status(self.now()))
+            matches("assetId", &contract.terms.asset)
+                && matches("partnerId", &contract.terms.partner)
+                && matches("status", contract.status(self.now()))
         });
-        self.contracts(listed.take(limit(params)).collect(), shown)
+        self.contracts(listed.take(limit(params)).collect(), actual)
     }
 
-    fn contracts(&self, expected: Vec<&Contract>, shown: &[Value]) -> Verdict {
-        let ids: Vec<&Value> = shown.iter().map(|contract| &contract["contractId"]).collect();
+    fn contracts(&self, expected: Vec<&Contract>, actual: &[Value]) -> Verdict {
+        let ids: Vec<&Value> = actual.iter().map(|contract| &contract["contractId"]).collect();
         let wanted: Vec<&String> = expected.iter().map(|contract| &contract.terms.id).collect();
-        same("the list", &json!(ids), &json!(wanted))?;
-        for (contract, shown) in expected.into_iter().zip(shown) {
+        check_equal("the list", &json!(ids), &json!(wanted))?;
+        for (contract, actual) in expected.into_iter().zip(actual) {
             let terms = &contract.terms;
-            all_same(
-                shown,
+            check_fields(
+                actual,
                 [
                     ("contractId", json!(terms.id)),
                     ("assetId", json!(terms.asset)),
@@ -590,20 +601,20 @@ impl<'a> Books<'a> {
                     ("balanced", figure(self.book.oracle.balanced(&terms.id))),
                 ],
             )
-            .map_err(|what| format!("contract {}: {what}", terms.id))?;
+            .map_err(|message| format!("contract {}: {message}", terms.id))?;
         }
         Ok(())
     }
 
-    fn asset(&self, asset: &str, shown: &Value) -> Verdict {
+    fn asset(&self, asset: &str, actual: &Value) -> Verdict {
         let rule = self.rule(asset);
         let sides = [("from", rule.from), ("to", rule.to)];
         let rule: serde_json::Map<String, Value> = sides
             .into_iter()
             .filter_map(|(side, upstream)| Some((side.to_owned(), upstream?.into())))
             .collect();
-        all_same(
-            shown,
+        check_fields(
+            actual,
             [
                 ("assetId", json!(asset)),
                 ("type", json!(self.book.type_of(asset))),
@@ -612,12 +623,12 @@ impl<'a> Books<'a> {
         )?;
         self.book.metadata(asset).try_for_each(|(name, text)| {
             let value = serde_json::from_str(text).unwrap_or_else(|_| text.into());
-            same(name, &shown[name], &value)
+            check_equal(name, &actual[name], &value)
         })
     }
 }
 
-/// How many are shown at most.
+/// The maximum number of items in the response.
 fn limit(params: &Value) -> usize {
     let limit = params["limit"].as_u64().and_then(|n| usize::try_from(n).ok());
     limit.unwrap_or(1_000)
@@ -631,40 +642,40 @@ fn ids<'v>(list: &'v Value, field: &str) -> Vec<&'v Value> {
         .collect()
 }
 
-/// Whether statements are shown in full and in order. There may be tens of thousands: nothing is built for them.
-fn list(shown: &Value, expected: &[&Statement]) -> Verdict {
-    let shown = shown.as_array().map_or(&[][..], Vec::as_slice);
-    if shown.len() != expected.len() {
+/// Checks that statements are returned in full and in order. There may be tens of thousands, so no expected JSON is built.
+fn check_statements(actual: &Value, expected: &[&Statement]) -> Verdict {
+    let actual = actual.as_array().map_or(&[][..], Vec::as_slice);
+    if actual.len() != expected.len() {
         return Err(format!(
             "has {} statements, expected {}",
-            shown.len(),
+            actual.len(),
             expected.len()
         ));
     }
-    let is = |shown: &Value, s: &Statement| {
-        let number = |shown: &Value, number: i128| shown.as_i64().map(i128::from) == Some(number);
-        let text = |shown: &Value, text: Option<&str>| shown.as_str() == text;
-        text(&shown["from"], Some(&s.from))
-            && text(&shown["to"], Some(&s.to))
-            && number(&shown["epoch"], s.epoch.into())
-            && number(&shown["energy"], s.energy)
-            && number(&shown["co2eq"], s.co2)
-            && shown["back"].as_bool().unwrap_or(false) == s.back
-            && text(&shown["kind"], Some(s.kind))
-            && text(&shown["label"], Some(&s.label))
-            && text(&shown["meter"], s.meter.as_deref())
-            && text(&shown["contractId"], s.contract.as_deref())
-            && shown["value"].as_i64().map(i128::from) == s.value
+    let matches = |actual: &Value, s: &Statement| {
+        let number = |actual: &Value, number: i128| actual.as_i64().map(i128::from) == Some(number);
+        let text = |actual: &Value, text: Option<&str>| actual.as_str() == text;
+        text(&actual["from"], Some(&s.from))
+            && text(&actual["to"], Some(&s.to))
+            && number(&actual["epoch"], s.epoch.into())
+            && number(&actual["energy"], s.energy)
+            && number(&actual["co2eq"], s.co2)
+            && actual["back"].as_bool().unwrap_or(false) == s.back
+            && text(&actual["kind"], Some(s.kind))
+            && text(&actual["label"], Some(&s.label))
+            && text(&actual["meter"], s.meter.as_deref())
+            && text(&actual["contractId"], s.contract.as_deref())
+            && actual["value"].as_i64().map(i128::from) == s.value
     };
     let mut ids = BTreeSet::new();
-    for (shown, s) in shown.iter().zip(expected) {
-        if !is(shown, s) {
-            return Err(format!("has {shown}, expected {s:?}"));
+    for (actual, s) in actual.iter().zip(expected) {
+        if !matches(actual, s) {
+            return Err(format!("has {actual}, expected {s:?}"));
         }
-        // What is late for two assets is listed for either.
-        let of = shown["assetId"].as_str();
-        if !shown["id"].as_str().is_some_and(|id| ids.insert((of, id))) {
-            return Err(format!("has {shown}, whose id is missing or duplicated"));
+        // A statement that is late for two assets is listed once for each.
+        let of = actual["assetId"].as_str();
+        if !actual["id"].as_str().is_some_and(|id| ids.insert((of, id))) {
+            return Err(format!("has {actual}, whose id is missing or duplicated"));
         }
     }
     Ok(())
