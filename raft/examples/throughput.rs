@@ -44,13 +44,9 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     Ok(())
 }
 
-/// User and system time of this process so far; zero where there is no /proc.
+/// User and system time of this process so far; zero where it can't be measured.
 fn cpu() -> Duration {
-    let stat = std::fs::read_to_string("/proc/self/stat").unwrap_or_default();
-    let behind_name = stat.rsplit(')').next().unwrap_or_default();
-    let ticks = behind_name.split_whitespace().skip(11).take(2);
-    // A hundredth of a second is the tick that Linux shows everywhere.
-    Duration::from_millis(10 * ticks.filter_map(|ticks| ticks.parse::<u64>().ok()).sum::<u64>())
+    Duration::from_secs_f64(platform::cpu_seconds(std::process::id()).unwrap_or_default())
 }
 
 async fn measure(

@@ -69,8 +69,7 @@ fn panicked() -> io::Error {
 fn start(priority: Priority, compute: impl FnOnce() + Send + 'static) -> io::Result<()> {
     let run = move || {
         if priority == Priority::Behind {
-            // On Linux it is the thread's own. Without it, it computes all the same.
-            let _ = rustix::process::setpriority_process(None, LOW_NICENESS);
+            platform::lower_thread_priority(LOW_NICENESS);
         }
         compute();
     };

@@ -9,9 +9,6 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use rustix::fs::{FallocateFlags, fallocate};
-use rustix::io::Errno;
-
 use super::cleanup::Cleanup;
 use super::command::{require_root, run};
 use super::layout::Layout;
@@ -22,17 +19,13 @@ const IMAGE_BYTES: u64 = 1 << 30;
 const BALLAST: &str = "ballast";
 /// The smallest amount of space that the file system allocates.
 const PAGE_BYTES: u64 = 4 << 10;
-/// The ioctl that shuts an ext4 file system down: `EXT4_IOC_SHUTDOWN`.
-const SHUTDOWN: rustix::ioctl::Opcode = 0x8004_587d;
-/// The ioctl's argument that skips flushing the journal: `EXT4_GOING_FLAGS_NOLOGFLUSH`.
-const NO_LOG_FLUSH: u32 = 2;
 
 /// Checks that disk faults work on this machine, by mounting a small file system and shutting it down.
 pub(super) async fn check_support(layout: &Layout, cleanup: &mut Cleanup) -> io::Result<()> {
     require_root()?;
     let (image, disk) = (layout.data.join("try.img"), layout.data.join("try"));
     make(&image, &disk, 16 << 20, cleanup).await?;
-    shut_down(&disk)?;
+    platform::shut_down_file_system(&disk)?;
     unmount(&disk).await?;
     fs::remove_dir(&disk)?;
     fs::remove_file(&image)
@@ -91,7 +84,7 @@ async fn unmount(disk: &Path) -> io::Result<()> {
 
 /// Cuts the power of a node's disk, which discards all unsynced data. The node's process must already be stopped.
 pub(super) fn cut(layout: &Layout, id: u64) -> io::Result<()> {
-    shut_down(&layout.disk(id))
+    platform::shut_down_file_system(&layout.disk(id))
 }
 
 /// Remounts a node's disk after a power cut. The node's process must have exited.
@@ -107,10 +100,10 @@ pub(super) fn fill(layout: &Layout, id: u64) -> io::Result<()> {
     let ballast = OpenOptions::new().create(true).append(true).open(ballast)?;
     let (mut allocated, mut chunk) = (ballast.metadata()?.len(), IMAGE_BYTES);
     while chunk >= PAGE_BYTES {
-        match fallocate(&ballast, FallocateFlags::empty(), allocated, chunk) {
+        match platform::allocate(&ballast, allocated, chunk) {
             Ok(()) => allocated += chunk,
-            Err(Errno::NOSPC) => chunk /= 2,
-            Err(e) => return Err(e.into()),
+            Err(e) if e.kind() == io::ErrorKind::StorageFull => chunk /= 2,
+            Err(e) => return Err(e),
         }
     }
     Ok(())
@@ -119,20 +112,4 @@ pub(super) fn fill(layout: &Layout, id: u64) -> io::Result<()> {
 /// Frees the space that [`fill`] took.
 pub(super) fn free(layout: &Layout, id: u64) -> io::Result<()> {
     fs::remove_file(layout.disk(id).join(BALLAST))
-}
-
-fn shut_down(disk: &Path) -> io::Result<()> {
-    let directory = File::open(disk)?;
-    #[expect(
-        unsafe_code,
-        reason = "there is no other way to cut the power of a file system"
-    )]
-    // SAFETY: with this opcode, the kernel reads one u32 for any file on ext4. Other file systems reject the call.
-    let done = unsafe {
-        rustix::ioctl::ioctl(
-            &directory,
-            rustix::ioctl::Setter::<SHUTDOWN, u32>::new(NO_LOG_FLUSH),
-        )
-    };
-    Ok(done?)
 }

@@ -3,8 +3,8 @@
 //! No process outlives the run: dropping [`Nodes`] kills them, and they stop by themselves if this process is killed.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::process::ExitStatus;
-use std::{fs, io};
 
 use local_cluster::{NodeProcess, NodeSpec, last_log_line, read_log};
 use rustix::process::{Pid, Signal};
@@ -90,16 +90,8 @@ impl Nodes {
 
     /// Whether all threads of a node are stopped or have exited.
     pub(super) fn is_suspended(&self, id: u64) -> bool {
-        let Some(pid) = self.pid(id) else { return true };
-        let Ok(threads) = fs::read_dir(format!("/proc/{}/task", pid.as_raw_nonzero())) else {
-            return true;
-        };
-        threads.flatten().all(|thread| {
-            let stat = fs::read_to_string(thread.path().join("stat")).unwrap_or_default();
-            // The format is "pid (name) state …". It is empty for a thread that has exited in the meantime.
-            stat.rsplit_once(')')
-                .is_none_or(|(_, rest)| rest.trim_start().starts_with(['T', 't', 'Z', 'X']))
-        })
+        self.pid(id)
+            .is_none_or(|pid| platform::is_stopped(pid.as_raw_pid().unsigned_abs()))
     }
 
     /// Kills a node with SIGKILL and waits for it to exit.

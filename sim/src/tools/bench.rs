@@ -72,9 +72,12 @@ pub fn run(args: &BenchArgs, clients: u64) -> io::Result<Speed> {
         rough: args.faults,
         ..Case::default()
     };
-    let before_s = cpu_s();
+    let before_s = platform::thread_cpu_seconds().ok();
     let report = OutputArgs::with_json(args.json).run(args.seed, || case.run())?;
-    let cpu_s = cpu_s().zip(before_s).map(|(after, before)| after - before);
+    let cpu_s = platform::thread_cpu_seconds()
+        .ok()
+        .zip(before_s)
+        .map(|(after, before)| after - before);
     #[expect(clippy::cast_precision_loss, reason = "display only")]
     let per_second = |n: u64| n as f64 / report.virtual_s.max(0.001);
     let counter_per_second = |what: &str| per_second(report.counts.get(what).copied().unwrap_or(0));
@@ -91,13 +94,6 @@ pub fn run(args: &BenchArgs, clients: u64) -> io::Result<Speed> {
         operations_per_s: counter_per_second("operations"),
         ok: report.ok,
     })
-}
-
-/// Returns the CPU time of this process's main thread in seconds, as Linux reports it.
-fn cpu_s() -> Option<f64> {
-    let schedstat = std::fs::read_to_string("/proc/self/schedstat").ok()?;
-    let ns: f64 = schedstat.split_whitespace().next()?.parse().ok()?;
-    Some(ns / 1e9)
 }
 
 impl fmt::Display for Speed {

@@ -2,7 +2,7 @@
 //!
 //! Usage: `battery_reference FOLDER [--own-bill | --scale]`. The folder holds `wh.csv` (a time, then use and production of each home)
 //! and `prices.csv` (a time, then the buy price per kWh). `--own-bill` prints only that bill and its seconds; `--scale` plans
-//! 1,000 homes for a year of quarter-hours. CPU time is read from Linux's `/proc`.
+//! 1,000 homes for a year of quarter-hours. Measuring CPU time needs Linux.
 
 use std::{env, fs, hint::black_box, path::Path};
 
@@ -173,13 +173,7 @@ fn columns(path: &Path, factor: f64) -> Result<Vec<Vec<i64>>> {
 
 /// The result of `work`, and the CPU seconds that it took.
 fn timed<T>(work: impl FnOnce() -> Result<T>) -> Result<(T, f64)> {
-    let now = || -> Result<f64> {
-        // The kernel updates the counter when the thread is scheduled.
-        std::thread::yield_now();
-        let text = fs::read_to_string("/proc/thread-self/schedstat")?;
-        Ok(text.split(' ').next().unwrap_or_default().parse::<f64>()? / 1e9)
-    };
-    let before = now()?;
+    let before = platform::thread_cpu_seconds()?;
     let result = work()?;
-    Ok((result, now()? - before))
+    Ok((result, platform::thread_cpu_seconds()? - before))
 }

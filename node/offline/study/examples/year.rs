@@ -99,10 +99,5 @@ fn apportion(households: usize) {
 
 /// The most memory that this process had, in MiB.
 fn most_memory() -> Result<u64, Box<dyn std::error::Error>> {
-    let status = std::fs::read_to_string("/proc/self/status")?;
-    let line = status
-        .lines()
-        .find_map(|line| line.strip_prefix("VmHWM:"))
-        .ok_or("no VmHWM")?;
-    Ok(line.trim().trim_end_matches(" kB").parse::<u64>()? / 1024)
+    Ok(platform::peak_rss(std::process::id())? >> 20)
 }

@@ -16,7 +16,6 @@ use tokio::time::{Instant, sleep};
 use super::super::Failure;
 use super::super::children::rotate_log;
 use super::super::up::{ready, recipes};
-use super::procfs;
 use server::base::config::Cluster as File;
 use server::base::seams::{Clock as _, SystemClock};
 use server::client::{ApiRequest, Client};
@@ -204,21 +203,21 @@ impl Cluster {
     /// Seconds that each node's process has been on a CPU.
     pub(super) fn cpu_s(&self) -> Result<Vec<f64>, Failure> {
         (0..self.running.len())
-            .map(|node| procfs::cpu_s(self.pid(node)?).map_err(unreadable))
+            .map(|node| platform::cpu_seconds(self.pid(node)?).map_err(unreadable))
             .collect()
     }
 
     /// The most memory that the largest node ever had.
     pub(super) fn peak_rss(&self) -> Result<u64, Failure> {
         (0..self.running.len())
-            .map(|node| procfs::peak_rss(self.pid(node)?).map_err(unreadable))
+            .map(|node| platform::peak_rss(self.pid(node)?).map_err(unreadable))
             .try_fold(0, |most, one| Ok(most.max(one?)))
     }
 
     /// Makes [`Cluster::peak_rss`] count from now on. Where the kernel can't, it stays an upper bound.
     pub(super) fn reset_peak_rss(&self) -> Result<(), Failure> {
         for node in 0..self.running.len() {
-            if let Err(error) = procfs::reset_peak_rss(self.pid(node)?) {
+            if let Err(error) = platform::reset_peak_rss(self.pid(node)?) {
                 eprintln!(
                     "  the peak memory of node {} includes its earlier work: {error}",
                     node + 1
@@ -231,7 +230,7 @@ impl Cluster {
     /// The memory that the largest node has now.
     pub(super) fn rss(&self) -> Result<u64, Failure> {
         (0..self.running.len())
-            .map(|node| procfs::rss(self.pid(node)?).map_err(unreadable))
+            .map(|node| platform::rss(self.pid(node)?).map_err(unreadable))
             .try_fold(0, |most, one| Ok(most.max(one?)))
     }
 
@@ -270,8 +269,7 @@ impl Cluster {
             let metrics = metrics.map_err(Failure::Unavailable)?.body;
             let text = String::from_utf8_lossy(&metrics);
             let metric = |name: &str| {
-                procfs::number_after(&text, name)
-                    .ok_or_else(|| Failure::Broken(format!("/metrics has no {name}")))
+                metric_value(&text, name).ok_or_else(|| Failure::Broken(format!("/metrics has no {name}")))
             };
             all.syncs += metric("gridseal_disk_syncs ")?;
             all.bytes += metric("gridseal_disk_written_bytes ")?;
@@ -340,8 +338,14 @@ impl Cluster {
     }
 }
 
+/// The value on the line of Prometheus text that begins with `name`.
+pub(super) fn metric_value(text: &str, name: &str) -> Option<u64> {
+    let rest = text.lines().find_map(|line| line.strip_prefix(name))?;
+    rest.split_ascii_whitespace().next()?.parse().ok()
+}
+
 fn unreadable(error: std::io::Error) -> Failure {
-    Failure::Broken(format!("can't read a node's statistics in /proc: {error}"))
+    Failure::Broken(format!("can't read a node's CPU time or memory: {error}"))
 }
 
 /// Bytes that a directory and all below it take on the disk.

@@ -1,14 +1,10 @@
 //! Describes the machine that the benchmark runs on.
 
-use std::fs;
 use std::path::Path;
 
 use serde_json::{Value, json};
 
 use super::super::Failure;
-
-/// Linux's number for a file system in memory.
-const TMPFS: u64 = 0x0102_1994;
 
 /// The machine and its state at the start.
 #[derive(Debug, Clone)]
@@ -28,31 +24,22 @@ impl Machine {
     /// # Errors
     /// `Usage` if the directory is in memory: syncs would cost nothing there.
     pub(super) fn inspect(dir: &Path) -> Result<Self, Failure> {
-        let statfs =
-            rustix::fs::statfs(dir).map_err(|error| Failure::Usage(format!("{}: {error}", dir.display())))?;
-        if u64::try_from(statfs.f_type).is_ok_and(|kind| kind == TMPFS) {
+        if platform::is_in_memory(dir)
+            .map_err(|error| Failure::Usage(format!("{}: {error}", dir.display())))?
+        {
             return Err(Failure::Usage(format!(
                 "{} is on tmpfs, where nothing is durable: choose a directory on a disk with --dir",
                 dir.display()
             )));
         }
-        let read = |path: &str| fs::read_to_string(path).unwrap_or_default();
-        let cpuinfo = read("/proc/cpuinfo");
+        let machine = platform::describe_machine(dir);
         Ok(Self {
-            cpu: cpuinfo
-                .lines()
-                .find_map(|line| line.strip_prefix("model name")?.split_once(": "))
-                .map_or_else(|| std::env::consts::ARCH.to_owned(), |(_, name)| name.to_owned()),
+            cpu: machine.cpu.unwrap_or_else(|| std::env::consts::ARCH.to_owned()),
             cores: std::thread::available_parallelism().map_or(1, usize::from),
-            memory_bytes: super::procfs::number_after(&read("/proc/meminfo"), "MemTotal:").unwrap_or(0)
-                * 1024,
-            kernel: read("/proc/sys/kernel/osrelease").trim().to_owned(),
-            disk: mount(&read("/proc/self/mounts"), dir),
-            load: read("/proc/loadavg")
-                .split(' ')
-                .next()
-                .and_then(|load| load.parse().ok())
-                .unwrap_or(0.0),
+            memory_bytes: machine.memory_bytes.unwrap_or(0),
+            kernel: machine.kernel.unwrap_or_default(),
+            disk: machine.disk.unwrap_or_else(|| "unknown file system".to_owned()),
+            load: machine.load.unwrap_or(0.0),
         })
     }
 
@@ -85,35 +72,5 @@ impl Machine {
                 ""
             }
         )
-    }
-}
-
-/// Device and file system under a directory: the longest mount point that it lies below.
-fn mount(mounts: &str, dir: &Path) -> String {
-    let dir = dir.canonicalize().unwrap_or_else(|_| dir.to_owned());
-    mounts
-        .lines()
-        .filter_map(|line| {
-            let mut fields = line.split(' ');
-            let (device, point, kind) = (fields.next()?, fields.next()?, fields.next()?);
-            dir.starts_with(point).then_some((point.len(), device, kind))
-        })
-        .max_by_key(|&(length, ..)| length)
-        .map_or_else(
-            || "unknown file system".to_owned(),
-            |(_, device, kind)| format!("{kind} on {device}"),
-        )
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_nearest_mount_counts() {
-        let mounts = "/dev/a / ext4 rw 0 0\nproc /proc proc rw 0 0\n/dev/b /proc/self xfs rw 0 0\n";
-        assert_eq!(mount(mounts, Path::new("/")), "ext4 on /dev/a");
-        assert_eq!(mount(mounts, Path::new("/nowhere")), "ext4 on /dev/a");
-        assert_eq!(mount("", Path::new("/")), "unknown file system");
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Each workload gets a fresh cluster of three node processes in its own directory, with real syncs, and loads it through
 //! HTTP. It ends with kill -9 of all nodes under load; after a restart the ledger is compared with what was sent
-//! ([`check`]). CPU time and memory come from Linux's accounting ([`procfs`]); CPU time includes the load generator.
+//! ([`check`]). CPU time and memory come from Linux's accounting ([`platform`]); CPU time includes the load generator.
 //!
 //! Not supported: nodes on other machines, mean latencies, and any access but the public API.
 
@@ -16,7 +16,6 @@ mod machine;
 mod payload;
 mod plan;
 mod population;
-mod procfs;
 mod reader;
 mod report;
 mod sealer;

@@ -11,8 +11,8 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 
 use super::super::Failure;
+use super::cluster::metric_value;
 use super::latency::Latencies;
-use super::procfs;
 use super::report::Seals;
 use server::client::{ApiRequest, Client};
 
@@ -133,7 +133,7 @@ pub(super) async fn certified_everywhere(client: &Client, block: u64) -> Result<
         loop {
             let metrics = client.send(node, &request).await?.map_err(Failure::Unavailable)?;
             let text = String::from_utf8_lossy(&metrics.body);
-            if procfs::number_after(&text, "gridseal_certified_index ") >= Some(block) {
+            if metric_value(&text, "gridseal_certified_index ") >= Some(block) {
                 break;
             }
             if Instant::now() > deadline {

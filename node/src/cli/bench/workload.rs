@@ -19,7 +19,7 @@ use super::population::Population;
 use super::report::{CpuShares, Row, Seals};
 use super::sealer::Sealer;
 use super::throttle::{RateLimit, Throttle};
-use super::{check, procfs, reader};
+use super::{check, reader};
 use server::client::stream::StreamClient;
 use server::client::{ApiRequest, Client};
 
@@ -49,8 +49,8 @@ impl Usage {
             disk: cluster.disk_work().await?,
             at: Instant::now(),
             nodes: cluster.cpu_s()?,
-            driver: procfs::cpu_s(std::process::id())
-                .map_err(|error| Failure::Broken(format!("/proc: {error}")))?,
+            driver: platform::cpu_seconds(std::process::id())
+                .map_err(|error| Failure::Broken(format!("can't read the CPU time: {error}")))?,
         })
     }
 }

@@ -9,11 +9,12 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use super::super::super::Failure;
+use super::super::cluster::metric_value;
 use super::super::cluster::{Cluster, Layout, Setup};
 use super::super::latency::Latencies;
 use super::super::payload::{self, Encoding};
 use super::super::population::{FIRST_EPOCH, Population, Slice};
-use super::super::{procfs, workload};
+use super::super::workload;
 use super::Finding;
 use server::client::{ApiRequest, Client};
 
@@ -113,6 +114,6 @@ async fn pause(begun: Instant, awaited: &str) -> Result<(), Failure> {
 async fn metric(client: &Client, name: &str) -> Result<u64, Failure> {
     let metrics = client.send(0, &ApiRequest::get("/metrics")).await?;
     let text = metrics.map_err(Failure::Unavailable)?.body;
-    procfs::number_after(&String::from_utf8_lossy(&text), name)
+    metric_value(&String::from_utf8_lossy(&text), name)
         .ok_or_else(|| Failure::Broken(format!("/metrics has no {name}")))
 }

@@ -8,7 +8,6 @@ pub(crate) mod error;
 pub(crate) mod ids;
 pub(crate) mod json;
 pub(crate) mod json_writer;
-pub(crate) mod local_proxy;
 pub(crate) mod memory_budget;
 pub(crate) mod paging;
 pub(crate) mod params;

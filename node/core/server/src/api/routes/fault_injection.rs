@@ -18,9 +18,13 @@ use ledger::NodeId;
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::api::http::{ApiError, AppState, csrf, local_proxy, response};
+use crate::api::http::{ApiError, AppState, csrf, response};
 use crate::fault_injection::{FaultCommand, FaultKind, LiveCommand, ParentChannel, ParentRequest};
 use crate::runtime::http_server::ClientAddr;
+
+/// Reverse proxies that are recognised by their process. Since version 1.29.7, an unconfigured nginx forwards with HTTP/1.1 and adds
+/// no header, so the request itself shows nothing.
+const LOCAL_PROXIES: [&str; 3] = ["nginx", "openresty", "haproxy"];
 
 pub(crate) const PATH: &str = "/api/break";
 pub(crate) const LIVE_PATH: &str = "/api/live";
@@ -125,7 +129,8 @@ fn parent<'a>(state: &'a AppState, request: &Parts) -> Result<&'a ParentChannel,
     }
     // The web page polls with GET, which changes nothing and isn't worth a search of the processes.
     let is_proxy = |from: SocketAddr| {
-        !request.method.is_safe() && raft::block_in_place(|| local_proxy::connects_from(from.port()))
+        !request.method.is_safe()
+            && raft::block_in_place(|| platform::is_port_used_by(from.port(), &LOCAL_PROXIES))
     };
     if is_forwarded(request) || from.parse().is_ok_and(is_proxy) {
         return Err(refused(

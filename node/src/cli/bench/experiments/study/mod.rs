@@ -13,7 +13,6 @@ use tokio::time::{Instant, sleep};
 
 use super::super::super::{Failure, call};
 use super::super::cluster::TempDir;
-use super::super::procfs;
 use super::Finding;
 use files::{Shape, Town};
 
@@ -176,7 +175,7 @@ async fn time(command: &mut Command, program: &Path) -> Result<Cost, Failure> {
     let output = loop {
         tokio::select! {
             output = &mut ended => break output.map_err(|error| broken(program, &error))?,
-            () = sleep(PAUSE) => peak_rss = pid.and_then(|pid| procfs::peak_rss(pid).ok()).unwrap_or(peak_rss),
+            () = sleep(PAUSE) => peak_rss = pid.and_then(|pid| platform::peak_rss(pid).ok()).unwrap_or(peak_rss),
         }
     };
     let seconds = start.elapsed().as_secs_f64();

@@ -1,20 +1,13 @@
-//! Recognises a reverse proxy on this machine by its process, using Linux's `/proc`.
-//!
-//! Since version 1.29.7, an unconfigured nginx forwards with HTTP/1.1 and adds no header, so the request itself shows nothing.
+//! Finds the process that owns a TCP socket, using `/proc`.
 
 use std::fs;
 use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-const PROXIES: [&str; 3] = ["nginx", "openresty", "haproxy"];
-
-/// Whether a proxy has connected from this local port.
-pub(crate) fn connects_from(port: u16) -> bool {
-    is_used_by(port, &PROXIES)
-}
-
-fn is_used_by(port: u16, programs: &[&str]) -> bool {
+/// Whether a process with one of these names has a TCP socket with this local port.
+#[must_use]
+pub fn is_port_used_by(port: u16, programs: &[&str]) -> bool {
     let processes: Vec<PathBuf> = (fs::read_dir("/proc").into_iter().flatten().flatten())
         .map(|entry| entry.path())
         .filter(|process| {
@@ -75,8 +68,8 @@ mod tests {
         let stream = TcpStream::connect(listener.local_addr().expect("bound")).expect("it listens");
         let port = stream.local_addr().expect("connected").port();
         let own = fs::read_to_string("/proc/self/comm").expect("Linux");
-        assert!(is_used_by(port, &[own.trim()]));
-        assert!(!is_used_by(1, &[own.trim()]));
-        assert!(!connects_from(port));
+        assert!(is_port_used_by(port, &[own.trim()]));
+        assert!(!is_port_used_by(1, &[own.trim()]));
+        assert!(!is_port_used_by(port, &["nginx"]));
     }
 }
