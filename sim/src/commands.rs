@@ -13,7 +13,7 @@ use crate::case::{self, Case};
 use crate::harness::run::OutputArgs;
 use crate::harness::{disaster, raft_only, scenario};
 pub use crate::support::output::can_write;
-use crate::support::output::named;
+use crate::support::output::write_error;
 use crate::support::program;
 use crate::tools::bench::{self, BenchArgs};
 use crate::tools::explore::{self, ExploreArgs};
@@ -146,7 +146,7 @@ fn run_case(
     can_write(html)?;
     let report = output.run(case.seed, || scenario::run(case, expected_checkers))?;
     if let Some(path) = html {
-        std::fs::write(path, html::page(case, &report)).map_err(|e| named(path, &e))?;
+        std::fs::write(path, html::page(case, &report)).map_err(|e| write_error(path, &e))?;
     }
     Ok(report)
 }

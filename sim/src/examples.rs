@@ -5,7 +5,7 @@ use std::path::Path;
 
 use server::outln;
 
-use crate::support::output::named;
+use crate::support::output::write_error;
 use crate::support::program;
 
 /// The files of `sim/scenarios`, by name.
@@ -71,7 +71,7 @@ pub fn write(name: &str) -> io::Result<bool> {
         let folder = path.parent().map_or(Ok(()), std::fs::create_dir_all);
         folder
             .and_then(|()| std::fs::write(path, text))
-            .map_err(|e| named(path, &e))?;
+            .map_err(|e| write_error(path, &e))?;
     }
     let paths: Vec<&str> = files.iter().map(|(path, _)| path.as_str()).collect();
     outln!(

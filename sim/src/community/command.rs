@@ -10,7 +10,7 @@ use server::outln;
 use super::read::{Overrides, load};
 use super::{page, run, tables};
 use crate::harness::run::OutputArgs;
-use crate::support::output::{can_write, named};
+use crate::support::output::{can_write, write_error};
 use crate::tools::text_report;
 
 /// The options of a scenario with a community.
@@ -44,14 +44,14 @@ pub(super) fn sibling_folder(file: &Path, suffix: &str) -> PathBuf {
 /// Creates a folder, and checks that these files can be written in it.
 pub(super) fn prepare(folder: &Path, names: &[&str]) -> io::Result<()> {
     let remedy = |e: io::Error| io::Error::new(e.kind(), format!("{e}; choose another folder with --out"));
-    std::fs::create_dir_all(folder).map_err(|e| remedy(named(folder, &e)))?;
+    std::fs::create_dir_all(folder).map_err(|e| remedy(write_error(folder, &e)))?;
     names
         .iter()
         .try_for_each(|name| can_write(Some(&folder.join(name))).map_err(remedy))
 }
 
 pub(super) fn write(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
-    std::fs::write(path, content).map_err(|e| named(path, &e))
+    std::fs::write(path, content).map_err(|e| write_error(path, &e))
 }
 
 /// Runs a scenario, and returns whether all checks passed and all expectations are met.
@@ -76,7 +76,7 @@ pub fn execute(file: &Path, options: &Options, output: &Output) -> io::Result<bo
             match &costs {
                 Some(costs) => write(&path, table(costs)?)?,
                 // Remove the tables of an earlier run, which would not match this page.
-                None if path.exists() => std::fs::remove_file(&path).map_err(|e| named(&path, &e))?,
+                None if path.exists() => std::fs::remove_file(&path).map_err(|e| write_error(&path, &e))?,
                 None => {}
             }
         }

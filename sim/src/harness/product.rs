@@ -211,7 +211,11 @@ fn convert_applied(ledger: &Ledger, applied: &ledger::Applied) -> Applied {
         certified: applied.certified.clone(),
         ..Applied::default()
     };
-    let mut book = |s: &Statement| converted.booked.push((s.id.position.into(), plain(s)));
+    let mut book = |s: &Statement| {
+        converted
+            .booked
+            .push((s.id.position.into(), to_oracle_statement(s)))
+    };
     for event in &applied.events {
         match event {
             Event::Booked { statement } => book(statement),
@@ -301,7 +305,7 @@ fn answer_of(outcome: &Outcome) -> String {
 }
 
 /// A statement in the oracle's type.
-pub(crate) fn plain(s: &Statement) -> model::Statement {
+pub(crate) fn to_oracle_statement(s: &Statement) -> model::Statement {
     model::Statement {
         from: s.from.to_string(),
         to: s.to.to_string(),

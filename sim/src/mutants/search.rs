@@ -153,7 +153,7 @@ fn start(binary: &Path, mut args: Vec<OsString>, plant: Option<&str>) -> io::Res
     if let Some(name) = plant {
         args.extend(["--plant".into(), name.into()]);
     }
-    let child::Judged { mut outcome, unmet } = child::run_case(binary, &args, RUN_TIMEOUT)?;
+    let child::CaseOutcome { mut outcome, unmet } = child::run_case(binary, &args, RUN_TIMEOUT)?;
     outcome
         .violations
         .extend(unmet.into_iter().map(|what| child::Violation {

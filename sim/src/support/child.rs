@@ -64,7 +64,7 @@ pub fn run(program: &Path, args: &[OsString], limit: Duration) -> io::Result<Out
 
 /// What `replay` reports.
 #[derive(Deserialize)]
-pub(crate) struct Judged {
+pub(crate) struct CaseOutcome {
     #[serde(flatten)]
     pub(crate) outcome: Outcome,
     /// The expectations that failed, each as `sentence: reason`.
@@ -73,7 +73,7 @@ pub(crate) struct Judged {
 }
 
 /// [`run`], with the failed expectations.
-pub(crate) fn run_case(program: &Path, args: &[OsString], limit: Duration) -> io::Result<Judged> {
+pub(crate) fn run_case(program: &Path, args: &[OsString], limit: Duration) -> io::Result<CaseOutcome> {
     let mut child = Command::new(program)
         .args(args)
         .arg("--json")
@@ -141,7 +141,7 @@ pub(crate) fn run_case(program: &Path, args: &[OsString], limit: Duration) -> io
         violations: vec![violation],
         ..Outcome::default()
     };
-    Ok(Judged {
+    Ok(CaseOutcome {
         outcome,
         unmet: Vec::new(),
     })

@@ -12,10 +12,10 @@ pub fn can_write(path: Option<&Path>) -> io::Result<()> {
     if is_new && result.is_ok() {
         result = std::fs::remove_file(path);
     }
-    result.map_err(|e| named(path, &e))
+    result.map_err(|e| write_error(path, &e))
 }
 
 /// Adds the file's path to a write error.
-pub(crate) fn named(path: &Path, e: &io::Error) -> io::Error {
+pub(crate) fn write_error(path: &Path, e: &io::Error) -> io::Error {
     io::Error::new(e.kind(), format!("can't write {}: {e}", path.display()))
 }

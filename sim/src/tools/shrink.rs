@@ -14,7 +14,7 @@ use clap::Args;
 
 use crate::case::{Case, Expect};
 use crate::faults::Fault;
-use crate::support::child::{self, Judged};
+use crate::support::child::{self, CaseOutcome};
 use crate::support::output;
 use crate::workload::Mix;
 
@@ -157,7 +157,7 @@ enum Goal {
 impl Goal {
     /// Returns the failure of a run, if any. A violation takes precedence, because it ends the run early, which fails expectations as a
     /// side effect.
-    fn of(case: &Case, run: &Judged) -> Option<Goal> {
+    fn of(case: &Case, run: &CaseOutcome) -> Option<Goal> {
         if let Some(violation) = run.outcome.violations.first() {
             return Some(Goal::Violation(violation.checker.clone()));
         }
@@ -179,7 +179,7 @@ impl Goal {
     }
 
     /// Returns the time at which the run showed this failure, if it did.
-    fn failed_at(&self, case: &Case, run: &Judged) -> Option<u64> {
+    fn failed_at(&self, case: &Case, run: &CaseOutcome) -> Option<u64> {
         let violations = &run.outcome.violations;
         match self {
             Goal::Violation(checker) => {
@@ -218,7 +218,7 @@ impl fmt::Display for Goal {
 
 /// Returns the reason why an expectation failed, without words that contain digits and without any list of details, so that the reasons
 /// of different runs can be compared.
-fn reason_of(expect: &Expect, run: &Judged) -> Option<String> {
+fn reason_of(expect: &Expect, run: &CaseOutcome) -> Option<String> {
     let prefix = format!("{expect}: ");
     let reason = run.unmet.iter().find_map(|unmet| unmet.strip_prefix(&prefix))?;
     let words = reason.split('{').next()?.split(' ');
@@ -241,7 +241,7 @@ fn holds_without_faults(case: &Case, draft: &Path, limit: Duration) -> io::Resul
 }
 
 /// Writes a case to the file `draft` and replays it in a child process.
-fn run_candidate(case: &Case, draft: &Path, limit: Duration) -> io::Result<Judged> {
+fn run_candidate(case: &Case, draft: &Path, limit: Duration) -> io::Result<CaseOutcome> {
     std::fs::write(draft, case.to_toml())?;
     let executable = std::env::current_exe()?;
     child::run_case(&executable, &[OsString::from("replay"), draft.into()], limit)

@@ -13,7 +13,7 @@ use loggen::{ActionGenerator, Rng};
 
 use super::common::{Cluster, public, script};
 use super::log::Compared;
-use super::product::{Product, plain};
+use super::product::{Product, to_oracle_statement};
 
 const ACTIONS: usize = 120;
 
@@ -145,7 +145,7 @@ fn assert_same_final_state(ledger: &Ledger, oracle: &Oracle, lines: &[String]) {
     for asset in ledger.assets() {
         for epoch in ledger.epochs() {
             let journal = ledger.journal(&asset.id, epoch).unwrap_or_default();
-            let actual: Vec<Statement> = journal.statements.iter().map(plain).collect();
+            let actual: Vec<Statement> = journal.statements.iter().map(to_oracle_statement).collect();
             let expected = oracle.journal(asset.id.as_str(), epoch.get());
             assert_eq!(
                 actual, expected,
