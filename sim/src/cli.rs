@@ -7,8 +7,8 @@ use clap::{Parser, Subcommand};
 use crate::tools::{bench, explore, shrink};
 use crate::{chaos, commands, community, examples, mutants};
 
-/// Keeps memory that is free for what is needed next: by itself mimalloc gives it back to the system after 10 ms, and a
-/// seventh of a run's time went into getting it again. A process runs one seed.
+/// Stops mimalloc from returning free memory to the system after 10 ms: requesting it again would take a seventh of a run's time.
+/// A process runs only one seed, so its memory doesn't accumulate.
 #[expect(
     unsafe_code,
     reason = "there is no other way to set an option, and the environment is read before `main`"
@@ -20,13 +20,21 @@ fn keep_memory() {
     unsafe { libmimalloc_sys::mi_option_set(PURGE_DELAY, -1) }
 }
 
+/// The end of `--help`.
+const AFTER_HELP: &str = "\
+Try: gridseal-sim --example minority-partition
+     gridseal-sim scenario minority-partition.toml
+
+To run a real cluster, inject faults into it, or study a community, see `gridseal --help`.";
+
 /// Runs the production node code under faults, in virtual time, and checks its guarantees.
 #[derive(Parser)]
 #[command(
     name = "gridseal-sim",
     version,
     arg_required_else_help = true,
-    args_conflicts_with_subcommands = true
+    args_conflicts_with_subcommands = true,
+    after_help = AFTER_HELP
 )]
 struct Cli {
     /// Writes an example scenario into the working directory, such as `outage`. Without a name, lists them.

@@ -128,7 +128,7 @@ pub(crate) fn flags(help: &str) -> Value {
     let mut commands = false;
     for line in help.lines() {
         if !line.starts_with(' ') {
-            commands = line == "Commands:";
+            commands = line.to_lowercase().contains("commands") && line.ends_with(':');
         }
         let words = line
             .split([' ', ',', '[', ']', '='])

@@ -14,6 +14,7 @@ mod community;
 mod demo;
 mod endorse;
 mod fault_controller;
+mod help;
 mod import;
 mod keys;
 mod member;
@@ -36,26 +37,18 @@ use std::fmt;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use clap::{Args, Parser, Subcommand};
+use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
+use futures::FutureExt as _;
+use futures::future::LocalBoxFuture;
 
 pub use data::WEEK;
 
-/// What `--help` ends with.
-const AFTER: &str = "\
-Exit codes: 0 success · 1 refused, or verification failed · 2 invalid usage, or a missing or
-invalid file · 3 no node responded, or the outcome is unknown · 4 internal error
-
-Try: gridseal up                     three nodes and the demonstration
-     gridseal status                 leader, progress and certificates
-     gridseal call asset.find        any action of the API
-     gridseal study --example DIR    what a community shares, pays and saves";
-
-/// Settles bilateral electricity trades on a Raft-replicated ledger, with bills that verify offline.
+/// Settles off-grid electricity trades (PPAs) on a Raft-replicated ledger, with bills that verify offline.
 ///
 /// Without a subcommand it runs `up`, which starts every node of the cluster file on this machine, settles and seals a week of a
 /// demonstration street, and runs until Ctrl-C.
 #[derive(Debug, Parser)]
-#[command(name = "gridseal", version, after_help = AFTER, args_conflicts_with_subcommands = true)]
+#[command(name = "gridseal", version, args_conflicts_with_subcommands = true)]
 struct Cli {
     #[command(subcommand)]
     command: Option<Command>,
@@ -163,7 +156,7 @@ impl From<server::keys::identity::IdentityError> for Failure {
 /// Runs the command that the process was started with.
 #[must_use]
 pub fn main() -> ExitCode {
-    let cli = match Cli::try_parse() {
+    let cli = match parse() {
         Ok(cli) => cli,
         Err(help) => return print(&help),
     };
@@ -188,6 +181,13 @@ pub fn main() -> ExitCode {
             ExitCode::from(failure.code())
         }
     }
+}
+
+/// Parses the process's arguments. An error may also be a help text.
+fn parse() -> Result<Cli, clap::Error> {
+    let mut command = help::grouped(Cli::command());
+    let mut matches = command.try_get_matches_from_mut(std::env::args_os())?;
+    Cli::from_arg_matches_mut(&mut matches).map_err(|error| error.format(&mut command))
 }
 
 /// Prints a help text, or what is wrong with the command line.
@@ -219,39 +219,56 @@ async fn run(cli: Cli) -> Result<(), Failure> {
     if let Some(ca) = &cli.ca {
         server::client::trust_ca_file(ca).map_err(|why| Failure::Usage(format!("--ca {why}")))?;
     }
-    match cli.command.unwrap_or(Command::Up(cli.up)) {
-        Command::Up(command) => command.run().await,
-        Command::Node(command) => command.run().await,
-        Command::Call(command) => command.run().await,
-        Command::Token(command) => command.run().await,
-        Command::Pending(command) => command.run().await,
-        Command::Approve(command) => command.run().await,
-        Command::Status(command) => command.run().await,
-        Command::Seal(command) => command.run().await,
-        Command::Bill(command) => command.run().await,
-        Command::Verify(command) => command.run(),
-        Command::Audit(command) => command.run().await,
-        Command::Keys(command) => command.run().await,
-        Command::Member(command) => command.run().await,
-        Command::Rules(command) => command.run().await,
-        Command::Backup(command) => command.run().await,
-        Command::Recover(command) => command.run().await,
-        Command::Break(command) => command.run().await,
-        Command::Bench(command) => command.run().await,
-        Command::Study(command) => command.run().await,
-        Command::Import(command) => command.run().await,
-        Command::Community(command) => command.run().await,
+    dispatch(cli.command.unwrap_or(Command::Up(cli.up))).await
+}
+
+/// Boxes each command's future. Unboxed, all of them would be inlined into one function, which every code generation unit that
+/// polls it compiles again.
+#[inline(never)]
+fn dispatch(command: Command) -> LocalBoxFuture<'static, Result<(), Failure>> {
+    match command {
+        Command::Up(command) => async move { command.run().await }.boxed_local(),
+        Command::Node(command) => async move { command.run().await }.boxed_local(),
+        Command::Call(command) => async move { command.run().await }.boxed_local(),
+        Command::Token(command) => async move { command.run().await }.boxed_local(),
+        Command::Pending(command) => async move { command.run().await }.boxed_local(),
+        Command::Approve(command) => async move { command.run().await }.boxed_local(),
+        Command::Status(command) => async move { command.run().await }.boxed_local(),
+        Command::Seal(command) => async move { command.run().await }.boxed_local(),
+        Command::Bill(command) => async move { command.run().await }.boxed_local(),
+        Command::Verify(command) => async move { command.run() }.boxed_local(),
+        Command::Audit(command) => async move { command.run().await }.boxed_local(),
+        Command::Keys(command) => async move { command.run().await }.boxed_local(),
+        Command::Member(command) => async move { command.run().await }.boxed_local(),
+        Command::Rules(command) => async move { command.run().await }.boxed_local(),
+        Command::Backup(command) => async move { command.run().await }.boxed_local(),
+        Command::Recover(command) => async move { command.run().await }.boxed_local(),
+        Command::Break(command) => async move { command.run().await }.boxed_local(),
+        Command::Bench(command) => async move { command.run().await }.boxed_local(),
+        Command::Study(command) => async move { command.run().await }.boxed_local(),
+        Command::Import(command) => async move { command.run().await }.boxed_local(),
+        Command::Community(command) => async move { command.run().await }.boxed_local(),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use clap::CommandFactory as _;
 
     #[test]
     fn the_command_line_is_consistent() {
         Cli::command().debug_assert();
+    }
+
+    #[test]
+    fn help_lists_every_command_once() {
+        let help = help::grouped(Cli::command()).render_help().to_string();
+        for name in Cli::command().get_subcommands().map(clap::Command::get_name) {
+            let rows = help
+                .lines()
+                .filter(|line| line.starts_with(&format!("  {name} ")));
+            assert_eq!(rows.count(), 1, "{name} needs one row in help.rs:\n{help}");
+        }
     }
 
     #[test]
