@@ -1,4 +1,5 @@
 # The gate and the release stages, as on any machine, and a check of the dependencies' licences and advisories.
+# If all pass for a tag `vVERSION`, the tarball and the wheel are attached to that tag's release.
 name: ci
 on:
   push:
@@ -27,6 +28,13 @@ jobs:
           fetch-depth: 0
       - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
       - run: .ci/release ${{ matrix.stage }}
+      - if: matrix.stage == 'package'
+        uses: actions/upload-artifact@v4
+        with:
+          name: packages
+          path: target/package/gridseal-*
+          if-no-files-found: error
+          retention-days: 7
   deny:
     runs-on: ubuntu-latest
     steps:
@@ -34,3 +42,24 @@ jobs:
       - uses: EmbarkStudios/cargo-deny-action@v2
         with:
           rust-version: "1.95"
+  publish:
+    if: github.event_name == 'push' && startsWith(github.ref, 'refs/tags/v')
+    needs: [run, release, deny]
+    runs-on: ubuntu-latest
+    permissions:
+      contents: write
+    env:
+      GH_TOKEN: ${{ github.token }}
+      GH_REPO: ${{ github.repository }}
+      TAG: ${{ github.ref_name }}
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: packages
+      - name: Check that the tag names the packages' version
+        run: ls "gridseal-${TAG#v}"-*.tar.gz "gridseal-${TAG#v}"-*.whl
+      - name: Attach the packages and their checksums
+        run: |
+          sha256sum gridseal-* >SHA256SUMS
+          gh release view "$TAG" >/dev/null || gh release create "$TAG" --verify-tag --title "GridSeal ${TAG#v}" --notes "See CHANGELOG.md."
+          gh release upload "$TAG" --clobber gridseal-* SHA256SUMS
