@@ -55,6 +55,20 @@ fn bills_verify_with_their_documents() {
 }
 
 #[test]
+fn a_bill_with_caveats_verifies_as_not_final() {
+    with_documents(|user| {
+        // Release 0.2.0 had no caveats.
+        if !user.dir.join("unfinished").exists() {
+            return;
+        }
+        let files = ["proof.json", "txt", "csv", "html"].map(|kind| format!("unfinished/bill.{kind}"));
+        let arguments = format!("{} --genesis unfinished/genesis.json", files.join(" "));
+        assert_eq!(verify(user, &arguments, 0)["final"], false);
+        verify(user, &format!("{arguments} --strict"), 1);
+    });
+}
+
+#[test]
 fn a_proof_from_after_a_recovery_exposes_the_abandoned_one() {
     with_documents(|user| {
         verify(user, "abandoned.json --genesis genesis.json", 0);

@@ -5,7 +5,7 @@
 //! - `data.tar.gz`: the data directory of a cluster that used every feature, and in `said.jsonl` its nodes' responses for
 //!   every journal, seal and proof. Made by [`generate`].
 //! - `parties.tar.gz`: a jointly founded cluster with grants, a pending action, grouped archives, a kept log and a recovery; its backup;
-//!   and a cluster with the defaults of `keys init`. Made by `parties.sh`.
+//!   a cluster with the defaults of `keys init`; and one that went from rules 2 to rules 3. Made by `parties.sh`.
 //! - `documents.tar.gz`: their cards, genesis, proofs, bills and certified study results. Made by the same run.
 //! - `community.tar.gz`: a node with two billing runs, their invoices, and the community file. Made by `community.sh`.
 //! - `client.txt`: a recorded client. [`recording`] describes the format.
@@ -20,8 +20,9 @@
 //! tests/compat/community.sh target/debug/gridseal tests/compat/NAME
 //! ```
 //!
-//! If there is a `client.txt`, its requests are recorded again: add new ones without responses. GRIDSEAL_BINARY selects the
-//! binary of another build. `.ci/upgrade` tests what this can't: two builds in one cluster.
+//! If there is a `client.txt`, its requests are recorded again: add new ones without responses. It needs only the
+//! requests that are new or get other responses than in the earlier recordings. GRIDSEAL_BINARY selects the binary of another
+//! build. `.ci/upgrade` tests what this can't: two builds in one cluster.
 //!
 //! The simulator's flags and scenario words are in `sim/tests/compat`, and the Python calls in `node/clients/python/tests/test_compat.py`.
 

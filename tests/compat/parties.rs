@@ -1,7 +1,7 @@
 //! Opens the clusters and the backup that `parties.sh` had an earlier build write.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use local_cluster::free_address;
 use serde_json::{Value, json};
@@ -164,6 +164,14 @@ fn a_backup_passes_the_audit_and_is_restored() {
     }
 }
 
+/// The rules that a genesis names: bytes 8 to 11 of its salt.
+fn genesis_rules(node: &Party) -> u32 {
+    let genesis = fs::read(node.dir.join("data/genesis.json")).expect("the genesis");
+    let genesis: Value = serde_json::from_slice(&genesis).expect("JSON");
+    let salt = genesis["salt"].as_str().expect("a salt");
+    u32::from_str_radix(&salt[16..24], 16).expect("hexadecimal digits")
+}
+
 #[test]
 fn a_cluster_with_rules_in_its_genesis_opens_and_continues() {
     for archive in fixtures("parties.tar.gz") {
@@ -174,7 +182,10 @@ fn a_cluster_with_rules_in_its_genesis_opens_and_continues() {
         start(&mut nodes);
         let [node] = &nodes;
         check_responses(node, node, "said.jsonl");
-        assert_eq!(run_json(node, "rules show --json")["in_force"], 2);
+        assert_eq!(
+            run_json(node, "rules show --json")["in_force"],
+            genesis_rules(node)
+        );
         run(
             node,
             &format!("call balancing.setSettlement meterId=roof epoch={FIRST} drawn=-7 label=day"),
@@ -184,5 +195,38 @@ fn a_cluster_with_rules_in_its_genesis_opens_and_continues() {
             &format!("call balancing.correct assetId=roof epoch={FIRST}"),
         );
         assert_eq!(corrected["version"], 1, "{corrected}");
+    }
+}
+
+#[test]
+fn epochs_keep_their_rules_in_a_cluster_that_adopted_rules_3() {
+    // Release 0.2.0 had no rules 3.
+    let has_rules_3 = |archive: &PathBuf| !archive.ends_with("68c8688/parties.tar.gz");
+    for archive in fixtures("parties.tar.gz").into_iter().filter(has_rules_3) {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        extract(&archive, dir.path());
+        let mut nodes = [Party::new(dir.path().join("upgraded"), 1)];
+        relocate(&nodes);
+        start(&mut nodes);
+        let [node] = &nodes;
+        check_responses(node, node, "said.jsonl");
+
+        // The shop draws 200 Wh. Under rules 2 it also buys the flat's 1,000 Wh.
+        for (epoch, expected) in [(FIRST, 1_200), (FIRST + 1, 200)] {
+            let value = format!("meterId=shop epoch={epoch} drawn=200 label=day");
+            run(node, &format!("call balancing.setSettlement {value}"));
+            run(node, &format!("call balancing.sealEpoch epoch={epoch}"));
+            let journal = run_json(
+                node,
+                &format!("call balancing.journal assetId=shop epoch={epoch}"),
+            );
+            let statements = journal["statements"].as_array().expect("statements").iter();
+            let bought: u64 = statements
+                .filter(|statement| statement["contractId"] == "roof-shop")
+                .map(|statement| statement["energy"].as_u64().expect("energy"))
+                .sum();
+            assert_eq!(bought, expected, "{journal}");
+        }
+        run(node, "audit");
     }
 }

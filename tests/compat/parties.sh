@@ -68,11 +68,40 @@ terms() {
     call coop contract.propose contractId="$1-offer" assetId="coop/$1-a" partnerId=factory/plant direction=to energy=7 notice=4
 }
 
+# The actions that came with rules 3, on assets of their own. The argument makes the names differ.
+consent() {
+    local seller=coop/$1-pv buyer=factory/$1-hall policy digest
+    call coop asset.upsert assetId="$seller"
+    call factory asset.upsert assetId="$buyer"
+    call coop contract.propose contractId="$1-last" assetId="$seller" partnerId="$buyer" direction=to energy=9 \
+        priority=last valid_from=2024-01-01 notice=96
+    at factory approve "$1-last" --key work.key
+    # The contract is protected, so this is deferred.
+    call coop asset.upsert assetId="$seller" balancerule.to="coop/$1-barn" | jq -e '.pending and .valid_from'
+
+    call grid metering.setDirection meterId="$seller" direction=fed_in
+    call grid metering.updateReading meterId="$seller" time=$(((first - 100) * 900000)) reading=7000
+    call grid metering.exchange meterId="$seller" time=$(((first - 99) * 900000)) reading=10
+    call grid metering.updateReading meterId="$seller" time=$(((first - 98) * 900000)) reading=25
+
+    # An old import of several batches asks for an allowance, of which three values are then used. The buyer signs only its digest.
+    policy=(access.setSealPolicy auto:=true grace_epochs=$((${#1} - 2)))
+    majority "${policy[@]}" correction_epochs=960
+    jq -nr "\"start,load_Wh\", (range(4001) | \"\(($first - 6000 + .) * 900 | todate),5\")" >old.csv
+    at grid import --meter "$seller" --key work.key ../old.csv && return 1
+    digest=$(call factory access.pending | jq -er '.actions[] | select(.withheld).digest')
+    for party in coop factory; do at "$party" approve "$digest" --key work.key; done
+    sed -i '5,$d' old.csv
+    at grid import --meter "$seller" --key work.key ../old.csv
+    majority "${policy[@]}" correction_epochs=10000000
+}
+
 # record FOLDER ACTION PARAMETERS: prints a line of said.jsonl.
 record() { call "$1" "$2" @- <<<"$3" | jq -c "[\"$2\", $3, .]"; }
 record_books() {
     local epoch asset
-    record "$1" contract.list "{\"epoch\": $((first + 200))}"
+    # An open proposal will have lapsed when the fixture is opened.
+    record "$1" contract.list "{\"epoch\": $((first + 200))}" | jq -c 'del(.[2][].disclosure)'
     for epoch in $(seq "$first" $((first + $2))); do
         for asset in "${@:3}"; do
             record "$1" balancing.journal "{\"assetId\": \"$asset\", \"epoch\": $epoch}"
@@ -82,7 +111,7 @@ record_books() {
 }
 exec >/dev/null
 
-mkdir "${parties[@]}" single documents documents/study
+mkdir "${parties[@]}" single upgraded documents documents/{study,unfinished}
 for id in 1 2 3; do
     party=${parties[id - 1]}
     at "$party" keys card --name "$party" --api "127.0.86.$id:23000" --peer "127.0.86.$id:24000" >"documents/$party.card"
@@ -104,6 +133,7 @@ call coop contract.propose contractId=sun assetId=coop/roof partnerId=factory/pl
     energy=2000 price=400000 valid_from=2024-06-01 notice=96
 at factory approve sun --key work.key
 terms first
+consent first
 # Fills a chunk of the kept log.
 for _ in 1 2 3; do
     jq -n '[range(100) | {assetId: "coop/shed", note: ("x" * 3700)}]' | call coop asset.upsertMany @-
@@ -140,6 +170,7 @@ admin coop access.grant key="$(<factory.pub)" role=reader scope=coop/roof
 for id in 2 3; do at "${parties[id - 1]}" member snapshot --id $id; done
 admin grid access.grant key="$(<factory.pub)" role=reader scope=coop/roof
 terms second
+consent second
 at factory approve second-offer --key work.key
 book 2 2 900
 book 15 15 1500
@@ -149,9 +180,16 @@ bill --since ../documents/first.proof.json --format json >documents/corrected.js
 call factory balancing.bill assetId=factory/plant month=2024-06 >documents/response.json
 {
     record grid access.list '{}'
+    for name in first second; do
+        record grid metering.lastReading "{\"meterId\": \"coop/$name-pv\"}"
+        record grid balancing.journal "{\"assetId\": \"coop/$name-pv\", \"epoch\": $((first - 99))}"
+        for epoch in $((first + 150)) $((first + 250)); do
+            record grid asset.get "{\"assetId\": \"coop/$name-pv\", \"epoch\": $epoch}"
+        done
+    done
     record_books grid 15 coop/roof factory/plant
 } >said.jsonl
-record factory access.pending '{}' | jq -c 'del(.[2].actions[].summary)' >pending.jsonl
+record factory access.pending '{}' | jq -c 'del(.[2].actions[] | .summary, .about)' >pending.jsonl
 at factory backup ../backup
 at grid audit --from ../backup --json | jq 'del(.log_bytes)' >audit.json
 at coop member snapshot --id 1
@@ -194,9 +232,37 @@ call single balancing.sealEpoch epoch="$first"
 record_books single 0 roof >single/said.jsonl
 stop KILL
 
-if grep -rlF "$work" "${parties[@]}" single backup documents >&2; then
+# A cluster that has adopted rules 3. Under rules 2, `shop` buys beyond its demand, and the first epoch keeps those rules.
+# trade EPOCH WH: the roof's production in this epoch after the first.
+trade() {
+    jq -n "{roof: -$2, shop: 100, flat: 1000} | [to_entries[] | {meterId: .key, drawn: .value, epoch: ($first + $1), label: \"day\"}]" |
+        call upgraded balancing.setSettlements @-
+    call upgraded balancing.sealEpoch epoch=$((first + $1))
+}
+cp single/cluster.toml upgraded
+at upgraded keys init --rules 2 --keep-log
+cp upgraded/data/gateway.key upgraded/work.key
+start upgraded
+for pair in roof-shop roof-flat shop-flat; do
+    call upgraded contract.add contractId=$pair assetId=${pair%-*} partnerId=${pair#*-} direction=to delivery=shared energy=5000
+done
+trade 0 3000
+await at upgraded rules adopt 3
+trade 1 3000
+at upgraded member snapshot --id 1
+for epoch in 0 1 2; do trade $epoch 2900; done
+await call upgraded balancing.proof assetId=flat epoch=$((first + 2))
+
+# A bill that isn't final, because a cancellation was backdated into it.
+call upgraded contract.cancel contractId=roof-shop valid_from=$((first + 2))
+at upgraded bill roof --from 2024-06-01 --to 2024-06-01 --out ../documents/unfinished/bill
+cp upgraded/data/genesis.json documents/unfinished
+record_books upgraded 2 roof shop flat >upgraded/said.jsonl
+stop KILL
+
+if grep -rlF "$work" "${parties[@]}" single upgraded backup documents >&2; then
     echo "these files name the temporary directory" >&2 && exit 1
 fi
 pack() { tar --sparse --owner=0 --group=0 --sort=name --mtime=2024-06-03 -c "${@:2}" | gzip -9n >"$fixture/$1"; }
-pack parties.tar.gz "${parties[@]}" single backup said.jsonl pending.jsonl audit.json
+pack parties.tar.gz "${parties[@]}" single upgraded backup said.jsonl pending.jsonl audit.json
 pack documents.tar.gz -C documents .

@@ -10,7 +10,8 @@ use serde_json::{Value, json};
 
 use super::recording::{Answer, Step};
 use super::shape;
-use crate::common::{Cluster, binary};
+use crate::common::cluster::SOON;
+use crate::common::{Cluster, binary, eventually};
 
 /// Sends the step to node 1 and returns what is compared of the answer.
 pub(crate) fn send(cluster: &Cluster, step: &Step) -> Answer {
@@ -22,7 +23,10 @@ pub(crate) fn send(cluster: &Cluster, step: &Step) -> Answer {
         "WRITE" => write(cluster, step),
         "READ" => read(cluster, step),
         "EVENTS" => first_event(cluster, step),
-        _ => http(cluster, step),
+        // A node that needs over two seconds for a billing run asks the client to repeat the request.
+        _ => eventually("the response is complete", SOON, || {
+            Some(http(cluster, step)).filter(|answer| answer.body["done"] != false)
+        }),
     }
 }
 
