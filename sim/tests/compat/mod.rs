@@ -5,18 +5,31 @@ use std::process::Command;
 
 use sim::{case, community};
 
-fn fixture(file: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("tests/compat/68c8688")
-        .join(file)
+/// The file of this name in each release that has one. A release's folder has only what was new in it.
+fn fixtures(file: &str) -> Vec<PathBuf> {
+    let releases = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat");
+    let mut files: Vec<PathBuf> = std::fs::read_dir(releases)
+        .expect("tests/compat")
+        .map(|entry| entry.expect("an entry").path().join(file))
+        .filter(|path| path.exists())
+        .collect();
+    files.sort();
+    assert!(!files.is_empty(), "no release has {file}");
+    files
 }
 
+/// The lines of this file in all releases, without comments.
 fn lines(file: &str) -> Vec<String> {
-    let text = std::fs::read_to_string(fixture(file)).expect(file);
-    text.lines()
-        .filter(|line| !line.starts_with('#'))
-        .map(str::to_owned)
-        .collect()
+    let mut lines = Vec::new();
+    for path in fixtures(file) {
+        let text = std::fs::read_to_string(path).expect(file);
+        lines.extend(
+            text.lines()
+                .filter(|line| !line.starts_with('#'))
+                .map(str::to_owned),
+        );
+    }
+    lines
 }
 
 #[track_caller]
@@ -43,8 +56,19 @@ fn released_flags_are_accepted() {
 
 #[test]
 fn released_scenario_words_are_understood() {
-    let case = case::load(&fixture("words.toml")).expect("the scenario");
-    let file: toml::Table = lines("words.toml").join("\n").parse().expect("TOML");
+    for path in fixtures("words.toml") {
+        assert_round_trip(&path);
+    }
+    for path in fixtures("short-forms.toml") {
+        case::load(&path).expect("the scenario");
+    }
+}
+
+/// Checks that each fault of a scenario is serialized as it was written, and that no expectation is lost.
+fn assert_round_trip(path: &Path) {
+    let case = case::load(path).expect("the scenario");
+    let text = std::fs::read_to_string(path).expect("the scenario");
+    let file: toml::Table = text.parse().expect("TOML");
     let faults = file["fault"].as_array().expect("faults");
     assert_eq!(case.steps.len(), faults.len());
     for ((at_ms, fault), written) in case.steps.iter().zip(faults) {
@@ -64,6 +88,8 @@ fn released_examples_and_community_scenarios_are_understood() {
         run(dir.path(), &format!("--example {name}"));
     }
     let file = dir.path().join("community-words.toml");
-    std::fs::copy(fixture("community-words.toml"), &file).expect("a copy");
-    community::load(&file, community::Overrides::default()).expect("the scenario");
+    for path in fixtures("community-words.toml") {
+        std::fs::copy(path, &file).expect("a copy");
+        community::load(&file, community::Overrides::default()).expect("the scenario");
+    }
 }
