@@ -1,6 +1,7 @@
-"""Programs written for 0.2.0 keep working and get the same results. Don't adapt their calls to a later interface.
+"""Programs written for a release keep working and get the same results. Don't adapt their calls to a later interface.
 
-`compat-68c8688.json` has that release's results. To record a release, run this file as a script with its package.
+Each `compat-COMMIT.json` has a release's results, for the programs that existed then. To record a release, add programs
+for its new calls, and run this file as a script with its package.
 """
 
 import inspect
@@ -12,6 +13,7 @@ import tempfile
 from pathlib import Path
 
 import pandas as pd
+import polars as pl
 import pytest
 
 import gridseal
@@ -142,7 +144,108 @@ def client(folder):
     }
 
 
-PROGRAMS = (interface, studies, agents, client)
+TIMES = pd.date_range("2024-06-01 12:00", periods=4, freq="15min", tz="Europe/Vienna")
+NET = pd.DataFrame({"roof": [-900, -600, -300, 100], "shop": [400, 400, 500, 500]}, TIMES)
+PAIR = {
+    "name": "Pair",
+    "time_zone": "Europe/Vienna",
+    "tariff": [{"name": "standard", "buy": "20 ct", "sell": "6 ct", "grid": "9 ct", "grid_community": "4 ct"}],
+    "member": [{"name": "roof"}, {"name": "shop"}],
+}
+BATTERY = {"name": "home", "members": ["roof"], "capacity": "1 kWh", "power": "1 kW", "efficiency": "95 %"}
+METER_VALUES = {"net": gridseal.Frame(NET, unit="Wh")}
+
+
+def frames(_folder):
+    def bills(terms, meters=METER_VALUES):
+        return gridseal.study(PAIR | terms, meters).members["bill"].tolist()
+
+    used, produced = NET.clip(lower=0), (-NET).clip(lower=0)
+    long = NET.rename_axis("time").melt(var_name="meter", value_name="net_wh", ignore_index=False)
+    hourly = pd.DataFrame({"roof": [-1.7], "shop": [1.8]}, [pd.Timestamp("2024-06-01 11:00")])
+    shapes = {
+        "long": long,
+        "polars": pl.DataFrame({"epoch": [1908040] * 2, "meter": list(NET), "net_wh": [-900, 400]}),
+        "list": [long[long["meter"] == name] for name in NET],
+        "suffixes": used.add_suffix("_load_wh").join((produced / 1000).add_suffix("_pv_kwh")),
+        "directions": {"used": gridseal.Frame(used, unit="Wh"), "produced": gridseal.Frame(produced * 4, unit="W")},
+        "hourly": {"net": gridseal.Frame(hourly, unit="kW", time_zone="UTC", step="1h", stamp="end")},
+    }
+    sharing = {"sharing": {"key": "dynamic", "price": "mid-market"}}
+    spot = {"name": "spot", "data": pd.Series([100, 200, 300, 400], TIMES), "unit": "EUR/MWh"}
+    schedule = pd.DataFrame({"time": TIMES, "member": "roof", "energy_wh": [200, 100, 0, -150]})
+    bids = {"time": TIMES[0], "member": list(NET), "side": ["offer", "bid"], "energy_wh": 300, "price": [0.08, 0.14]}
+    forecast = pd.DataFrame({"time": TIMES.repeat(2), "member": list(NET) * 4, "net_wh": [-500, 450] * 4})
+    trades = {"time": TIMES[:2], "seller": "roof", "buyer": "shop", "energy_wh": 350, "price": 0.11, "fee": 0.02}
+    with pytest.warns(gridseal.StudyWarning):
+        naive = bills(sharing, long.tz_localize(None))
+    return {name: bills(sharing, meters) for name, meters in shapes.items()} | {
+        "naive": naive,
+        "prices": bills(sharing | {"series": [spot], "tariff": [{"name": "dynamic", "buy": {"series": "spot"}}]}),
+        "schedule": bills({"battery": [BATTERY | {"control": schedule}]}),
+        "bids": bills({"market": {"kind": "uniform", "bids": pd.DataFrame(bids)}}),
+        "forecast": bills({"market": {"kind": "uniform", "forecast": forecast}}),
+        "trades": bills({"trades": pd.DataFrame(trades)}),
+    }
+
+
+def mechanisms(folder):
+    quarters = {}
+
+    def tuples(quarter: gridseal.Quarter):
+        fields = ("variant", "epoch", "needs", "surpluses", "buy", "sell", "fee")
+        quarters[quarter.time.isoformat()] = {field: getattr(quarter, field) for field in fields}
+        for seller, surplus in quarter.surpluses.items():
+            yield seller, "shop", min(surplus, quarter.needs["shop"]), 0.1
+
+    def objects(_quarter):
+        return [gridseal.Trade("roof", "shop", 100, 0.1, 0.01), gridseal.Trade("roof", "shop", energy_wh=5, price=0.2)]
+
+    def dictionaries(_quarter):
+        return [{"seller": "roof", "buyer": "shop", "energy_wh": 200, "price": 0.12}]
+
+    def frame(quarter):
+        return pd.DataFrame(dictionaries(quarter))
+
+    variants = [{"name": each.__name__, "trades": each} for each in (tuples, objects, dictionaries, frame)]
+    file = gridseal.Study(PAIR | {"variant": variants}, METER_VALUES).save(folder / "saved")
+    results = gridseal.study(file)
+    with pytest.raises(gridseal.StudyError) as failed:
+        gridseal.study(PAIR | {"trades": lambda _quarter: 1 / 0}, METER_VALUES)
+    return {name: columns(getattr(results, name)) for name in ("variants", "used_trades")} | {
+        "quarters": quarters,
+        "file": str(file.relative_to(folder)),
+        "files": {str(path.relative_to(file.parent)): True for path in sorted(file.parent.rglob("*"))},
+        "cause": type(failed.value.__cause__).__name__,
+    }
+
+
+def sweeps(_folder):
+    terms = {"sharing": {"key": "dynamic", "price": "12 ct"}, "sweep": {"sharing.price": ["10 ct", "14 ct"]}}
+    return columns(gridseal.study(PAIR | terms, METER_VALUES).variants)
+
+
+def episodes(_folder):
+    ppa = {"seller": "roof", "buyer": "shop", "price": "10 ct", "at_most": "0.2 kWh"}
+    study = gridseal.Study(PAIR | {"battery": [BATTERY | {"control": "own-use"}], "ppa": [ppa]}, METER_VALUES)
+    env = MarketEnv(study, episode_steps=3, observe_ppas=True)
+    env.reset(seed=1)
+    windows = [env.window]
+    env.reset(options={"start": "2024-06-01 12:15", "steps": 2})
+    windows.append(env.window)
+    steps = []
+    while env.agents:
+        steps.append([env.state().tolist(), *env.step({"roof": [100]})[1:]])
+    return {
+        "fields": env.observation_fields,
+        "bounds": [env.state_space.low.tolist(), env.state_space.high.tolist()],
+        "ppas": env.ppas,
+        "windows": [[time.isoformat() for time in window] for window in windows],
+        "steps": steps,
+    }
+
+
+PROGRAMS = (interface, studies, agents, client, frames, mechanisms, sweeps, episodes)
 
 
 def assert_unchanged(recorded, current, path):
@@ -160,9 +263,13 @@ def assert_unchanged(recorded, current, path):
 
 
 @pytest.mark.parametrize("program", PROGRAMS)
-def test_a_program_gets_the_results_of_the_release(program, tmp_path):
-    recorded = json.loads(Path(__file__).with_name("compat-68c8688.json").read_text())
-    assert_unchanged(recorded[program.__name__], program(tmp_path), program.__name__)
+def test_a_program_gets_the_results_of_each_release(program, tmp_path):
+    name, current = program.__name__, program(tmp_path)
+    releases = {file.name: json.loads(file.read_text()) for file in Path(__file__).parent.glob("compat-*.json")}
+    recorded = {file: results[name] for file, results in releases.items() if name in results}
+    assert recorded, f"no release has results of {name}"
+    for file, results in recorded.items():
+        assert_unchanged(results, current, f"{file}: {name}")
 
 
 def record(program):
