@@ -35,7 +35,6 @@ const FILES: [(&str, &str, &str); 6] = [
         "House_01,5;House_08,6;House_12,7",
     ),
     ("anna/2026-06.csv", "time,Consumption (Wh)", "5"),
-    ("ben/2026-06.csv", "Uhrzeit,Wert", "6"),
     ("prices.csv", "time,Day-ahead,CO2", "80,300"),
     (
         "trades.csv",
