@@ -21,7 +21,7 @@ Item = dict[str, Any]
 # Each library, and its name in the tests.
 CRATES = {"gridseal_server": "gridseal", "gridseal_deal": "deal"} | {
     name: name
-    for name in ("gridseal", "ledger", "raft", "meters", "study", "market", "gridseal_table", "charts", "data")
+    for name in ("gridseal", "ledger", "raft", "meters", "study", "market", "billing", "gridseal_table", "charts", "data")
 }
 # Items of other crates that the tests can name, by crate and name.
 FOREIGN = {

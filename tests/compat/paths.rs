@@ -112,6 +112,10 @@ macro_rules! awaits {
 }
 
 #[rustfmt::skip]
+#[path = "864cff4/paths.rs"]
+mod v0_3_0;
+
+#[rustfmt::skip]
 #[path = "68c8688/paths.rs"]
 mod v0_2_0;
 

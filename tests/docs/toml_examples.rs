@@ -23,7 +23,7 @@ member = [
 "#;
 
 /// The files that the examples name: path, heading, and the rows of each quarter-hour after its time.
-const FILES: [(&str, &str, &str); 6] = [
+const FILES: [(&str, &str, &str); 5] = [
     (
         "meters.csv",
         "time,meter,Consumption (Wh)",
