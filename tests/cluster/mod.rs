@@ -2,6 +2,7 @@
 
 mod archive;
 mod catch_up;
+#[cfg(target_os = "linux")]
 mod descriptors;
 mod divergence;
 mod encryption;

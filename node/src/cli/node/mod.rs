@@ -269,8 +269,10 @@ fn not_started(error: StartError, directory: &Path) -> Failure {
 /// Takes as many file descriptors as the system gives: each client's connection takes one.
 fn raise_descriptors() {
     const ENOUGH: u64 = 8_192;
+    /// macOS has no hard limit, but may refuse a soft limit above its `OPEN_MAX`.
+    const WITHOUT_HARD_LIMIT: u64 = 10_240;
     let mut limit = getrlimit(Resource::Nofile);
-    limit.current = limit.maximum;
+    limit.current = limit.maximum.or(limit.current.max(Some(WITHOUT_HARD_LIMIT)));
     if let Err(error) = setrlimit(Resource::Nofile, limit) {
         tracing::warn!(%error, "can't raise the file descriptor limit");
     }
