@@ -8,6 +8,7 @@ use checkers::coverage;
 use clap::Args;
 use serde_json::json;
 
+use crate::case::assessment::Assessment;
 use crate::case::report::Report;
 use crate::case::{self, Case};
 use crate::harness::run::OutputArgs;
@@ -18,7 +19,7 @@ use crate::support::program;
 use crate::tools::bench::{self, BenchArgs};
 use crate::tools::explore::{self, ExploreArgs};
 use crate::tools::shrink::ShrinkArgs;
-use crate::tools::{html, text_report};
+use crate::tools::{findings, html, text_report};
 use crate::{community, mutants};
 use server::outln;
 
@@ -151,11 +152,14 @@ fn run_case(
     Ok(report)
 }
 
-/// Prints a report and returns whether all checks passed.
+/// Prints the report of a seeded run, and returns whether it passed.
 fn print(report: &Report, json: bool) -> bool {
     match json {
-        true => outln!("{}", json!(report)),
-        false => outln!("{}", report.to_text()),
+        true => outln!(
+            "{}",
+            Assessment::strict(&Case::default(), report).added_to(json!(report))
+        ),
+        false => outln!("{}", report.to_text().trim_end()),
     }
     report.ok
 }
@@ -282,17 +286,15 @@ pub fn replay(args: &ReplayArgs) -> io::Result<bool> {
     let case = load(&args.file, &args.community)?;
     let expected_checkers = plant(args.plant.as_ref())?;
     let report = run_case(&case, expected_checkers, &args.output, args.html.as_deref())?;
-    let unmet = case.unmet(&report);
-    let ok = report.ok && unmet.is_empty();
+    let assessment = Assessment::strict(&case, &report);
     if args.output.json {
-        let mut report = json!(report);
-        report["ok"] = json!(ok);
-        report["unmet"] = json!(unmet);
-        outln!("{report}");
+        let mut object = assessment.added_to(json!(report));
+        object["unmet"] = json!(case.unmet(&report));
+        outln!("{object}");
     } else {
-        outln!("{}", text_report::render(&case, &report));
+        outln!("{}", text_report::render(&case, &report).trim_end());
     }
-    Ok(ok)
+    Ok(assessment.ok)
 }
 
 /// `sim scenario`. All files are validated before the first one runs.
@@ -350,37 +352,22 @@ pub fn scenario(args: &ScenarioArgs) -> io::Result<bool> {
 
 fn run_scenario(file: &Path, case: &Case, args: &ScenarioArgs) -> io::Result<bool> {
     let report = run_case(case, &[], &OutputArgs::with_json(args.json), args.html.as_deref())?;
-    let verdicts = case.judge(&report);
-    let ok = verdicts.iter().all(|(_, met)| met.is_ok());
+    let assessment = Assessment::new(case, &report);
+    let (title, file) = (&case.title, file.display().to_string());
     if args.json {
-        let expectations: Vec<_> = verdicts
-            .iter()
-            .map(|(what, met)| json!({"what": what, "met": met.is_ok(), "why": met.as_ref().err()}))
-            .collect();
-        let (title, file) = (&case.title, file.display().to_string());
         outln!(
             "{}",
-            json!({"file": file, "title": title, "ok": ok, "expectations": expectations, "report": report})
+            assessment.added_to(json!({"file": file, "title": title, "report": report}))
         );
-        return Ok(ok);
+        return Ok(assessment.ok);
     }
-    outln!(
-        "{}: {} ({:.1} virtual seconds in {:.1} s)",
-        file.display(),
-        case.title,
-        report.virtual_s,
-        report.wall_s
-    );
-    for (what, met) in &verdicts {
-        match met {
-            Ok(()) => outln!("  ✓ {what}"),
-            Err(why) => outln!("  ✗ {what}: {why}"),
-        }
+    let (virtual_s, wall_s) = (report.virtual_s, report.wall_s);
+    outln!("{file}: {title} ({virtual_s:.1} virtual seconds in {wall_s:.1} s)\n");
+    if !assessment.ok {
+        outln!("{}", text_report::course(case, &report));
     }
-    if !ok {
-        outln!("\n{}", text_report::render(case, &report));
-    }
-    Ok(ok)
+    outln!("{}", findings::render(&assessment));
+    Ok(assessment.ok)
 }
 
 /// `sim bench`.

@@ -3,6 +3,7 @@
 mod community;
 mod compat;
 mod determinism;
+mod evidence;
 mod promises;
 mod scenarios;
 

@@ -81,7 +81,13 @@ fn a_failing_run_is_shrunk_replayed_and_rendered() {
     );
 
     let page = std::fs::read_to_string(&html).expect("the report");
-    for part in ["a check failed", "<svg", ">n1</text>", "is down", "Violations"] {
+    for part in [
+        "violated, as expected",
+        "<svg",
+        ">n1</text>",
+        "is down",
+        "Violations",
+    ] {
         assert!(page.contains(part), "`{part}` in the report");
     }
     let without_namespace = page.replace("http://www.w3.org/2000/svg", "");
@@ -107,7 +113,7 @@ fn replay_reports_an_unmet_expectation_and_a_passing_case_is_not_shrunk() {
         "{printed}"
     );
     let page = std::fs::read_to_string(&html).expect("the report");
-    assert!(page.contains("all checks passed, but an expectation is not met"));
+    assert!(page.contains("FAILED: 0 of 1 expectation met"));
 
     // Without a failure there is nothing to shrink, and no file is left behind.
     std::fs::write(&file, case.replace("alarm on node 1", "every promise holds")).expect("a file");
@@ -125,7 +131,7 @@ fn shrinking_keeps_a_failed_expectation_and_its_cause() {
         ["mine.toml", "small.toml"].map(|name| dir.path().join(name).display().to_string());
     let failing = "node 1 acknowledges writes between 1s and 2s";
     let case = format!(
-        "title = 'mine'\nnodes = 1\nclients = 1\nduration = '2s'\nexpect = ['every node shows the same', '{failing}']\n\
+        "title = 'mine'\nnodes = 1\nclients = 1\nduration = '2s'\nexpect = ['no acknowledged write is lost', '{failing}']\n\
          [[fault]]\nat = '100ms'\ndo = 'clock-jump'\nnode = 1\nby = '1s'\n\
          [[fault]]\nat = '900ms'\ndo = 'kill'\nnode = 1\n"
     );

@@ -1,4 +1,4 @@
-//! Checkers for the product's guarantees: observations of a cluster go in, violations come out.
+//! Checkers for the product's guarantees: observations of a cluster go in, violations and [`evidence`] come out.
 //!
 //! A checker sees only the clients' [`history`], the durable contents of disks ([`wal`]), the committed log and certificates. It
 //! therefore works on simulated clusters and on real processes. [`monitor`] runs all checkers; [`check`] those that need only the history.
@@ -11,12 +11,15 @@
 pub mod clients;
 pub mod consensus;
 pub mod coverage;
+pub mod evidence;
+mod examined;
 pub mod history;
 pub mod monitor;
 pub mod oracle;
 pub mod signatures;
 pub mod storage;
 pub mod wal;
+pub mod wording;
 
 pub use oracle::subject;
 

@@ -21,6 +21,8 @@ use super::signatures::{certificates, tokens};
 use super::storage::archive;
 use super::wal::{self, DiskView, Record, Tail};
 use crate::Violation;
+use crate::evidence::Evidence;
+use crate::examined;
 use crate::history::{History, Outcome};
 use crate::oracle::comparison::Payload;
 use crate::oracle::digest::Hash;
@@ -28,6 +30,30 @@ use crate::oracle::subject::Subject;
 
 /// The maximum number of violations kept per checker. One defect often causes thousands.
 const MAX_VIOLATIONS_PER_CHECKER: usize = 5;
+
+/// The checkers that need the nodes' final state.
+const OF_FINAL_STATE: &[&str] = &[
+    "agreement",
+    "answers",
+    "archive",
+    "certificates",
+    "durability",
+    "metrics",
+    "recovery",
+    "tokens",
+];
+/// The checkers that read the nodes' disks.
+const OF_DISKS: &[&str] = &[
+    "attestation",
+    "election safety",
+    "leader completeness",
+    "log matching",
+    "monotonic",
+    "one header",
+    "replay",
+    "state machine safety",
+    "upkeep",
+];
 
 #[derive(Default)]
 struct Disk {
@@ -65,6 +91,7 @@ pub struct Monitor {
     files: Files,
     violations: Vec<Violation>,
     seen: BTreeMap<&'static str, u64>,
+    evidence: Evidence,
 }
 
 /// The status that a running node reports at one moment.
@@ -231,6 +258,14 @@ impl Monitor {
                 if let Record::Entry(_, Payload::App(bytes)) = record {
                     self.attestations.entry(bytes, committed);
                 }
+                match record {
+                    Record::Entry(..) => self.evidence.add("log matching", 1, "stored entr(ies) compared"),
+                    Record::Vote(_) | Record::Committed(_) => {
+                        self.evidence
+                            .add("monotonic", 1, "stored vote(s) and commit mark(s) in order");
+                    }
+                    _ => {}
+                }
                 self.raft.record(node, record);
             }
         }
@@ -293,8 +328,54 @@ impl Monitor {
         *self.seen.entry(what).or_default() += times;
     }
 
+    /// Records what a checker that runs outside the monitor has examined; see [`Evidence::add`].
+    pub fn checked(&mut self, checker: &'static str, count: u64, what: &'static str) {
+        self.evidence.add(checker, count, what);
+    }
+
+    /// What the checkers have examined so far, and the nodes that they ignore.
+    pub fn evidence(&self) -> Evidence {
+        let mut evidence = self.evidence.clone();
+        self.raft.add_evidence(&mut evidence);
+        self.attestations.add_evidence(&mut evidence);
+        evidence.add(
+            "recovery",
+            self.recovery.completed(),
+            "recover(ies) within the deadlines",
+        );
+        for node in &self.excused {
+            evidence.leave_out(
+                *node,
+                "a fault damages its disk",
+                &[OF_FINAL_STATE, OF_DISKS].concat(),
+            );
+        }
+        for node in &self.faulty_ledgers {
+            let checkers = [OF_FINAL_STATE, &["replay"]].concat();
+            evidence.leave_out(*node, "its ledger is made to compute wrongly", &checkers);
+        }
+        for node in &self.halted {
+            evidence.leave_out(
+                *node,
+                "it halted, because no node has a file that it needs",
+                OF_FINAL_STATE,
+            );
+        }
+        evidence
+    }
+
     /// Ends the run, and runs the checkers that need the whole log or history.
-    pub fn conclude<S: Subject>(mut self, at_ms: u64, history: &History) -> Conclusion {
+    pub fn conclude<S: Subject>(self, at_ms: u64, history: &History) -> Conclusion {
+        self.conclude_with_evidence::<S>(at_ms, history, true).0
+    }
+
+    /// Like [`Monitor::conclude`], and also returns what was examined. `is_complete` tells whether the final checks finished.
+    pub fn conclude_with_evidence<S: Subject>(
+        mut self,
+        at_ms: u64,
+        history: &History,
+        is_complete: bool,
+    ) -> (Conclusion, Evidence) {
         self.stability.end(at_ms);
         self.serving.end(at_ms);
         let stuck = progress::check(history, &self.stability).into_iter();
@@ -305,7 +386,19 @@ impl Monitor {
         for (at_ms, what) in self.isolation.check(history) {
             self.complain(at_ms, "isolation", Some(what));
         }
-        self.count("a stale read refused", self.isolation.refused(history));
+        let refused = self.isolation.refused(history);
+        self.count("a stale read refused", refused);
+        self.checked(
+            "isolation",
+            refused,
+            "read(s) refused by a node without a majority",
+        );
+        let acknowledged = progress::acknowledged(history, &self.stability);
+        self.checked(
+            "majority progress",
+            acknowledged,
+            "write(s) acknowledged by a stable majority",
+        );
         if !self.is_post_mortem {
             let early = self.attestations.tokens(history);
             for (at_ms, finding) in early.into_iter().chain(self.attestations.uncomputed(history)) {
@@ -326,11 +419,24 @@ impl Monitor {
         for Violation { at_ms, checker, what } in crate::check(history) {
             self.complain(at_ms, checker, Some(what));
         }
-        Conclusion {
+        examined::history(history, &mut self.evidence);
+        let mut evidence = self.evidence();
+        if is_complete {
+            for node in self.disks.keys().filter(|node| !history.shown.contains_key(node)) {
+                evidence.leave_out(*node, "it is not a member at the end", OF_FINAL_STATE);
+            }
+        } else {
+            evidence.end_early(OF_FINAL_STATE);
+        }
+        if log.is_none() {
+            examined::no_replay(&mut evidence);
+        }
+        let conclusion = Conclusion {
             reached: coverage::of(&self.seen),
             violations: self.violations,
             replayed: log.map(|log| log.len() as u64),
-        }
+        };
+        (conclusion, evidence)
     }
 
     fn replay<S: Subject>(&mut self, at_ms: u64, history: &History, log: &BTreeMap<u64, Payload>) {
@@ -340,9 +446,12 @@ impl Monitor {
             .files
             .iter()
             .filter(|((node, _), _)| !self.faulty_ledgers.contains(node));
-        let tables = trusted_files
+        let tables: BTreeMap<_, _> = trusted_files
             .map(|((_, name), content)| (name.as_str(), content))
             .collect();
+        examined::replay(history, &comparison, &mut self.evidence);
+        self.evidence
+            .add("archive", tables.len() as u64, "file(s) compared with the log");
         for (checker, findings) in [
             ("replay", differences),
             ("replay", replay::memberships(log, &self.memberships)),
@@ -375,6 +484,11 @@ impl Monitor {
             self.record_violations(at_ms, [(checker, what)]);
         }
         let rights = rights::check(history, &self.growth, &comparison);
+        self.checked(
+            "rights",
+            rights.seen.values().sum(),
+            "request(s) compared with the grants",
+        );
         for (at_ms, what) in rights.found {
             self.record_violations(at_ms, [("rights", what)]);
         }

@@ -2,9 +2,14 @@
 //!
 //! Scenarios, regression seeds and shrunk failures are all cases. The file determines the run exactly. See also [`expect`].
 
+pub(crate) mod agreement;
+pub(crate) mod assessment;
 pub mod expect;
+pub(crate) mod guarantees;
 mod read;
+pub(crate) mod related;
 pub mod report;
+pub(crate) mod verdict;
 mod write;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,6 +19,7 @@ pub use self::read::{CaseError, load, parse};
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 
 use crate::case::report::Report;
+use crate::case::verdict::Verdict;
 use crate::faults::{Fault, Plan};
 use crate::support::rng::{PerMillion, Rng};
 use crate::workload::Mix;
@@ -192,30 +198,24 @@ impl Case {
             .collect()
     }
 
-    /// Returns the text and the verdict of each expectation. The first is the implicit one, that no unexpected violation occurred.
+    /// Returns the text of each expectation, and the reason if it is violated or was not checked. The first is the implicit one, that
+    /// no unexpected violation occurred.
     pub fn judge(&self, report: &Report) -> Vec<(String, Result<(), String>)> {
-        let expected_violations: Vec<&str> = self.expect.iter().filter_map(Expect::broken).collect();
-        let mut verdicts = Vec::new();
-        let unexpected: Vec<String> = report
-            .violations
-            .iter()
-            .filter(|violation| !expected_violations.contains(&violation.checker))
-            .map(|violation| format!("{}: {}", violation.checker, violation.what))
-            .collect();
-        let implicit = if expected_violations.is_empty() {
-            "every promise holds"
-        } else {
-            "every other promise holds"
+        let verdicts = self.verdicts(report).into_iter();
+        verdicts
+            .map(|(what, verdict)| (what, verdict.to_result()))
+            .collect()
+    }
+
+    /// Like [`Case::judge`], with the evidence.
+    pub(crate) fn verdicts(&self, report: &Report) -> Vec<(String, Verdict)> {
+        let implicit = match self.expect.iter().any(|expect| expect.broken().is_some()) {
+            false => "every promise holds",
+            true => "every other promise holds",
         };
-        verdicts.push((
-            implicit.to_owned(),
-            unexpected.first().map_or(Ok(()), |why| Err(why.clone())),
-        ));
-        verdicts.extend(
-            self.expect
-                .iter()
-                .map(|expect| (expect.to_string(), expect.judge(self, report))),
-        );
+        let mut verdicts = vec![(implicit.to_owned(), Expect::Promises.verdict(self, report))];
+        let explicit = self.expect.iter();
+        verdicts.extend(explicit.map(|expect| (expect.to_string(), expect.verdict(self, report))));
         verdicts
     }
 }

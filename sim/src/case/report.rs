@@ -1,15 +1,15 @@
-//! The result of a run, as JSON and as a short text.
+//! The result of a run, which the commands assess and present.
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 
 use checkers::Violation;
+use checkers::evidence::Evidence;
 use serde::Serialize;
 
 use crate::env::world::{AMID_CHANGE, World};
-use crate::faults::timeline::Timeline;
+use crate::faults::timeline::{Event, EventKind, Timeline};
 use crate::mutants;
-use crate::support::trace;
+use crate::support::trace::{self, Origin};
 
 /// The result of a run.
 #[derive(Clone, Debug, Serialize)]
@@ -101,6 +101,46 @@ impl Report {
         *self.counts.entry(what).or_default() += n;
     }
 
+    /// Records that a checker examined `count` of `what`; see [`Evidence::add`]. Without this, its guarantee is not reported as met.
+    pub(crate) fn checked(&mut self, checker: &'static str, count: u64, what: impl Into<String>) {
+        let mut evidence = Evidence::default();
+        evidence.add(checker, count, what.into());
+        self.add_evidence(evidence);
+    }
+
+    /// Records that the run ended early, so that these checkers could not finish.
+    pub(crate) fn end_early(&mut self, unfinished: &[&'static str]) {
+        let mut evidence = Evidence::default();
+        evidence.end_early(unfinished);
+        self.add_evidence(evidence);
+    }
+
+    /// Records the evidence of several checkers.
+    pub(crate) fn add_evidence(&mut self, evidence: Evidence) {
+        self.timeline.events.push(Event {
+            at_ms: self.end_ms(),
+            who: Origin::World,
+            what: EventKind::Checked(Box::new(evidence)),
+        });
+    }
+
+    /// All recorded evidence.
+    pub(crate) fn evidence(&self) -> Evidence {
+        let mut all = Evidence::default();
+        for event in &self.timeline.events {
+            if let EventKind::Checked(evidence) = &event.what {
+                all.merge(evidence);
+            }
+        }
+        all
+    }
+
+    /// The elapsed virtual time, in milliseconds.
+    #[expect(clippy::cast_sign_loss, reason = "time is not negative")]
+    pub(crate) fn end_ms(&self) -> u64 {
+        (self.virtual_s * 1_000.0).round() as u64
+    }
+
     /// Completes the report with the trace's summary and the elapsed real time, and sets `ok`.
     pub fn finish(&mut self, summary: trace::Summary, wall_s: f64) {
         self.trace = summary.digest;
@@ -109,48 +149,6 @@ impl Report {
         self.wall_s = wall_s;
         self.bugs = mutants::reached();
         self.ok = self.violations.is_empty();
-    }
-
-    /// Formats the summary; after a failure also the faults, the last events and the violations.
-    pub fn to_text(&self) -> String {
-        let mut out = String::new();
-        let mut line = |args: std::fmt::Arguments<'_>| {
-            // Writing to a string can't fail.
-            let _ = writeln!(out, "{args}");
-        };
-        let speed = self.virtual_s / self.wall_s.max(0.001);
-        let verdict = if self.ok {
-            "all checks passed"
-        } else {
-            "CHECK FAILED"
-        };
-        line(format_args!("seed {}: {verdict}", self.seed));
-        line(format_args!(
-            "{:.1} virtual seconds in {:.1} s ({speed:.0} ×), {} events, trace {}",
-            self.virtual_s, self.wall_s, self.events, self.trace
-        ));
-        let counts: Vec<String> = self
-            .counts
-            .iter()
-            .map(|(what, n)| format!("{what} {n}"))
-            .collect();
-        line(format_args!("{}", counts.join(", ")));
-        if self.ok {
-            return out;
-        }
-        line(format_args!("\nInjected faults:"));
-        for (at, what) in &self.story {
-            line(format_args!("{:>8.3} s  {what}", seconds(*at)));
-        }
-        line(format_args!("\nLast events:"));
-        for event in self.recent.iter().rev().take(60).rev() {
-            line(format_args!("{event}"));
-        }
-        line(format_args!("\nViolations:"));
-        for Violation { at_ms, checker, what } in &self.violations {
-            line(format_args!("{:>8.3} s  {checker}: {what}", seconds(*at_ms)));
-        }
-        out
     }
 }
 

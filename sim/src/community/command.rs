@@ -4,14 +4,15 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use serde_json::{Value, json};
+use serde_json::json;
 use server::outln;
 
 use super::read::{Overrides, load};
 use super::{page, run, tables};
+use crate::case::assessment::Assessment;
 use crate::harness::run::OutputArgs;
 use crate::support::output::{can_write, write_error};
-use crate::tools::text_report;
+use crate::tools::{findings, text_report};
 
 /// The options of a scenario with a community.
 #[derive(Args, Clone, Debug, Default, PartialEq, Eq)]
@@ -81,45 +82,33 @@ pub fn execute(file: &Path, options: &Options, output: &Output) -> io::Result<bo
             }
         }
     }
-    let verdicts = case.judge(&report);
-    let ok = verdicts.iter().all(|(_, met)| met.is_ok());
+    let assessment = Assessment::new(case, &report);
+    let ok = assessment.ok;
     if json {
-        let expectation = |(what, met): &(String, Result<(), String>)| json!({"what": what, "met": met.is_ok(), "why": met.as_ref().err()});
         let mut object = match output.is_replay {
             true => json!(report),
             false => json!({"file": file.display().to_string(), "title": case.title, "report": report}),
         };
-        object["ok"] = json!(ok);
         object["unmet"] = json!(case.unmet(&report));
-        object["expectations"] = verdicts.iter().map(expectation).collect::<Value>();
         object["costs"] = json!(costs);
-        outln!("{object}");
+        outln!("{}", assessment.added_to(object));
         return Ok(ok);
     }
     if output.is_replay || !ok {
-        outln!("{}", text_report::render(case, &report));
+        outln!("{}", text_report::course(case, &report));
     }
+    outln!("{}\n", findings::sections(&assessment).trim_end());
     if let Some(costs) = &costs {
         outln!(
             "{}\n{}\n",
             tables::text(&tables::columns(costs)),
             tables::summary(costs).join("\n")
         );
-        let qualifier = match costs.members.iter().any(|member| member.missed_bids > 0) {
-            true => ", without the missed bids",
-            false => "",
-        };
-        outln!("  ✓ the books equal the study's to the watt-hour{qualifier}");
-    }
-    for (what, met) in &verdicts {
-        match met {
-            Ok(()) => outln!("  ✓ {what}"),
-            Err(why) => outln!("  ✗ {what}: {why}"),
-        }
     }
     if let Some((folder, html)) = folder.zip(html) {
         let tables = costs.map(|_| format!("{} has the tables. ", folder.display()));
-        outln!("\n{}Report: {}", tables.unwrap_or_default(), html.display());
+        outln!("{}Report: {}", tables.unwrap_or_default(), html.display());
     }
+    outln!("{}", assessment.summary());
     Ok(ok)
 }

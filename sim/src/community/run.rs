@@ -53,6 +53,13 @@ pub(super) fn run(scenario: &Scenario, output: &OutputArgs) -> io::Result<(Repor
             what: what.clone(),
         }),
     }
+    let has_missed_bids = |costs: &Costs| costs.members.iter().any(|member| member.missed_bids > 0);
+    let qualifier = match costs.as_ref().is_ok_and(has_missed_bids) {
+        true => ", without the missed bids",
+        false => "",
+    };
+    let equal = format!("quarter-hour(s) equal to the study's to the watt-hour{qualifier}");
+    report.checked("books", epochs.len() as u64, equal);
     report.ok = report.violations.is_empty();
     for (epoch, sealed) in scenario.clock.epochs().zip(&epochs) {
         let events = (0..).zip(&sealed.blocks).map(|(version, (block, at_ms))| Event {
@@ -181,7 +188,21 @@ fn simulate(
     for _ in 0..2 * POLL_MS {
         world.step()?;
     }
+    world.miss_armed();
     let (mut report, at_ms) = (Report::new(case.seed, &world), world.now_ms());
+    report.add_evidence(observer.evidence());
+    match epochs {
+        Some(epochs) => {
+            let values = epochs.iter().map(|epoch| epoch.booked.len() as u64).sum();
+            report.checked("durability", values, "acknowledged value(s) found in the ledger");
+            report.checked(
+                "liveness",
+                epochs.len() as u64,
+                "quarter-hour(s) sealed and certified",
+            );
+        }
+        None => report.end_early(&["agreement", "books", "durability", "liveness"]),
+    }
     report.violations = std::mem::take(&mut view.lock().violations);
     report
         .violations

@@ -5,6 +5,7 @@ pub mod duration;
 mod line;
 mod rare;
 mod sites;
+pub(crate) mod spans;
 pub mod syntax;
 pub mod timeline;
 

@@ -7,6 +7,8 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use checkers::evidence::Evidence;
+
 use crate::faults::Fault;
 use crate::support::trace::{self, Origin};
 
@@ -60,6 +62,26 @@ pub enum EventKind {
         /// The log index of the block that contains the seal.
         block: Option<u64>,
     },
+    /// A node has a new newest block.
+    NewestBlock {
+        /// The block's log index.
+        index: u64,
+        /// The digest of its header, in hexadecimal.
+        digest: String,
+        /// How many seals this node is the first to have.
+        new_seals: u64,
+    },
+    /// Partitions begin (`true`) or cease (`false`) to keep a node from a majority of the voters.
+    CutOff(bool),
+    /// A planned fault had no effect.
+    Missed {
+        /// When the fault was due, in virtual milliseconds.
+        due_ms: u64,
+        fault: Fault,
+        why: &'static str,
+    },
+    /// Checkers report what they have examined.
+    Checked(Box<Evidence>),
 }
 
 /// A node's Raft role, as the node itself sees it.
@@ -237,6 +259,15 @@ pub fn end() -> Timeline {
 /// Adds an event with the trace's current time and origin.
 pub fn note(what: EventKind) {
     let (at_ms, who) = trace::current();
+    add(at_ms, who, what);
+}
+
+/// Adds an event that was observed on a node from outside.
+pub(crate) fn note_of(node: u64, what: EventKind) {
+    add(trace::current().0, Origin::Node(node), what);
+}
+
+fn add(at_ms: u64, who: Origin, what: EventKind) {
     CURRENT.with(|current| {
         if let Some(timeline) = &mut *current.borrow_mut() {
             if let (Origin::Node(node), EventKind::Up) = (who, &what) {

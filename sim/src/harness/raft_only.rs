@@ -11,6 +11,8 @@ use std::time::Duration;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use checkers::Violation;
+use checkers::evidence::Evidence;
+use checkers::wording::counted;
 use parking_lot::Mutex;
 use raft::{
     Capture, Committed, Config, Disk, Network, NoService, Payload, PeerAddr, Replica, RestoreError, Role,
@@ -42,6 +44,11 @@ struct Oracle {
     status: BTreeMap<u64, Status>,
     next_id: u64,
     reads: u64,
+    /// How many entries were applied, on all nodes together.
+    applied: u64,
+    /// How many of those another node had applied before.
+    compared: u64,
+    restored: u64,
 }
 
 /// What one node has applied: the next index, and the payload ids by index.
@@ -88,6 +95,8 @@ impl Oracle {
         applied.next = index + 1;
         applied.ids.extend(id.map(|id| (*index, id)));
         let actual = (*term, *leader, id);
+        self.applied += 1;
+        self.compared += u64::from(self.log.contains_key(index) && self.applied_logs.len() > 1);
         let known = *self.log.entry(*index).or_insert(actual);
         if known != actual {
             self.record_violation(
@@ -154,6 +163,7 @@ impl StateMachine for Recorder {
                 snapshot.len()
             )));
         }
+        oracle.restored += 1;
         applied.next = snapshot.get_u64();
         while snapshot.has_remaining() {
             let index = snapshot.get_u64();
@@ -362,6 +372,38 @@ fn check_durability(oracle: &mut Oracle) {
     }
 }
 
+/// What the oracle has examined.
+fn evidence(oracle: &Oracle, excused: &BTreeSet<u64>, is_complete: bool) -> Evidence {
+    let mut evidence = Evidence::default();
+    let (acked, nodes) = (oracle.acked.len() as u64, oracle.applied_logs.len() as u64);
+    let found = format!(
+        "acknowledged write(s) compared with {}",
+        counted(nodes, "node(s)")
+    );
+    evidence.add("durability", acked, found);
+    evidence.add(
+        "agreement",
+        oracle.compared,
+        "applied entr(ies) equal to the first copy",
+    );
+    evidence.add("dense", oracle.applied, "entr(ies) applied in order");
+    evidence.add("integrity", oracle.applied, "entr(ies) intact");
+    evidence.add("linearizable", oracle.reads, "read(s) ordered after the writes");
+    evidence.add("snapshot", oracle.restored, "snapshot(s) restored");
+    evidence.add(
+        "liveness",
+        nodes.saturating_sub(excused.len() as u64),
+        "node(s) recovered",
+    );
+    for node in excused {
+        evidence.leave_out(*node, "a fault damages its disk", &["liveness"]);
+    }
+    if !is_complete {
+        evidence.end_early(&["liveness"]);
+    }
+    evidence
+}
+
 /// Runs bare replicas under the faults that the seed draws, unless the case has no faults. With lying disks, the only fault is that
 /// all machines lose power half-way through.
 pub fn run(case: &Case) -> std::io::Result<Report> {
@@ -416,14 +458,18 @@ pub fn run(case: &Case) -> std::io::Result<Report> {
         }
     }
     let mut oracle = oracle.lock();
-    if let Some(why) = why {
+    // After a violation, the replicas were not given the time to recover.
+    let is_complete = oracle.violations.is_empty();
+    if let Some(why) = why.filter(|_| is_complete) {
         oracle.record_violation(
             "liveness",
             format!("{RECOVERY_DEADLINE_MS} ms after the last fault {why}"),
         );
     }
     check_durability(&mut oracle);
+    world.miss_armed();
     let mut report = Report::new(seed, &world);
+    report.add_evidence(evidence(&oracle, &excused, is_complete));
     report.violations = std::mem::take(&mut oracle.violations);
     report.count("acknowledged", oracle.acked.len() as u64);
     report.count("committed", oracle.log.len() as u64);

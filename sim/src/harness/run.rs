@@ -75,13 +75,17 @@ impl OutputArgs {
             .with(|panics| panics.borrow_mut().take())
             .unwrap_or_default();
         let summary = trace::end();
-        let timeline = timeline::end();
+        let mut timeline = timeline::end();
         let mut report = result?;
         report.violations.extend(panics);
         let Some(summary) = summary else {
             return Err(io::Error::other("the scenario ended its own trace"));
         };
         report.faults = timeline.faults();
+        report.checked("panic", timeline.begun.len() as u64, "process(es) watched");
+        report.checked("the run", report.end_ms(), "step(s) without blocking");
+        // The report's own events are the evidence, which is dated at the end of the run.
+        timeline.events.append(&mut report.timeline.events);
         report.timeline = timeline;
         report.finish(summary, started.elapsed().as_secs_f64());
         Ok(report)

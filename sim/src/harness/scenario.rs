@@ -199,7 +199,8 @@ impl<'a> Run<'a> {
     }
 
     /// Creates the report, with the violations found by sampling the nodes.
-    fn begin_report(&self) -> Report {
+    fn begin_report(&mut self) -> Report {
+        self.world.miss_armed();
         let mut report = Report::new(self.case.seed, &self.world);
         report.violations = std::mem::take(&mut self.view.lock().violations);
         report
@@ -217,6 +218,10 @@ impl<'a> Run<'a> {
         self.observer
             .watch
             .complain(self.world.now_ms(), "encryption", what);
+        let searched = self.world.net().searched();
+        self.observer
+            .watch
+            .checked("encryption", searched, "TLS segment(s) searched");
     }
 
     /// Counts the disk faults and corrupt ledgers that nodes detected.
@@ -239,13 +244,25 @@ impl<'a> Run<'a> {
         // the other still runs.
         trace::enter(at_ms, Origin::World);
         let observer = self.observer;
-        let conclusion = catch_unwind(AssertUnwindSafe(|| observer.conclude(at_ms, &history)));
+        let is_complete = done && failure.is_none();
+        let conclusion = catch_unwind(AssertUnwindSafe(|| {
+            observer.conclude_with_evidence(at_ms, &history, is_complete)
+        }));
         let seed = self.case.seed;
         let fuzz_findings = match self.case.parties {
             true => Vec::new(),
             false => catch_unwind(|| ledger_fuzz::check(seed)).unwrap_or_default(),
         };
-        if let Ok(conclusion) = conclusion {
+        if !is_complete || conclusion.is_err() {
+            report.end_early(&["liveness"]);
+        }
+        report.checked(
+            "liveness",
+            history.operations.len() as u64,
+            "write(s) and the final checks finished",
+        );
+        if let Ok((conclusion, evidence)) = conclusion {
+            report.add_evidence(evidence);
             report.violations.extend(conclusion.violations);
             report.reached = conclusion.reached;
         }

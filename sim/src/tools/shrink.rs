@@ -221,7 +221,7 @@ impl fmt::Display for Goal {
 fn reason_of(expect: &Expect, run: &CaseOutcome) -> Option<String> {
     let prefix = format!("{expect}: ");
     let reason = run.unmet.iter().find_map(|unmet| unmet.strip_prefix(&prefix))?;
-    let words = reason.split('{').next()?.split(' ');
+    let words = reason.split('(').next()?.split(' ');
     Some(
         words
             .filter(|word| !word.contains(|c: char| c.is_ascii_digit()))

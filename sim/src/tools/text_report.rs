@@ -1,23 +1,56 @@
-//! Renders a run as text: the timeline, a summary per node, and the violations.
+//! Renders a run as text: the timeline, a summary per node, and the [`findings`].
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 
+use super::findings::{self, seconds};
 use crate::case::Case;
+use crate::case::assessment::Assessment;
+use crate::case::related::Line;
 use crate::case::report::Report;
 use crate::faults::Fault;
 use crate::faults::timeline::{AttemptResult, Event, EventKind, NodePhase, Role};
 use crate::support::trace::Origin;
 
-/// The number of requests before the first violation that are listed individually. The others are only counted.
-const LISTED_REQUESTS: usize = 12;
-/// The number of trace lines that are shown.
-const TRACE_LINES: usize = 25;
+/// The number of trace lines that are shown after a seeded run has failed.
+const TRACE_LINES: usize = 60;
 
-/// Renders the report.
+/// Renders the report. Its last line is the verdict, which any violation fails.
 pub fn render(case: &Case, report: &Report) -> String {
+    let findings = findings::render(&Assessment::strict(case, report));
+    format!("{}\n{findings}\n", course(case, report))
+}
+
+impl Report {
+    /// Formats the counters and the findings; after a failure also the faults and the last events. The last line is the verdict.
+    pub fn to_text(&self) -> String {
+        let (seed, speed) = (self.seed, self.virtual_s / self.wall_s.max(0.001));
+        let counts = Vec::from_iter(self.counts.iter().map(|(what, n)| format!("{what} {n}")));
+        let mut out = format!(
+            "seed {seed}: {:.1} virtual seconds in {:.1} s ({speed:.0} ×), {} events, trace {}\n{}\n",
+            self.virtual_s,
+            self.wall_s,
+            self.events,
+            self.trace,
+            counts.join(", ")
+        );
+        if !self.ok {
+            out += "\nInjected faults\n";
+            let story = self.story.iter();
+            out.extend(story.map(|(at_ms, what)| format!("{:>11}  {what}\n", seconds(*at_ms))));
+            out += "\nEnd of the trace\n";
+            let last = &self.recent[self.recent.len().saturating_sub(TRACE_LINES)..];
+            out.extend(last.iter().map(|line| format!("{line}\n")));
+        }
+        let findings = findings::render(&Assessment::strict(&Case::default(), self));
+        format!("{out}\n{findings}\n")
+    }
+}
+
+/// Renders the setup, the timeline and a summary per node.
+pub(crate) fn course(case: &Case, report: &Report) -> String {
     let mut out = String::new();
     let mut line = |text: String| {
         out.push_str(text.trim_end());
@@ -30,39 +63,16 @@ pub fn render(case: &Case, report: &Report) -> String {
     line(describe_setup(case));
 
     line("\nTimeline".into());
-    let violation_ms = report.violations.first().map(|violation| violation.at_ms);
-    for (at_ms, who, what) in timeline_lines(report, violation_ms) {
-        line(format!("{} {who:<7} {what}", format_time(at_ms)));
-    }
+    timeline_lines(report)
+        .iter()
+        .map(findings::event)
+        .for_each(&mut line);
 
     line("\nNodes".into());
     for node in report.timeline.nodes(case.nodes) {
         line(format!("  n{node}  {}", node_summary(report, node)));
     }
     line(format!("  clients  {}", request_summary(&report.timeline.events)));
-
-    let unmet = case.unmet(report);
-    if !unmet.is_empty() {
-        line("\nUnmet expectations".into());
-        unmet.iter().for_each(|what| line(format!("  ✗ {what}")));
-    }
-    if report.violations.is_empty() {
-        line("\nAll checks passed.".into());
-    } else {
-        line("\nViolations".into());
-        for violation in &report.violations {
-            line(format!(
-                "{} {}: {}",
-                format_time(violation.at_ms),
-                violation.checker,
-                violation.what
-            ));
-        }
-        line("\nEnd of the trace".into());
-        for event in report.recent.iter().rev().take(TRACE_LINES).rev() {
-            line(format!("  {}", shortened(event, 200)));
-        }
-    }
     out
 }
 
@@ -73,11 +83,7 @@ fn describe_setup(case: &Case) -> String {
         plural(case.nodes, "node"),
         plural(case.clients, "client")
     );
-    let _ = write!(
-        text,
-        "; faults end after {}",
-        format_time(case.duration_ms).trim()
-    );
+    let _ = write!(text, "; faults end after {}", seconds(case.duration_ms));
     if case.rough {
         text.push_str("; link quality and clock skew chosen by the seed");
     }
@@ -99,86 +105,59 @@ fn describe_setup(case: &Case) -> String {
     text
 }
 
-/// Returns the lines of the timeline in chronological order, each as its time, origin and description.
-fn timeline_lines(report: &Report, violation_ms: Option<u64>) -> Vec<(u64, String, String)> {
-    let events = &report.timeline.events;
-    let is_request_before_violation = |event: &&Event| {
-        matches!(event.what, EventKind::Attempt(_)) && violation_ms.is_some_and(|ms| event.at_ms <= ms)
-    };
-    let unlisted = events
-        .iter()
-        .filter(is_request_before_violation)
-        .count()
-        .saturating_sub(LISTED_REQUESTS);
-    let quiet_ms = events
-        .iter()
-        .find(|event| event.what == EventKind::Quiet)
-        .map(|event| event.at_ms);
-    let mut requests = 0;
+/// Returns the lines of the timeline in chronological order: faults, starts, exits, leaders, alarms and violations.
+fn timeline_lines(report: &Report) -> Vec<Line> {
+    let quiet_ms = report.timeline.quiet_ms();
     let mut terms: BTreeMap<u64, u64> = BTreeMap::new();
     let mut lines = Vec::new();
-    for event in events {
-        let mut add_line = |what: String| lines.push((event.at_ms, origin_name(event.who), what));
-        match &event.what {
+    for event in &report.timeline.events {
+        let suffix = match (&event.what, event.who) {
             // The steps that heal all faults at the end share the single line for `Quiet`.
-            EventKind::Fault(_) if quiet_ms == Some(event.at_ms) => {}
-            EventKind::Fault(fault) => add_line(fault.to_string()),
-            EventKind::Aimed(node) | EventKind::Removes(node) => add_line(format!("the leader is n{node}")),
-            EventKind::Quiet => {
-                add_line("planned faults end; the final checks may still stop nodes or cut power".into());
+            (EventKind::Fault(_), _) if quiet_ms == Some(event.at_ms) => continue,
+            (EventKind::Fault(_), _) if quiet_ms.is_some_and(|quiet_ms| quiet_ms < event.at_ms) => {
+                " (final checks)".to_owned()
             }
-            EventKind::Up if event.at_ms > 0 => add_line("starts".into()),
-            EventKind::Stopped(why) if matches!(event.who, Origin::Node(_)) => {
-                add_line(format!("exits: {}", shortened(why, 160)))
-            }
-            EventKind::Role {
-                role: Role::Leads,
-                term,
-            } => {
-                // Each leader of a term is listed once. In openraft a vote is for a term and a node, and the higher node id wins.
-                let Origin::Node(node) = event.who else { continue };
-                match terms.insert(*term, node) {
-                    Some(before) if before == node => {}
-                    Some(before) => add_line(format!(
-                        "leads in term {term} in place of n{before}: within a term, the vote for the \
-                         higher node id wins"
-                    )),
-                    None => add_line(format!("leads in term {term}")),
+            // Each leader of a term is listed once. In openraft a vote is for a term and a node, and the higher node id wins.
+            (
+                EventKind::Role {
+                    role: Role::Leads,
+                    term,
+                },
+                Origin::Node(node),
+            ) => match terms.insert(*term, node) {
+                Some(before) if before == node => continue,
+                Some(before) => {
+                    format!(" in place of n{before}: within a term, the vote for the higher node id wins")
                 }
-            }
-            EventKind::Sync { failed: true, .. } => add_line("a sync fails".into()),
-            EventKind::Alarm(why) => add_line(format!("raises an alarm: {}", shortened(why, 160))),
-            EventKind::Attempt(attempt) if violation_ms.is_some_and(|ms| event.at_ms <= ms) => {
-                requests += 1;
-                if requests > unlisted {
-                    let outcome = match &attempt.heard {
-                        AttemptResult::Done => "done".into(),
-                        AttemptResult::Refused(status, code) => format!("refused, {status} {code}"),
-                        AttemptResult::Unsure(status) => format!("outcome unknown, {status}"),
-                        AttemptResult::NoResponse => "nothing".into(),
-                    };
-                    add_line(format!(
-                        "{} to n{} {}: {outcome}",
-                        attempt.key, attempt.node, attempt.action
-                    ));
-                }
-            }
-            _ => {}
-        }
+                None => String::new(),
+            },
+            (EventKind::Up, _) if event.at_ms == 0 => continue,
+            (EventKind::Stopped(_), Origin::Node(_))
+            | (
+                EventKind::Fault(_)
+                | EventKind::Aimed(_)
+                | EventKind::Removes(_)
+                | EventKind::Quiet
+                | EventKind::CutOff(_)
+                | EventKind::Up
+                | EventKind::Sync { failed: true, .. }
+                | EventKind::Alarm(_),
+                _,
+            ) => String::new(),
+            _ => continue,
+        };
+        lines.extend(Line::of(event).map(|line| Line {
+            what: line.what + &suffix,
+            ..line
+        }));
     }
-    let violations = report.violations.iter().map(|violation| {
-        (
-            violation.at_ms,
-            "!".to_owned(),
-            format!(
-                "{} violated: {}",
-                violation.checker,
-                shortened(&violation.what, 160)
-            ),
-        )
-    });
-    lines.extend(violations);
-    lines.sort_by_key(|(at_ms, ..)| *at_ms);
+    lines.extend(report.violations.iter().map(|violation| Line {
+        at_ms: violation.at_ms,
+        who: "!".to_owned(),
+        what: format!("{} is violated", violation.checker),
+    }));
+    lines.sort_by_key(|line| line.at_ms);
+    lines.dedup();
     lines
 }
 
@@ -207,7 +186,7 @@ fn node_summary(report: &Report, node: u64) -> String {
             _ => {}
         }
     }
-    let mut parts = vec![format!("led {}", format_time(led_ms).trim())];
+    let mut parts = vec![format!("led {}", seconds(led_ms))];
     let mut add = |n: u64, text: String| {
         if n > 0 {
             parts.push(text);
@@ -219,8 +198,8 @@ fn node_summary(report: &Report, node: u64) -> String {
         starts.saturating_sub(1),
         format!("restarted {} ×", starts.saturating_sub(1)),
     );
-    add(down_ms, format!("down for {}", format_time(down_ms).trim()));
-    add(paused_ms, format!("paused for {}", format_time(paused_ms).trim()));
+    add(down_ms, format!("down for {}", seconds(down_ms)));
+    add(paused_ms, format!("paused for {}", seconds(paused_ms)));
     add(failed, format!("{failed} failed syncs"));
     add(slow, format!("{slow} slow syncs"));
     if let Some((index, head)) = certified {
@@ -249,28 +228,6 @@ fn request_summary(events: &[Event]) -> String {
     let total: u64 = counts.values().sum();
     let parts: Vec<String> = counts.iter().map(|(what, n)| format!("{n} {what}")).collect();
     format!("{total} requests: {}", parts.join(", "))
-}
-
-fn origin_name(who: Origin) -> String {
-    match who {
-        Origin::World => String::new(),
-        Origin::Node(id) => format!("n{id}"),
-        Origin::Clients => "client".into(),
-    }
-}
-
-/// Formats a time as right-aligned seconds with three decimals.
-fn format_time(ms: u64) -> String {
-    format!("{:>5}.{:03} s", ms / 1_000, ms % 1_000)
-}
-
-/// Returns the first line of `text`, truncated to `max_chars` characters.
-pub(crate) fn shortened(text: &str, max_chars: usize) -> String {
-    let line = text.lines().next().unwrap_or("");
-    match line.char_indices().nth(max_chars) {
-        Some((end, _)) => format!("{}…", &line[..end]),
-        None => line.to_owned(),
-    }
 }
 
 /// Returns a short label for a fault in the HTML timeline.
@@ -361,20 +318,28 @@ an example (seed 9)
 
 Timeline
     0.700 s n1      leads in term 1
-    4.100 s client  c1-7 to n1 balancing.seal: done
     5.000 s         n1 is killed; the page cache survives
     7.500 s n1      starts
-    8.000 s !       durability violated: c1-7 is gone
+    8.000 s !       durability is violated
 
 Nodes
   n1  led 4.300 s, killed 1 ×, restarted 1 ×, down for 2.500 s
   clients  2 requests: 1 done, 1 unanswered
 
-Violations
-    8.000 s durability: c1-7 is gone
+Guarantees
+  ✗ durability: c1-7 is gone
 
-End of the trace
-     8.000 n1 the last
+Violations
+  durability at 8.000 s: c1-7 is gone
+      0.700 s n1      leads in term 1
+      4.100 s client  c1-7 to n1 balancing.seal: done
+      5.000 s         n1 is killed; the page cache survives
+      7.500 s n1      starts
+
+Expectations
+  ✗ every promise holds: durability: c1-7 is gone
+
+FAILED: durability violated; 0 of 1 guarantee met
 ";
         assert_eq!(render(&case, &report), expected);
     }

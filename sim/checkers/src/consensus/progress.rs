@@ -258,6 +258,19 @@ pub fn check(history: &History, stability: &Stability) -> Vec<(u64, String)> {
     violations
 }
 
+/// Counts the acknowledged writes in the periods that are long enough for [`check`].
+pub(crate) fn acknowledged(history: &History, stability: &Stability) -> u64 {
+    let is_checked = |at_ms: u64| {
+        stability.periods().iter().any(|period| {
+            let settled = period.since_ms + SETTLED_MS;
+            period.until_ms >= settled + TRIED_MS && (settled..=period.until_ms).contains(&at_ms)
+        })
+    };
+    let writes = history.operations.iter();
+    let done = writes.filter(|write| !write.settles.is_empty() && write.outcome == Outcome::Done);
+    done.filter(|write| is_checked(write.ended.ms)).count() as u64
+}
+
 /// Checks that a serving majority keeps acknowledging writes once it has been stable for [`SETTLED_MS`]. Some write must be acknowledged
 /// before clients have waited at its nodes for a total of [`WAITED_MS`].
 pub fn steady(history: &History, serving: &Stability) -> Vec<(u64, String)> {

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::evidence::Evidence;
 use crate::oracle::comparison::Payload;
 use crate::wal::{Leader, LogId, Record, Vote};
 
@@ -52,6 +53,8 @@ pub struct Raft {
     committed: BTreeMap<u64, LogId>,
     /// The first index that a node applied before the entry was on a quorum of disks.
     first_unbacked: Option<u64>,
+    /// How many appended entries were from a newer leader than the last committed entry.
+    new_leader_entries: u64,
     findings: Vec<Finding>,
     seen: BTreeMap<&'static str, u64>,
 }
@@ -82,6 +85,22 @@ impl Raft {
     /// How often each coverage state was reached.
     pub fn seen(&self) -> &BTreeMap<&'static str, u64> {
         &self.seen
+    }
+
+    /// Adds what has been examined so far.
+    pub(crate) fn add_evidence(&self, evidence: &mut Evidence) {
+        let (leaders, committed) = (self.leaders.len() as u64, self.committed.len() as u64);
+        evidence.add("election safety", leaders, "leader(s) with a quorum's votes");
+        evidence.add(
+            "state machine safety",
+            committed,
+            "committed entr(ies) on a quorum of disks",
+        );
+        evidence.add(
+            "leader completeness",
+            self.new_leader_entries,
+            "entr(ies) of a new leader",
+        );
     }
 
     /// The highest index that any node has reported as committed.
@@ -456,6 +475,7 @@ impl Raft {
         if committed.leader >= id.leader {
             return;
         }
+        self.new_leader_entries += 1;
         let lacks = id.index <= index || !self.disks.get(&node).is_some_and(|disk| disk.holds(committed));
         if lacks {
             let message = format!("n{node} appends {id}, but lacks the earlier committed entry {committed}");

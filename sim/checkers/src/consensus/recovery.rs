@@ -37,13 +37,23 @@ pub struct Recovery {
     target: Option<u64>,
     met: [bool; 3],
     reported: [bool; 3],
+    /// How many earlier recoveries were completed.
+    completed: u64,
 }
 
 impl Recovery {
+    /// How often the cluster has recovered completely.
+    pub(crate) fn completed(&self) -> u64 {
+        self.completed + u64::from(self.met == [true; 3])
+    }
+
     /// Checks the status of all nodes. Pass `None` while faults last or a node is not running; that resets the deadlines.
     pub fn look(&mut self, at_ms: u64, nodes: Option<&BTreeMap<u64, View>>) -> Vec<Finding> {
         let Some(nodes) = nodes else {
-            *self = Recovery::default();
+            *self = Recovery {
+                completed: self.completed(),
+                ..Recovery::default()
+            };
             return Vec::new();
         };
         let newest = nodes.values().filter_map(|view| view.newest_block).max();

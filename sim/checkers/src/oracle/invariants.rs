@@ -3,9 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::evidence::Evidence;
 use crate::oracle::book::Book;
 use crate::oracle::by_epoch::ByEpoch;
 use crate::oracle::model::{Oracle, ROOT, Statement};
+use crate::wording::list;
 
 /// Returns the violations, each with the name of the guarantee that it violates.
 pub fn check(book: &Book) -> Vec<(&'static str, String)> {
@@ -17,6 +19,24 @@ pub fn check(book: &Book) -> Vec<(&'static str, String)> {
         .chain(labelled("upstream", upstream(book)))
         .chain(labelled("authority", book.unconsented.clone()))
         .collect()
+}
+
+/// Adds what [`check`] examines.
+pub(crate) fn examined(book: &Book, evidence: &mut Evidence) {
+    let oracle = &book.oracle;
+    let deliveries = oracle.statements.iter().filter(|s| s.kind == "contract");
+    evidence.add("conservation", oracle.seals.len() as u64, "seal(s) balanced");
+    evidence.add(
+        "contract caps",
+        deliveries.count() as u64,
+        "deliver(ies) within the caps",
+    );
+    evidence.add("laws", oracle.law_checks, "contract(s) in sealed epochs");
+    evidence.add(
+        "upstream",
+        sealed_groups(book).len() as u64,
+        "sealed group(s) balanced",
+    );
 }
 
 /// I3: a sealed asset's inflow equals its outflow, excluding its own metered statements.
@@ -74,28 +94,37 @@ fn caps(oracle: &Oracle) -> Vec<String> {
 /// This is checked for an asset whose descendants all have both upstreams within the group and are sealed with nothing late, in epochs
 /// in which no rule changed. A reversal runs in the opposite direction, so it offsets the amount that it reverses.
 fn upstream(book: &Book) -> Vec<String> {
+    let violations = sealed_groups(book)
+        .into_iter()
+        .filter_map(|(head, epoch, members)| {
+            let (passed, expected) = flows(head, &members, book.oracle.of_epoch(epoch));
+            (passed != expected).then(|| {
+            format!(
+                "in epoch {epoch}, {passed} Wh went from {} to {head}; meters and contracts give {expected}",
+                list(&members)
+            )
+        })
+        });
+    violations.collect()
+}
+
+/// The groups to which [`upstream`] applies, each as its head, the epoch and its members.
+fn sealed_groups(book: &Book) -> Vec<(&String, u64, BTreeSet<String>)> {
     let oracle = &book.oracle;
-    let epochs: BTreeSet<u64> = oracle.statements.iter().map(|s| s.epoch).collect();
-    let mut violations = Vec::new();
+    let mut epochs: BTreeSet<u64> = oracle.statements.iter().map(|s| s.epoch).collect();
+    epochs.retain(|epoch| !book.rules_changed_since(*epoch));
+    let mut groups = Vec::new();
     let rules = oracle.rules.values().flat_map(ByEpoch::values);
     let heads: BTreeSet<&String> = rules.flat_map(|(_, rule)| rule.names()).collect();
     for head in heads.into_iter().filter(|head| *head != ROOT) {
-        for epoch in epochs.iter().filter(|epoch| !book.rules_changed_since(**epoch)) {
-            let Some(members) = descendants(oracle, head, *epoch) else {
-                continue;
-            };
-            if members.iter().any(|member| oracle.is_open(member, *epoch)) {
-                continue;
-            }
-            let (passed, expected) = flows(head, &members, oracle.of_epoch(*epoch));
-            if passed != expected {
-                violations.push(format!(
-                    "in {epoch} {passed} Wh went from {members:?} to {head}; meters and contracts give {expected}"
-                ));
-            }
+        for &epoch in &epochs {
+            let members = descendants(oracle, head, epoch).filter(|members| {
+                !members.is_empty() && !members.iter().any(|member| oracle.is_open(member, epoch))
+            });
+            groups.extend(members.map(|members| (head, epoch, members)));
         }
     }
-    violations
+    groups
 }
 
 /// The assets below `head`, or `None` if one of them has an upstream outside the group.

@@ -304,6 +304,8 @@ pub struct Oracle {
     epoch_rules: BTreeMap<u64, Rules>,
     /// Violations of the [laws](super::laws), found as epochs were sealed.
     pub(super) law_violations: Vec<String>,
+    /// How many contracts were checked against the laws, each time that an epoch was completely sealed.
+    pub(super) law_checks: u64,
     /// Indexes into `statements`, by epoch.
     by_epoch: BTreeMap<u64, Vec<usize>>,
     /// Indexes into `seals`, by epoch and asset.

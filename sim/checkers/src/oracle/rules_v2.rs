@@ -253,6 +253,7 @@ impl Oracle {
             )
         };
         let violations: Vec<String> = violations.map(describe).collect();
+        self.law_checks += ids.len() as u64;
         self.law_violations.extend(violations);
     }
 

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::tokens;
 use crate::consensus::raft::Finding;
+use crate::evidence::Evidence;
 use crate::history::{History, Shown};
 use crate::oracle::book::Book;
 use crate::oracle::digest::{Hash, hex};
@@ -55,6 +56,13 @@ impl Attestations {
     /// Returns the violations detected since the last call.
     pub fn take_found(&mut self) -> Vec<Finding> {
         std::mem::take(&mut self.findings)
+    }
+
+    /// Adds what has been examined so far.
+    pub(crate) fn add_evidence(&self, evidence: &mut Evidence) {
+        let signed = self.signed.len() as u64;
+        evidence.add("attestation", signed, "signature(s) of committed blocks");
+        evidence.add("one header", signed, "signature(s) persisted first");
     }
 
     /// Checks the last signed header that a node's disk now records. The log is committed up to `committed`.

@@ -4,11 +4,15 @@ mod evaluate;
 
 use std::fmt;
 
+use checkers::evidence::Unchecked;
+
 use self::evaluate::{
-    check_all_certified, check_caught_up, check_leader_after_heal, check_minority_refuses,
-    check_response_time, first_acknowledged, leader_at,
+    check_acknowledges, check_acknowledges_none, check_all_certified, check_caught_up,
+    check_leader_after_heal, check_leads, check_minority_refuses, check_response_time, first_event,
 };
 use super::Case;
+use super::guarantees::Guarantees;
+use super::verdict::Verdict;
 use crate::case::report::Report;
 use crate::faults::duration::{duration, read_duration};
 use crate::faults::timeline::EventKind;
@@ -83,9 +87,9 @@ pub enum Expect {
     Promises,
     /// The named checker reports a violation, and no other checker does.
     Breaks(String),
-    /// The durability checker reports no violation.
+    /// The durability checker finds every acknowledged write, and there is at least one.
     NothingLost,
-    /// The agreement checker reports no violation.
+    /// The agreement checker finds no difference, and has compared at least two nodes.
     Agreement,
     /// At the end, every node reports its newest block as certified.
     Certified,
@@ -238,78 +242,91 @@ impl Expect {
     /// Evaluates the expectation against the report of a run.
     ///
     /// # Errors
-    /// The expectation is not met; the error gives the reason.
+    /// The expectation is violated or was not checked; the error gives the reason.
     pub fn judge(&self, case: &Case, report: &Report) -> Result<(), String> {
-        let events = &report.timeline.events;
-        let no_violation = |checker: &str| match report
-            .violations
-            .iter()
-            .find(|violation| violation.checker == checker)
-        {
-            Some(violation) => Err(violation.what.clone()),
-            None => Ok(()),
-        };
-        let ensure = |condition: bool, why: &str| if condition { Ok(()) } else { Err(why.to_owned()) };
+        self.verdict(case, report).to_result()
+    }
+
+    /// Like [`Expect::judge`], with the evidence.
+    pub(crate) fn verdict(&self, case: &Case, report: &Report) -> Verdict {
+        let guarantees = Guarantees::of(report);
+        let verdict = self.evaluate(case, report, &guarantees);
+        match guarantees.evidence.ended_early() && !self.is_decided(&verdict, case, report.end_ms()) {
+            true => Verdict::NotChecked(Unchecked::EndedEarly.to_string()),
+            false => verdict,
+        }
+    }
+
+    /// Whether the verdict on a run that ended early, at `end_ms`, would have been the same had the run continued.
+    fn is_decided(&self, verdict: &Verdict, case: &Case, end_ms: u64) -> bool {
+        let reached = |ms: u64| end_ms >= ms.min(case.duration_ms);
         match self {
-            Expect::Promises => Ok(()),
-            Expect::Breaks(checker) => {
-                let why = format!(
+            Expect::Promises | Expect::Breaks(_) | Expect::NothingLost | Expect::Agreement => true,
+            Expect::Alarm(_) | Expect::Stops(_) | Expect::AtLeast(..) => verdict.is_met(),
+            Expect::Acknowledges { yes: true, to_ms, .. } => verdict.is_met() || reached(*to_ms),
+            Expect::Acknowledges { to_ms, .. } => verdict.is_violated() || reached(*to_ms),
+            Expect::MinorityRefuses | Expect::Answers(..) => verdict.is_violated() || reached(u64::MAX),
+            Expect::Leads(_, at_ms) => reached(*at_ms),
+            Expect::Leader(ms) | Expect::CatchesUp(_, ms) => {
+                end_ms >= case.duration_ms + if verdict.is_met() { 0 } else { *ms }
+            }
+            // The others are about the final state.
+            _ => false,
+        }
+    }
+
+    /// Evaluates the expectation on what the run has recorded. A `Result` of the evidence or the reason converts with `into`.
+    fn evaluate(&self, case: &Case, report: &Report, guarantees: &Guarantees) -> Verdict {
+        let events = &report.timeline.events;
+        match self {
+            Expect::Promises => {
+                guarantees.all_except(&Vec::from_iter(case.expect.iter().filter_map(Expect::broken)))
+            }
+            Expect::Breaks(checker) => match guarantees.verdict(checker) {
+                Verdict::Violated(what) => Verdict::Met(what),
+                _ if !CHECKERS.contains(&checker.as_str()) => Verdict::Violated(format!(
                     "that checker reported no violation; checker names include: {}",
                     CHECKERS.join(", ")
-                );
-                ensure(no_violation(checker).is_err(), &why)
-            }
-            Expect::NothingLost => no_violation("durability"),
-            Expect::Agreement => no_violation("agreement"),
-            Expect::Certified => check_all_certified(case, events),
-            Expect::Leader(ms) => check_leader_after_heal(case, events, *ms),
-            Expect::Leads(node, at_ms) => match leader_at(case, events, *at_ms)? {
-                leader if leader == *node => Ok(()),
-                leader => Err(format!("n{leader} is the leader")),
+                )),
+                Verdict::Met(evidence) => {
+                    Verdict::Violated(format!("that checker reported no violation: {evidence}"))
+                }
+                unchecked => unchecked,
             },
+            Expect::NothingLost => guarantees.verdict("durability"),
+            Expect::Agreement => guarantees.verdict("agreement"),
+            Expect::Certified => check_all_certified(case, events),
+            Expect::Leader(ms) => check_leader_after_heal(case, events, *ms).into(),
+            Expect::Leads(node, at_ms) => check_leads(case, events, *node, *at_ms).into(),
             Expect::MinorityRefuses => check_minority_refuses(case, events),
             Expect::Acknowledges {
                 node,
                 yes,
                 from_ms,
                 to_ms,
-            } => {
-                let acknowledged_write = first_acknowledged(events, *node, *from_ms, *to_ms);
-                match (acknowledged_write, yes) {
-                    (Some(attempt), false) => Err(format!(
-                        "{}, sent at {}, was acknowledged",
-                        attempt.key,
-                        duration(attempt.asked_ms)
-                    )),
-                    (None, true) => Err("no write was acknowledged".into()),
-                    _ => Ok(()),
-                }
-            }
+            } => match yes {
+                true => check_acknowledges(events, *node, *from_ms..*to_ms),
+                false => check_acknowledges_none(events, &[(*node, *from_ms..*to_ms)]),
+            },
             Expect::Answers(node, ms) => check_response_time(events, *node, *ms, case.duration_ms),
             Expect::Alarm(node) => {
-                let raised = report
-                    .timeline
-                    .of(*node)
-                    .any(|event| matches!(event.what, EventKind::Alarm(_)));
-                ensure(raised, "the node raised no alarm")
+                let is_alarm = |what: &EventKind| matches!(what, EventKind::Alarm(_));
+                first_event(events, *node, is_alarm, "alarm(s)", "the node raised no alarm")
             }
             Expect::Stops(node) => {
-                let stopped = report
-                    .timeline
-                    .of(*node)
-                    .any(|event| matches!(event.what, EventKind::Stopped(_)));
-                ensure(stopped, "the node never stopped")
+                let is_exit = |what: &EventKind| matches!(what, EventKind::Stopped(_));
+                first_event(events, *node, is_exit, "exit(s)", "the node never stopped")
             }
             Expect::CatchesUp(node, ms) => check_caught_up(events, *node, *ms, case.duration_ms),
             Expect::AtLeast(n, counter) => {
                 let mut counts = report.counts.iter().chain(&report.reached);
                 match counts.find(|(what, _)| **what == counter.as_str()) {
-                    Some((_, found)) if found >= n => Ok(()),
-                    Some((_, found)) => Err(format!("the count is {found}")),
+                    Some((_, found)) if found >= n => Verdict::Met(format!("the count is {found}")),
+                    Some((_, found)) => Verdict::Violated(format!("the count is {found}")),
                     None => {
                         let counts = report.counts.keys().chain(report.reached.keys());
                         let known: Vec<&str> = counts.copied().collect();
-                        Err(format!("no such counter; the report has {}", known.join(", ")))
+                        Verdict::NotChecked(format!("no such counter; the report has {}", known.join(", ")))
                     }
                 }
             }

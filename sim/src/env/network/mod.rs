@@ -71,6 +71,8 @@ struct NetState {
     bytes: u64,
     /// A port, and a text to look for in the connections to it.
     watched: Option<(u16, &'static str)>,
+    /// How many segments were searched for that text, and how many had it.
+    searched: u64,
     sightings: u64,
 }
 
@@ -186,6 +188,7 @@ impl SimNet {
             segments: 0,
             bytes: 0,
             watched: None,
+            searched: 0,
             sightings: 0,
         })))
     }
@@ -336,6 +339,11 @@ impl SimNet {
         self.0.lock().watched = Some((port, text));
     }
 
+    /// Returns the number of segments that [`SimNet::watch`] has searched.
+    pub(crate) fn searched(&self) -> u64 {
+        self.0.lock().searched
+    }
+
     /// Returns the number of segments that matched [`SimNet::watch`].
     pub fn sightings(&self) -> u64 {
         self.0.lock().sightings
@@ -484,6 +492,7 @@ impl NetState {
                 if let Some((port, text)) = self.watched
                     && conn.ends[ACCEPTER].addr.port() == port
                 {
+                    self.searched += 1;
                     self.sightings +=
                         u64::from(bytes.windows(text.len()).any(|part| part == text.as_bytes()));
                 }

@@ -67,10 +67,12 @@ impl World {
             return Ok(());
         }
         if self.is_no_op(fault) {
+            self.miss_skipped(fault);
             return Ok(());
         }
         self.record(fault.to_string());
         timeline::note(EventKind::Fault(fault.clone()));
+        self.track(fault);
         if let Fault::Crash { node, .. } | Fault::EmptyDisk(node) | Fault::WrongDisk(node, _) = fault {
             // Cancel a pending restart: the node stays down until it is started explicitly.
             self.shutting_down.remove(node);
@@ -144,8 +146,8 @@ impl World {
                 self.net
                     .set_line(ip(*node), self.ips(|_| true), *property, *value)
             }
-            Fault::LoseFile(node, file) => self.lose_file(*node, *file, |_| Damage::Lose),
-            Fault::ShortenFile(node, file) => self.lose_file(*node, *file, |at| Damage::Cut { at }),
+            Fault::LoseFile(node, file) => self.lose_file(fault, *node, *file, |_| Damage::Lose),
+            Fault::ShortenFile(node, file) => self.lose_file(fault, *node, *file, |at| Damage::Cut { at }),
             Fault::Reset(a, b) => self.net.reset(ip(*a), ip(*b)),
             Fault::Lose(a, b) => self.net.lose(ip(*a), ip(*b)),
             Fault::Link(from, to, kind) => self.net.set_quality(ip(*from), ip(*to), quality(*kind)),
@@ -217,13 +219,14 @@ impl World {
     }
 
     /// Kills a process and damages its newest file of a kind. `how` is given a random position within the content.
-    fn lose_file(&mut self, node: u64, kind: FileKind, how: fn(u64) -> Damage) {
+    fn lose_file(&mut self, fault: &Fault, node: u64, kind: FileKind, how: fn(u64) -> Damage) {
         self.shutting_down.remove(&node);
         let Some(host) = self.node(node) else { return };
         host.crash(false, Some(Loss::Nothing));
         let (disk, dir) = (host.disk().clone(), kind.dir());
         let finished = |name: &String| !name.ends_with(".spare") && !name.ends_with(".draft");
         let Some(name) = DiskView::list(&disk, dir).into_iter().rfind(finished) else {
+            self.miss(fault, "the node was killed, but had no such file");
             return self.record(format!("n{node} has no file in {dir}/ yet"));
         };
         let path = format!("{dir}/{name}");

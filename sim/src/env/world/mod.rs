@@ -1,6 +1,7 @@
 //! The main loop: advance one millisecond, inject due faults, deliver packets, run every host.
 
 mod inject;
+mod missed;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -65,6 +66,10 @@ pub struct World {
     corruptions: Vec<Corruption>,
     /// Nodes on which a file was deleted or truncated.
     lost_files: BTreeSet<u64>,
+    /// The faults that wait for a trigger.
+    armed: Vec<missed::Armed>,
+    /// The node of each crash at a file operation.
+    trapped: Vec<u64>,
 }
 
 /// An archive file that was intact and was corrupted by an injected fault.
@@ -144,6 +149,8 @@ impl World {
             damaged_nodes: plan.damaged(),
             corruptions: Vec::new(),
             lost_files: BTreeSet::new(),
+            armed: Vec::new(),
+            trapped: Vec::new(),
             plan: plan.steps.into_iter().peekable(),
             quiet_from_ms: plan.quiet_from_ms,
             leader,
@@ -282,6 +289,7 @@ impl World {
         if now == self.quiet_from_ms {
             self.record("planned faults end".into());
             timeline::note(EventKind::Quiet);
+            self.miss_armed();
             self.net.restore_quality();
             self.pending_change_crashes = 0;
             // An armed fault on a rarely synced file could otherwise trigger after the fault phase.
@@ -343,6 +351,7 @@ impl World {
     fn crash_at(&mut self, node: u64, path: Box<str>) -> io::Result<()> {
         self.record(format!("n{node} reached its crash point at {path}"));
         self.cut_short.push(path);
+        self.trapped.push(node);
         self.crash_and_restart(node)
     }
 

@@ -209,7 +209,7 @@ impl Fault {
     }
 
     /// The duration in milliseconds, for faults that have one built in.
-    fn lasts(&self) -> Option<u64> {
+    pub(super) fn lasts(&self) -> Option<u64> {
         match self {
             Fault::BlinkLeader(ms)
             | Fault::HangLeader(ms)

@@ -76,6 +76,7 @@ impl Certificates {
             }
         }
         report.count("certificates", self.seen.len() as u64);
+        report.checked(CHECKER, self.seen.len() as u64, "certificate(s) compared");
         report.count("a contradiction was reported", contradicted.len() as u64);
         report.count("an abandoned certificate was reported", abandoned.len() as u64);
 

@@ -111,6 +111,8 @@ pub fn run(seed: u64, nodes: Option<u64>, duration_ms: u64) -> io::Result<Report
     let mut site = site.borrow_mut();
     site.gateways.clear();
     let mut violations = site.certificates.check(&mut report);
+    report.checked("alarm", nodes, "node(s) without an unexpected one");
+    report.checked("liveness", nodes, "node(s) certify again");
     violations.append(&mut site.violations);
     violations.extend(failed.map(|why| ("liveness", why)));
     let violations = violations

@@ -23,6 +23,15 @@ impl Connectivity {
         }
     }
 
+    /// The nodes that cut links alone keep from a majority, even if every node were running.
+    pub(super) fn cut_off(world: &World, configs: &[BTreeSet<u64>]) -> BTreeSet<u64> {
+        let all_awake = Connectivity {
+            awake: world.nodes().iter().map(Host::id).collect(),
+            cuts_version: 0,
+        };
+        all_awake.isolated(world, configs)
+    }
+
     /// The nodes that can't reach a majority, even through other nodes.
     pub(super) fn isolated(&self, world: &World, configs: &[BTreeSet<u64>]) -> BTreeSet<u64> {
         let connected = connected(world);

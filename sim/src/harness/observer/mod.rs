@@ -1,5 +1,6 @@
 //! Feeds the checkers: disk contents on every change, node state every millisecond.
 
+mod blocks;
 mod connectivity;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,6 +10,7 @@ use checkers::clients::waiters::Waiters;
 use checkers::consensus::isolation::IncompatibleNodes;
 use checkers::consensus::progress::{Ceiling, Leading, Pace, majority_ms};
 use checkers::consensus::recovery::View;
+use checkers::evidence::Evidence;
 use checkers::history::History;
 use checkers::monitor::{self, Conclusion, Monitor};
 use checkers::oracle::digest::Hash;
@@ -25,11 +27,13 @@ use server::gateway::{Backend as _, Gateway};
 use crate::env::clock::EPOCH_MS;
 use crate::env::host::{Host, SPINS};
 use crate::env::world::World;
+use crate::faults::timeline::{self, EventKind};
 use crate::harness::cluster::{ClusterView, Shared};
 use crate::harness::product::Product;
 use crate::support::trace;
 use crate::workload::roster;
 
+use self::blocks::Blocks;
 use self::connectivity::{Connectivity, Debounce, connected, largest_majority};
 
 /// How long Raft's membership may take to match the ledger's once all faults and admin orders have ended.
@@ -84,6 +88,9 @@ pub struct Observer {
     /// How many archive corruptions have been passed to the monitor.
     corruptions: usize,
     incompatible: IncompatibleNodes,
+    blocks: Blocks,
+    /// The nodes that partitions kept from a majority at the last sample.
+    cut_off: BTreeSet<u64>,
 }
 
 impl Observer {
@@ -124,6 +131,8 @@ impl Observer {
             archives: BTreeMap::new(),
             corruptions: 0,
             incompatible: IncompatibleNodes::default(),
+            blocks: Blocks::default(),
+            cut_off: BTreeSet::new(),
         }
     }
 
@@ -187,6 +196,7 @@ impl Observer {
             } else if !self.excused.contains(&node) {
                 let violation = failstop::stopped(node, stop.disk_fault, &stop.why);
                 self.watch.complain(stop.at_ms, "fail-stop", violation);
+                self.watch.checked("fail-stop", 1, "exit(s) with a valid reason");
             }
         }
         self.stops_checked = world.stops().len();
@@ -226,6 +236,7 @@ impl Observer {
             .filter(|host| !world.has_lost_file(host.id()))
         {
             let violation = self.retention.look(host.id(), host.disk());
+            self.watch.checked("upkeep", 1, "disk inspection(s)");
             self.watch.complain(now, "upkeep", violation);
         }
     }
@@ -242,6 +253,10 @@ impl Observer {
             };
             let (applied, state, time) = {
                 let ledger = gateway.ledger().read();
+                let (node, boot) = (host.id(), cluster_view.life(host.id()));
+                let is_healthy = !self.excused.contains(&node) && !self.corrupt_ledgers.contains(&node);
+                let violation = self.blocks.look(node, boot, &ledger, is_healthy);
+                self.watch.complain(now, "agreement", violation);
                 (ledger.applied(), ledger.state().0, ledger.now())
             };
             if let Some(applied) = applied
@@ -289,6 +304,11 @@ impl Observer {
             let isolated = connectivity.isolated(world, &self.configs);
             self.watch.isolation.look(now, &isolated);
             self.connectivity = connectivity;
+            let cut_off = Connectivity::cut_off(world, &self.configs);
+            for node in cut_off.symmetric_difference(&self.cut_off) {
+                timeline::note_of(*node, EventKind::CutOff(cut_off.contains(node)));
+            }
+            self.cut_off = cut_off;
         }
     }
 
@@ -399,11 +419,41 @@ impl Observer {
     }
 
     /// Runs the checks that need the whole run; see [`Monitor::conclude`].
-    pub fn conclude(mut self, at_ms: u64, history: &History) -> Conclusion {
+    pub fn conclude(self, at_ms: u64, history: &History) -> Conclusion {
+        self.conclude_with_evidence(at_ms, history, true).0
+    }
+
+    /// See [`Monitor::conclude_with_evidence`].
+    pub(crate) fn conclude_with_evidence(
+        mut self,
+        at_ms: u64,
+        history: &History,
+        is_complete: bool,
+    ) -> (Conclusion, Evidence) {
         let watch = std::mem::take(&mut self.watch);
-        let conclusion = watch.conclude::<Product>(at_ms, history);
+        let (conclusion, evidence) = watch.conclude_with_evidence::<Product>(at_ms, history, is_complete);
         self.trace_violations(&conclusion.violations);
-        conclusion
+        (conclusion, self.with_own_evidence(&evidence))
+    }
+
+    /// What the checkers have examined, for a run that is not concluded.
+    pub(crate) fn evidence(&self) -> Evidence {
+        self.with_own_evidence(&self.watch.evidence())
+    }
+
+    fn with_own_evidence(&self, of_monitor: &Evidence) -> Evidence {
+        let mut evidence = Evidence::default();
+        self.blocks.add_evidence(&mut evidence);
+        evidence.merge(of_monitor);
+        let healthy = self
+            .applied
+            .keys()
+            .filter(|node| !self.corrupt_ledgers.contains(node));
+        let noticed = self.cluster_view.lock().noticed();
+        evidence.add("alarm", healthy.count() as u64, "healthy node(s) without one");
+        evidence.add("alarm", noticed as u64, "diverging node(s) with one");
+        evidence.add("fail-stop", self.excused.len() as u64, "damaged disk(s) watched");
+        evidence
     }
 
     /// Writes new violations to the trace.
@@ -468,6 +518,11 @@ impl Observer {
         );
         self.watch
             .count("a newer build that gets nothing of the log", missed);
+        self.watch.checked(
+            "isolation",
+            missed,
+            "sample(s) of an incompatible node that got no entries",
+        );
         self.watch.complain(now, "isolation", violation);
 
         let quiet = now >= world.quiet_from_ms() && {
@@ -519,6 +574,11 @@ impl Observer {
         let views = statuses.iter().map(|(_, status)| &status.configs[..]);
         self.ceiling.look(now, &clocks, views);
         let violation = self.ceiling.too_fast(node, ledger_ms);
+        self.watch.checked(
+            "time",
+            u64::from(ledger_ms > 0),
+            "sample(s) compared with the clocks",
+        );
         self.watch.complain(now, "time", violation);
         let leading = self.leading(cluster_view, statuses, clocks);
         let violation = self.pace.look(now, leading);

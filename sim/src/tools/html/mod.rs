@@ -1,11 +1,14 @@
-//! Renders a run as a self-contained HTML file: verdict, violations and a timeline.
+//! Renders a run as a self-contained HTML file: verdict, violations, a timeline and the evidence.
 //!
 //! The timeline ([`svg`]) has one lane per node and a tooltip on each mark. The file uses no scripts or external resources.
 
+mod findings;
 mod svg;
 
 use crate::case::Case;
+use crate::case::assessment::Assessment;
 use crate::case::report::Report;
+use crate::tools::findings::{self as text_findings, seconds};
 use crate::tools::text_report;
 
 /// The style sheet. Its colours are distinguishable with colour blindness.
@@ -31,11 +34,7 @@ pub fn page(case: &Case, report: &Report) -> String {
 /// Like [`page`], with the additions of a scenario with a community.
 pub(crate) fn page_with(case: &Case, report: &Report, additions: Option<&Additions>) -> String {
     let mut out = String::new();
-    let verdict = match (report.ok, case.unmet(report).len()) {
-        (true, 0) => ("good", "all checks passed"),
-        (true, _) => ("bad", "all checks passed, but an expectation is not met"),
-        (false, _) => ("bad", "a check failed"),
-    };
+    let assessment = Assessment::new(case, report);
     let mut add = |text: &str| {
         out.push_str(text);
         out.push('\n');
@@ -52,10 +51,10 @@ pub(crate) fn page_with(case: &Case, report: &Report, additions: Option<&Additio
         add(&format!("<p class=\"about\">{}</p>", escaped(&case.about)));
     }
     add(&format!(
-        "<p><b class=\"{}\">{}</b> · seed {} · {} nodes · {} clients · {:.1} virtual seconds · {} events · \
+        "<p><b class=\"{}\">{}</b><br>seed {} · {} nodes · {} clients · {:.1} virtual seconds · {} events · \
          trace <code>{}</code></p>",
-        verdict.0,
-        verdict.1,
+        if assessment.ok { "good" } else { "bad" },
+        escaped(&assessment.summary()),
         case.seed,
         case.nodes,
         case.clients,
@@ -64,17 +63,7 @@ pub(crate) fn page_with(case: &Case, report: &Report, additions: Option<&Additio
         report.trace.get(..16).unwrap_or(&report.trace)
     ));
     additions.iter().for_each(|additions| add(&additions.lead));
-    if !report.violations.is_empty() {
-        add("<h2>Violations</h2>\n<ol class=\"broken\">");
-        for violation in &report.violations {
-            let (at, what) = (seconds(violation.at_ms), escaped(&violation.what));
-            add(&format!(
-                "<li><b>{}</b> at {at}: {what}</li>",
-                escaped(violation.checker)
-            ));
-        }
-        add("</ol>");
-    }
+    add(&findings::problems(&assessment));
     add("<h2>Timeline</h2>");
     add(&svg::draw(
         case,
@@ -83,16 +72,15 @@ pub(crate) fn page_with(case: &Case, report: &Report, additions: Option<&Additio
     ));
     add(LEGEND);
     additions.iter().for_each(|additions| add(&additions.section));
-    add("<h2>Expectations</h2>\n<ul class=\"expected\">");
-    for (what, met) in case.judge(report) {
-        let what = escaped(&what);
-        match met {
-            Ok(()) => add(&format!("<li class=\"good\">{what}</li>")),
-            Err(why) => add(&format!("<li class=\"bad\">{what}: {}</li>", escaped(&why))),
+    add(&findings::agreement(&assessment));
+    add(&findings::verdicts(&assessment));
+    add("<h2>Injected faults</h2>\n<table>");
+    let quiet_ms = report.timeline.quiet_ms().unwrap_or(u64::MAX);
+    let first_final = report.story.partition_point(|(at_ms, _)| *at_ms < quiet_ms);
+    for (position, (at_ms, what)) in report.story.iter().enumerate() {
+        if position == first_final {
+            add("</table>\n<h2>Steps of the final checks</h2>\n<table>");
         }
-    }
-    add("</ul>\n<h2>Injected faults</h2>\n<table>");
-    for (at_ms, what) in &report.story {
         add(&format!(
             "<tr><td>{}</td><td>{}</td></tr>",
             seconds(*at_ms),
@@ -109,7 +97,11 @@ pub(crate) fn page_with(case: &Case, report: &Report, additions: Option<&Additio
     add("</table>\n<h2>Details</h2>");
     add(&format!(
         "<details><summary>as text</summary><pre>{}</pre></details>",
-        escaped(&text_report::render(case, report))
+        escaped(&format!(
+            "{}\n{}",
+            text_report::course(case, report),
+            text_findings::render(&assessment)
+        ))
     ));
     add("<details><summary>as a case file for replay</summary>");
     add(&format!(
@@ -127,6 +119,7 @@ const LEGEND: &str = "<p class=\"legend\">\
 <span><i class=\"down\"></i>down</span>\
 <span><i class=\"paused\"></i>paused</span>\
 <span><i style=\"background:#d9c2ec\"></i>partition</span>\
+<span><i class=\"cut-off\"></i>cut off from the majority</span>\
 <span><i style=\"background:#009e73\"></i>acknowledged</span>\
 <span><i style=\"background:#8a8f98\"></i>refused</span>\
 <span><i style=\"background:#d55e00\"></i>outcome unknown</span>\
@@ -150,10 +143,6 @@ pub(crate) fn escaped(text: &str) -> String {
         }
     }
     out
-}
-
-fn seconds(ms: u64) -> String {
-    format!("{}.{:03} s", ms / 1_000, ms % 1_000)
 }
 
 #[cfg(test)]

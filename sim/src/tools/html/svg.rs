@@ -1,6 +1,7 @@
 //! Draws the timeline as SVG: time runs to the right, with one lane per node, faults above and seals below.
 //!
-//! A lane has three rows: the node's state, its requests and their results, and certification progress. Partitions are shaded.
+//! A lane has three rows: the node's state, its requests and their results, and certification progress. Partitions are shaded, and
+//! a node that is cut off from the majority is hatched. The final checks have a grey background, and often a smaller scale.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -11,7 +12,8 @@ use crate::case::Case;
 use crate::case::report::Report;
 use crate::faults::Fault;
 use crate::faults::timeline::{Attempt, AttemptResult, Cut, EventKind, NodePhase, Role, Timeline, cuts};
-use crate::tools::text_report::{label, shortened};
+use crate::tools::findings::shortened;
+use crate::tools::text_report::label;
 
 /// The width of the left margin, which holds the lanes' names.
 const LEFT_MARGIN: f64 = 76.0;
@@ -73,12 +75,14 @@ pub(super) fn draw(case: &Case, report: &Report, labels: Option<&[(u64, String)]
         total_width * 0.7
     ));
     canvas.add(PATTERNS);
+    canvas.final_checks();
     canvas.axis(labels);
     for &node in &nodes {
         canvas.lane(timeline, node);
     }
     canvas.cuts(timeline);
     for &node in &nodes {
+        canvas.cut_off(timeline, node);
         canvas.requests(timeline, node);
     }
     canvas.seals(timeline);
@@ -102,7 +106,9 @@ pub(super) fn draw(case: &Case, report: &Report, labels: Option<&[(u64, String)]
 }
 
 const PATTERNS: &str = "<defs><pattern id=\"paused\" width=\"6\" height=\"6\" patternTransform=\"rotate(45)\" \
-    patternUnits=\"userSpaceOnUse\"><rect width=\"3\" height=\"6\" fill=\"#cc79a7\"/></pattern></defs>";
+    patternUnits=\"userSpaceOnUse\"><rect width=\"3\" height=\"6\" fill=\"#cc79a7\"/></pattern>\
+    <pattern id=\"cut-off\" width=\"6\" height=\"6\" patternTransform=\"rotate(-45)\" patternUnits=\"userSpaceOnUse\">\
+    <rect width=\"2\" height=\"6\" fill=\"#5b2c83\" fill-opacity=\"0.55\"/></pattern></defs>";
 
 struct Canvas {
     out: String,
@@ -169,6 +175,59 @@ impl Canvas {
         self.add(&format!(
             "<rect x=\"{x:.1}\" y=\"{y:.1}\" width=\"{width:.1}\" height=\"{height:.1}\" fill=\"{fill}\">{title}</rect>"
         ));
+    }
+
+    /// Shades the final checks, and marks the break in the axis if they have another scale.
+    fn final_checks(&mut self) {
+        if self.quiet_ms >= self.end_ms {
+            return;
+        }
+        let (x, bottom) = (self.x(self.quiet_ms), self.bottom);
+        self.bar(self.quiet_ms, self.end_ms, 4.0, bottom - 4.0, "#f1f2f4", "");
+        let mut heading = "final checks, with the simulator's own faults".to_owned();
+        let compression = self.scale() / self.scale_of_checks();
+        if compression >= 1.05 {
+            let _ = write!(heading, "; time is compressed {compression:.1} ×");
+            self.add(&format!(
+                "<path d=\"M{x:.1} 4V{:.0}l-5 3l10 4l-10 4l5 3\" fill=\"none\" stroke=\"#1b1f24\" stroke-width=\"1.5\">{}</path>",
+                bottom - 10.0,
+                tooltip("the axis changes its scale here")
+            ));
+        }
+        // Align the heading to the right, so that it stays in the picture however short the final checks are.
+        self.add(&format!(
+            "<text x=\"{:.1}\" y=\"17\" text-anchor=\"end\" font-weight=\"600\" fill=\"#59616b\">{heading}</text>",
+            self.x(self.end_ms) - 6.0
+        ));
+    }
+
+    /// Hatches a node's state while partitions keep it from a majority, whatever role it believes to have.
+    fn cut_off(&mut self, timeline: &Timeline, node: u64) {
+        let y = self.lane_y(node);
+        let mut changes = timeline.of(node).filter_map(|event| match event.what {
+            EventKind::CutOff(_) => Some(event.at_ms),
+            _ => None,
+        });
+        // The changes alternate, and the first one cuts the node off.
+        while let Some(since) = changes.next() {
+            let until = changes.next().unwrap_or(self.end_ms);
+            let title = format!(
+                "n{node} is cut off from the majority, {} to {}",
+                seconds(since),
+                seconds(until)
+            );
+            self.bar(since, until, y, 22.0, "url(#cut-off)", &title);
+            if self.x(until) - self.x(since) > 52.0 {
+                let x = self.x(until) - 48.0;
+                self.add(&format!(
+                    "<g pointer-events=\"none\"><rect x=\"{x:.1}\" y=\"{:.1}\" width=\"44\" height=\"16\" rx=\"3\" fill=\"#5b2c83\"/>\
+                     <text x=\"{:.1}\" y=\"{:.1}\" text-anchor=\"middle\" fill=\"#fff\">cut off</text></g>",
+                    y + 3.0,
+                    x + 22.0,
+                    y + 15.0
+                ));
+            }
+        }
     }
 
     fn axis(&mut self, labels: Option<&[(u64, String)]>) {
@@ -410,18 +469,19 @@ impl Canvas {
         let lanes_y = self.lanes_y;
         for event in &timeline.events {
             let (text, title) = match &event.what {
-                // The steps that heal all faults at the end share the single "final checks" marker.
+                // The steps that heal all faults at the end are represented by the start of the final checks.
                 EventKind::Fault(_) if event.at_ms == quiet => continue,
-                EventKind::Quiet => (
-                    "final checks".to_owned(),
-                    "planned faults end; the final checks may still stop a node or cut power".to_owned(),
-                ),
                 EventKind::Fault(fault) if previous.as_ref() == Some(&(event.at_ms, fault.clone())) => {
                     continue;
                 }
                 EventKind::Fault(fault) => {
                     previous = Some((event.at_ms, fault.clone()));
-                    (label(fault), fault.to_string())
+                    let origin = if event.at_ms > quiet {
+                        " (final checks)"
+                    } else {
+                        ""
+                    };
+                    (label(fault), format!("{fault}{origin}"))
                 }
                 _ => continue,
             };
@@ -429,16 +489,21 @@ impl Canvas {
             // A character is about six pixels wide.
             let width = 6.0 * to_f64(text.chars().count() as u64) + 10.0;
             // A step that ends a fault needs no label, because the picture shows its effect.
-            let ends_fault = matches!(&event.what, EventKind::Fault(fault) if ends_fault(fault));
+            let ends_fault = matches!(&event.what, EventKind::Fault(fault) if fault.is_ending());
             let has_label = !ends_fault && x + width <= LEFT_MARGIN + self.width + 20.0;
             let row = (0..LABEL_ROWS)
                 .find(|row| self.row_ends[*row] < x)
                 .filter(|_| has_label);
             let title = tooltip(&format!("{} {title}", seconds(event.at_ms)));
             let y = 36.0 + ROW_HEIGHT * to_f64(row.unwrap_or(LABEL_ROWS - 1) as u64);
+            // The final checks' faults are hollow and pale, to keep them apart from the scenario's.
+            let (dot, ink) = match event.at_ms > quiet {
+                true => ("#fff", "#737b85"),
+                false => ("#3b424b", "#1b1f24"),
+            };
             let mut drawn = format!(
                 "<g><line x1=\"{x:.1}\" y1=\"{y:.1}\" x2=\"{x:.1}\" y2=\"{lanes_y:.1}\" stroke=\"#9aa1ab\"/>\
-                 <circle cx=\"{x:.1}\" cy=\"{:.1}\" r=\"2.6\" fill=\"#3b424b\"/>",
+                 <circle cx=\"{x:.1}\" cy=\"{:.1}\" r=\"2.6\" fill=\"{dot}\" stroke=\"{ink}\"/>",
                 y - 4.0
             );
             // If all rows are occupied, only the dot and its tooltip are drawn.
@@ -446,7 +511,7 @@ impl Canvas {
                 self.row_ends[row] = x + width;
                 let _ = write!(
                     drawn,
-                    "<text x=\"{:.1}\" y=\"{y:.1}\" fill=\"#1b1f24\">{}</text>",
+                    "<text x=\"{:.1}\" y=\"{y:.1}\" fill=\"{ink}\">{}</text>",
                     x + 5.0,
                     escaped(&text)
                 );
@@ -454,19 +519,4 @@ impl Canvas {
             self.add(&format!("{drawn}{title}</g>"));
         }
     }
-}
-
-/// Whether this step only ends an earlier fault.
-fn ends_fault(fault: &Fault) -> bool {
-    matches!(
-        fault,
-        Fault::Heal
-            | Fault::Ends(_)
-            | Fault::Start(_)
-            | Fault::SlowDisk(_, false)
-            | Fault::FullDisk(_, false)
-            | Fault::SlowNode(_, false)
-            | Fault::NewerBuild(_, false)
-            | Fault::Link(.., crate::faults::LinkKind::Good)
-    )
 }

@@ -1,0 +1,108 @@
+//! Counts what the checkers that run after the end examine, as their [`Evidence`].
+
+use crate::evidence::Evidence;
+use crate::history::{History, Operation, Outcome};
+use crate::oracle::comparison::Comparison;
+use crate::oracle::invariants;
+use crate::signatures::tokens;
+use crate::wording::counted;
+
+fn count<T>(items: impl IntoIterator<Item = T>) -> u64 {
+    items.into_iter().count() as u64
+}
+
+/// Adds the evidence of [`crate::check`].
+pub(crate) fn history(history: &History, evidence: &mut Evidence) {
+    let nodes = counted(count(&history.shown), "node(s)");
+    let writes = || history.operations.iter();
+    let is_acknowledged = |write: &&Operation| write.outcome == Outcome::Done && !write.settles.is_empty();
+    let found = if history.shown.is_empty() {
+        0
+    } else {
+        count(writes().filter(is_acknowledged))
+    };
+    evidence.add(
+        "durability",
+        found,
+        format!("acknowledged write(s) found on {nodes}"),
+    );
+
+    let compared = history.shown.values().next().filter(|_| history.shown.len() > 1);
+    let journals = compared.map_or(0, |shown| count(&shown.journals));
+    evidence.add("agreement", journals, format!("journal(s) equal on {nodes}"));
+
+    let answered = writes().filter(|write| write.outcome != Outcome::Unknown);
+    let responses = count(answered) + count(&history.reads) + count(&history.private_reads);
+    evidence.add("honest answers", responses, "response(s) well-formed");
+    evidence.add(
+        "exactly once",
+        count(&history.repeats),
+        "retr(ies) answered as before",
+    );
+
+    let journals = history.shown.values().flat_map(|shown| shown.journals.values());
+    let sealed = count(journals.filter(|journal| journal["watermark"].as_u64() > Some(0)))
+        + count(history.reads.iter().filter(|read| !read.sealed.is_empty()));
+    evidence.add("immutability", sealed, "read(s) of sealed journals compared");
+    evidence.add(
+        "linearizable reads",
+        count(&history.reads),
+        "read(s) ordered among the writes",
+    );
+
+    let with_metrics = history.shown.values().filter(|shown| !shown.metrics.is_empty());
+    evidence.add("metrics", count(with_metrics), "node(s) compared");
+}
+
+/// Adds the evidence of the checkers that need the replayed log.
+pub(crate) fn replay<S>(history: &History, comparison: &Comparison<S>, evidence: &mut Evidence) {
+    let (book, entries) = (&comparison.book, count(&comparison.states));
+    evidence.add("replay", entries, "log entr(ies) replayed");
+    evidence.add("oracle", entries, "log entr(ies) compared");
+    evidence.add(
+        "authority",
+        count(&comparison.first_answers),
+        "signed action(s) compared",
+    );
+    let keyed = history.operations.iter().filter(|write| write.keyed);
+    evidence.add("exactly once", count(keyed), "write(s) compared with the log");
+    let signatures = book.blocks.values().flat_map(|block| &block.signers);
+    evidence.add(
+        "certificate soundness",
+        count(signatures),
+        "signature(s) counted alike",
+    );
+    invariants::examined(book, evidence);
+
+    let shown = || history.shown.values();
+    let queries = || shown().flat_map(|shown| &shown.asked);
+    let journals = shown().take(1).flat_map(|shown| &shown.journals);
+    let responses = count(journals) + count(queries());
+    evidence.add("answers", responses, "response(s) equal to the oracle's");
+    let proofs = shown().flat_map(|shown| &shown.proofs);
+    evidence.add("certificates", count(proofs), "proof(s) verified offline");
+    let seals = queries().flat_map(|query| tokens::seals(&query.body));
+    let with_token = seals.filter(|seal| seal["seal"].is_string());
+    evidence.add("tokens", count(with_token), "token(s) verified");
+}
+
+/// Records that those checkers had nothing to examine, because the committed log is empty or has gaps.
+pub(crate) fn no_replay(evidence: &mut Evidence) {
+    for checker in [
+        "answers",
+        "archive",
+        "authority",
+        "certificate soundness",
+        "certificates",
+        "conservation",
+        "contract caps",
+        "laws",
+        "oracle",
+        "replay",
+        "rights",
+        "tokens",
+        "upstream",
+    ] {
+        evidence.add(checker, 0, "log entr(ies)");
+    }
+}

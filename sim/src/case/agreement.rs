@@ -1,0 +1,187 @@
+//! Shows the nodes' agreement: each node's newest block before, during and after each fault, and at the end of the run.
+
+use std::collections::BTreeMap;
+
+use checkers::evidence::Evidence;
+use serde::Serialize;
+
+use crate::faults::spans::Span;
+use crate::faults::timeline::{Event, EventKind, Timeline};
+use crate::support::trace::Origin;
+
+/// A node's newest block at one moment.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub(crate) struct Newest {
+    /// The block's log index; `None` before the node's first block.
+    pub(crate) block: Option<u64>,
+    pub(crate) digest: Option<String>,
+    /// Whether the node is running. If not, the block is the last that it had.
+    pub(crate) running: bool,
+}
+
+/// The newest block of each node that has started so far.
+pub(crate) type Blocks = BTreeMap<u64, Newest>;
+
+/// The nodes' blocks around a fault.
+#[derive(Debug, Serialize)]
+pub(crate) struct AroundFault {
+    /// Descriptions of the faults, which began and ended together.
+    pub(crate) faults: Vec<String>,
+    pub(crate) from_ms: u64,
+    pub(crate) until_ms: u64,
+    pub(crate) seals_made: u64,
+    /// Just before the fault began.
+    pub(crate) before: Blocks,
+    /// Just before it ended.
+    pub(crate) during: Blocks,
+    /// When the nodes had caught up with each other, or else at the end of the run.
+    pub(crate) after: Blocks,
+    pub(crate) after_ms: u64,
+}
+
+/// What the nodes sealed, and how far they agreed.
+#[derive(Debug, Serialize)]
+pub(crate) struct Agreement {
+    pub(crate) seals_made: u64,
+    /// The seals that at least two healthy nodes computed alike.
+    pub(crate) seals_compared: u64,
+    pub(crate) faults: Vec<AroundFault>,
+    pub(crate) at_end: Blocks,
+}
+
+impl Agreement {
+    /// Returns `None` if no node had a block, or if this kind of run doesn't record blocks.
+    pub(crate) fn of(timeline: &Timeline, evidence: &Evidence) -> Option<Self> {
+        let is_relevant = |event: &&Event| {
+            matches!(
+                event.what,
+                EventKind::NewestBlock { .. } | EventKind::Up | EventKind::Down | EventKind::Stopped(_)
+            )
+        };
+        let events: Vec<&Event> = timeline.events.iter().filter(is_relevant).collect();
+        let at_end = blocks_after(&events);
+        at_end.values().find_map(|newest| newest.block)?;
+        let left_out = evidence.left_out_of("agreement");
+        let around = |span| AroundFault::new(span, &events, &left_out);
+        let mut counts = evidence.counts("agreement");
+        Some(Agreement {
+            seals_made: seals_made(&events),
+            seals_compared: counts
+                .find(|(_, what)| what.contains(" seal"))
+                .map_or(0, |(count, _)| count),
+            faults: timeline.spans().into_iter().map(around).collect(),
+            at_end,
+        })
+    }
+}
+
+impl AroundFault {
+    fn new(span: Span, events: &[&Event], left_out: &[u64]) -> Self {
+        let position = |ms: u64| events.partition_point(|event| event.at_ms < ms);
+        let (start, end) = (position(span.lasts.start), position(span.lasts.end));
+        let during = blocks_after(&events[..end]);
+        let (mut after, mut after_ms) = (during.clone(), span.lasts.end);
+        let mut later = events[end..].chunk_by(|a, b| a.at_ms == b.at_ms);
+        while !have_converged(&after, left_out)
+            && let Some(simultaneous) = later.next()
+        {
+            simultaneous.iter().for_each(|event| update(&mut after, event));
+            after_ms = simultaneous[0].at_ms;
+        }
+        AroundFault {
+            faults: span.faults.iter().map(ToString::to_string).collect(),
+            from_ms: span.lasts.start,
+            until_ms: span.lasts.end,
+            seals_made: seals_made(&events[start..end]),
+            before: blocks_after(&events[..start]),
+            during,
+            after,
+            after_ms,
+        }
+    }
+}
+
+/// Whether all nodes except those `left_out` are running and have the same newest block.
+fn have_converged(blocks: &Blocks, left_out: &[u64]) -> bool {
+    let compared = blocks.iter().filter(|(node, _)| !left_out.contains(node));
+    let mut compared = compared.map(|(_, newest)| newest);
+    let first = compared.next();
+    first.is_none_or(|first| first.running && compared.all(|other| other == first))
+}
+
+fn blocks_after(events: &[&Event]) -> Blocks {
+    let mut blocks = Blocks::new();
+    events.iter().for_each(|event| update(&mut blocks, event));
+    blocks
+}
+
+fn update(blocks: &mut Blocks, event: &Event) {
+    let Origin::Node(node) = event.who else { return };
+    let newest = blocks.entry(node).or_default();
+    match &event.what {
+        EventKind::NewestBlock { index, digest, .. } => {
+            (newest.block, newest.digest) = (Some(*index), Some(digest.clone()));
+        }
+        // A new process has no blocks until it has read its disk.
+        EventKind::Up => {
+            *newest = Newest {
+                running: true,
+                ..Newest::default()
+            }
+        }
+        _ => newest.running = false,
+    }
+}
+
+fn seals_made(events: &[&Event]) -> u64 {
+    let seals = events.iter().map(|event| match event.what {
+        EventKind::NewestBlock { new_seals, .. } => new_seals,
+        _ => 0,
+    });
+    seals.sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::faults::Fault;
+
+    #[test]
+    fn a_cut_off_node_lags_during_the_fault_and_agrees_after_it() {
+        let block = |index: u64, new_seals| EventKind::NewestBlock {
+            index,
+            digest: format!("digest {index}"),
+            new_seals,
+        };
+        let (n1, n2, partition) = (Origin::Node(1), Origin::Node(2), Fault::Partition([2].into()));
+        let events = [
+            (0, n1, EventKind::Up),
+            (0, n2, EventKind::Up),
+            (5, n1, block(3, 4)),
+            (6, n2, block(3, 0)),
+            (10, Origin::World, EventKind::Fault(partition.clone())),
+            (15, n1, block(7, 2)),
+            (20, Origin::World, EventKind::Fault(partition.ends())),
+            (21, n1, block(8, 1)),
+            (25, n2, block(8, 0)),
+            (30, n1, block(9, 1)),
+        ];
+        let timeline = Timeline {
+            events: events.map(|(at_ms, who, what)| Event { at_ms, who, what }).into(),
+            begun: Vec::new(),
+        };
+        let agreement = Agreement::of(&timeline, &Evidence::default()).unwrap();
+        let indexes = |blocks: &Blocks| Vec::from_iter(blocks.values().filter_map(|newest| newest.block));
+        let [fault] = &agreement.faults[..] else {
+            panic!("{agreement:?}")
+        };
+        assert_eq!(
+            (agreement.seals_made, fault.seals_made, fault.after_ms),
+            (8, 2, 25)
+        );
+        assert_eq!(
+            [&fault.before, &fault.during, &fault.after, &agreement.at_end].map(indexes),
+            [[3, 3], [7, 3], [8, 8], [9, 8]]
+        );
+    }
+}

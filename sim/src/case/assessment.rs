@@ -1,0 +1,167 @@
+//! Everything that a run has shown, which the text, the page and the JSON all present.
+
+use checkers::wording::{counted, list};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::Case;
+use super::agreement::Agreement;
+use super::guarantees::Guarantees;
+use super::related;
+use super::report::Report;
+use super::verdict::Verdict;
+
+/// A planned fault that had no effect.
+#[derive(Debug, Serialize)]
+pub(crate) struct Missed {
+    pub(crate) at_ms: u64,
+    /// Its name in scenario files.
+    pub(crate) fault: &'static str,
+    pub(crate) nodes: Vec<u64>,
+    pub(crate) why: &'static str,
+}
+
+/// The verdicts on a run, with their evidence.
+pub(crate) struct Assessment<'a> {
+    pub(crate) report: &'a Report,
+    pub(crate) guarantees: Guarantees<'a>,
+    /// The first is the implicit one, that no unexpected violation occurred.
+    pub(crate) expectations: Vec<(String, Verdict)>,
+    pub(crate) agreement: Option<Agreement>,
+    pub(crate) missed: Vec<Missed>,
+    /// Whether the run passed.
+    pub(crate) ok: bool,
+}
+
+impl<'a> Assessment<'a> {
+    /// Assesses a scenario, which passes if its expectations are met. These may include a violation.
+    pub(crate) fn new(case: &Case, report: &'a Report) -> Self {
+        let (guarantees, expectations) = (Guarantees::of(report), case.verdicts(report));
+        let unreached = case.steps.iter();
+        let unreached = unreached.filter(|(at_ms, fault)| *at_ms > report.end_ms() && !fault.is_ending());
+        let unreached = unreached.map(|(at_ms, fault)| (*at_ms, fault, "the run ended before it"));
+        let missed = report.timeline.missed().chain(unreached);
+        let mut missed = Vec::from_iter(missed.map(|(at_ms, fault, why)| Missed {
+            at_ms,
+            fault: fault.name(),
+            nodes: fault.nodes(),
+            why,
+        }));
+        missed.sort_by_key(|missed| missed.at_ms);
+        Assessment {
+            report,
+            agreement: Agreement::of(&report.timeline, &guarantees.evidence),
+            ok: expectations.iter().all(|(_, verdict)| verdict.is_met()),
+            guarantees,
+            expectations,
+            missed,
+        }
+    }
+
+    /// Like [`Assessment::new`], except that even an expected violation fails the run.
+    pub(crate) fn strict(case: &Case, report: &'a Report) -> Self {
+        let mut assessment = Assessment::new(case, report);
+        assessment.ok &= report.violations.is_empty();
+        assessment
+    }
+
+    /// The verdict on each guarantee, in alphabetical order.
+    pub(crate) fn guarantee_verdicts(&self) -> Vec<(&'static str, Verdict)> {
+        let names = self.guarantees.names().into_iter();
+        names.map(|name| (name, self.guarantees.verdict(name))).collect()
+    }
+
+    /// The overall verdict, in one line.
+    pub(crate) fn summary(&self) -> String {
+        let guarantees = self.guarantee_verdicts();
+        let violated = guarantees.iter().filter(|(_, verdict)| verdict.is_violated());
+        let violated: Vec<&str> = violated.map(|(name, _)| *name).collect();
+        let mut parts = Vec::new();
+        if !violated.is_empty() {
+            let as_expected = if self.expectations[0].1.is_met() {
+                ", as expected"
+            } else {
+                ""
+            };
+            parts.push(format!("{} violated{as_expected}", list(violated)));
+        }
+        parts.extend(tally(
+            "expectation(s)",
+            self.expectations[1..].iter().map(|(_, verdict)| verdict),
+        ));
+        parts.extend(tally(
+            "guarantee(s)",
+            guarantees.iter().map(|(_, verdict)| verdict),
+        ));
+        if !self.missed.is_empty() {
+            parts.push(counted(self.missed.len() as u64, "fault(s) never struck"));
+        }
+        format!(
+            "{}: {}",
+            if self.ok { "PASSED" } else { "FAILED" },
+            parts.join("; ")
+        )
+    }
+
+    /// Returns a JSON object with the assessment added to it.
+    pub(crate) fn added_to(&self, mut object: Value) -> Value {
+        let evidence = &self.guarantees.evidence;
+        let guarantee = |(name, verdict): (&str, Verdict)| {
+            let counts = evidence
+                .counts(name)
+                .map(|(count, what)| json!({"count": count, "what": what}));
+            let violations = self
+                .report
+                .violations
+                .iter()
+                .filter(|violation| violation.checker == name);
+            let violations = violations.map(|violation| {
+                let events = related::events(&self.report.timeline, violation);
+                json!({"at_ms": violation.at_ms, "what": violation.what, "events": events})
+            });
+            let mut entry = verdict_json(name, &verdict);
+            entry["counts"] = counts.filter(|_| verdict.is_met()).collect();
+            entry["left_out"] = json!(evidence.left_out_of(name));
+            entry["violations"] = violations.collect();
+            entry
+        };
+        let expectations = self.expectations.iter();
+        let left_out = evidence.left_out();
+        object["ok"] = json!(self.ok);
+        object["verdict"] = json!(self.summary());
+        object["expectations"] = expectations
+            .map(|(what, verdict)| verdict_json(what, verdict))
+            .collect();
+        object["guarantees"] = self.guarantee_verdicts().into_iter().map(guarantee).collect();
+        object["left_out"] = left_out
+            .map(|(node, why)| json!({"node": node, "why": why}))
+            .collect();
+        object["never_struck"] = json!(self.missed);
+        object["agreement"] = json!(self.agreement);
+        object
+    }
+}
+
+/// Counts verdicts, as in `3 of 4 expectations met, 1 not checked`. Returns `None` if there are none.
+fn tally<'v>(noun: &str, verdicts: impl Iterator<Item = &'v Verdict>) -> Option<String> {
+    let (mut all, mut met, mut unchecked) = (0, 0, 0);
+    for verdict in verdicts {
+        all += 1;
+        met += u64::from(verdict.is_met());
+        unchecked += u64::from(matches!(verdict, Verdict::NotChecked(_)));
+    }
+    let text = format!("{met} of {} met", counted(all, noun));
+    match (all, unchecked) {
+        (0, _) => None,
+        (_, 0) => Some(text),
+        _ => Some(format!("{text}, {unchecked} not checked")),
+    }
+}
+
+fn verdict_json(what: &str, verdict: &Verdict) -> Value {
+    let (met, detail) = (verdict.is_met(), verdict.detail());
+    json!({
+        "what": what, "status": verdict.status(), "met": met,
+        "evidence": met.then_some(&detail), "why": (!met).then_some(&detail),
+    })
+}

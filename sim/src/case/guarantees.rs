@@ -1,0 +1,62 @@
+//! The verdict on each guarantee, from the violations and the evidence of a run.
+
+use std::collections::BTreeSet;
+
+use checkers::evidence::Evidence;
+use checkers::wording::{self, counted};
+
+use super::report::Report;
+use super::verdict::Verdict;
+
+/// The guarantees of a run. Each is named after its checker.
+pub(crate) struct Guarantees<'a> {
+    report: &'a Report,
+    pub(crate) evidence: Evidence,
+}
+
+impl<'a> Guarantees<'a> {
+    pub(crate) fn of(report: &'a Report) -> Self {
+        Guarantees {
+            report,
+            evidence: report.evidence(),
+        }
+    }
+
+    /// The names of the checkers that took part in the run, in alphabetical order.
+    pub(crate) fn names(&self) -> BTreeSet<&'static str> {
+        let violated = self.report.violations.iter().map(|violation| violation.checker);
+        self.evidence.checkers().chain(violated).collect()
+    }
+
+    /// The verdict on one guarantee.
+    pub(crate) fn verdict(&self, checker: &str) -> Verdict {
+        let mut violations = self.report.violations.iter();
+        if let Some(first) = violations.find(|violation| violation.checker == checker) {
+            return Verdict::Violated(first.what.clone());
+        }
+        match (
+            self.evidence.describe(checker),
+            &self.evidence.left_out_of(checker)[..],
+        ) {
+            (Ok(counts), []) => Verdict::Met(counts),
+            (Ok(counts), nodes) => Verdict::Met(format!("{counts}; {} left out", wording::nodes(nodes))),
+            (Err(why), _) => Verdict::NotChecked(why.to_string()),
+        }
+    }
+
+    /// The verdict on all guarantees except the `expected` violations. Those that were not checked are counted, but don't fail it.
+    pub(crate) fn all_except(&self, expected: &[&str]) -> Verdict {
+        let mut violations = self.report.violations.iter();
+        if let Some(first) = violations.find(|violation| !expected.contains(&violation.checker)) {
+            return Verdict::Violated(format!("{}: {}", first.checker, first.what));
+        }
+        let mut names = self.names();
+        names.retain(|name| !expected.contains(name));
+        let met = names.iter().filter(|name| self.verdict(name).is_met()).count();
+        let text = counted(met as u64, "guarantee(s) met");
+        Verdict::Met(match names.len() - met {
+            0 => text,
+            unchecked => format!("{text}, {unchecked} not checked"),
+        })
+    }
+}

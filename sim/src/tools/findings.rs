@@ -1,0 +1,200 @@
+//! Renders an [`Assessment`] as text: guarantees, the nodes' agreement, violations, expectations, and last the verdict.
+
+use std::collections::BTreeMap;
+
+use checkers::wording::{self, counted, list, short};
+
+use crate::case::agreement::{Agreement, AroundFault, Blocks, Newest};
+use crate::case::assessment::{Assessment, Missed};
+use crate::case::related::{self, Line};
+use crate::case::verdict::Verdict;
+
+/// Renders all sections and the verdict, without a final newline.
+pub(crate) fn render(assessment: &Assessment) -> String {
+    format!("{}{}", sections(assessment), assessment.summary())
+}
+
+/// Renders the sections that have content, each followed by an empty line.
+pub(crate) fn sections(assessment: &Assessment) -> String {
+    let left_out = assessment.guarantees.evidence.left_out();
+    let expectations = &assessment.expectations;
+    let sections: [(&str, Vec<String>); 6] = [
+        ("Guarantees", guarantees(assessment)),
+        (
+            "Nodes left out",
+            left_out.map(|(node, why)| format!("n{node}: {why}")).collect(),
+        ),
+        (
+            "Agreement",
+            assessment.agreement.iter().flat_map(agreement).collect(),
+        ),
+        (
+            "Faults that never struck",
+            assessment.missed.iter().map(missed).collect(),
+        ),
+        ("Violations", violations(assessment)),
+        (
+            "Expectations",
+            expectations
+                .iter()
+                .map(|(what, verdict)| line(what, verdict))
+                .collect(),
+        ),
+    ];
+    let mut out = String::new();
+    for (title, lines) in sections.into_iter().filter(|(_, lines)| !lines.is_empty()) {
+        out += &format!("{title}\n");
+        out.extend(lines.iter().map(|line| format!("  {}\n", line.trim_end())));
+        out.push('\n');
+    }
+    out
+}
+
+fn line(what: &str, verdict: &Verdict) -> String {
+    format!("{} {what}: {}", verdict.mark(), shortened(&verdict.detail(), 400))
+}
+
+/// One line per checked guarantee, and one per reason why others were not checked.
+fn guarantees(assessment: &Assessment) -> Vec<String> {
+    let (mut lines, mut unchecked) = (Vec::new(), BTreeMap::<String, Vec<&str>>::new());
+    for (name, verdict) in assessment.guarantee_verdicts() {
+        match verdict {
+            Verdict::NotChecked(why) => unchecked.entry(why).or_default().push(name),
+            verdict => lines.push(line(name, &verdict)),
+        }
+    }
+    let unchecked = unchecked.iter();
+    lines.extend(unchecked.map(|(why, names)| format!("? not checked, because {why}: {}", names.join(", "))));
+    lines
+}
+
+/// Describes a fault that never struck.
+pub(super) fn missed(missed: &Missed) -> String {
+    let target = match &missed.nodes[..] {
+        [] => String::new(),
+        nodes => format!(" of {}", wording::nodes(nodes)),
+    };
+    format!(
+        "{}{target} at {}: {}",
+        missed.fault,
+        seconds(missed.at_ms),
+        missed.why
+    )
+}
+
+/// Each violation, followed by the events that concern it unless the previous violation had the same.
+fn violations(assessment: &Assessment) -> Vec<String> {
+    let (mut lines, mut previous) = (Vec::new(), Vec::new());
+    for violation in &assessment.report.violations {
+        let at = seconds(violation.at_ms);
+        lines.push(format!("{} at {at}: {}", violation.checker, violation.what));
+        let events = related::events(&assessment.report.timeline, violation);
+        if events != previous {
+            lines.extend(events.iter().map(event));
+        }
+        previous = events;
+    }
+    lines
+}
+
+/// Formats an event in columns.
+pub(super) fn event(line: &Line) -> String {
+    format!(
+        "{:>11} {:<7} {}",
+        seconds(line.at_ms),
+        line.who,
+        shortened(&line.what, 200)
+    )
+}
+
+fn agreement(agreement: &Agreement) -> Vec<String> {
+    let mut lines = vec![seal_totals(agreement)];
+    for fault in &agreement.faults {
+        lines.push(fault_heading(fault));
+        lines.extend(aligned(&fault_table(fault)));
+    }
+    lines.push("at the end:".to_owned());
+    lines.extend(aligned(&rows(&[&agreement.at_end])));
+    lines
+}
+
+/// How many seals were made and compared.
+pub(super) fn seal_totals(agreement: &Agreement) -> String {
+    let made = counted(agreement.seals_made, "seal(s)");
+    format!(
+        "{made} made, {} of them compared between nodes",
+        agreement.seals_compared
+    )
+}
+
+/// A fault, its duration, and how many seals were made during it.
+pub(super) fn fault_heading(fault: &AroundFault) -> String {
+    let (from, until) = (seconds(fault.from_ms), seconds(fault.until_ms));
+    let made = counted(fault.seals_made, "seal(s)");
+    format!(
+        "{made} made from {from} to {until}, during: {}",
+        list(&fault.faults)
+    )
+}
+
+/// The headings and rows of the nodes' newest blocks around a fault.
+pub(super) fn fault_table(fault: &AroundFault) -> Vec<Vec<String>> {
+    let after = format!("after, at {}", seconds(fault.after_ms));
+    let headings = ["newest block", "before", "during", &after].map(str::to_owned);
+    let mut table = vec![headings.into()];
+    table.extend(rows(&[&fault.before, &fault.during, &fault.after]));
+    table
+}
+
+/// A row of nodes and their newest block at each moment. Nodes that are alike at all moments share a row.
+pub(super) fn rows(moments: &[&Blocks]) -> Vec<Vec<String>> {
+    let mut rows: Vec<Vec<String>> = Vec::new();
+    // The last moment has every node that has started.
+    for node in moments.last().into_iter().flat_map(|blocks| blocks.keys()) {
+        let cells: Vec<String> = moments.iter().map(|blocks| cell(blocks.get(node))).collect();
+        match rows.iter_mut().find(|row| row[1..] == cells) {
+            Some(row) => row[0] += &format!(" n{node}"),
+            None => rows.push([vec![format!("n{node}")], cells].concat()),
+        }
+    }
+    rows
+}
+
+fn cell(newest: Option<&Newest>) -> String {
+    let Some(newest) = newest else {
+        return "not started".to_owned();
+    };
+    let block = newest.block.zip(newest.digest.as_deref());
+    let block = block.map_or("no block".to_owned(), |(index, digest)| {
+        format!("{index} {}", short(digest))
+    });
+    if newest.running {
+        block
+    } else {
+        format!("{block} (down)")
+    }
+}
+
+/// Indents the rows of a table and aligns its columns.
+fn aligned(table: &[Vec<String>]) -> Vec<String> {
+    let width = |column: usize| table.iter().map(|row| row[column].len()).max().unwrap_or(0);
+    let padded = |(column, cell): (usize, &String)| format!("  {cell:<0$} ", width(column));
+    let lines = table
+        .iter()
+        .map(|row| row.iter().enumerate().map(padded).collect());
+    lines.collect()
+}
+
+/// Formats a time as seconds with three decimals.
+pub(super) fn seconds(ms: u64) -> String {
+    format!("{}.{:03} s", ms / 1_000, ms % 1_000)
+}
+
+/// Returns the first line of `text`, truncated to `max_chars` characters.
+pub(super) fn shortened(text: &str, max_chars: usize) -> String {
+    let line = text.lines().next().unwrap_or("");
+    match line.char_indices().nth(max_chars) {
+        Some((end, _)) => format!("{}…", &line[..end]),
+        None => line.to_owned(),
+    }
+}

@@ -1,0 +1,103 @@
+//! Renders the sections of an [`Assessment`] as HTML.
+
+use super::escaped;
+use crate::case::assessment::Assessment;
+use crate::case::related;
+use crate::case::verdict::Verdict;
+use crate::tools::findings::{self, seconds};
+
+/// The violations, each with the events that concern it, and the faults that never struck.
+pub(super) fn problems(assessment: &Assessment) -> String {
+    let report = assessment.report;
+    let violations = report.violations.iter().map(|violation| {
+        let events = related::events(&report.timeline, violation);
+        let events: Vec<String> = events.iter().map(findings::event).collect();
+        let events = match events.is_empty() {
+            true => String::new(),
+            false => format!("<pre>{}</pre>", escaped(&events.join("\n"))),
+        };
+        let (checker, at) = (escaped(violation.checker), seconds(violation.at_ms));
+        format!(
+            "<li><b>{checker}</b> at {at}: {}{events}</li>",
+            escaped(&violation.what)
+        )
+    });
+    let missed = assessment
+        .missed
+        .iter()
+        .map(|missed| item(&findings::missed(missed)));
+    section("Violations", "broken", violations) + &section("Faults that never struck", "", missed)
+}
+
+/// The nodes' newest blocks around each fault and at the end.
+pub(super) fn agreement(assessment: &Assessment) -> String {
+    let Some(agreement) = &assessment.agreement else {
+        return String::new();
+    };
+    let mut out = format!(
+        "<h2>Agreement</h2>\n<p>{}.</p>\n",
+        findings::seal_totals(agreement)
+    );
+    for fault in &agreement.faults {
+        out += &table(&findings::fault_heading(fault), &findings::fault_table(fault));
+    }
+    let mut at_end = vec![vec!["newest block".to_owned(), "at the end".to_owned()]];
+    at_end.extend(findings::rows(&[&agreement.at_end]));
+    out + &table("After the run", &at_end)
+}
+
+/// The expectations and guarantees with their evidence, and the nodes that were left out.
+pub(super) fn verdicts(assessment: &Assessment) -> String {
+    let expectations = assessment.expectations.iter();
+    let expectations = expectations.map(|(what, verdict)| verdict_item(what, verdict));
+    let guarantees = assessment.guarantee_verdicts().into_iter();
+    let guarantees = guarantees.map(|(name, verdict)| verdict_item(name, &verdict));
+    let left_out = assessment.guarantees.evidence.left_out();
+    let left_out = left_out.map(|(node, why)| item(&format!("n{node}: {why}")));
+    section("Expectations", "expected", expectations)
+        + &section("Guarantees", "expected", guarantees)
+        + &section("Nodes left out", "", left_out)
+}
+
+fn verdict_item(what: &str, verdict: &Verdict) -> String {
+    let class = match verdict {
+        Verdict::Met(_) => "good",
+        Verdict::Violated(_) => "bad",
+        Verdict::NotChecked(_) => "unchecked",
+    };
+    let (what, detail) = (escaped(what), escaped(&verdict.detail()));
+    format!("<li class=\"{class}\"><b>{what}</b>: {detail}</li>")
+}
+
+fn item(text: &str) -> String {
+    format!("<li>{}</li>", escaped(text))
+}
+
+/// A heading and a list, or nothing if there are no items.
+fn section(title: &str, class: &str, items: impl Iterator<Item = String>) -> String {
+    let items: Vec<String> = items.collect();
+    match items.is_empty() {
+        true => String::new(),
+        false => format!(
+            "<h2>{title}</h2>\n<ul class=\"{class}\">\n{}\n</ul>\n",
+            items.join("\n")
+        ),
+    }
+}
+
+/// A table whose first row has the headings.
+fn table(caption: &str, rows: &[Vec<String>]) -> String {
+    let mut out = format!(
+        "<p>{}</p>\n<div class=\"wide\"><table class=\"blocks\">\n",
+        escaped(caption)
+    );
+    for (n, row) in rows.iter().enumerate() {
+        let tag = if n == 0 { "th" } else { "td" };
+        let cells: String = row
+            .iter()
+            .map(|cell| format!("<{tag}>{}</{tag}>", escaped(cell)))
+            .collect();
+        out += &format!("<tr>{cells}</tr>\n");
+    }
+    out + "</table></div>\n"
+}

@@ -1,0 +1,112 @@
+//! A run reports what it checked, what it left unchecked, and how the nodes agreed.
+
+use std::process::Command;
+
+use serde_json::Value;
+
+/// A folder with one scenario.
+struct Scenario(tempfile::TempDir);
+
+impl Scenario {
+    fn new(text: &str) -> Self {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        std::fs::write(
+            dir.path().join("s.toml"),
+            format!("title = 't'\nclients = 1\n{text}"),
+        )
+        .expect("a file");
+        Scenario(dir)
+    }
+
+    /// Runs the simulator, asserts its exit code and returns its output.
+    #[track_caller]
+    fn run(&self, args: &str, code: i32) -> String {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_sim"));
+        let output = command.args(args.split(' ')).current_dir(self.0.path()).output();
+        let output = output.expect("the simulator runs");
+        let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        assert_eq!(output.status.code(), Some(code), "{text}");
+        text
+    }
+
+    fn read(&self, file: &str) -> String {
+        std::fs::read_to_string(self.0.path().join(file)).expect(file)
+    }
+}
+
+#[track_caller]
+fn assert_contains(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "`{part}` is missing in:\n{text}");
+    }
+}
+
+#[test]
+fn an_expectation_that_was_not_checked_fails_the_scenario() {
+    let scenario = Scenario::new(
+        "nodes = 3\nseed = 77000005\nduration = '4s'\nlying_disks = true\n\
+         expect = ['breaks state machine safety', 'no acknowledged write is lost', 'node 1 leads at 3900ms']\n\
+         fault = [{ at = '2s', do = 'power-cut', nodes = [1, 2, 3], loses = 'everything', for = '100ms' },\n\
+                  { at = '3900ms', do = 'kill', node = 2 }]",
+    );
+    let text = scenario.run("scenario s.toml", 1);
+    assert_contains(
+        &text,
+        &[
+            "? no acknowledged write is lost: not checked: the run ended early",
+            "? node 1 leads at 3900ms: not checked: the run ended early",
+            "kill of n2 at 3.900 s: the run ended before it",
+        ],
+    );
+    assert!(
+        text.lines()
+            .last()
+            .is_some_and(|last| last.starts_with("FAILED: ")),
+        "{text}"
+    );
+}
+
+#[test]
+fn faults_that_never_struck_are_reported_and_one_node_agrees_with_nobody() {
+    let scenario = Scenario::new(
+        "nodes = 1\nduration = '1s'\nexpect = ['every node shows the same', 'no acknowledged write is lost']\n\
+         fault = [{ at = '1ms', do = 'isolate-leader' }, { at = '500ms', do = 'crash-at-change' }]",
+    );
+    assert_contains(
+        &scenario.run("scenario s.toml", 1),
+        &[
+            "isolate-leader at 0.001 s: there was no leader",
+            "crash-at-change at 0.500 s: no change of voters followed",
+            "? every node shows the same: not checked: there was nothing to check",
+            " acknowledged writes found on 1 node\n",
+            "FAILED: 1 of 2 expectations met, 1 not checked; ",
+            "; 2 faults never struck\n",
+        ],
+    );
+}
+
+#[test]
+fn a_cut_off_node_falls_behind_and_then_has_the_same_digest() {
+    let scenario = Scenario::new(
+        "nodes = 3\nseed = 2\nduration = '6s'\nworkload = { settle = 2, seal_epoch = 1 }\n\
+         fault = [{ at = '1500ms', do = 'partition', nodes = [1], for = '4s' }]",
+    );
+    let json = scenario.run("scenario s.toml --json --html run.html", 0);
+    let result: Value = serde_json::from_str(&json).expect("one JSON object");
+    let (agreement, fault) = (&result["agreement"], &result["agreement"]["faults"][0]);
+    assert!(fault["seals_made"].as_u64() > Some(0), "{agreement}");
+    assert_eq!(agreement["seals_compared"], agreement["seals_made"]);
+    assert!(fault["during"]["1"]["block"].as_u64() < fault["during"]["2"]["block"].as_u64());
+    assert_eq!(fault["after"]["1"], fault["after"]["2"]);
+    let digest = fault["after"]["1"]["digest"].as_str().expect("a digest");
+    assert_contains(
+        &scenario.read("run.html"),
+        &[
+            &digest[..12],
+            "n1 is cut off from the majority, 1.500 s to 5.500 s",
+            "the axis changes its scale here",
+            "Steps of the final checks",
+            " acknowledged writes found on 3 nodes",
+        ],
+    );
+}
