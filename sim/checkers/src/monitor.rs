@@ -470,7 +470,7 @@ impl Monitor {
         let oracle_differences = comparison.differences.iter();
         self.record_violations(
             at_ms,
-            oracle_differences.map(|d| (d.kind.checker(), format!("at {}: {}", d.index, d.what))),
+            oracle_differences.map(|d| (d.kind.checker(), format!("at entry {}, {}", d.index, d.what))),
         );
         let covered = |node| self.disks.get(&node)?.snapshots.last().copied();
         let signed = [

@@ -75,7 +75,11 @@ pub struct LogId {
 
 impl fmt::Display for LogId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} of T{}/n{}", self.index, self.leader.term, self.leader.node)
+        write!(
+            f,
+            "entry {} (term {}, leader n{})",
+            self.index, self.leader.term, self.leader.node
+        )
     }
 }
 

@@ -109,8 +109,9 @@ fn check(replay: &Replay, last: &[Seals], has_all_bids: bool) -> Result<Bills, S
     match members.find(|(_, (sealed, expected))| has_all_bids && sealed != expected) {
         None => Ok(bills),
         Some((member, (sealed, expected))) => Err(format!(
-            "the seals give {} {sealed:?}, but the study {expected:?}",
-            member.name
+            "the seals and the study give {} different bills: {}",
+            member.name,
+            checkers::wording::difference(&serde_json::json!(sealed), &serde_json::json!(expected))
         )),
     }
 }

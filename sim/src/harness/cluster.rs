@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checkers::Violation;
+use checkers::wording::short;
 use ledger::{Digest, Genesis, NodeId, Timestamp};
 use parking_lot::Mutex;
 use server::backend::NodeStatus;
@@ -94,7 +95,11 @@ impl ClusterView {
             .entry(applied)
             .or_insert_with(|| (node, state.clone()));
         if *known != state {
-            let what = format!("at index {applied} n{node} has state {state}, but n{first_node} has {known}");
+            let what = format!(
+                "at entry {applied} n{node} has the state {}, but n{first_node} has {}",
+                short(&state),
+                short(known)
+            );
             self.record_violation("agreement", what);
         }
     }
@@ -394,7 +399,13 @@ async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
                 }
                 view.leaders.insert(id, (status.term, status.leader));
                 if alarmed {
-                    view.record_violation("alarm", format!("n{id} raised alarms: {:?}", status.alarms));
+                    view.record_violation(
+                        "alarm",
+                        format!(
+                            "n{id} is healthy, but raised an alarm: {}",
+                            status.alarms.join("; ")
+                        ),
+                    );
                 }
             }
             if alarmed {

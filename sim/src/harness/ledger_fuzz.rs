@@ -23,7 +23,7 @@ fn check_log(seed: u64, log: &Log) -> Vec<(&'static str, String)> {
     let (comparison, differences) = replay::check::<Product>(&log.entries, &snapshots, &Files::new());
     violations.extend(differences.into_iter().map(|what| ("replay", what)));
     let mismatches = comparison.differences.iter();
-    violations.extend(mismatches.map(|d| (d.kind.checker(), format!("at {}: {}", d.index, d.what))));
+    violations.extend(mismatches.map(|d| (d.kind.checker(), format!("at entry {}, {}", d.index, d.what))));
     violations.extend(invariants::check(&comparison.book));
     for (_, what) in &mut violations {
         *what = format!("ledger fuzzing, generated log {seed}: {what}");
@@ -43,7 +43,7 @@ fn compare_with_archiving(log: &Log, rng: &mut Rng) -> (Snapshots, Vec<(&'static
                 if in_memory.apply_raw(*index, bytes) != archiving.apply(*index, bytes) {
                     violations.push((
                         "replay",
-                        format!("at {index} the archiving ledger returns a different result"),
+                        format!("at entry {index} the archiving ledger returns a different result"),
                     ));
                     break;
                 }
@@ -60,7 +60,7 @@ fn compare_with_archiving(log: &Log, rng: &mut Rng) -> (Snapshots, Vec<(&'static
         if in_memory.state() != archiving.ledger.state() {
             violations.push((
                 "replay",
-                format!("at {index} the archiving ledger has a different running digest"),
+                format!("at entry {index} the archiving ledger has a different running digest"),
             ));
             break;
         }
@@ -69,7 +69,10 @@ fn compare_with_archiving(log: &Log, rng: &mut Rng) -> (Snapshots, Vec<(&'static
             1..=3 => while archiving.evict() {},
             4 => {
                 if let Err(what) = archiving.restart() {
-                    violations.push(("replay", format!("at {index}, the archiving ledger: {what}")));
+                    violations.push((
+                        "replay",
+                        format!("at entry {index}, the archiving ledger: {what}"),
+                    ));
                     break;
                 }
             }

@@ -8,6 +8,7 @@ use checkers::oracle::digest::Hash;
 use checkers::oracle::entry::{Key, Nonce};
 use checkers::oracle::model::{self, Reading};
 use checkers::subject::{Applied, EnvelopeResult, Subject};
+use checkers::wording::{difference, or_none};
 use ledger::query::certificate::{self, Proof};
 use ledger::{EnvelopeRef, Event, Ledger, Outcome, PublicKey, Refusal, Statement};
 use parquet::file::reader::{FileReader as _, SerializedFileReader};
@@ -88,18 +89,27 @@ impl Subject for Product {
         if own.is_some() && own == others {
             return Ok(());
         }
-        Err(format!("{own:?}, the other {others:?}"))
+        Err(match (own, others) {
+            (Some((_, own)), Some((_, other))) if own != other => {
+                format!("`{}`, but replay's is `{}`", answer_of(own), answer_of(other))
+            }
+            (Some(_), Some(_)) => "that of a different action".to_owned(),
+            (Some(_), None) => "unknown to the replay".to_owned(),
+            (None, _) => "missing".to_owned(),
+        })
     }
 
     fn difference(&self, other: &Self) -> Option<String> {
         let (own, other) = (&self.0, &other.0);
         if (own.applied(), own.now(), own.state()) != (other.applied(), other.now(), other.state()) {
             return Some(format!(
-                "its state is {} at {:?}, the other's {} at {:?}",
+                "its state is {} at entry {} and time {}, but replay's is {} at entry {} and time {}",
                 own.state(),
-                own.applied(),
+                or_none(own.applied()),
+                own.now().get(),
                 other.state(),
-                other.applied()
+                or_none(other.applied()),
+                other.now().get()
             ));
         }
         if !own.assets().eq(other.assets()) {
@@ -115,11 +125,14 @@ impl Subject for Product {
             return Some("the roles, pending actions or signatures of contracts differ".to_owned());
         }
         if own.members() != other.members() {
-            return Some(format!(
-                "its members are {:?}, the other's {:?}",
-                own.members(),
-                other.members()
-            ));
+            let [own, other] = [own, other].map(|ledger| {
+                let members = ledger.members();
+                json!({"voters": members.voters, "joined": Vec::from_iter(members.joined.keys()), "removed": members.removed})
+            });
+            return Some(match own == other {
+                true => "the details of the members differ".to_owned(),
+                false => format!("its members and replay's differ: {}", difference(&own, &other)),
+            });
         }
         if (own.certified(), own.genesis()) != (other.certified(), other.genesis()) {
             return Some("the newest certified block or the genesis differs".to_owned());
@@ -135,7 +148,7 @@ impl Subject for Product {
                     .find(|epoch| booked(own, *epoch) != booked(other, *epoch))
                 {
                     return Some(format!(
-                        "the energy booked by contract {} in {epoch} differs",
+                        "the energy booked by contract {} in epoch {epoch} differs",
                         contract.terms.id
                     ));
                 }
@@ -145,7 +158,7 @@ impl Subject for Product {
             }
             for epoch in other.epochs() {
                 if own.journal(&asset.id, epoch) != other.journal(&asset.id, epoch) {
-                    return Some(format!("the journal of {} in {epoch} differs", asset.id));
+                    return Some(format!("the journal of {} in epoch {epoch} differs", asset.id));
                 }
             }
         }

@@ -12,7 +12,7 @@ use std::time::Duration;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use checkers::Violation;
 use checkers::evidence::Evidence;
-use checkers::wording::counted;
+use checkers::wording::{counted, list, or_none};
 use parking_lot::Mutex;
 use raft::{
     Capture, Committed, Config, Disk, Network, NoService, Payload, PeerAddr, Replica, RestoreError, Role,
@@ -99,9 +99,15 @@ impl Oracle {
         self.compared += u64::from(self.log.contains_key(index) && self.applied_logs.len() > 1);
         let known = *self.log.entry(*index).or_insert(actual);
         if known != actual {
+            let describe =
+                |(term, leader, id)| format!("payload {} (term {term}, leader n{leader})", or_none(id));
             self.record_violation(
                 "agreement",
-                format!("n{node} applied {actual:?} at index {index}, another node {known:?}"),
+                format!(
+                    "at index {index} n{node} applied {}, but another node {}",
+                    describe(actual),
+                    describe(known)
+                ),
             );
         }
     }
@@ -227,7 +233,7 @@ async fn node(machine: Machine, nodes: u64, seed: u64, oracle: Shared) -> Result
     let working = work(replica.clone(), rng, &oracle);
     tokio::select! {
         () = working => Ok(()),
-        found = fault.wait_for(Option::is_some) => Err(found.map_or_else(|e| e.to_string(), |fault| format!("{:?}", *fault))),
+        found = fault.wait_for(Option::is_some) => Err(found.map_or_else(|e| e.to_string(), |fault| or_none(fault.as_ref()))),
     }
 }
 
@@ -266,8 +272,9 @@ async fn work(replica: Replica, rng: &mut Rng, oracle: &Shared) {
                         oracle.record_violation(
                             "linearizable",
                             format!(
-                                "n{} read at index {index} after {acked:?} was acknowledged",
-                                status.id
+                                "n{} read at index {index} after index {} was acknowledged",
+                                status.id,
+                                or_none(acked)
                             ),
                         );
                     }
@@ -326,8 +333,13 @@ fn recovery_problem(
     let expected = nodes - excused.len() as u64;
     if reported_leaders.len() as u64 != expected || leaders.len() != 1 || leaders.contains(&None) {
         return Some(format!(
-            "{} of {expected} healthy nodes follow {leaders:?}",
-            reported_leaders.len()
+            "{} of {expected} healthy nodes are running, and they follow {}",
+            reported_leaders.len(),
+            list(
+                leaders
+                    .iter()
+                    .map(|leader| leader.map_or("no leader".to_owned(), |id| format!("n{id}")))
+            )
         ));
     }
     if oracle.acked.len() <= acked_when_quiet {
@@ -361,8 +373,8 @@ fn check_durability(oracle: &mut Oracle) {
         for (index, id) in oracle.acked.range(..applied.next) {
             if applied.ids.get(index) != Some(id) {
                 lost.push(format!(
-                    "n{node} has {:?} at index {index}, where payload {id} was acknowledged",
-                    applied.ids.get(index)
+                    "n{node} has payload {} at index {index}, where payload {id} was acknowledged",
+                    or_none(applied.ids.get(index))
                 ));
             }
         }

@@ -39,6 +39,11 @@ const ATTEMPTS: usize = 3;
 /// The timeout of a request.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
+/// Names an action in a message.
+pub(super) fn describe(action: &Action) -> String {
+    format!("the action {}", checkers::wording::json(&json!(action)))
+}
+
 /// The administrator.
 pub struct Admin {
     /// The source of its random choices.
@@ -305,8 +310,10 @@ impl Admin {
                 }) if !body["pending"].is_null() => match cosigner.take() {
                     Some(next) => key = next,
                     None => {
-                        let what =
-                            format!("{action:?} is still pending, although enough admins have signed it");
+                        let what = format!(
+                            "{} is still pending, although enough admins have signed it",
+                            describe(&action)
+                        );
                         self.history.lock().oddities.push((self.time.now_ms(), what));
                         return false;
                     }

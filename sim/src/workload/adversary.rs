@@ -197,8 +197,8 @@ impl Adversary {
         history.count("envelopes that came last");
         if answer.body["error"]["code"] == "expired" && answer.now.is_some_and(|node_ms| node_ms <= now) {
             let what = format!(
-                "at {:?} n{node} refused an envelope as expired that is valid until {now}",
-                answer.now
+                "at the ledger time {}, n{node} refused as expired an envelope that is valid until {now}",
+                answer.now.unwrap_or_default()
             );
             history.oddities.push((self.time.now_ms(), what));
         }
@@ -247,7 +247,8 @@ impl Adversary {
         history.count("envelopes sent on a stream as well");
         if http_error != stream_error {
             let what = format!(
-                "one envelope got different results: {answer} from n{node} over HTTP, {streamed:?} on a stream"
+                "one envelope got different results: {answer} from n{node} over HTTP, but {} on a stream",
+                stream_error.unwrap_or("success")
             );
             history.oddities.push((self.time.now_ms(), what));
         }

@@ -296,8 +296,9 @@ impl Client {
                     .count("a key used for something else, refused");
             }
             Outcome::Done | Outcome::Refused(..) => {
-                let what =
-                    format!("n{node} did not refuse the reused key {key} with nonce_reused: {outcome:?}");
+                let what = format!(
+                    "n{node} should refuse the reused key {key} with nonce_reused, but it was {outcome}"
+                );
                 self.history.lock().oddities.push((self.time.now_ms(), what));
             }
         }
@@ -326,7 +327,7 @@ impl Client {
     pub(super) fn check_own_statement(&self, node: u64, settled: &Reported, answer: &Response) {
         let statement = &answer.body["statement"];
         if answer.status == 200 && !statement.is_null() && statement["label"] != *settled.label {
-            let what = format!("n{node} answered {settled:?} with another request's statement: {statement}");
+            let what = format!("n{node} answered {settled} with another request's statement: {statement}");
             self.history.lock().oddities.push((self.time.now_ms(), what));
         }
     }

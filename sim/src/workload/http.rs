@@ -70,6 +70,16 @@ pub enum NoResponse {
     Broken(String),
 }
 
+impl fmt::Display for NoResponse {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            NoResponse::NotSent(why) => write!(f, "no connection could be made ({why})"),
+            NoResponse::Deadline => f.write_str("the deadline passed"),
+            NoResponse::Broken(why) => write!(f, "the connection broke ({why})"),
+        }
+    }
+}
+
 /// An HTTP client for all nodes of a cluster.
 pub struct Http {
     network: Arc<dyn Network>,

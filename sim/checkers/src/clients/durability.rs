@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use crate::history::{self, History, Outcome};
+use crate::history::{self, History, Outcome, Reported};
+use crate::wording::{counted, list};
 
 /// Checks the submitted settlements against every node's final journals.
 pub fn check(history: &History) -> Vec<(u64, String)> {
@@ -50,13 +51,9 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
             let is_atomic = operation.outcome != Outcome::Unknown || times.iter().all(|n| *n == times[0]);
             let is_valid = counts_match && is_atomic;
             if !is_valid {
-                let labels = operation.settles.iter().map(|s| s.label.as_str());
-                let message = format!(
-                    "on n{node}, of {} settlements, {}; the outcome is {:?}",
-                    times.len(),
-                    summarize(labels.zip(&times)),
-                    operation.outcome
-                );
+                let (key, outcome) = (&operation.key, &operation.outcome);
+                let booked = summarize(operation.settles.iter().zip(&times));
+                let message = format!("{key} was {outcome}, but on n{node} {booked}");
                 violations.push((operation.ended.ms, message));
             }
             for settled in &operation.settles {
@@ -70,7 +67,7 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
                     {
                         violations.push((
                             operation.ended.ms,
-                            format!("on n{node} {settled:?} is booked as {statement}"),
+                            format!("on n{node} {settled} is booked as {statement}"),
                         ));
                     }
                 }
@@ -92,19 +89,17 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
     violations
 }
 
-/// Groups labels by how often they are booked. Each group shows only two examples, because a large batch would fill pages.
-fn summarize<'a>(booked: impl Iterator<Item = (&'a str, &'a usize)>) -> String {
-    let mut by_times: BTreeMap<usize, Vec<&str>> = BTreeMap::new();
-    for (label, times) in booked {
-        by_times.entry(*times).or_default().push(label);
+/// Groups settlements by how often they are booked. Each group shows only one example, because a large batch would fill pages.
+fn summarize<'a>(booked: impl Iterator<Item = (&'a Reported, &'a usize)>) -> String {
+    let mut by_times: BTreeMap<usize, Vec<&Reported>> = BTreeMap::new();
+    for (settled, times) in booked {
+        by_times.entry(*times).or_default().push(settled);
     }
-    let groups = by_times.iter().map(|(times, labels)| {
-        let (first, rest) = labels.split_at(labels.len().min(2));
-        let more = match rest.len() {
-            0 => String::new(),
-            n => format!(" and {n} more"),
-        };
-        format!("{first:?}{more} are booked {times} times")
-    });
-    groups.collect::<Vec<_>>().join(", ")
+    list(by_times.iter().map(|(times, group)| {
+        let times = counted(*times as u64, "time(s)");
+        match group.len() - 1 {
+            0 => format!("{} is booked {times}", group[0]),
+            more => format!("{} and {more} more are booked {times}", group[0]),
+        }
+    }))
 }

@@ -7,6 +7,7 @@ use crate::history::{History, Operation, Outcome};
 use crate::oracle::comparison::{Comparison, FirstAnswer};
 use crate::oracle::digest;
 use crate::oracle::entry::Nonce;
+use crate::wording::{difference, list, or_none};
 
 /// Derives the nonce from an idempotency key, as every gateway does.
 pub fn nonce(key: &str) -> Nonce {
@@ -23,9 +24,12 @@ pub fn repeated(history: &History) -> Vec<(u64, String)> {
         .filter(|repeat| repeat.first != repeat.again);
     differing
         .map(|repeat| {
+            let [first, again] = [&repeat.first, &repeat.again]
+                .map(|(status, body)| serde_json::json!({"status": status, "body": body}));
+            let (node, key, difference) = (repeat.node, &repeat.key, difference(&first, &again));
             (
                 repeat.at_ms,
-                format!("a retry got a different response: {repeat:?}"),
+                format!("n{node} answered a retry of {key} differently from the first attempt: {difference}"),
             )
         })
         .collect()
@@ -62,12 +66,13 @@ pub fn check<S>(history: &History, comparison: &Comparison<S>) -> Vec<(u64, &'st
             _ => None,
         };
         if let Some((checker, message)) = violation {
-            let logged: Vec<_> = first
-                .iter()
-                .map(|first| (first.index, &first.code, &first.words))
-                .collect();
+            let logged = list(
+                first
+                    .iter()
+                    .map(|first| format!("`{}` at entry {}", first.words, first.index)),
+            );
             let message = format!(
-                "{} {} {message}: the client got {:?}, the log has {logged:?}",
+                "{} ({}) {message}: for the client it was {}; its results in the log: {logged}",
                 operation.key, operation.action, operation.outcome
             );
             violations.push((operation.ended.ms, checker, message));
@@ -85,19 +90,22 @@ fn mismatch(operation: &Operation, first: &FirstAnswer) -> Option<String> {
     }
     let response = operation.told.as_ref()?;
     if response.index.is_some_and(|index| index != first.index) {
-        return Some(format!("was answered with the wrong index {:?}", response.index));
+        return Some(format!(
+            "was answered with the wrong index {}",
+            or_none(response.index)
+        ));
     }
     let is_pending = [&response.words, &first.words]
         .iter()
         .any(|words| words.starts_with("pending"));
     if response.words != first.words && (is_pending || !is_signed) {
-        return Some(format!("was answered {:?}", response.words));
+        return Some(format!("was answered with `{}`", response.words));
     }
     let settles = operation.settles.len() as u64;
     if !is_signed && response.accepted.is_some_and(|accepted| accepted != settles) {
         return Some(format!(
-            "booked {settles} settlements, but the response counts {:?}",
-            response.accepted
+            "booked {settles} settlements, but the response counts {}",
+            or_none(response.accepted)
         ));
     }
     let differs = response.differs.as_ref()?;

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::history::History;
+use crate::wording::difference;
 
 /// Compares all sealed prefixes that reads and the final checks returned.
 pub fn check(history: &History) -> Vec<(u64, String)> {
@@ -22,14 +23,17 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
         (0, (&**asset, *epoch), sealed)
     });
     let mut longest: BTreeMap<(&str, u64), &[Value]> = BTreeMap::new();
-    for (at_ms, key, sealed) in read.chain(shown) {
+    for (at_ms, key @ (asset, epoch), sealed) in read.chain(shown) {
         let known = longest.entry(key).or_insert(sealed);
         let common = known.len().min(sealed.len());
         // A read may come from a lagging node, but a final state (`at_ms == 0`) must have the longest prefix.
         if known[..common] != sealed[..common] || (at_ms == 0 && sealed.len() < known.len()) {
             violations.push((
                 at_ms,
-                format!("the sealed journal of {key:?} changed from {known:?} to {sealed:?}"),
+                format!(
+                    "two reads return different sealed statements of {asset} in epoch {epoch}: {}",
+                    difference(&json!(known), &json!(sealed))
+                ),
             ));
         }
         if sealed.len() > known.len() {

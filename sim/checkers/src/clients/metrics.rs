@@ -1,6 +1,7 @@
 //! Metrics: a node's metrics agree with its API responses.
 
 use crate::history::History;
+use crate::wording::or_none;
 
 /// Checks every node's final metrics. All nodes must be ready by then.
 pub fn check(history: &History) -> Vec<(u64, String)> {
@@ -28,7 +29,10 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
             if actual != Some(&expected) {
                 violations.push((
                     0,
-                    format!("metric {name} of n{node} is {actual:?}, expected {expected}"),
+                    format!(
+                        "the metric {name} of n{node} is {}, but its API gives {expected}",
+                        or_none(actual)
+                    ),
                 ));
             }
         }

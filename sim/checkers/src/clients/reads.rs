@@ -9,9 +9,10 @@
 //! ready returns everything acknowledged before it started.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Debug;
+use std::fmt;
 
 use crate::history::{History, Moment, Outcome, Read, reported};
+use crate::wording::{counted, list};
 
 /// A read or write, with the journal's length before and after it.
 struct Event<'a> {
@@ -19,7 +20,30 @@ struct Event<'a> {
     ended: Moment,
     from: usize,
     to: usize,
-    operation: &'a dyn Debug,
+    operation: Operation<'a>,
+}
+
+/// What an [`Event`] stands for, to name it in a message.
+enum Operation<'a> {
+    Write(&'a [&'a str]),
+    Read(&'a Read),
+}
+
+impl fmt::Display for Operation<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Operation::Write(labels) => write!(f, "the write of {}", list(*labels)),
+            Operation::Read(read) => {
+                let kind = if read.local { "local read" } else { "read" };
+                let values = counted(read.labels.len() as u64, "value(s)");
+                write!(
+                    f,
+                    "the {kind} of {values} from n{}, sent at {} ms,",
+                    read.node, read.asked.ms
+                )
+            }
+        }
+    }
 }
 
 const NEVER: Moment = Moment {
@@ -70,9 +94,14 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
         }
         journal.reads.push(read);
     }
-    let violations = journals.into_iter().flat_map(|(key, journal)| {
+    let violations = journals.into_iter().flat_map(|((asset, epoch), journal)| {
         let violations = journal.check(history).into_iter();
-        violations.map(move |(at_ms, message)| (at_ms, format!("in the journal of {key:?} {message}")))
+        violations.map(move |(at_ms, message)| {
+            (
+                at_ms,
+                format!("in the journal of {asset} in epoch {epoch}, {message}"),
+            )
+        })
     });
     violations.collect()
 }
@@ -97,7 +126,7 @@ impl Journal<'_> {
                     // A write that was never observed is ordered after all observed ones.
                     from: position.unwrap_or(usize::MAX),
                     to: position.unwrap_or(content.len()) + labels.len(),
-                    operation: labels,
+                    operation: Operation::Write(labels),
                 });
             }
         }
@@ -109,8 +138,11 @@ impl Journal<'_> {
                 .is_some_and(|prefix| prefix.iter().eq(&read.labels));
             // A batch is atomic, so a read must end at a write boundary.
             if !is_prefix || !boundaries.contains(&len) {
-                let (node, labels) = (read.node, &read.labels);
-                let message = format!("n{node} returns {labels:?}, which was never a state of {content:?}");
+                let (node, labels) = (read.node, list(&read.labels));
+                let message = format!(
+                    "n{node} returns the values {labels}, which was never its content; in the end it has {}",
+                    list(content)
+                );
                 violations.push((read.answered.ms, message));
                 continue;
             }
@@ -119,7 +151,7 @@ impl Journal<'_> {
                 ended: read.answered,
                 from: len,
                 to: len,
-                operation: *read,
+                operation: Operation::Read(read),
             };
             events.push(event(match read.local {
                 true => read.ready_since.unwrap_or_default(),
@@ -151,7 +183,7 @@ fn first_misordered(events: &[Event<'_>]) -> Option<(u64, String)> {
         }
         let missed = last.filter(|last| last.to > event.from)?;
         let message = format!(
-            "{:?} is ordered before {:?}, which had already ended at {} ms",
+            "{} is ordered before {} although that had already ended at {} ms",
             event.operation, missed.operation, missed.ended.ms
         );
         let detected = if event.ended == NEVER {

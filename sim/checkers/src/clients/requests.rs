@@ -86,7 +86,15 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
                 request,
                 [("assetId", json!(asset)), ("approvals", json!(approvals))],
             )
-            .or_else(|| (!same).then(|| format!("auditors: the request has {listed:?}, the log {logged:?}")))
+            .or_else(|| {
+                (!same).then(|| {
+                    format!(
+                        "auditors: the request has {}, the log {}",
+                        json!(listed),
+                        json!(logged)
+                    )
+                })
+            })
         }
         Action::Batch { items } => {
             let requests = request.as_array().map_or(&[][..], Vec::as_slice);
@@ -172,8 +180,14 @@ fn field_mismatch<const N: usize>(request: &Value, logged: [(&str, Value); N]) -
     logged.find_map(|(name, logged)| mismatch(name, &request[name], &logged))
 }
 
-fn mismatch<T: PartialEq + std::fmt::Debug>(field: &str, requested: &T, logged: &T) -> Option<String> {
-    (requested != logged).then(|| format!("{field}: the request has {requested:?}, the log {logged:?}"))
+fn mismatch<T: PartialEq + serde::Serialize>(field: &str, requested: &T, logged: &T) -> Option<String> {
+    (requested != logged).then(|| {
+        format!(
+            "{field}: the request has {}, the log {}",
+            json!(requested),
+            json!(logged)
+        )
+    })
 }
 
 #[cfg(test)]

@@ -13,6 +13,7 @@ use crate::oracle::comparison::Comparison;
 use crate::oracle::digest::Key;
 use crate::oracle::grant::Scope;
 use crate::oracle::parties::Parties;
+use crate::wording;
 
 const FULL_READ_ROLES: &[&str] = &["operator", "reader", "auditor"];
 const METER_VALUE_READ_ROLES: &[&str] = &["operator", "reader", "auditor", "metering"];
@@ -75,7 +76,7 @@ pub fn check<S>(history: &History, growth: &LogGrowth, comparison: &Comparison<S
             let key = &operation.key;
             record(
                 operation.ended,
-                result.map_err(|message| format!("{key}, at the log indexes {indexes:?}, {message}")),
+                result.map_err(|message| format!("{key}, {}, {message}", between(&indexes))),
             );
         }
     }
@@ -87,10 +88,28 @@ pub fn check<S>(history: &History, growth: &LogGrowth, comparison: &Comparison<S
         let result = check_read(read, &states(comparison, indexes.clone()));
         record(
             read.answered,
-            result.map_err(|message| format!("at the log indexes {indexes:?}, {message}: {read:?}")),
+            result.map_err(|message| {
+                format!(
+                    "{}, {message}: n{} answered {} {} with {} {}",
+                    between(&indexes),
+                    read.node,
+                    read.query.action,
+                    read.query.params,
+                    read.status,
+                    wording::json(&read.query.body)
+                )
+            }),
         );
     }
     verdict
+}
+
+fn between(indexes: &RangeInclusive<u64>) -> String {
+    format!(
+        "between the log entries {} and {}",
+        indexes.start(),
+        indexes.end()
+    )
 }
 
 fn check_write(
@@ -128,7 +147,7 @@ fn check_write(
     match is_justified {
         true => Ok(Some(kind)),
         false => Err(format!(
-            "had the outcome {:?}, which its signer's rights don't explain",
+            "was {}, which its signer's rights don't explain",
             operation.outcome
         )),
     }

@@ -3,7 +3,10 @@
 
 use std::collections::BTreeMap;
 
+use serde_json::{Value, json};
+
 use crate::history::History;
+use crate::wording::{self, difference, short};
 
 /// Compares the nodes' final journals and contracts, and the seal digests that clients received.
 pub fn check(history: &History) -> Vec<(u64, String)> {
@@ -11,22 +14,26 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
     let mut shown = history.shown.iter();
     let first = shown.next();
     for ((first_node, expected), (node, other)) in shown.flat_map(|other| Some((first?, other))) {
-        for (key, journal) in &expected.journals {
+        for (key @ (asset, epoch), journal) in &expected.journals {
             let theirs = other.journals.get(key);
             if theirs != Some(journal) {
                 violations.push((
                     0,
                     format!(
-                        "journal of {key:?} differs: n{first_node} returns {journal}, n{node} {theirs:?}"
+                        "n{first_node} and n{node} return different journals of {asset} in epoch {epoch}: {}",
+                        difference(journal, theirs.unwrap_or(&Value::Null))
                     ),
                 ));
             }
         }
         if expected.contracts != other.contracts {
-            let (ours, theirs) = (&expected.contracts, &other.contracts);
+            let (ours, theirs) = (json!(expected.contracts), json!(other.contracts));
             violations.push((
                 0,
-                format!("contracts differ: n{first_node} returns {ours:?}, n{node} {theirs:?}"),
+                format!(
+                    "n{first_node} and n{node} return different contracts: {}",
+                    difference(&ours, &theirs)
+                ),
             ));
         }
     }
@@ -37,7 +44,14 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
         if known.digest != seen.digest {
             violations.push((
                 seen.at_ms,
-                format!("two digests of one seal: {known:?} and {seen:?}"),
+                format!(
+                    "{} has the digest {} on n{}, but {} on n{}",
+                    wording::seal(&seen.asset, seen.epoch, seen.version),
+                    short(&known.digest),
+                    known.node,
+                    short(&seen.digest),
+                    seen.node
+                ),
             ));
         }
     }

@@ -62,8 +62,8 @@ impl Isolation {
         let answered = linearizable.filter_map(|read| {
             let (since, until) = self.enclosing_period(read.node, read.asked, read.answered)?;
             let message = format!(
-                "n{} was cut off from a majority from {since} to {until} ms, but answered {read:?}",
-                read.node
+                "n{} was cut off from a majority from {since} to {until} ms, but answered a linearizable read of {} in epoch {}, sent at {} ms",
+                read.node, read.asset, read.epoch, read.asked.ms
             );
             Some((read.answered.ms, message))
         });

@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use crate::consensus::recovery::EQUAL_MS;
 use crate::history::{History, Outcome, Wait};
+use crate::wording::nodes;
 
 /// How long a majority must be stable before it is required to make progress.
 pub const SETTLED_MS: u64 = 5_000;
@@ -295,8 +296,8 @@ pub fn steady(history: &History, serving: &Stability) -> Vec<(u64, String)> {
                 violations.push((
                     to,
                     format!(
-                        "nodes {:?} are a majority and stable since {} ms, and no write was acknowledged from {from} to {to} ms",
-                        period.nodes, period.since_ms
+                        "{} have been a stable majority since {} ms, but acknowledged no write from {from} to {to} ms",
+                        nodes(&period.nodes), period.since_ms
                     ),
                 ));
             }

@@ -8,9 +8,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::evidence::Evidence;
 use crate::oracle::comparison::Payload;
 use crate::wal::{Leader, LogId, Record, Vote};
+use crate::wording::{self, or_none};
 
 /// A violation: the checker's name and a message.
 pub type Finding = (&'static str, String);
+
+fn describe((Leader { term, node }, is_elected): Vote) -> String {
+    let kind = if is_elected { "leader" } else { "candidate" };
+    format!("vote for the {kind} n{node} in term {term}")
+}
 
 /// The Raft state on one disk.
 #[derive(Clone, Debug, Default)]
@@ -151,7 +157,7 @@ impl Raft {
                 // Earlier segments may be deleted from now on, so the checkpoint must repeat the vote.
                 let voted = self.disks.get(&node).and_then(|disk| disk.vote);
                 if let (Some(before), None) = (voted, vote) {
-                    let message = format!("n{node} started a log segment without its vote {before:?}");
+                    let message = format!("n{node} started a log segment without its {}", describe(before));
                     self.findings.push(("monotonic", message));
                 }
                 vote.iter().for_each(|vote| self.vote(node, *vote));
@@ -227,7 +233,8 @@ impl Raft {
             let stored_on = best.as_ref().map(&covering).unwrap_or_default();
             if !self.is_backed(i, best, &stored_on) {
                 let message = format!(
-                    "n{node} has applied entry {i}, which is on the synced disks of {stored_on:?} only"
+                    "n{node} has applied entry {i}, but no quorum has synced it: it is on the disks of {}",
+                    wording::nodes(&stored_on)
                 );
                 self.findings.push(("durability", message));
                 self.first_unbacked.get_or_insert(i);
@@ -268,8 +275,10 @@ impl Raft {
             .map(|(index, id)| (*index, *id));
         let (index, last) = last.unzip();
         if !self.is_quorum(index.unwrap_or(0), last, &voters) {
-            let message =
-                format!("n{node} leads term {term}, but only {voters:?} have a vote for it on their disks");
+            let message = format!(
+                "n{node} leads term {term}, but no quorum has stored a vote for it: the votes are on the disks of {}",
+                wording::nodes(&voters)
+            );
             self.findings.push(("election safety", message));
         }
     }
@@ -284,8 +293,10 @@ impl Raft {
                 .map(|(holder, _)| *holder)
                 .collect();
             if !self.is_quorum(*index, Some(*id), &stored_on) {
-                let message =
-                    format!("entry {id} is committed, but ends up on the disks of {stored_on:?} only");
+                let message = format!(
+                    "{id} is committed, but in the end no quorum has it: it is on the disks of {}",
+                    wording::nodes(&stored_on)
+                );
                 self.findings.push(("durability", message));
             }
         }
@@ -345,7 +356,11 @@ impl Raft {
         if let Some(before) = disk.vote.filter(|before| *before > vote) {
             self.findings.push((
                 "monotonic",
-                format!("the vote of n{node} went from {before:?} back to {vote:?}"),
+                format!(
+                    "n{node} replaced its {} with the earlier {}",
+                    describe(before),
+                    describe(vote)
+                ),
             ));
         }
         disk.vote = Some(vote);
@@ -366,8 +381,7 @@ impl Raft {
         for id in claimed {
             match self.committed.get(&id.index) {
                 Some(known) if *known != id => {
-                    let message =
-                        format!("n{node} marks {id} as committed, but the committed entry is {known}");
+                    let message = format!("n{node} marks {id} as committed, but {known} is committed");
                     self.findings.push(("state machine safety", message));
                 }
                 None if self.is_post_mortem && self.known.contains_key(&id) => {
@@ -383,8 +397,10 @@ impl Raft {
         let disk = self.disks.entry(node).or_default();
         let last = disk.entries.last_key_value().map(|(index, _)| *index);
         if last.max(disk.covered) < Some(mark.index) {
-            let message =
-                format!("n{node} marks {mark} as committed, but the last entry on its disk is {last:?}");
+            let message = format!(
+                "n{node} marks {mark} as committed, but the last entry on its disk is {}",
+                or_none(last)
+            );
             self.findings.push(("state machine safety", message));
         }
     }
@@ -455,7 +471,11 @@ impl Raft {
                 let expected = known.before;
                 self.findings.push((
                     "log matching",
-                    format!("the entry before {id} is {expected:?}, but on n{node} it is {before:?}"),
+                    format!(
+                        "the entry before {id} is {}, but on n{node} it is {}",
+                        or_none(expected),
+                        or_none(before)
+                    ),
                 ));
             }
             Some(known) => {
@@ -478,7 +498,7 @@ impl Raft {
         self.new_leader_entries += 1;
         let lacks = id.index <= index || !self.disks.get(&node).is_some_and(|disk| disk.holds(committed));
         if lacks {
-            let message = format!("n{node} appends {id}, but lacks the earlier committed entry {committed}");
+            let message = format!("n{node} appends {id}, but lacks the earlier committed {committed}");
             self.findings.push(("leader completeness", message));
         }
     }
@@ -498,8 +518,8 @@ impl Raft {
         let committed = |(index, id): &(&u64, &LogId)| {
             mark.is_some_and(|mark| **index <= mark.index) || !self.is_post_mortem && needed(**index, **id)
         };
-        if let Some((index, id)) = removed.iter().find(committed) {
-            let message = format!("n{node} drops entry {index} ({id}), which is committed");
+        if let Some((_, id)) = removed.iter().find(committed) {
+            let message = format!("n{node} drops {id}, which is committed");
             self.findings.push(("state machine safety", message));
         }
         let commands = removed
@@ -525,7 +545,10 @@ impl Raft {
             && last.is_some()
             && !disk.entries.is_empty()
         {
-            let message = format!("n{node} truncates after {last:?}, which it does not have");
+            let message = format!(
+                "n{node} truncates its log after {}, which it does not have",
+                or_none(last)
+            );
             self.findings.push(("log matching", message));
         }
     }

@@ -1,9 +1,11 @@
 //! Recovery: once faults have ended and all nodes run, there is a leader within 3 s, all nodes converge within 15 s, and
 //! every earlier block is certified on every node within 20 s.
 
+use crate::wording::{self, or_none, short};
 use std::collections::BTreeMap;
 
 use super::raft::Finding;
+use crate::oracle::digest::hex;
 
 /// The deadline for all nodes to follow the same leader.
 pub const LEADER_MS: u64 = 3_000;
@@ -72,22 +74,59 @@ impl Recovery {
             same(|a, b| a.applied.is_some() && (a.applied, a.state) == (b.applied, b.state)),
             nodes.values().all(|view| view.certified >= self.target),
         ];
-        let bounds = [
-            (LEADER_MS, "the nodes don't follow one leader"),
-            (EQUAL_MS, "the nodes have not converged"),
-            (CERTIFIED_MS, "not every earlier block is certified"),
+        let bounds: [(u64, &str, Describe); 3] = [
+            (
+                LEADER_MS,
+                "the nodes don't follow one leader",
+                |view| match view.leader {
+                    Some(leader) => format!("the leader is n{leader} in term {}", view.term),
+                    None => format!("there is no leader in term {}", view.term),
+                },
+            ),
+            (EQUAL_MS, "the nodes have not converged", |view| {
+                format!(
+                    "the state is {} at entry {}",
+                    short(&hex(&view.state)),
+                    or_none(view.applied)
+                )
+            }),
+            (CERTIFIED_MS, "not every earlier block is certified", |view| {
+                let newest = or_none(view.newest_block);
+                match view.certified {
+                    Some(certified) => {
+                        format!("block {certified} is certified, but the newest is block {newest}")
+                    }
+                    None => format!("nothing is certified, and the newest is block {newest}"),
+                }
+            }),
         ];
         let mut violations = Vec::new();
-        for (i, (bound, message)) in bounds.into_iter().enumerate() {
+        for (i, (bound, message, describe)) in bounds.into_iter().enumerate() {
             self.met[i] |= conditions[i];
             if !self.met[i] && !self.reported[i] && elapsed_ms > bound {
                 self.reported[i] = true;
+                let (seconds, views) = (bound / 1_000, grouped(nodes, describe));
                 violations.push((
                     "recovery",
-                    format!("{bound} ms after the faults, with a majority up, {message}: {nodes:?}"),
+                    format!("{seconds} s after the faults, with a majority up, {message}: {views}"),
                 ));
             }
         }
         violations
     }
+}
+
+/// Describes the part of a node's status that one deadline is about.
+type Describe = fn(&View) -> String;
+
+/// Describes all nodes, those with the same description together.
+fn grouped(nodes: &BTreeMap<u64, View>, describe: Describe) -> String {
+    let mut groups: BTreeMap<String, Vec<u64>> = BTreeMap::new();
+    for (node, view) in nodes {
+        groups.entry(describe(view)).or_default().push(*node);
+    }
+    let groups = groups
+        .iter()
+        .map(|(text, nodes)| format!("on {}, {text}", wording::nodes(nodes)));
+    groups.collect::<Vec<_>>().join("; ")
 }

@@ -10,6 +10,7 @@ use crate::history::History;
 use crate::oracle::comparison::{Comparison, Payload};
 use crate::oracle::digest::hex;
 use crate::oracle::subject::{Applied, Subject};
+use crate::wording::{self, or_none, short};
 
 /// How many snapshots are sampled for a full restore and comparison, in addition to each node's newest.
 const SAMPLED_SNAPSHOTS: usize = 6;
@@ -35,11 +36,20 @@ pub fn memberships(
             _ => None,
         })
     };
+    let describe = |membership: &Membership| match membership {
+        Some((at, configs)) => format!(
+            "the voters {} from entry {}",
+            wording::voters(configs),
+            or_none(*at)
+        ),
+        None => "no readable membership".to_owned(),
+    };
     let known = snapshots.iter().filter(|((_, index), _)| log.contains_key(index));
     let mismatches = known.filter_map(|((node, index), shown)| {
         let logged = membership_at(*index);
         (*shown != logged).then(|| {
-            format!("the snapshot of n{node} at {index} has the members {shown:?}, the log {logged:?}")
+            let (shown, logged) = (describe(shown), describe(&logged));
+            format!("the snapshot of n{node} at entry {index} has {shown}, but the log has {logged}")
         })
     });
     mismatches.collect()
@@ -54,7 +64,12 @@ pub fn half_changed(history: &History, log: &BTreeMap<u64, Payload>) -> Option<S
         _ => None,
     })?;
     let is_incomplete = configs.len() > 1 && !history.shown.is_empty();
-    is_incomplete.then(|| format!("the joint configuration {configs:?} of entry {index} is never completed"))
+    is_incomplete.then(|| {
+        format!(
+            "the joint configuration of entry {index} ({}) is never completed",
+            wording::voters(configs)
+        )
+    })
 }
 
 /// A ledger restored from a snapshot. It is shared by all nodes that have the same snapshot and the same files.
@@ -129,25 +144,25 @@ pub fn check<S: Subject>(
             let known = restored_here
                 .iter()
                 .position(|restored| restored.matches(bytes, file));
-            let position = match known {
-                Some(position) => position,
-                None => match Restored::new(bytes, file) {
-                    Ok(restored) => {
-                        violations.extend(
-                            ledger_difference(&restored.ledger, &live, &comparison)
-                                .map(|message| format!("the snapshot of n{node} at {index}: {message}")),
-                        );
-                        restored_here.push(restored);
-                        restored_here.len() - 1
-                    }
-                    Err(error) => {
-                        violations.push(format!(
-                            "the snapshot of n{node} at {index} can't be restored: {error}"
-                        ));
-                        continue;
-                    }
-                },
-            };
+            let position =
+                match known {
+                    Some(position) => position,
+                    None => match Restored::new(bytes, file) {
+                        Ok(restored) => {
+                            violations.extend(ledger_difference(&restored.ledger, &live, &comparison).map(
+                                |message| format!("the snapshot of n{node} at entry {index}: {message}"),
+                            ));
+                            restored_here.push(restored);
+                            restored_here.len() - 1
+                        }
+                        Err(error) => {
+                            violations.push(format!(
+                                "the snapshot of n{node} at entry {index} can't be restored: {error}"
+                            ));
+                            continue;
+                        }
+                    },
+                };
             if is_newest {
                 restored_here[position].newest_of.push(*node);
             }
@@ -167,8 +182,8 @@ pub fn check<S: Subject>(
             divergence
                 .or_else(|| ledger_difference(&restored.ledger, &live, &comparison))
                 .map(|message| {
-                    let nodes = &restored.newest_of;
-                    format!("the newest snapshot of nodes {nodes:?} and the rest of the log: {message}")
+                    let nodes = wording::nodes(&restored.newest_of);
+                    format!("the newest snapshot of {nodes} and the rest of the log: {message}")
                 }),
         );
     }
@@ -218,7 +233,7 @@ pub fn shown<S>(history: &History, comparison: &Comparison<S>) -> Vec<String> {
             replayed.filter(|(_, replayed)| shown.status["state"] != **replayed)
         {
             violations.push(format!(
-                "n{node} reports state {} at {applied}, replay gives {replayed}",
+                "n{node} reports state {} at entry {applied}, but replay gives {replayed}",
                 shown.status["state"]
             ));
         }
@@ -229,8 +244,9 @@ pub fn shown<S>(history: &History, comparison: &Comparison<S>) -> Vec<String> {
             let expected = comparison.book.blocks.get(&index);
             if expected.is_none_or(|expected| block["digest"] != hex(&expected.digest)) {
                 violations.push(format!(
-                    "n{node} returns the block {block}, the oracle computes {:?}",
-                    expected.map(|expected| &expected.header)
+                    "n{node} returns block {index} with the digest {}, but the oracle computes {}",
+                    short(block["digest"].as_str().unwrap_or("none")),
+                    short(&or_none(expected.map(|expected| hex(&expected.digest))))
                 ));
             }
             if expected.is_some_and(|expected| block["certified"] == true && !expected.certified) {
@@ -247,9 +263,11 @@ pub fn shown<S>(history: &History, comparison: &Comparison<S>) -> Vec<String> {
             .and_then(|version| versions.get(version));
         if expected.is_none_or(|expected| hex(expected) != seen.digest) {
             violations.push(format!(
-                "n{} answered with {seen:?}, the oracle seals {:?}",
+                "n{} returned the digest {} for {}, but the oracle computes {}",
                 seen.node,
-                expected.map(|expected| hex(expected))
+                short(&seen.digest),
+                wording::seal(&seen.asset, seen.epoch, seen.version),
+                short(&or_none(expected.map(|expected| hex(expected))))
             ));
         }
     }

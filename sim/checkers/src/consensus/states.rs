@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use crate::consensus::raft::Finding;
 use crate::oracle::digest::{Hash, hex};
+use crate::wording::short;
 
 /// The state digests that nodes have reported.
 #[derive(Clone, Debug, Default)]
@@ -32,7 +33,11 @@ impl States {
                 let (ours, theirs) = (hex(&state), hex(known));
                 violations.push((
                     "state machine safety",
-                    format!("at {index} the state of n{node} is {ours}, that of n{first} {theirs}"),
+                    format!(
+                        "at entry {index} the state of n{node} is {}, but that of n{first} is {}",
+                        short(&ours),
+                        short(&theirs)
+                    ),
                 ));
             }
         }
@@ -43,8 +48,13 @@ impl States {
     pub fn check(&self, replayed: &BTreeMap<u64, String>) -> Vec<Finding> {
         let differing = self.seen.iter().filter_map(|(index, (node, state))| {
             let (replayed, state) = (replayed.get(index)?, hex(state));
-            (*replayed != state)
-                .then(|| format!("n{node} reported state {state} at {index}, replay gives {replayed}"))
+            (*replayed != state).then(|| {
+                format!(
+                    "n{node} reported state {} at entry {index}, but replay gives {}",
+                    short(&state),
+                    short(replayed)
+                )
+            })
         });
         differing.map(|message| ("replay", message)).collect()
     }

@@ -3,6 +3,7 @@
 pub mod write_response;
 
 use std::collections::BTreeMap;
+use std::fmt;
 
 use crate::history::write_response::WriteResponse;
 use serde_json::Value;
@@ -35,6 +36,21 @@ pub struct Reported {
     pub consumption: i64,
     /// Distinguishes this settlement from all others of its meter.
     pub label: String,
+}
+
+impl fmt::Display for Reported {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Reported {
+            meter,
+            epoch,
+            consumption,
+            label,
+        } = self;
+        write!(
+            f,
+            "the value {label} of {meter} in epoch {epoch} ({consumption} Wh)"
+        )
+    }
 }
 
 /// Returns an asset's own metered statements as clients submitted them, each with its label. Statements of downstream meters, which are
@@ -76,6 +92,16 @@ pub enum Outcome {
     Done,
     /// The operation definitely did not take effect. Holds the HTTP status and the error code.
     Refused(u16, String),
+}
+
+impl fmt::Display for Outcome {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Outcome::Unknown => f.write_str("left without a definite response"),
+            Outcome::Done => f.write_str("acknowledged"),
+            Outcome::Refused(status, code) => write!(f, "refused with {status} {code}"),
+        }
+    }
 }
 
 /// A client's write, including its retries.

@@ -102,8 +102,13 @@ fn autoseal_position_mismatch(request: &Value, body: &Value) -> Option<String> {
         .filter(|(_, settlement)| !settlement["autoseal"].is_null())
         .map(|(position, _)| position)
         .collect();
-    (json!(actual) != json!(requested))
-        .then(|| format!("autoseals are reported for the settlements {actual:?}, expected {requested:?}"))
+    (json!(actual) != json!(requested)).then(|| {
+        format!(
+            "autoseals are reported for the settlements {}, expected {}",
+            json!(actual),
+            json!(requested)
+        )
+    })
 }
 
 /// Checks that the response to a batch counts all items, and lists the contract ids in request order.

@@ -8,8 +8,10 @@ use super::answer::Answer;
 use super::book::{self, Book};
 use super::digest::hex;
 use super::entry::{Action, Nonce};
+use super::model::Statement;
 use super::parties::Parties;
 use crate::oracle::subject::{Applied, Subject};
+use crate::wording::{list, or_none};
 
 /// The content of a committed log entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -165,7 +167,7 @@ impl<S: Subject> Comparison<S> {
     fn compare(&mut self, index: u64, actual: &Applied, expected: &book::Applied) {
         if actual.answers.len() != expected.answers.len() {
             let what = format!(
-                "{} answers, the oracle gives {}",
+                "the ledger gives {} responses, the oracle {}",
                 actual.answers.len(),
                 expected.answers.len()
             );
@@ -173,12 +175,16 @@ impl<S: Subject> Comparison<S> {
         }
         for (a, b) in actual.answers.iter().zip(&expected.answers) {
             let (actual_answer, expected_answer) = (&a.answer, b.answer.to_string());
-            let who = format!("{}/{}", hex(&b.signer[..4]), hex(&b.nonce[..4]));
+            let who = format!(
+                "the action of signer {} with nonce {}",
+                hex(&b.signer[..4]),
+                hex(&b.nonce[..4])
+            );
             if a.duplicate != b.duplicate {
-                let what = format!(
-                    "{who} is a retry: {}; the oracle says {}",
-                    a.duplicate, b.duplicate
-                );
+                let what = match a.duplicate {
+                    true => format!("the ledger treats {who} as a retry, but the oracle doesn't"),
+                    false => format!("the oracle treats {who} as a retry, but the ledger doesn't"),
+                };
                 self.report(index, Kind::Once, what);
             } else if *actual_answer != expected_answer {
                 let kind = kind_of(actual_answer)
@@ -203,19 +209,31 @@ impl<S: Subject> Comparison<S> {
                 .zip(&expected.booked)
                 .position(|(a, b)| a != b)
                 .unwrap_or(actual.booked.len().min(expected.booked.len()));
+            let describe = |booked: Option<&(u64, Statement)>| match booked {
+                Some((position, statement)) => format!("{statement}, at position {position}"),
+                None => "nothing more".to_owned(),
+            };
             let what = format!(
-                "booked {:?}; the oracle books {:?}",
-                actual.booked.get(at),
-                expected.booked.get(at)
+                "the ledger books {}; the oracle books {}",
+                describe(actual.booked.get(at)),
+                describe(expected.booked.get(at))
             );
             self.report(index, Kind::Result, what);
         } else if actual.seals != expected.seals {
             let at = actual.seals.iter().zip(&expected.seals).position(|(a, b)| a != b);
-            let what = format!(
-                "{} seals, the oracle makes {}; first difference at {at:?}",
-                actual.seals.len(),
-                expected.seals.len()
-            );
+            let seals = &self.book.oracle.seals;
+            let made = &seals[seals.len().saturating_sub(expected.seals.len())..];
+            let what = match at.and_then(|at| made.get(at)) {
+                Some(seal) => {
+                    let seal = crate::wording::seal(&seal.asset, seal.epoch, seal.version as u64);
+                    format!("the ledger and the oracle compute different digests for {seal}")
+                }
+                None => format!(
+                    "the ledger makes {} seals, the oracle {}",
+                    actual.seals.len(),
+                    expected.seals.len()
+                ),
+            };
             self.report(index, Kind::Result, what);
         }
     }
@@ -229,21 +247,28 @@ impl<S: Subject> Comparison<S> {
             self.report(
                 index,
                 Kind::Certificate,
-                format!("the block is {actual_header:?}; the oracle's is {expected_header:?}"),
+                format!(
+                    "the ledger's block header is {}; the oracle's is {}",
+                    or_none(actual_header.as_ref()),
+                    or_none(expected_header)
+                ),
             );
         }
         let codes: Vec<Option<&str>> = actual.attested.iter().map(Option::as_deref).collect();
         if codes != expected.attested {
+            let describe = |codes: &[Option<&str>]| list(codes.iter().map(|code| code.unwrap_or("accepted")));
             let what = format!(
-                "signatures are answered {codes:?}; the oracle says {:?}",
-                expected.attested
+                "the ledger's results for the signatures are {}; the oracle's are {}",
+                describe(&codes),
+                describe(&expected.attested)
             );
             self.report(index, Kind::Certificate, what);
         }
         if actual.certified != expected.certified {
             let what = format!(
-                "certifies the blocks {:?}; the oracle {:?}",
-                actual.certified, expected.certified
+                "the ledger certifies the blocks {}; the oracle certifies {}",
+                list(&actual.certified),
+                list(&expected.certified)
             );
             self.report(index, Kind::Certificate, what);
         }

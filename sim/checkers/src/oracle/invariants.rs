@@ -7,7 +7,7 @@ use crate::evidence::Evidence;
 use crate::oracle::book::Book;
 use crate::oracle::by_epoch::ByEpoch;
 use crate::oracle::model::{Oracle, ROOT, Statement};
-use crate::wording::list;
+use crate::wording::{list, or_none};
 
 /// Returns the violations, each with the name of the guarantee that it violates.
 pub fn check(book: &Book) -> Vec<(&'static str, String)> {
@@ -57,7 +57,8 @@ fn conservation(oracle: &Oracle) -> Vec<String> {
         // From rules 2 on (where seals have a `standing`), the CO2 that an asset keeps is its footprint, and need not be 0.
         let is_conserved = energy == 0 && (co2 == 0 || seal.standing.is_some());
         let (asset, epoch) = (&seal.asset, seal.epoch);
-        (!is_conserved).then(|| format!("sealed {asset} in {epoch} keeps {energy} Wh and {co2} g"))
+        (!is_conserved)
+            .then(|| format!("{asset} is sealed in epoch {epoch}, but keeps {energy} Wh and {co2} g of CO2"))
     });
     violations.collect()
 }
@@ -70,10 +71,17 @@ fn caps(oracle: &Oracle) -> Vec<String> {
             *booked.entry(id).or_default().entry(s.epoch).or_default() += s.counts().2;
         }
     }
+    let describe = |epochs: &BTreeMap<u64, i128>| {
+        list(
+            epochs
+                .iter()
+                .map(|(epoch, energy)| format!("{energy} Wh in epoch {epoch}")),
+        )
+    };
     let mut violations = Vec::new();
     for (id, epochs) in booked {
         let Some(terms) = oracle.contracts.get(id).map(|contract| &contract.terms) else {
-            violations.push(format!("unknown contract {id} booked {epochs:?}"));
+            violations.push(format!("the unknown contract {id} booked {}", describe(&epochs)));
             continue;
         };
         let cap = terms.energy.min(terms.load_max.unwrap_or(i64::MAX)).into();
@@ -81,7 +89,9 @@ fn caps(oracle: &Oracle) -> Vec<String> {
         let total = terms.energy_total.map_or(i128::MAX, i128::from);
         if lifetime > total || epochs.values().any(|energy| *energy > cap) {
             violations.push(format!(
-                "{id} booked {epochs:?}, but its caps are {cap} per epoch and {total} in total"
+                "contract {id} booked {}, but its caps are {cap} Wh per epoch and {} in total",
+                describe(&epochs),
+                or_none(terms.energy_total)
             ));
         }
     }

@@ -55,6 +55,36 @@ pub struct Statement {
     pub value: Option<i128>,
 }
 
+impl std::fmt::Display for Statement {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let Statement {
+            from,
+            to,
+            epoch,
+            energy,
+            co2,
+            kind,
+            label,
+            ..
+        } = self;
+        let what = if self.back { "reversal" } else { "statement" };
+        write!(
+            f,
+            "the {kind} {what} {label} of {energy} Wh and {co2} g from {from} to {to} in epoch {epoch}"
+        )?;
+        let details = [
+            ("meter", self.meter.clone()),
+            ("closing", self.closing.clone()),
+            ("contract", self.contract.clone()),
+            ("value", self.value.map(|value| value.to_string())),
+        ];
+        let mut details = details
+            .into_iter()
+            .filter_map(|(name, value)| Some((name, value?)));
+        details.try_for_each(|(name, value)| write!(f, ", {name} {value}"))
+    }
+}
+
 /// A contract's entry in a seal.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Served {

@@ -1,5 +1,6 @@
 //! Sealing under rules 2 and 3 (docs/reference/rules.md, section 6): computes each posting's target and books the difference.
 
+use crate::wording::list;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::allocation::{self, Community, Delivered, Delivery, Flows, Mix};
@@ -248,8 +249,9 @@ impl Oracle {
         let violations = laws::check(&self.community(epoch, &valid), &booked, allocate).into_iter();
         let describe = |(law, what)| {
             format!(
-                "epoch {epoch} breaks law {law}: {what}, of assets {:?} and contracts {ids:?}",
-                self.assets
+                "epoch {epoch} breaks law {law}: {what}, counting from 0 among the assets {} and the contracts {}",
+                list(&self.assets),
+                list(&ids)
             )
         };
         let violations: Vec<String> = violations.map(describe).collect();

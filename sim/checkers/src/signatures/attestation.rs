@@ -13,6 +13,7 @@ use crate::history::{History, Shown};
 use crate::oracle::book::Book;
 use crate::oracle::digest::{Hash, hex};
 use crate::oracle::entry::{self, Body};
+use crate::wording::{list, or_none, short};
 
 /// Tracks and checks the headers that nodes sign.
 #[derive(Clone, Debug, Default)]
@@ -128,15 +129,17 @@ impl Attestations {
             return;
         }
         if headers.len() > 1 {
-            let headers: Vec<String> = headers.iter().map(|header| hex(header)).collect();
+            let headers = list(headers.iter().map(|header| short(&hex(header)).to_owned()));
             self.findings.push((
                 "one header",
-                format!("n{node} signed several headers for block {index}: {headers:?}"),
+                format!("n{node} signed several headers for block {index}: {headers}"),
             ));
         }
         if committed.is_none_or(|committed| committed < index) {
-            let message =
-                format!("n{node} signed block {index}, but the log is committed only up to {committed:?}");
+            let message = format!(
+                "n{node} signed block {index}, but the log is committed only up to entry {}",
+                or_none(committed)
+            );
             self.findings.push(("attestation", message));
         }
     }
@@ -154,7 +157,7 @@ impl Attestations {
             let signed = known.map(|(_, index)| *index).max();
             let (node, asset, epoch) = (seal.node, &seal.asset, seal.epoch);
             let message = format!(
-                "n{node} issued a token for {asset}/{epoch} of block {token}, but its last signed block was {signed:?}"
+                "n{node} issued a token for {asset} in epoch {epoch}, of block {token}, but its last signed block was {}", or_none(signed)
             );
             (signed < Some(token)).then_some((seal.at_ms, ("attestation", message)))
         });
@@ -198,8 +201,10 @@ impl Attestations {
             .filter(|(node, newest)| covered(*node) < Some(*newest))
             .filter_map(|(node, newest)| {
                 let signed = self.on_disk.get(&node).copied();
-                let message =
-                    format!("n{node} returns block {newest}, but its last signed block is {signed:?}");
+                let message = format!(
+                    "n{node} returns block {newest}, but its last signed block is {}",
+                    or_none(signed)
+                );
                 (signed < Some(newest)).then_some(("attestation", message))
             })
             .collect()
@@ -211,10 +216,14 @@ impl Attestations {
         for ((node, index), headers) in &self.signed {
             let replayed = book.blocks.get(index).map(|block| block.digest);
             if let Some(wrong) = headers.iter().find(|header| Some(**header) != replayed) {
-                let (wrong, replayed) = (hex(wrong), replayed.map(|digest| hex(&digest)));
+                let (wrong, replayed) = (hex(wrong), or_none(replayed.map(|digest| hex(&digest))));
                 findings.push((
                     "attestation",
-                    format!("n{node} signed {wrong} for block {index}; replay gives {replayed:?}"),
+                    format!(
+                        "n{node} signed the header {} for block {index}, but replay gives {}",
+                        short(&wrong),
+                        short(&replayed)
+                    ),
                 ));
             }
         }

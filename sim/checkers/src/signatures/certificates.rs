@@ -10,6 +10,7 @@ use crate::oracle::book::Book;
 use crate::oracle::digest::{Hash, hex};
 use crate::oracle::proof;
 use crate::oracle::subject::Subject;
+use crate::wording::{self, short};
 
 /// Checks the proofs from the final checks against the log.
 pub fn check<S: Subject>(history: &History, book: &Book) -> Vec<String> {
@@ -24,7 +25,10 @@ pub fn check<S: Subject>(history: &History, book: &Book) -> Vec<String> {
                 Ok(()) => {
                     proven.insert(key.clone());
                 }
-                Err(why) => violations.push(format!("n{node}'s proof of {key:?}: {why}")),
+                Err(why) => violations.push(format!(
+                    "n{node}'s proof of {} is invalid: {why}",
+                    wording::seal(asset, *epoch, key.2)
+                )),
             }
         }
     }
@@ -34,11 +38,12 @@ pub fn check<S: Subject>(history: &History, book: &Book) -> Vec<String> {
         .map(|seal| (seal.asset.clone(), seal.epoch, seal.version));
     let mut unproven = acknowledged.filter(|key| !proven.contains(key));
     if !history.shown.is_empty()
-        && let Some(first) = unproven.next()
+        && let Some((asset, epoch, version)) = unproven.next()
     {
         let more = unproven.count();
         violations.push(format!(
-            "{first:?} and {more} more acknowledged seals have no proof"
+            "{} and {more} more acknowledged seals have no proof",
+            wording::seal(&asset, epoch, version)
         ));
     }
     violations
@@ -62,8 +67,16 @@ fn check_proof<S: Subject>(proof: &Value, seal: &Hash, book: &Book) -> Result<()
     let keys: Vec<_> = voters.filter_map(|(node, key)| Some((*node, (*key)?))).collect();
     let (by_oracle, by_product) = (proof::verify(proof, &keys), S::verify(proof, &keys));
     if by_oracle.as_ref().ok().map(|proven| &proven.digest) != by_product.as_ref().ok() {
+        let describe = |result: Result<Hash, String>| match result {
+            Ok(digest) => format!("accepts it for the digest {}", short(&hex(&digest))),
+            Err(why) => format!("rejects it ({why})"),
+        };
+        let (product, oracle) = (
+            describe(by_product),
+            describe(by_oracle.map(|proven| proven.digest)),
+        );
         return Err(format!(
-            "the product's verifier returns {by_product:?}, the oracle's {by_oracle:?}"
+            "the product's verifier {product}, but the oracle's {oracle}"
         ));
     }
     let proven = by_oracle?;

@@ -44,8 +44,10 @@ pub fn check(history: &History, book: &Book) -> Vec<String> {
             };
             if let Some(violation) = violation {
                 violations.push(format!(
-                    "n{node}'s token for {}/{} v{}: {violation}",
-                    seal["assetId"], seal["epoch"], seal["version"]
+                    "n{node}'s token for version {} of the seal of {} in epoch {}: {violation}",
+                    seal["version"],
+                    seal["assetId"].as_str().unwrap_or_default(),
+                    seal["epoch"]
                 ));
             }
         }

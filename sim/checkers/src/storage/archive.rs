@@ -14,6 +14,7 @@ use crate::oracle::book::Book;
 use crate::oracle::digest::{Hash, hex};
 use crate::oracle::model::{Seal, Statement};
 use crate::wal::DiskView;
+use crate::wording::list;
 
 /// Hexadecimal digits of a SHA-256 in a file's name.
 const DIGITS: usize = 16;
@@ -83,7 +84,10 @@ pub fn tables(
         let ordered =
             epochs_match_name && numbers.len() == epochs.len() && numbers.is_sorted_by(|a, b| a < b);
         if !(ordered || late && rows.is_empty()) {
-            return Some(format!("{name} has the epochs {numbers:?}"));
+            return Some(format!(
+                "{name} has the epochs {}, which don't match its name or are out of order",
+                list(&numbers)
+            ));
         }
         let differing = epochs.iter().zip(numbers).find_map(|(rows, epoch)| {
             if !parts.contains(&"statements") {

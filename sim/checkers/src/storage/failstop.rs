@@ -75,17 +75,19 @@ impl Damaged {
             };
         }
         let changes = tracked.tail.news(disk_view);
-        let is_replicated =
-            |record: &&Record| matches!(record, Record::Entry(id, _) | Record::Purge(id) if id.index > 0);
+        let replicated = |record: &Record| match record {
+            Record::Entry(id, _) | Record::Purge(id) if id.index > 0 => Some(*id),
+            _ => None,
+        };
         if let Some(received) = changes
             .records
             .iter()
-            .find(is_replicated)
+            .find_map(replicated)
             .filter(|_| tracked.replaced && met)
         {
             tracked.replaced = false;
             return Some(format!(
-                "n{node} lost its disk, but its peers still accept it: it received {received:?}"
+                "n{node} lost its disk, but its peers still accept it: it received {received}"
             ));
         }
         let lost_frames = changes

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::wal::{self, DiskView, Record};
+use crate::wording::{list, or_none};
 
 /// The most snapshots that a disk may hold at once: the newest, its predecessor, whose removal may not be durable yet, and one that was
 /// still being built when a newer one was received.
@@ -34,7 +35,8 @@ impl Retention {
         if covered.len() > MAX_SNAPSHOTS {
             let finished = covered.len();
             return Some(format!(
-                "n{node} keeps {finished} snapshots, {covered:?}, although each supersedes the earlier ones"
+                "n{node} keeps {finished} snapshots, at the entries {}, although each supersedes the earlier ones",
+                list(&covered)
             ));
         }
         let newest = *covered.last()?;
@@ -126,12 +128,16 @@ pub fn at_rest(
     let purged = purged(&segments);
     if purged.map_or(0, |last| last + 1) + keep < covered + 1 {
         violations.push(format!(
-            "n{node} has purged its log only up to {purged:?}, but its snapshot covers {covered} entries"
+            "n{node} has purged its log only up to entry {}, but its snapshot covers {covered} entries",
+            or_none(purged)
         ));
     }
     let obsolete = obsolete_segments(&segments, purged);
     if obsolete.len() > MAX_OBSOLETE_SEGMENTS {
-        violations.push(format!("n{node} keeps the obsolete log segments {obsolete:?}"));
+        violations.push(format!(
+            "n{node} keeps the obsolete log segments {}",
+            list(&obsolete)
+        ));
     }
     let unfinished = |path: &&String| path.starts_with("snapshot/") && !path.ends_with(".snap");
     if let Some(draft) = paths.iter().find(unfinished) {

@@ -139,7 +139,10 @@ fn durability_detects_lost_duplicated_and_invented_settlements() {
         .flat_map(|shown| shown.journals.values_mut())
         .for_each(twice);
     let message = &check(&doubled)[0].what;
-    assert!(message.contains("[\"c1-1-0\"] are booked 2 times"), "{message}");
+    assert!(
+        message.contains("the value c1-1-0 of ") && message.ends_with(" is booked 2 times"),
+        "{message}"
+    );
     // A settlement that is sent again without a key must be booked again.
     let duplicate = Operation {
         keyed: false,

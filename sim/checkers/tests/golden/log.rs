@@ -395,7 +395,7 @@ fn a_snapshot_must_match_the_replay() {
     };
     let (_, found) = replay::check::<PadsSnapshots>(&fixture.log, &both(at(4)), &Files::new());
     assert_eq!(found.len(), 2, "{found:?}");
-    assert!(found[1].contains("[1, 2]"), "{found:?}");
+    assert!(found[1].contains("n1 and n2"), "{found:?}");
     assert_eq!(violations(&both(at(4))), 0);
     assert!(violations(&both(at(3))) > 0);
 }

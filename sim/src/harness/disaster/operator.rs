@@ -152,7 +152,10 @@ impl Operator {
                 .await
             {
                 Ok(answer) if answer.status == 200 => {
-                    return Err(format!("n{wrong} was removed while {dead:?} were dead"));
+                    return Err(format!(
+                        "n{wrong} was removed while {} were dead",
+                        checkers::wording::nodes(dead.iter())
+                    ));
                 }
                 Ok(answer) if answer.status < 500 => self.record_coverage("the wrong node was not removed"),
                 // The request may still arrive, and would be valid once the stopped nodes are back.
@@ -254,7 +257,8 @@ impl Operator {
             }) {
                 if Instant::now() > deadline {
                     return Err(format!(
-                        "n{node} has no new certificate after {RECOVERY_TIMEOUT:?}"
+                        "n{node} has no new certificate after {} s",
+                        RECOVERY_TIMEOUT.as_secs()
                     ));
                 }
                 sleep(Duration::from_millis(20)).await;

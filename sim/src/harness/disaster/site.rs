@@ -125,7 +125,7 @@ async fn collect(site: &SharedSite, gateway: &Gateway) -> Result<(), String> {
         if !status.alarms.is_empty() && !expected && site.violations.is_empty() {
             site.violations.push((
                 "alarm",
-                format!("n{} raised alarms: {:?}", status.node, status.alarms),
+                format!("n{} raised an alarm: {}", status.node, status.alarms.join("; ")),
             ));
         }
     }

@@ -18,6 +18,7 @@ use checkers::storage::archive;
 use checkers::storage::failstop::{self, Damaged, FailStop};
 use checkers::storage::retention::{self, Retention};
 use checkers::wal::DiskView;
+use checkers::wording;
 use ledger::state::archive::{ArchiveTask, ArchivedEpoch};
 use server::archive::ArchiveStatus;
 use server::backend::NodeStatus;
@@ -552,8 +553,9 @@ impl Observer {
         } else if now > *self.unconverged_since_ms.get_or_insert(now) + MEMBERSHIP_DEADLINE_MS {
             let what = format!(
                 "{MEMBERSHIP_DEADLINE_MS} ms after the last fault and admin order, with a majority up, the \
-                 membership has not converged: voters {:?}, learners {:?}",
-                status.configs, status.learners
+                 membership has not converged: the voters are {}; the learners are {}",
+                wording::voters(&status.configs),
+                wording::nodes(&status.learners)
             );
             self.unconverged_since_ms = Some(u64::MAX - MEMBERSHIP_DEADLINE_MS);
             self.watch.complain(now, "recovery", Some(what));

@@ -42,7 +42,7 @@ impl Client {
             // Scrape twice, as a monitoring system scrapes repeatedly.
             for _ in 0..2 {
                 let metrics = self.http.metrics(node, REQUEST_TIMEOUT).await;
-                shown.metrics = metrics.map_err(|error| format!("n{node} returned no metrics: {error:?}"))?;
+                shown.metrics = metrics.map_err(|error| format!("n{node} returned no metrics: {error}"))?;
             }
             // The node has just proved that it is up to date, so the remaining reads are local and need no heartbeat round each.
             let bodies = journals

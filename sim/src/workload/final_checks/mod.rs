@@ -12,8 +12,9 @@ use super::client::{Client, outcome_of};
 use super::trade::IDLE_AUDITOR;
 use super::{FIRST_EPOCH, IDLE, LATE_EPOCHS};
 use crate::workload::genesis::EPOCH_LENGTH_MS;
-use crate::workload::http::Response;
+use crate::workload::http::{NoResponse, Response};
 use checkers::history::{Operation, Outcome, Reported};
+use checkers::wording::{self, or_none};
 
 /// The time within which a healthy cluster must answer a request of the final checks.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
@@ -46,6 +47,12 @@ const PAGE_SIZE: usize = 50;
 /// How many extra approval rounds an epoch may need: one each time one of the few audited assets passes energy on to another.
 const MAX_APPROVAL_ROUNDS: usize = 6;
 
+fn describe(result: &Result<Response, NoResponse>) -> String {
+    result
+        .as_ref()
+        .map_or_else(ToString::to_string, ToString::to_string)
+}
+
 impl Client {
     /// Calls a healthy node, retrying until the outcome is known or the deadline passes.
     pub(super) async fn call_with_retry(
@@ -70,7 +77,8 @@ impl Client {
                 }
                 other => {
                     return Err(format!(
-                        "n{node} gave no definite response to {action} {body}: {other:?}"
+                        "n{node} gave no definite response to {action} {body}: {}",
+                        describe(&other)
                     ));
                 }
             }
@@ -103,7 +111,10 @@ impl Client {
         }
         let expected = self.load.roster.lock().members.clone();
         Err(format!(
-            "the members should be {expected:?}, but the status is {last_status}"
+            "the members should be {}, but the last status has the voters {} and the learners {}",
+            wording::nodes(&expected),
+            last_status["voters"],
+            last_status["learners"]
         ))
     }
 
@@ -147,7 +158,8 @@ impl Client {
             }
             if tokio::time::Instant::now() >= deadline || self.load.roster.lock().halted.contains(&node) {
                 return Err(format!(
-                    "n{node} did not answer a settlement without a key: {answer:?}"
+                    "n{node} did not answer a settlement without a key: {}",
+                    describe(&answer)
                 ));
             }
             self.pause(50..=200).await;
@@ -350,7 +362,9 @@ impl Client {
         match answer {
             Ok(answer) if answer.status == 200 => Ok(()),
             other => Err(format!(
-                "n{node} has applied {committed:?} but fails cluster.blocks: {other:?}"
+                "n{node} has applied entry {} but fails cluster.blocks: {}",
+                or_none(committed),
+                describe(&other)
             )),
         }
     }
@@ -498,7 +512,8 @@ impl Client {
                     let body = json!({"assetId": meter, "epoch": FIRST_EPOCH});
                     let local = format!("{action}?consistency=local");
                     let answer = self.http.call(node, &local, None, &body, REQUEST_TIMEOUT).await;
-                    let answer = answer.map_err(|error| format!("n{node}: {error:?}"))?;
+                    let answer =
+                        answer.map_err(|error| format!("n{node} did not answer {action}: {error}"))?;
                     if (answer.status, &answer.body["error"]["code"]) != (503, &json!("alarm")) {
                         let (status, body) = (answer.status, answer.body);
                         return Err(format!(
@@ -538,7 +553,10 @@ impl Client {
             let advance = now.zip(then).map(|(now, then)| now.saturating_sub(then));
             if advance.is_none_or(|advance| advance < AT_LEAST_MS) {
                 return Err(format!(
-                    "the ledger time of n{node} only went from {then:?} to {now:?} in {IDLE:?}"
+                    "the ledger time of n{node} only went from {} to {} in {} s",
+                    or_none(then),
+                    or_none(now),
+                    IDLE.as_secs()
                 ));
             }
         }

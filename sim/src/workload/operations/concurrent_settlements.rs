@@ -175,7 +175,7 @@ impl Client {
         let out_of_range = settled.consumption.unsigned_abs() > MAX_AMOUNT;
         let refused = answer.body["error"]["code"] == "out_of_range";
         if (refused && !out_of_range) || (answer.status == 200 && out_of_range) {
-            let what = format!("n{node} got the range check of {settled:?} wrong: {answer}");
+            let what = format!("n{node} got the range check of {settled} wrong: {answer}");
             self.history.lock().oddities.push((self.time.now_ms(), what));
         }
     }

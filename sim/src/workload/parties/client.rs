@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checkers::history::{History, Moment, Operation, Outcome, Repeat, Reported, write_response};
+use checkers::wording::or_none;
 use ed25519_dalek::SigningKey;
 use ledger::base::canonical::Canonical as _;
 use ledger::crypto::jws;
@@ -20,6 +21,7 @@ use crate::env::clock::Time;
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
 use crate::workload::Options;
+use crate::workload::admin::describe;
 use crate::workload::client::{check_response, outcome_of, record_attempt};
 use crate::workload::genesis::public;
 use crate::workload::http::{Http, NoResponse, Response};
@@ -150,7 +152,11 @@ impl Client {
             .await
         {
             Some(response) if response.status == 200 => Ok(response.body),
-            other => Err(format!("{action:?} of {holder:?} was not accepted: {other:?}")),
+            other => Err(format!(
+                "{} was not accepted; the response: {}",
+                describe(action),
+                or_none(other)
+            )),
         }
     }
 
@@ -162,7 +168,8 @@ impl Client {
             }
         }
         Err(format!(
-            "{action:?} is still pending, although two of the three admins have signed it"
+            "{} is still pending, although two of the three admins have signed it",
+            describe(action)
         ))
     }
 

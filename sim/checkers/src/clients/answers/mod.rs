@@ -32,7 +32,7 @@ pub fn check(history: &History, book: &Book) -> Vec<String> {
         for ((asset, epoch), journal) in &final_state.journals {
             if let Err(message) = books.journal(asset, *epoch, journal) {
                 violations.push(format!(
-                    "n{node} returns a wrong journal of {asset} in {epoch}: {message}"
+                    "n{node} returns a wrong journal of {asset} in epoch {epoch}: {message}"
                 ));
             }
         }
@@ -670,7 +670,7 @@ fn check_statements(actual: &Value, expected: &[&Statement]) -> Verdict {
     let mut ids = BTreeSet::new();
     for (actual, s) in actual.iter().zip(expected) {
         if !matches(actual, s) {
-            return Err(format!("has {actual}, expected {s:?}"));
+            return Err(format!("has {actual}, expected {s}"));
         }
         // A statement that is late for two assets is listed once for each.
         let of = actual["assetId"].as_str();
