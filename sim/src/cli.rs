@@ -1,9 +1,11 @@
 //! The command line of `sim`, which is installed as `gridseal-sim`.
 
+use std::path::PathBuf;
 use std::process::ExitCode;
 
-use clap::{Parser, Subcommand};
+use clap::{Args, Parser, Subcommand};
 
+use crate::support::history_file;
 use crate::tools::{bench, explore, shrink};
 use crate::{chaos, commands, community, examples, mutants};
 
@@ -44,22 +46,38 @@ struct Cli {
     command: Option<Command>,
 }
 
+/// The arguments of a command whose run has clients.
+#[derive(Args)]
+struct WithHistory<A: Args> {
+    #[command(flatten)]
+    args: A,
+    /// Writes every request and its outcome to this file, as JSON lines; needs a single run.
+    #[arg(long, value_name = "FILE")]
+    history: Option<PathBuf>,
+}
+
+impl<A: Args> WithHistory<A> {
+    fn run(&self, command: impl FnOnce(&A) -> std::io::Result<bool>) -> std::io::Result<bool> {
+        history_file::record(self.history.as_deref(), || command(&self.args))
+    }
+}
+
 #[derive(Subcommand)]
 enum Command {
     /// Runs one seed on the full product: nodes, clients, faults and all checkers.
-    Run(commands::RunArgs),
+    Run(WithHistory<commands::RunArgs>),
     /// Runs one seed on the Raft replicas only, without the ledger.
     Raft(commands::SeedArgs),
     /// Runs the product through lost disks, restored copies and recoveries, and checks that its history doesn't fork.
-    Disaster(commands::DisasterArgs),
+    Disaster(WithHistory<commands::DisasterArgs>),
     /// Runs many seeds, one child process each, and reports failures and coverage.
     Explore(explore::ExploreArgs),
     /// Minimizes a failing seed or case, writes it to a file and prints its timeline.
     Shrink(shrink::ShrinkArgs),
     /// Runs a case file and prints its timeline.
-    Replay(commands::ReplayArgs),
+    Replay(WithHistory<commands::ReplayArgs>),
     /// Runs scenario files and reports which expectations are met.
-    Scenario(commands::ScenarioArgs),
+    Scenario(WithHistory<commands::ScenarioArgs>),
     /// Runs a community's scenario with several seeds, numbers of nodes and grace periods, and compares what the faults cost.
     Sweep(community::sweep::SweepArgs),
     /// Measures the speed of the simulation.
@@ -71,13 +89,13 @@ enum Command {
 
 fn execute(command: Command) -> std::io::Result<bool> {
     match command {
-        Command::Run(args) => commands::run(&args),
+        Command::Run(args) => args.run(commands::run),
         Command::Raft(args) => commands::raft(&args),
-        Command::Disaster(args) => commands::disaster(&args),
+        Command::Disaster(args) => args.run(commands::disaster),
         Command::Explore(args) => commands::explore(&args),
         Command::Shrink(args) => commands::shrink(&args),
-        Command::Replay(args) => commands::replay(&args),
-        Command::Scenario(args) => commands::scenario(&args),
+        Command::Replay(args) => args.run(commands::replay),
+        Command::Scenario(args) => args.run(commands::scenario),
         Command::Sweep(args) => community::sweep::run(&args),
         Command::Bench(args) => commands::bench(&args),
         Command::Mutants(args) => commands::mutants(&args),
@@ -97,7 +115,7 @@ pub fn main() -> ExitCode {
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::FAILURE,
         Err(e) => {
-            let called = std::path::PathBuf::from(std::env::args_os().next().unwrap_or_default());
+            let called = PathBuf::from(std::env::args_os().next().unwrap_or_default());
             eprintln!("{}: {e}", called.file_name().unwrap_or("sim".as_ref()).display());
             ExitCode::from(2)
         }

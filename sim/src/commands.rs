@@ -15,7 +15,7 @@ use crate::harness::run::OutputArgs;
 use crate::harness::{disaster, raft_only, scenario};
 pub use crate::support::output::can_write;
 use crate::support::output::write_error;
-use crate::support::program;
+use crate::support::{history_file, program};
 use crate::tools::bench::{self, BenchArgs};
 use crate::tools::explore::{self, ExploreArgs};
 use crate::tools::shrink::ShrinkArgs;
@@ -319,10 +319,10 @@ pub fn scenario(args: &ScenarioArgs) -> io::Result<bool> {
             false => drop(load(file, &args.community)?),
         }
     }
-    if args.html.is_some() {
+    if args.html.is_some() || history_file::is_recording() {
         return Err(io::Error::new(
             io::ErrorKind::InvalidInput,
-            "--html needs exactly one scenario",
+            "--html and --history need exactly one scenario",
         ));
     }
     let mut failed = Vec::new();

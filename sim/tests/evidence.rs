@@ -110,3 +110,39 @@ fn a_cut_off_node_falls_behind_and_then_has_the_same_digest() {
         ],
     );
 }
+
+#[test]
+fn the_history_has_a_line_for_each_request_and_changes_no_trace() {
+    let scenario = Scenario::new(
+        "nodes = 1\nduration = '2s'\nworkload = { settle = 1 }\nfault = [{ at = '1500ms', do = 'kill', node = 1 }]",
+    );
+    let [with, without] = ["replay s.toml --json --history h.jsonl", "replay s.toml --json"]
+        .map(|args| serde_json::from_str::<Value>(&scenario.run(args, 0)).expect("one JSON object"));
+    assert_eq!(with["trace"], without["trace"]);
+    let history = scenario.read("h.jsonl");
+    let lines = Vec::from_iter(
+        history
+            .lines()
+            .map(|line| serde_json::from_str::<Value>(line).expect(line)),
+    );
+    assert!(lines.is_sorted_by_key(|line| line["ended_ms"].as_u64()));
+    let with_outcome = |outcome: &str| {
+        let mut writes = lines.iter().filter(|line| line["request"]["meterId"].is_string());
+        writes.find(|line| line["outcome"] == outcome).expect(outcome)
+    };
+    let (done, unsent) = (with_outcome("done"), with_outcome("not sent"));
+    assert!(done["status"] == 200 && done["response"].is_object(), "{done}");
+    assert!(
+        unsent["sent_ms"].as_u64() >= Some(1_500) && unsent["status"].is_null(),
+        "{unsent}"
+    );
+
+    assert_contains(
+        &scenario.run("replay s.toml --history no/h", 2),
+        &["can't write no/h"],
+    );
+    assert_contains(
+        &scenario.run("scenario s.toml s.toml --history h", 2),
+        &["exactly one scenario"],
+    );
+}

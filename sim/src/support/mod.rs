@@ -2,6 +2,7 @@
 
 pub(crate) mod cargo;
 pub mod child;
+pub(crate) mod history_file;
 pub(crate) mod output;
 pub mod program;
 pub mod rng;

@@ -15,6 +15,7 @@ use crate::faults::timeline::{self, Attempt, AttemptResult, EventKind};
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
 use crate::workload::http::{Http, NoResponse, Response};
+pub(super) use crate::workload::http::{outcome_of, rejection};
 use checkers::history::{
     History, Moment, Operation, Outcome, Repeat, Reported, SealSeen, Wait, write_response,
 };
@@ -443,34 +444,6 @@ pub(super) fn record_attempt(
 pub(super) fn lacks_leader(answer: &Response) -> bool {
     let error = &answer.body["error"];
     error["code"] == "no_leader" && error["message"] != server::backend::RequestError::Removed.to_string()
-}
-
-/// Returns the refusal if the response guarantees that this attempt had no effect and never will.
-pub(super) fn rejection(answer: &Response) -> Option<Outcome> {
-    let code = answer.body["error"]["code"].as_str()?;
-    matches!(
-        (answer.status, code),
-        (429, "busy" | "archive_busy")
-            | (503, "no_leader" | "stopping" | "member_version_unknown")
-            | (409, "rules_too_old" | "rules_unknown_to")
-    )
-    .then(|| Outcome::Refused(answer.status, code.to_owned()))
-}
-
-/// Classifies a response as done, refused or unknown.
-pub(super) fn outcome_of(answer: &Response) -> Outcome {
-    match answer.status {
-        200 => Outcome::Done,
-        // The node is overloaded. This attempt had no effect, but an earlier one may have had one.
-        429 => Outcome::Unknown,
-        // A node may refuse because of the rules without asking the log, and another attempt may still succeed.
-        409 if rejection(answer).is_some() => Outcome::Unknown,
-        400..500 => {
-            let code = answer.body["error"]["code"].as_str().unwrap_or("none");
-            Outcome::Refused(answer.status, code.to_owned())
-        }
-        _ => Outcome::Unknown,
-    }
 }
 
 /// A response body without the fields that may differ between nodes that agree: the convenience token, which each node signs itself,

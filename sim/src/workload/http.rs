@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use checkers::history::Outcome;
 use http_body_util::{BodyExt, Full};
 use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper::{Request, StatusCode};
@@ -20,6 +21,7 @@ use server::client::stream::StreamClient;
 use sha2::{Digest, Sha256};
 
 use crate::env::host::ip;
+use crate::support::history_file;
 
 /// The port nodes serve HTTP on.
 pub const API_PORT: u16 = 3000;
@@ -56,6 +58,34 @@ impl fmt::Display for Response {
             self.bytes.len(),
             hex::encode(digest)
         )
+    }
+}
+
+/// Returns the refusal if the response guarantees that this attempt had no effect and never will.
+pub(super) fn rejection(answer: &Response) -> Option<Outcome> {
+    let code = answer.body["error"]["code"].as_str()?;
+    matches!(
+        (answer.status, code),
+        (429, "busy" | "archive_busy")
+            | (503, "no_leader" | "stopping" | "member_version_unknown")
+            | (409, "rules_too_old" | "rules_unknown_to")
+    )
+    .then(|| Outcome::Refused(answer.status, code.to_owned()))
+}
+
+/// Classifies a response as done, refused or unknown.
+pub(super) fn outcome_of(answer: &Response) -> Outcome {
+    match answer.status {
+        200 => Outcome::Done,
+        // The node is overloaded. This attempt had no effect, but an earlier one may have had one.
+        429 => Outcome::Unknown,
+        // A node may refuse because of the rules without asking the log, and another attempt may still succeed.
+        409 if rejection(answer).is_some() => Outcome::Unknown,
+        400..500 => {
+            let code = answer.body["error"]["code"].as_str().unwrap_or("none");
+            Outcome::Refused(answer.status, code.to_owned())
+        }
+        _ => Outcome::Unknown,
     }
 }
 
@@ -117,7 +147,27 @@ impl Http {
         if let Some(token) = &self.token {
             request = request.header("authorization", format!("Bearer {token}"));
         }
-        self.send(node, request.body(Full::new(content)), deadline).await
+        let line = history_file::Request::begin(node, action, key, body);
+        let result = self.send(node, request.body(Full::new(content)), deadline).await;
+        if let Some(line) = line {
+            let outcome = match result
+                .as_ref()
+                .map(|response| rejection(response).unwrap_or_else(|| outcome_of(response)))
+            {
+                Ok(Outcome::Done) => "done",
+                Ok(Outcome::Refused(..)) => "refused",
+                Err(NoResponse::NotSent(_)) => "not sent",
+                Ok(Outcome::Unknown) | Err(_) => "unknown",
+            };
+            line.end(
+                outcome,
+                result
+                    .as_ref()
+                    .ok()
+                    .map(|response| (response.status, &response.body)),
+            );
+        }
+        result
     }
 
     /// Whether a node reports ready on `/readyz`, as a load balancer would ask.

@@ -1,0 +1,70 @@
+//! Writes the history of requests and their outcomes as JSON lines, for `--history`.
+//!
+//! Like the trace, it is thread-local and records nothing until it is started. It doesn't affect the run.
+
+use std::cell::RefCell;
+use std::fs::File;
+use std::io::{self, BufWriter, Write as _};
+use std::path::Path;
+
+use serde_json::{Value, json};
+
+use super::output::write_error;
+use super::trace;
+
+thread_local! {
+    /// The file, or the first error in writing it.
+    static CURRENT: RefCell<Option<io::Result<BufWriter<File>>>> = const { RefCell::new(None) };
+}
+
+/// Runs a command, and writes the requests that it sends to `path`, if there is one.
+pub(crate) fn record<T>(path: Option<&Path>, command: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
+    let Some(path) = path else { return command() };
+    let file = File::create(path).map_err(|e| write_error(path, &e))?;
+    CURRENT.set(Some(Ok(BufWriter::new(file))));
+    let result = command();
+    let flushed = CURRENT.take().map_or(Ok(()), |file| file?.flush());
+    flushed.map_err(|e| write_error(path, &e))?;
+    result
+}
+
+/// Whether a history is being written.
+pub(crate) fn is_recording() -> bool {
+    CURRENT.with_borrow(Option::is_some)
+}
+
+/// A request under way. Its line is written when it is dropped, so that a request that its client abandons has one too.
+pub(crate) struct Request(Value);
+
+impl Request {
+    /// Begins the line of a request that is sent now. Returns `None` if no history is being written.
+    pub(crate) fn begin(node: u64, action: &str, key: Option<&str>, body: &Value) -> Option<Self> {
+        is_recording().then(|| {
+            Request(json!({
+                "sent_ms": trace::current().0, "node": node, "action": action, "key": key, "request": body,
+                "outcome": "unknown", "status": null, "response": null,
+            }))
+        })
+    }
+
+    /// Ends the request with an outcome and, if a response arrived, its status and body.
+    pub(crate) fn end(mut self, outcome: &str, response: Option<(u16, &Value)>) {
+        self.0["outcome"] = json!(outcome);
+        if let Some((status, body)) = response {
+            (self.0["status"], self.0["response"]) = (json!(status), body.clone());
+        }
+    }
+}
+
+impl Drop for Request {
+    fn drop(&mut self) {
+        self.0["ended_ms"] = json!(trace::current().0);
+        CURRENT.with_borrow_mut(|current| {
+            if let Some(Ok(file)) = current
+                && let Err(e) = writeln!(file, "{}", self.0)
+            {
+                *current = Some(Err(e));
+            }
+        });
+    }
+}
