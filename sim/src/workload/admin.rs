@@ -41,7 +41,9 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Names an action in a message.
 pub(super) fn describe(action: &Action) -> String {
-    format!("the action {}", checkers::wording::json(&json!(action)))
+    let debug = format!("{action:?}");
+    let variant = debug.split([' ', '(']).next().unwrap_or_default();
+    format!("the action {variant}")
 }
 
 /// The administrator.

@@ -1,6 +1,5 @@
 //! Sealing under rules 2 and 3 (docs/reference/rules.md, section 6): computes each posting's target and books the difference.
 
-use crate::wording::list;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::allocation::{self, Community, Delivered, Delivery, Flows, Mix};
@@ -247,11 +246,21 @@ impl Oracle {
                 .collect()
         };
         let violations = laws::check(&self.community(epoch, &valid), &booked, allocate).into_iter();
-        let describe = |(law, what)| {
+        // A message begins with `asset` or `contract` and its number, which is replaced by its id.
+        let with_id = |what: &str| {
+            let (kind, rest) = what.split_once(' ')?;
+            let (number, rest) = rest.split_once(' ')?;
+            let number: usize = number.parse().ok()?;
+            let id = match kind {
+                "asset" => self.assets.iter().nth(number)?,
+                _ => ids.get(number)?,
+            };
+            Some(format!("{kind} {id} {rest}"))
+        };
+        let describe = |(law, what): (_, String)| {
             format!(
-                "epoch {epoch} breaks law {law}: {what}, counting from 0 among the assets {} and the contracts {}",
-                list(&self.assets),
-                list(&ids)
+                "epoch {epoch} breaks law {law}: {}",
+                with_id(&what).unwrap_or(what)
             )
         };
         let violations: Vec<String> = violations.map(describe).collect();
