@@ -362,11 +362,11 @@ fn run_scenario(file: &Path, case: &Case, args: &ScenarioArgs) -> io::Result<boo
         return Ok(assessment.ok);
     }
     let (virtual_s, wall_s) = (report.virtual_s, report.wall_s);
-    outln!("{file}: {title} ({virtual_s:.1} virtual seconds in {wall_s:.1} s)\n");
+    outln!("{file}: {title} ({virtual_s:.1} virtual seconds in {wall_s:.1} s)");
     if !assessment.ok {
-        outln!("{}", text_report::course(case, &report));
+        outln!("\n{}", text_report::course(case, &report).trim_end());
     }
-    outln!("{}", findings::render(&assessment));
+    outln!("\n{}", findings::render(&assessment));
     Ok(assessment.ok)
 }
 

@@ -336,6 +336,9 @@ impl Monitor {
     /// What the checkers have examined so far, and the nodes that they ignore.
     pub fn evidence(&self) -> Evidence {
         let mut evidence = self.evidence.clone();
+        // These take part even if no record ever becomes durable.
+        evidence.add("log matching", 0, "record(s)");
+        evidence.add("monotonic", 0, "record(s)");
         self.raft.add_evidence(&mut evidence);
         self.attestations.add_evidence(&mut evidence);
         evidence.add(

@@ -59,8 +59,9 @@ impl Agreement {
             )
         };
         let events: Vec<&Event> = timeline.events.iter().filter(is_relevant).collect();
-        let at_end = blocks_after(&events);
-        at_end.values().find_map(|newest| newest.block)?;
+        events
+            .iter()
+            .find(|event| matches!(event.what, EventKind::NewestBlock { .. }))?;
         let left_out = evidence.left_out_of("agreement");
         let around = |span| AroundFault::new(span, &events, &left_out);
         let mut counts = evidence.counts("agreement");
@@ -70,7 +71,7 @@ impl Agreement {
                 .find(|(_, what)| what.contains(" seal"))
                 .map_or(0, |(count, _)| count),
             faults: timeline.spans().into_iter().map(around).collect(),
-            at_end,
+            at_end: blocks_after(&events),
         })
     }
 }

@@ -22,7 +22,7 @@ pub(crate) struct Line {
 }
 
 impl Line {
-    /// Describes an event. Returns `None` for evidence and for faults that had no effect, which have their own sections.
+    /// Describes an event. Returns `None` for the kinds that reports present otherwise.
     pub(crate) fn of(event: &Event) -> Option<Line> {
         let what = match &event.what {
             EventKind::Fault(fault) => fault.to_string(),
@@ -39,7 +39,6 @@ impl Line {
             },
             EventKind::Sync { failed: true, .. } => "a sync fails".to_owned(),
             EventKind::Sync { ms, .. } => format!("a sync takes {ms} ms"),
-            EventKind::Certified(index, head) => format!("has certificates up to block {index} of {head}"),
             EventKind::NewestBlock { index, digest, .. } => {
                 format!("has block {index}, with the digest {}", short(digest))
             }
@@ -145,9 +144,7 @@ impl<'a> Named<'a> {
                 let is_named = self.has("epoch", *epoch) && self.words.contains(&asset.as_str());
                 (Concern::Subject, is_named)
             }
-            EventKind::NewestBlock { index, .. } | EventKind::Certified(index, _) => {
-                (Concern::Subject, is_own && self.has("block", *index))
-            }
+            EventKind::NewestBlock { index, .. } => (Concern::Subject, is_own && self.has("block", *index)),
             _ => return None,
         };
         applies.then_some(concern)

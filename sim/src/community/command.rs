@@ -95,19 +95,19 @@ pub fn execute(file: &Path, options: &Options, output: &Output) -> io::Result<bo
         return Ok(ok);
     }
     if output.is_replay || !ok {
-        outln!("{}", text_report::course(case, &report));
+        outln!("\n{}", text_report::course(case, &report).trim_end());
     }
-    outln!("{}\n", findings::sections(&assessment).trim_end());
+    outln!("\n{}", findings::sections(&assessment).trim_end());
     if let Some(costs) = &costs {
         outln!(
-            "{}\n{}\n",
+            "\n{}\n{}",
             tables::text(&tables::columns(costs)),
             tables::summary(costs).join("\n")
         );
     }
     if let Some((folder, html)) = folder.zip(html) {
         let tables = costs.map(|_| format!("{} has the tables. ", folder.display()));
-        outln!("{}Report: {}", tables.unwrap_or_default(), html.display());
+        outln!("\n{}Report: {}", tables.unwrap_or_default(), html.display());
     }
     outln!("{}", assessment.summary());
     Ok(ok)
