@@ -83,7 +83,9 @@ impl AroundFault {
         let during = blocks_after(&events[..end]);
         let (mut after, mut after_ms) = (during.clone(), span.lasts.end);
         let mut later = events[end..].chunk_by(|a, b| a.at_ms == b.at_ms);
-        while !have_converged(&after, left_out)
+        let compared = during.iter().filter(|(node, _)| !left_out.contains(node));
+        let reached = compared.filter_map(|(_, newest)| newest.block).max();
+        while !have_converged(&after, left_out, reached)
             && let Some(simultaneous) = later.next()
         {
             simultaneous.iter().for_each(|event| update(&mut after, event));
@@ -102,12 +104,12 @@ impl AroundFault {
     }
 }
 
-/// Whether all nodes except those `left_out` are running and have the same newest block.
-fn have_converged(blocks: &Blocks, left_out: &[u64]) -> bool {
+/// Whether all nodes except those `left_out` are running and have the same newest block, which is not before `reached`.
+fn have_converged(blocks: &Blocks, left_out: &[u64], reached: Option<u64>) -> bool {
     let compared = blocks.iter().filter(|(node, _)| !left_out.contains(node));
     let mut compared = compared.map(|(_, newest)| newest);
     let first = compared.next();
-    first.is_none_or(|first| first.running && compared.all(|other| other == first))
+    first.is_none_or(|first| first.running && first.block >= reached && compared.all(|other| other == first))
 }
 
 fn blocks_after(events: &[&Event]) -> Blocks {
