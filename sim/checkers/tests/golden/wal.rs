@@ -500,10 +500,13 @@ fn an_idle_node_keeps_no_obsolete_files() {
     };
     assert_one(
         violations(4, &[1, 2], 1, &needed),
-        "purged its log only up to Some(2)",
+        "purged its log only up to entry 2",
     );
-    assert_one(violations(4, &[], 4, &needed), "purged its log only up to None");
-    assert_one(violations(4, &[4], 0, &needed), "segments [1, 2]");
+    assert_one(
+        violations(4, &[], 4, &needed),
+        "purged its log only up to entry none",
+    );
+    assert_one(violations(4, &[4], 0, &needed), "segments 1 and 2");
     let more = [0, 2, 3];
     assert_one(
         violations(3, &[3], 0, &more),
