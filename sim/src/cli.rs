@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use clap::{Args, Parser, Subcommand};
 
 use crate::support::history_file;
-use crate::tools::{bench, explore, shrink};
+use crate::tools::{bench, explore_scenario, shrink};
 use crate::{chaos, commands, community, examples, mutants};
 
 /// Stops mimalloc from returning free memory to the system after 10 ms: requesting it again would take a seventh of a run's time.
@@ -70,8 +70,8 @@ enum Command {
     Raft(commands::SeedArgs),
     /// Runs the product through lost disks, restored copies and recoveries, and checks that its history doesn't fork.
     Disaster(WithHistory<commands::DisasterArgs>),
-    /// Runs many seeds, one child process each, and reports failures and coverage.
-    Explore(explore::ExploreArgs),
+    /// Runs a scenario file or generated faults with many seeds, on all cores, and reports the failures.
+    Explore(explore_scenario::Arguments),
     /// Minimizes a failing seed or case, writes it to a file and prints its timeline.
     Shrink(shrink::ShrinkArgs),
     /// Runs a case file and prints its timeline.
@@ -92,7 +92,10 @@ fn execute(command: Command) -> std::io::Result<bool> {
         Command::Run(args) => args.run(commands::run),
         Command::Raft(args) => commands::raft(&args),
         Command::Disaster(args) => args.run(commands::disaster),
-        Command::Explore(args) => commands::explore(&args),
+        Command::Explore(args) => match &args.file {
+            Some(file) => explore_scenario::run(file, &args.explore),
+            None => commands::explore(&args.explore),
+        },
         Command::Shrink(args) => commands::shrink(&args),
         Command::Replay(args) => args.run(commands::replay),
         Command::Scenario(args) => args.run(commands::scenario),

@@ -4,6 +4,7 @@ mod community;
 mod compat;
 mod determinism;
 mod evidence;
+mod own_scenarios;
 mod promises;
 mod scenarios;
 

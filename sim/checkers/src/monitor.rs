@@ -199,6 +199,13 @@ impl Monitor {
         self.halted.insert(node);
     }
 
+    /// Stops checking a node, because its disk is deliberately corrupted from now on.
+    pub fn excuse(&mut self, node: u64) {
+        self.excused.insert(node);
+        self.raft.excuse(node);
+        self.attestations.excuse(node);
+    }
+
     /// Reads the durable contents of the disks, given as `(node, version, view)`. A disk whose version is unchanged is skipped.
     pub fn look_at_disks<'a>(
         &mut self,

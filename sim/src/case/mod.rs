@@ -164,7 +164,7 @@ impl Case {
     pub(crate) fn is_wide_area(&self) -> bool {
         self.steps
             .iter()
-            .any(|(_, fault)| matches!(fault, Fault::Line(..)))
+            .any(|(_, fault)| matches!(fault.effect(), Fault::Line(..)))
     }
 
     /// Returns the nodes that join after the cluster was founded.

@@ -26,7 +26,9 @@ impl Line {
     pub(crate) fn of(event: &Event) -> Option<Line> {
         let what = match &event.what {
             EventKind::Fault(fault) => fault.to_string(),
-            EventKind::Aimed(node) | EventKind::Removes(node) => format!("the leader is n{node}"),
+            EventKind::Aimed(node) | EventKind::Removes(node) | EventKind::Resolved(_, node) => {
+                format!("the leader is n{node}")
+            }
             EventKind::Quiet => "planned faults end; the final checks begin".to_owned(),
             EventKind::Up => "starts".to_owned(),
             EventKind::Down => "goes down".to_owned(),

@@ -36,3 +36,9 @@ pub struct Scenario {
     /// By member: the node that it reports through.
     nodes: Vec<u64>,
 }
+
+impl Scenario {
+    pub(crate) fn into_case(self) -> Case {
+        self.case
+    }
+}

@@ -358,7 +358,10 @@ fn faults(step: &Step, clock: &Clock, nodes: u64) -> Result<Vec<TimedFault>, Str
         return Err(unsupported());
     }
     let timed = step.read(nodes, &BTreeSet::new())?;
-    if timed.iter().any(|timed| matches!(timed.fault, Fault::Line(..))) {
+    if timed
+        .iter()
+        .any(|timed| matches!(timed.fault.effect(), Fault::Line(..)))
+    {
         return Err(format!(
             "`{}` is not available with a community, whose time is compressed; use `slow-link` or `lossy-link`",
             step.name

@@ -142,7 +142,7 @@ fn simulate(
         host.clock()
             .jump(origin_ms.cast_signed() - host.clock().now_ms().cast_signed());
     }
-    let jumps = case.steps.iter().map(|(_, fault)| match fault {
+    let jumps = case.steps.iter().map(|(_, fault)| match fault.effect() {
         Fault::Clock(_, ms) => ms.unsigned_abs(),
         _ => 0,
     });

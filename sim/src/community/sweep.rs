@@ -34,8 +34,8 @@ pub struct SweepArgs {
     /// The grace periods, as in `15m,1h`. By default the file's.
     #[arg(long, value_delimiter = ',', value_parser = read_grace)]
     pub grace: Vec<u64>,
-    /// Number of parallel runs.
-    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=256))]
+    /// Number of parallel runs; by default one per core.
+    #[arg(long, default_value_t = child::cores(), value_parser = clap::value_parser!(u64).range(1..=256))]
     pub jobs: u64,
     /// Timeout of one run, in real seconds.
     #[arg(long, default_value_t = 3_600)]
@@ -79,7 +79,8 @@ fn sorted(values: &[u64], default: u64) -> Vec<u64> {
 /// Runs a sweep, and returns whether all checks passed in every run. The scenario's expectations are ignored.
 pub fn run(args: &SweepArgs) -> io::Result<bool> {
     if !is_scenario(&args.file) && crate::case::load(&args.file).is_ok() {
-        let what = "has no [community]; `--example waiting` writes a scenario to sweep, and `explore` searches seeds";
+        let what =
+            "has no [community] whose costs to compare; `explore FILE --seeds 0..50` runs it with many seeds";
         return Err(io::Error::other(format!("{} {what}", args.file.display())));
     }
     // The file must be valid for every number of nodes before the first run.

@@ -2,6 +2,7 @@
 
 mod admin_orders;
 pub mod duration;
+mod leader;
 mod line;
 mod rare;
 mod sites;
@@ -12,6 +13,7 @@ pub mod timeline;
 use std::collections::BTreeSet;
 use std::fmt;
 
+pub(crate) use self::leader::LEADER;
 pub use self::line::LineProperty;
 use crate::support::rng::{PerMillion, Rng};
 
@@ -148,6 +150,11 @@ pub enum Fault {
     LoseFile(u64, FileKind),
     /// Kills a process and truncates its newest file of this kind within the written content.
     ShortenFile(u64, FileKind),
+    /// Like [`Fault::CrashAtFile`], during the next change to a file of this kind.
+    CrashAtFileKind(u64, FileKind),
+    /// A fault in which the node id `u64::MAX` stands for the leader, and the milliseconds after which it is undone on that same node.
+    /// It waits until a leader is running.
+    OnLeader(Box<Fault>, Option<u64>),
 }
 
 /// A kind of durable file.
@@ -176,7 +183,7 @@ impl FileKind {
 impl Fault {
     /// Returns the node that this fault may disable permanently.
     pub fn risks(&self) -> Option<u64> {
-        match self {
+        match self.effect() {
             Fault::Rot(node)
             | Fault::Latent(node)
             | Fault::Misdirect(node)
@@ -187,6 +194,12 @@ impl Fault {
             | Fault::DamageArchive(node) => Some(*node),
             _ => None,
         }
+    }
+
+    /// Returns the node whose synced data this fault destroys beyond repair, unless that is a leader that isn't known yet.
+    pub(crate) fn damages(&self) -> Option<u64> {
+        let is_repairable = matches!(self.effect(), Fault::DamageArchive(_));
+        self.risks().filter(|node| *node != LEADER && !is_repairable)
     }
 
     /// A crash that resets the node's connections. `loss` decides what happens to unsynced writes.
@@ -222,7 +235,7 @@ impl Fault {
     /// Whether this is an admin operation, which is sent to the cluster as a request. All other steps are injected directly.
     pub fn is_order(&self) -> bool {
         matches!(
-            self,
+            self.effect(),
             Fault::Join(_)
                 | Fault::Promote(_)
                 | Fault::Remove(_)
@@ -324,6 +337,12 @@ impl fmt::Display for Fault {
                 "the next sync of one kind of non-log file on n{node} will fail"
             ),
             Fault::CrashAtFile(node) => write!(f, "n{node} will crash during an upcoming file operation"),
+            Fault::CrashAtFileKind(node, file) => {
+                write!(f, "n{node} will crash during the next change in {}/", file.dir())
+            }
+            Fault::OnLeader(fault, _) => {
+                f.write_str(&fault.to_string().replace(&format!("n{LEADER}"), "the leader"))
+            }
             Fault::CrashAtChange => f.write_str("the leader will crash during the next membership change"),
             Fault::SlowDisk(node, true) => write!(f, "the disk of n{node} becomes slow"),
             Fault::SlowDisk(node, false) => write!(f, "the disk of n{node} is back to normal speed"),
@@ -591,12 +610,10 @@ impl Plan {
     /// The nodes whose disk loses or corrupts synced data. Such a node must halt rather than serve that data, and may never return
     /// under its old id, so it need not recover after the fault phase.
     pub fn damaged(&self) -> BTreeSet<u64> {
-        let lost = |fault: &Fault| {
-            fault
-                .risks()
-                .filter(|_| !matches!(fault, Fault::DamageArchive(_)))
-        };
-        self.steps.iter().filter_map(|(_, fault)| lost(fault)).collect()
+        self.steps
+            .iter()
+            .filter_map(|(_, fault)| fault.damages())
+            .collect()
     }
 
     /// The nodes that may never recover: [`Plan::damaged`], plus those with a damaged archive file. The latter must pass all checks

@@ -96,7 +96,8 @@ fn ends(event: &Event, fault: &Fault) -> bool {
             Fault::Restart(node)
             | Fault::FailSync(node)
             | Fault::FailFileSync(node)
-            | Fault::CrashAtFile(node),
+            | Fault::CrashAtFile(node)
+            | Fault::CrashAtFileKind(node, _),
             what,
         ) => *what == EventKind::Up && event.who == Origin::Node(*node),
         (_, EventKind::Fault(Fault::Heal)) => matches!(fault.undone_by(), Some(Fault::Ends(_))),

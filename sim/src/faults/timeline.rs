@@ -25,6 +25,8 @@ pub enum EventKind {
     Aimed(u64),
     /// The node that the admin removes for [`Fault::RemoveLeader`].
     Removes(u64),
+    /// A [`Fault::OnLeader`] found this leader. The fault with that node's id follows.
+    Resolved(Fault, u64),
     /// The fault phase ends.
     Quiet,
     /// A process starts.
@@ -276,6 +278,22 @@ fn add(at_ms: u64, who: Origin, what: EventKind) {
             timeline.events.push(Event { at_ms, who, what });
         }
     });
+}
+
+/// Returns the leader that the `nth` occurrence of a [`Fault::OnLeader`] found, counting from 0, if it has found one yet.
+pub(crate) fn resolved(step: &Fault, nth: usize) -> Option<u64> {
+    CURRENT.with(|current| {
+        let current = current.borrow();
+        let mut leaders = current
+            .as_ref()?
+            .events
+            .iter()
+            .filter_map(|event| match &event.what {
+                EventKind::Resolved(resolved, leader) if resolved == step => Some(*leader),
+                _ => None,
+            });
+        leaders.nth(nth)
+    })
 }
 
 /// Returns how many times a node's process has started.

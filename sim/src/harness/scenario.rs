@@ -294,10 +294,11 @@ fn workload_options(
     roster: roster::Shared,
     corrupt_ledgers: BTreeSet<u64>,
 ) -> workload::Options {
-    let keeps_clocks = |(_, fault): &(u64, Fault)| !matches!(fault, Fault::Clock(..));
+    let keeps_clocks = |(_, fault): &(u64, Fault)| !matches!(fault.effect(), Fault::Clock(..));
     let idle =
         plan.steps.iter().all(keeps_clocks) && Rng::fork(case.seed, "idle").chance(PerMillion::percent(20));
-    let keeps_voters = |(_, order): &(u64, Fault)| matches!(order, Fault::Snapshot(_) | Fault::Transfer(_));
+    let keeps_voters =
+        |(_, order): &(u64, Fault)| matches!(order.effect(), Fault::Snapshot(_) | Fault::Transfer(_));
     let survives_power_loss = plan.at_risk().is_empty() && case.nodes >= 3;
     workload::Options {
         seed: case.seed,

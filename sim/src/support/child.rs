@@ -147,6 +147,11 @@ pub(crate) fn run_case(program: &Path, args: &[OsString], limit: Duration) -> io
     })
 }
 
+/// Returns the number of cores that this process may use, which is the default number of parallel runs.
+pub(crate) fn cores() -> u64 {
+    std::thread::available_parallelism().map_or(1, |cores| cores.get().min(256) as u64)
+}
+
 /// Runs `work` on each item in `jobs` threads and returns the results in item order. No further item is started after an error.
 ///
 /// # Errors

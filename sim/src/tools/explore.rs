@@ -24,8 +24,8 @@ pub struct ExploreArgs {
     /// The seed range: `0..200` is 0 to 199.
     #[arg(long, value_parser = read_range)]
     pub seeds: Range<u64>,
-    /// Number of parallel runs.
-    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=256))]
+    /// Number of parallel runs; by default one per core.
+    #[arg(long, default_value_t = child::cores(), value_parser = clap::value_parser!(u64).range(1..=256))]
     pub jobs: u64,
     /// Number of nodes; by default 3 to 7, chosen by each seed.
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..=9))]

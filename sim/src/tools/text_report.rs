@@ -137,6 +137,7 @@ fn timeline_lines(report: &Report) -> Vec<Line> {
                 EventKind::Fault(_)
                 | EventKind::Aimed(_)
                 | EventKind::Removes(_)
+                | EventKind::Resolved(..)
                 | EventKind::Quiet
                 | EventKind::CutOff(_)
                 | EventKind::Up

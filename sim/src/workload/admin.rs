@@ -71,14 +71,16 @@ impl Admin {
     pub async fn work(&mut self) {
         let (mut renewed, mut failed) = (BTreeMap::new(), false);
         let mut orders = std::mem::take(&mut self.orders);
+        let mut on_leader = Vec::new();
         while !orders.is_empty() {
             // Other overdue orders go first: a snapshot waits for certificates, which may need the key or voter that such an order
             // adds.
             let now = self.time.now_ms();
-            let urgent = |(at, order): &(u64, Fault)| *at <= now && !matches!(order, Fault::Snapshot(_));
+            let urgent =
+                |(at, order): &(u64, Fault)| *at <= now && !matches!(order.effect(), Fault::Snapshot(_));
             let (at, order) = orders.remove(orders.iter().position(urgent).unwrap_or(0));
             tokio::time::sleep(Duration::from_millis(at.saturating_sub(now))).await;
-            match order {
+            match self.resolve(order, &mut on_leader).await {
                 Fault::Join(node) => self.join(node).await,
                 Fault::Promote(node) => {
                     let action = Action::PromoteNode { node };
@@ -117,6 +119,23 @@ impl Admin {
         for (action, what) in self.invalid_actions(&renewed) {
             if self.submit(action, "an order that had to be refused").await {
                 self.history.lock().oddities.push((self.time.now_ms(), what));
+            }
+        }
+    }
+
+    /// If an order names the leader, waits until the world has found one and inserts its id. `earlier` collects such orders. An order
+    /// that finds no leader before the faults end is returned unchanged.
+    async fn resolve(&self, order: Fault, earlier: &mut Vec<Fault>) -> Fault {
+        let Fault::OnLeader(fault, _) = &order else {
+            return order;
+        };
+        let nth = earlier.iter().filter(|other| **other == order).count();
+        earlier.push(order.clone());
+        loop {
+            match timeline::resolved(&order, nth).and_then(|leader| fault.with_leader(leader)) {
+                Some(resolved) => return resolved,
+                None if self.time.now_ms() >= self.load.until_ms => return order,
+                None => tokio::time::sleep(Duration::from_millis(10)).await,
             }
         }
     }

@@ -21,7 +21,7 @@ pub struct Roster {
     pub away: Option<u64>,
     /// Whether the leader is to lose power as soon as another node has applied an uncertified block.
     pub doomed: bool,
-    /// Members that can't restart, because they need an archive file of which no intact copy exists.
+    /// Members that may never restart: they need an archive file of which no intact copy exists, or their disk was damaged as leader.
     pub halted: BTreeSet<u64>,
 }
 

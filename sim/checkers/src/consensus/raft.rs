@@ -83,6 +83,12 @@ impl Raft {
         }
     }
 
+    /// Forgets a node's disk, which counts towards every quorum from now on.
+    pub(crate) fn excuse(&mut self, node: u64) {
+        self.excused.insert(node);
+        self.disks.remove(&node);
+    }
+
     /// Returns the violations detected since the last call.
     pub fn take_found(&mut self) -> Vec<Finding> {
         std::mem::take(&mut self.findings)

@@ -44,6 +44,11 @@ impl Attestations {
         }
     }
 
+    /// Stops checking a node.
+    pub(crate) fn excuse(&mut self, node: u64) {
+        self.excused.insert(node);
+    }
+
     /// Declares that the disks acknowledge syncs without being durable, which disables the token checks.
     pub fn distrust_disks(&mut self) {
         self.disks_untrusted = true;

@@ -227,7 +227,11 @@ pub(super) fn check_leader_after_heal(case: &Case, events: &[Event], ms: u64) ->
 
 /// Checks that every member ends with its newest block certified. Nodes with a damaged disk or a corrupt ledger are exempt.
 pub(super) fn check_all_certified(case: &Case, events: &[Event]) -> Verdict {
-    let damaged = case.plan().damaged();
+    let mut damaged = case.plan().damaged();
+    damaged.extend(events.iter().filter_map(|event| match &event.what {
+        EventKind::Fault(fault) => fault.damages(),
+        _ => None,
+    }));
     let has_corrupt_ledger = |node: &u64| case.corrupt.get(node).is_some_and(ByzantineConfig::is_of_ledger);
     let (exempt, checked): (Vec<u64>, Vec<u64>) = members(case, events, u64::MAX)
         .into_iter()

@@ -309,6 +309,18 @@ impl SimDisk {
         });
     }
 
+    /// Sets a trap that the next file to be written in `dir` is sure to trigger. With `names_only`, only operations on names count.
+    pub(crate) fn set_trap_in(&self, dir: &str, names_only: bool) {
+        let mut state = self.0.lock();
+        // Each operation has two steps. A new file is created and its directory synced; in between, it is written and synced.
+        let steps = state.rng.below(if names_only { 4 } else { 8 });
+        state.trap = Some(Trap {
+            dir: dir.into(),
+            names_only,
+            steps,
+        });
+    }
+
     /// Returns the path at which the current process triggered a trap, if it did.
     pub fn sprung(&self) -> Option<Box<str>> {
         let state = self.0.lock();

@@ -52,6 +52,9 @@ impl World {
 
     /// Injects a fault, unless it would have no effect.
     pub(super) fn inject(&mut self, fault: &Fault) -> io::Result<()> {
+        if let Fault::OnLeader(_, lasts_ms) = fault {
+            return self.inject_on_leader(fault, *lasts_ms);
+        }
         let now = self.time.now_ms();
         if let Fault::Crash {
             node,
@@ -176,6 +179,11 @@ impl World {
             Fault::FailSync(node) => self.on(*node, |host| host.disk().fail_next_sync()),
             Fault::FailFileSync(node) => self.on(*node, |host| host.disk().fail_next_sync_beside("log")),
             Fault::CrashAtFile(node) => self.on(*node, |host| host.disk().set_trap("log")),
+            Fault::CrashAtFileKind(node, file) => {
+                self.on(*node, |host| {
+                    host.disk().set_trap_in(file.dir(), *file == FileKind::Log)
+                });
+            }
             Fault::SlowDisk(node, slow) => self.on_disk(*node, |faults| {
                 faults.slow_sync = if *slow {
                     PerMillion::percent(20)

@@ -98,7 +98,7 @@ impl World {
                 let outside_log = stats.unsynced.iter().filter(|path| !path.starts_with("log"));
                 (outside_log.count() as u64, "no such file was synced")
             }
-            Fault::CrashAtFile(node) => {
+            Fault::CrashAtFile(node) | Fault::CrashAtFileKind(node, _) => {
                 let crashes = self.trapped.iter().filter(|trapped| *trapped == node);
                 (crashes.count() as u64, "no such file operation followed")
             }

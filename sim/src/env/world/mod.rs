@@ -1,6 +1,7 @@
 //! The main loop: advance one millisecond, inject due faults, deliver packets, run every host.
 
 mod inject;
+mod leader;
 mod missed;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -242,6 +243,11 @@ impl World {
     /// The archive files corrupted so far, in order.
     pub fn corruptions(&self) -> &[Corruption] {
         &self.corruptions
+    }
+
+    /// The nodes whose disks are damaged beyond repair, now or later. A leader is included once its fault has been injected.
+    pub(crate) fn damaged_nodes(&self) -> &BTreeSet<u64> {
+        &self.damaged_nodes
     }
 
     pub(crate) fn has_lost_file(&self, node: u64) -> bool {

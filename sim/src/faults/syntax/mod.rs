@@ -1,15 +1,17 @@
 //! The fault syntax of scenario files: names, fields and formatting.
 
+mod node_id;
 mod step;
 
 use std::fmt::Write as _;
 
 use self::Arguments::{
-    ClockJump, Crash, Direction, File, Line, NoFields, Node, Nodes, Pair, Pause, Side, SlowDisk, Time,
+    ClockJump, Crash, CrashAtFile, Direction, File, Line, NoFields, Node, Nodes, Pair, Pause, Side, SlowDisk,
+    Time,
 };
 pub use self::step::{MOST, Step, TimedFault, steps};
 use super::duration::duration;
-use super::{Fault, FileKind, LineProperty, LinkKind};
+use super::{Fault, FileKind, LEADER, LineProperty, LinkKind};
 
 /// The fields that a fault takes, and how to build the fault from them.
 enum Arguments {
@@ -24,6 +26,8 @@ enum Arguments {
     Side,
     /// A crash, which takes the loss of unsynced writes. The flag says whether the machine also goes silent.
     Crash(bool),
+    /// A crash during a file operation, which takes an optional kind of file.
+    CrashAtFile,
     /// A pause, which takes a duration.
     Pause,
     /// A slow disk, which takes an optional sync latency.
@@ -70,7 +74,7 @@ static NAMES: [(&str, Arguments); 59] = [
     ("quick-node", Nodes(|node| Fault::SlowNode(node, false))),
     ("fail-sync", Nodes(Fault::FailSync)),
     ("fail-file-sync", Nodes(Fault::FailFileSync)),
-    ("crash-at-file", Nodes(Fault::CrashAtFile)),
+    ("crash-at-file", CrashAtFile),
     ("crash-at-change", NoFields(Fault::CrashAtChange)),
     ("slow-disk", SlowDisk),
     ("quick-disk", Nodes(|node| Fault::SlowDisk(node, false))),
@@ -129,6 +133,7 @@ impl Arguments {
             Direction(_) => "from, to",
             Side => "nodes",
             Crash(_) | File(_) => "node or nodes, loses",
+            CrashAtFile => "node or nodes, file",
             Pause => "node or nodes, for",
             SlowDisk | ClockJump | Line(_) => "node or nodes, by",
         }
@@ -148,6 +153,7 @@ impl Arguments {
                 matches!(fault, Fault::LoseFile(_, file) | Fault::ShortenFile(_, file) if build(*node, *file) == *fault)
             }
             (Side, _) => matches!(fault, Fault::Partition(_)),
+            (CrashAtFile, _) => matches!(fault, Fault::CrashAtFile(_) | Fault::CrashAtFileKind(..)),
             (Pause, _) => matches!(fault, Fault::Pause(..)),
             (SlowDisk, _) => matches!(fault, Fault::SlowDisk(_, true) | Fault::LateDisk(..)),
             (ClockJump, _) => matches!(fault, Fault::Clock(..)),
@@ -160,7 +166,7 @@ impl Fault {
     /// The fault's name in scenario files.
     pub fn name(&self) -> &'static str {
         // `Fault::Ends` has no entry and counts as a heal.
-        let known = NAMES.iter().find(|(_, takes)| takes.can_build(self));
+        let known = NAMES.iter().find(|(_, takes)| takes.can_build(self.effect()));
         known.map_or("heal", |(name, _)| name)
     }
 
@@ -175,36 +181,8 @@ impl Fault {
             | Fault::Reset(a, b)
             | Fault::Lose(a, b)
             | Fault::WrongDisk(a, b) => vec![*a, *b],
-            Fault::Bridge(node)
-            | Fault::Undiallable(node)
-            | Fault::Line(node, ..)
-            | Fault::LoseFile(node, _)
-            | Fault::ShortenFile(node, _)
-            | Fault::Start(node)
-            | Fault::Crash { node, .. }
-            | Fault::Pause(node, _)
-            | Fault::SlowNode(node, _)
-            | Fault::FailSync(node)
-            | Fault::FailFileSync(node)
-            | Fault::CrashAtFile(node)
-            | Fault::SlowDisk(node, _)
-            | Fault::LateDisk(node, _)
-            | Fault::FullDisk(node, _)
-            | Fault::Clock(node, _)
-            | Fault::Rot(node)
-            | Fault::Latent(node)
-            | Fault::Misdirect(node)
-            | Fault::DamageArchive(node)
-            | Fault::EmptyDisk(node)
-            | Fault::Restart(node)
-            | Fault::NewerBuild(node, _)
-            | Fault::Join(node)
-            | Fault::Promote(node)
-            | Fault::Remove(node)
-            | Fault::RotateKey(node)
-            | Fault::Transfer(node)
-            | Fault::Snapshot(node) => vec![*node],
-            _ => Vec::new(),
+            Fault::OnLeader(fault, _) => fault.nodes().into_iter().filter(|node| *node != LEADER).collect(),
+            other => other.clone().node_mut().map(|node| *node).into_iter().collect(),
         }
     }
 
@@ -228,6 +206,11 @@ impl Fault {
         if let Fault::Ends(cut) = self {
             let step = cut.to_step(at_ms);
             return step.replacen("do = \"", &format!("do = \"{END_PREFIX}"), 1);
+        }
+        if let Fault::OnLeader(fault, lasts_ms) = self {
+            let lasts = lasts_ms.map(|ms| format!("for = \"{}\"\n", duration(ms)));
+            return fault.to_step(at_ms).replace(&LEADER.to_string(), "\"leader\"")
+                + &lasts.unwrap_or_default();
         }
         let mut out = format!("at = \"{}\"\ndo = \"{}\"\n", duration(at_ms), self.name());
         let mut add = |field: &str, value: &dyn std::fmt::Display| {
@@ -255,6 +238,7 @@ impl Fault {
             Fault::LoseFile(_, file) | Fault::ShortenFile(_, file) => {
                 add("loses", &quoted(file.dir().into()))
             }
+            Fault::CrashAtFileKind(_, file) => add("file", &quoted(file.dir().into())),
             Fault::LateDisk(_, ms) => add("by", &quoted(duration(*ms))),
             Fault::Clock(_, ms) => {
                 let sign = if *ms < 0 { "-" } else { "" };

@@ -5,13 +5,14 @@ use std::collections::BTreeSet;
 use serde::Deserialize;
 
 use super::Arguments::{
-    ClockJump, Crash, Direction, File, Line, NoFields, Node, Nodes, Pair, Pause, Side, SlowDisk, Time,
+    ClockJump, Crash, CrashAtFile, Direction, File, Line, NoFields, Node, Nodes, Pair, Pause, Side, SlowDisk,
+    Time,
 };
-use super::{END_PREFIX, NAMES, names};
+use super::{END_PREFIX, NAMES, names, node_id};
 use crate::faults::duration::{DurationText, duration, read_duration};
-use crate::faults::{Fault, FileKind, Loss};
+use crate::faults::{Fault, FileKind, LEADER, LinkKind, Loss};
 
-/// A step of a scenario file, as written.
+/// A step of a scenario file, as written. The node `"leader"` is read as `u64::MAX`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Step {
@@ -21,21 +22,27 @@ pub struct Step {
     #[serde(rename = "do")]
     pub name: String,
     /// The target node.
+    #[serde(default, deserialize_with = "node_id::one")]
     pub node: Option<u64>,
     /// Several target nodes, or one side of a partition.
+    #[serde(default, deserialize_with = "node_id::list")]
     pub nodes: Option<Vec<u64>>,
     /// The second node, for faults that take a pair.
+    #[serde(default, deserialize_with = "node_id::one")]
     pub other: Option<u64>,
     /// The sending node of a link.
+    #[serde(default, deserialize_with = "node_id::one")]
     pub from: Option<u64>,
     /// The receiving node of a link.
+    #[serde(default, deserialize_with = "node_id::one")]
     pub to: Option<u64>,
     /// The time until the fault is undone.
     #[serde(rename = "for")]
     pub lasts: Option<DurationText>,
     /// The offset of a clock jump (`1h` or `-300ms`), the maximum sync latency of a slow disk, or the value of a line property.
     pub by: Option<String>,
-    /// Which unsynced writes a crash loses (`everything`, `some` or `nothing`), or the kind of file that is deleted or shortened.
+    /// Which unsynced writes a crash loses (`everything`, `some` or `nothing`), or the kind of file that the fault affects.
+    #[serde(alias = "file")]
     pub loses: Option<String>,
 }
 
@@ -43,7 +50,9 @@ impl Step {
     /// The nodes that this step adds to the cluster.
     pub fn joiners(&self) -> impl Iterator<Item = u64> {
         let named = self.node.iter().chain(self.nodes.iter().flatten());
-        named.copied().filter(|_| self.name == "join")
+        named
+            .copied()
+            .filter(|node| self.name == "join" && *node != LEADER)
     }
 
     /// Parses the step into one fault per named node, for a cluster of `nodes` founders and these `joiners`.
@@ -78,6 +87,10 @@ impl Step {
                 }
                 _ => None,
             };
+            let fault = match fault.nodes().contains(&LEADER) {
+                true => self.on_leader(fault, until_ms.map(|until_ms| until_ms - at_ms))?,
+                false => fault,
+            };
             timed.push(TimedFault {
                 at_ms,
                 fault,
@@ -85,6 +98,26 @@ impl Step {
             });
         }
         Ok(timed)
+    }
+
+    /// Wraps a fault that names the leader.
+    fn on_leader(&self, fault: Fault, lasts_ms: Option<u64>) -> Result<Fault, String> {
+        let name = &self.name;
+        match fault {
+            Fault::Join(_) | Fault::Promote(_) | Fault::Transfer(_) => Err(format!(
+                "`{name}` has no effect on the leader; expected a node id"
+            )),
+            Fault::Ends(_)
+            | Fault::Start(_)
+            | Fault::Link(.., LinkKind::Good)
+            | Fault::SlowNode(_, false)
+            | Fault::SlowDisk(_, false)
+            | Fault::FullDisk(_, false)
+            | Fault::NewerBuild(_, false) => Err(format!(
+                "`{name}` can't name the leader, which may have changed since the fault; give that fault a `for` instead"
+            )),
+            fault => Ok(Fault::OnLeader(Box::new(fault), lasts_ms)),
+        }
     }
 }
 
@@ -135,10 +168,10 @@ struct Fields<'a> {
 
 impl Fields<'_> {
     fn known(&self, field: &str, node: u64) -> Result<u64, String> {
-        match (1..=self.nodes).contains(&node) || self.joiners.contains(&node) {
+        match (1..=self.nodes).contains(&node) || self.joiners.contains(&node) || node == LEADER {
             true => Ok(node),
             false => Err(format!(
-                "`{field}` is {node}; expected a node from 1 to {} or a joining node",
+                "`{field}` is {node}; expected a node from 1 to {}, a joining node or \"leader\"",
                 self.nodes
             )),
         }
@@ -156,6 +189,9 @@ impl Fields<'_> {
     ) -> Result<(u64, u64), String> {
         let (first, second) = (self.one(a, a_value)?, self.one(b, b_value)?);
         match first == second {
+            true if first == LEADER => Err(format!(
+                "`{a}` and `{b}` are both the leader; expected a node id in one"
+            )),
             true => Err(format!(
                 "`{a}` and `{b}` are both {first}; expected two different nodes"
             )),
@@ -200,6 +236,15 @@ impl Fields<'_> {
         }
     }
 
+    /// Reads the kind of file from `field`.
+    fn file(&self, field: &str) -> Result<FileKind, String> {
+        let name = self.step.loses.as_deref().unwrap_or("log");
+        let mut kinds = [FileKind::Log, FileKind::Snapshot, FileKind::Signed].into_iter();
+        kinds
+            .find(|file| file.dir() == name)
+            .ok_or_else(|| format!("`{field}` is `{name}`; expected `log`, `snapshot` or `signed`"))
+    }
+
     /// Rejects fields that this fault does not take.
     fn reject_unused_fields(&self, takes: &str) -> Result<(), String> {
         let step = self.step;
@@ -210,11 +255,12 @@ impl Fields<'_> {
             ("from", step.from.is_some()),
             ("to", step.to.is_some()),
             ("by", step.by.is_some()),
-            ("loses", step.loses.is_some()),
+            ("loses", step.loses.is_some() && !takes.ends_with("file")),
         ];
         for (field, _) in given.into_iter().filter(|(_, given)| *given) {
             if !takes.split([',', ' ']).any(|word| word == field) {
                 let takes = if takes.is_empty() { "no fields" } else { takes };
+                let field = field.replace("loses", "loses` or `file");
                 return Err(format!("`{}` has no `{field}`; it takes {takes}", step.name));
             }
         }
@@ -291,12 +337,13 @@ impl Fields<'_> {
                 }
             }
             File(fault) => {
-                let name = step.loses.as_deref().unwrap_or("log");
-                let mut kinds = [FileKind::Log, FileKind::Snapshot, FileKind::Signed].into_iter();
-                let file = kinds
-                    .find(|file| file.dir() == name)
-                    .ok_or_else(|| format!("`loses` is `{name}`; expected `log`, `snapshot` or `signed`"))?;
+                let file = self.file("loses")?;
                 self.each(|node| fault(node, file))
+            }
+            CrashAtFile if step.loses.is_none() => self.each(Fault::CrashAtFile),
+            CrashAtFile => {
+                let file = self.file("file")?;
+                self.each(|node| Fault::CrashAtFileKind(node, file))
             }
             Pause => {
                 let ms = self.lasts()?;
@@ -347,6 +394,44 @@ mod tests {
             }
         }
         assert_eq!(kinds, crate::faults::syntax::generated_names().collect());
+    }
+
+    #[test]
+    fn every_fault_on_a_node_can_name_the_leader_and_round_trips() {
+        let mut refused = BTreeSet::new();
+        for seed in 0..100 {
+            for (at, fault) in Plan::draw_with_operations(seed, 5, 30_000).steps {
+                let Some(&node) = fault.nodes().first() else {
+                    continue;
+                };
+                let lasts = fault.undone_by().map_or("", |_| "for = '2s'");
+                let mut text = fault.to_step(at) + lasts;
+                for field in ["node = ", "from = ", "nodes = ["] {
+                    text = text.replace(&format!("{field}{node}"), &format!("{field}'leader'"));
+                }
+                match step(&text).as_deref() {
+                    Ok([(_, read @ Fault::OnLeader(inner, lasts_ms))]) => {
+                        assert_eq!(inner.with_leader(node).as_ref(), Some(&fault), "{text}");
+                        assert_eq!(*lasts_ms, fault.undone_by().map(|_| 2_000), "{text}");
+                        assert_eq!(step(&read.to_step(at)), Ok(vec![(at, read.clone())]));
+                    }
+                    Ok(other) => panic!("{text} gives {other:?}"),
+                    Err(_) => drop(refused.insert(fault.name())),
+                }
+            }
+        }
+        let no_faults =
+            "current-build free-disk good-link heal join promote quick-disk quick-node start transfer";
+        assert!(refused.is_subset(&no_faults.split(' ').collect()), "{refused:?}");
+        assert_eq!(Fault::Cut(LEADER, 2).with_leader(2), None);
+    }
+
+    #[test]
+    fn a_crash_can_be_aimed_at_a_kind_of_file() {
+        let fault = Fault::CrashAtFileKind(3, FileKind::Snapshot);
+        let text = "at = \"1s\"\ndo = \"crash-at-file\"\nnode = 3\nfile = \"snapshot\"\n";
+        assert_eq!(fault.to_step(1_000), text);
+        assert_eq!(step(text), Ok(vec![(1_000, fault)]));
     }
 
     #[test]
@@ -480,6 +565,22 @@ mod tests {
             (
                 "at = \"2s\"\ndo = \"clock-jump\"\nnode = 1",
                 "`clock-jump` needs `by`",
+            ),
+            (
+                "at = '2s'\ndo = 'kill'\nnode = 'boss'",
+                "expected a node id or \"leader\"",
+            ),
+            (
+                "at = '2s'\ndo = 'start'\nnode = 'leader'",
+                "give that fault a `for`",
+            ),
+            (
+                "at = '2s'\ndo = 'join'\nnode = 'leader'",
+                "no effect on the leader",
+            ),
+            (
+                "at = '2s'\ndo = 'crash-at-file'\nnode = 1\nfile = 'x'",
+                "`file` is `x`; expected `log`",
             ),
             ("at = \"2s\"\ndo = \"ring\"\nsize = 1", "unknown field `size`"),
         ] {

@@ -140,6 +140,7 @@ impl Observer {
     /// Checks everything that may have changed since the last call. Call it after every step of the world.
     pub fn look(&mut self, world: &World) {
         let now = world.now_ms();
+        self.excuse_damaged_leaders(world);
         self.check_disks(world);
         self.check_stops(world);
         let full_check = now >= self.next_full_check_ms;
@@ -157,6 +158,16 @@ impl Observer {
         self.check_isolation(world);
         self.trace_violations(self.watch.violations());
         self.violations_traced = self.watch.violations().len();
+    }
+
+    /// Excuses the nodes whose disks were damaged because they were the leader, which the plan couldn't tell in advance.
+    fn excuse_damaged_leaders(&mut self, world: &World) {
+        for &node in world.damaged_nodes() {
+            if self.excused.insert(node) {
+                self.watch.excuse(node);
+                self.roster.lock().halted.insert(node);
+            }
+        }
     }
 
     /// Passes newly corrupted archive files and the durable contents of all disks to the monitor.

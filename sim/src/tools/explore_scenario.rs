@@ -1,0 +1,216 @@
+//! `sim explore FILE`: runs a scenario with many seeds, one child process each, and counts the seeds that meet each expectation.
+
+use std::ffi::OsString;
+use std::fmt;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::Args;
+use parking_lot::Mutex;
+use serde::Serialize;
+use serde_json::json;
+use server::outln;
+
+use super::explore::{ExploreArgs, FailedSeed};
+use crate::case::{self, Case, Expect};
+use crate::community;
+use crate::support::child::{self, CaseOutcome};
+use crate::support::{program, watchdog};
+
+/// The `checker` of a seed that kept all guarantees but missed an expectation.
+const EXPECTATION: &str = "expectation";
+
+/// Arguments of `sim explore`.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct Arguments {
+    /// A scenario file. Without one, each seed generates its own faults.
+    #[arg(conflicts_with_all = ["virtual_s", "disasters", "parties"])]
+    pub(crate) file: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) explore: ExploreArgs,
+}
+
+/// The combined result of all seeds.
+#[derive(Debug, Serialize)]
+struct Summary {
+    ok: bool,
+    seeds: u64,
+    /// The number of seeds without an unexpected violation.
+    without_violation: u64,
+    expectations: Vec<Tally>,
+    /// The failing seeds, each with its first violation or else its first unmet expectation.
+    failed: Vec<FailedSeed>,
+}
+
+/// An expectation, and the number of seeds that met it.
+#[derive(Debug, Serialize)]
+struct Tally {
+    what: String,
+    met: u64,
+}
+
+impl Summary {
+    fn new(case: &Case) -> Self {
+        let tally = |expect: &Expect| Tally {
+            what: expect.to_string(),
+            met: 0,
+        };
+        let stated = case.expect.iter().filter(|expect| **expect != Expect::Promises);
+        Summary {
+            ok: true,
+            seeds: 0,
+            without_violation: 0,
+            expectations: stated.map(tally).collect(),
+            failed: Vec::new(),
+        }
+    }
+
+    fn add(&mut self, case: &Case, seed: u64, run: &CaseOutcome) {
+        let is_expected = |checker: &str| case.expect.iter().any(|expect| expect.broken() == Some(checker));
+        let mut violations = run.outcome.violations.iter();
+        let violation = violations.find(|violation| !is_expected(&violation.checker));
+        // A run that didn't finish has judged no expectation.
+        let finished = violation.is_none_or(|violation| violation.checker != watchdog::CHECKER);
+        self.seeds += 1;
+        self.without_violation += u64::from(violation.is_none());
+        for tally in &mut self.expectations {
+            let prefix = format!("{}: ", tally.what);
+            tally.met += u64::from(finished && !run.unmet.iter().any(|unmet| unmet.starts_with(&prefix)));
+        }
+        let (checker, at_ms, what) = match (violation, run.unmet.first()) {
+            (Some(violation), _) => (violation.checker.as_str(), violation.at_ms, &violation.what),
+            (None, Some(unmet)) => (EXPECTATION, case.duration_ms, unmet),
+            (None, None) => return,
+        };
+        self.ok = false;
+        let position = self.failed.partition_point(|failed| failed.seed < seed);
+        let failed = FailedSeed {
+            seed,
+            checker: checker.to_owned(),
+            at_ms,
+            what: what.clone(),
+        };
+        self.failed.insert(position, failed);
+    }
+}
+
+impl fmt::Display for Summary {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let expectations = self.expectations.iter().map(|tally| (&*tally.what, tally.met));
+        for (what, met) in
+            std::iter::once(("no unexpected violation", self.without_violation)).chain(expectations)
+        {
+            let mark = if met == self.seeds { '✓' } else { '✗' };
+            writeln!(f, "  {mark} {what}: {met} of {} seeds", self.seeds)?;
+        }
+        self.failed.iter().try_for_each(|failed| match &*failed.checker {
+            EXPECTATION => writeln!(f, "seed {}: {}", failed.seed, failed.what),
+            _ => writeln!(f, "{failed}"),
+        })
+    }
+}
+
+/// Validates the file before the first run, and returns its case.
+fn load(file: &Path, nodes: Option<u64>) -> io::Result<Case> {
+    let case = if community::is_scenario(file) {
+        let overrides = community::Overrides {
+            nodes,
+            ..community::Overrides::default()
+        };
+        community::load(file, overrides).map(community::Scenario::into_case)
+    } else if nodes.is_some() {
+        return Err(io::Error::other(
+            "--nodes needs a scenario with a [community]; set `nodes` in the file",
+        ));
+    } else {
+        case::load(file)
+    };
+    case.map_err(io::Error::other)
+}
+
+/// Runs a scenario with every seed, prints the summary, and returns whether all seeds passed. Progress goes to standard error.
+pub(crate) fn run(file: &Path, args: &ExploreArgs) -> io::Result<bool> {
+    let case = load(file, args.nodes)?;
+    let (executable, path) = (std::env::current_exe()?, std::path::absolute(file)?);
+    let nodes = args
+        .nodes
+        .map(|nodes| format!(" --nodes {nodes}"))
+        .unwrap_or_default();
+    let options = |seed: u64| format!("--seed {seed}{nodes}");
+    let summary = Mutex::new(Summary::new(&case));
+    let total = args.seeds.end.saturating_sub(args.seeds.start);
+    let jobs = usize::try_from(args.jobs).unwrap_or(1);
+    let done = child::each(args.seeds.clone(), jobs, |seed| {
+        let mut arguments = vec![OsString::from("replay"), path.clone().into()];
+        arguments.extend(options(seed).split(' ').map(OsString::from));
+        let run = child::run_case(&executable, &arguments, Duration::from_secs(args.limit_s))?;
+        if let Some(refusal) = run
+            .outcome
+            .violations
+            .first()
+            .filter(|first| first.checker == child::REFUSED)
+        {
+            return Err(io::Error::other(format!("seed {seed} {}", refusal.what)));
+        }
+        let mut summary = summary.lock();
+        summary.add(&case, seed, &run);
+        eprint!(
+            "\r{} of {total} seeds, {} failed ",
+            summary.seeds,
+            summary.failed.len()
+        );
+        Ok(())
+    });
+    eprintln!();
+    done?;
+    let summary = summary.into_inner();
+    if args.json {
+        outln!("{}", json!(summary));
+        return Ok(summary.ok);
+    }
+    let verdict = match summary.failed.first() {
+        None => format!("all {total} seeds passed"),
+        Some(first) => format!(
+            "{} of {total} seeds FAILED: `{} replay {} {}` shows the first",
+            summary.failed.len(),
+            program::name(),
+            program::quoted(&file.display().to_string()),
+            options(first.seed)
+        ),
+    };
+    outln!("{}: {}\n{summary}{verdict}", file.display(), case.title);
+    Ok(summary.ok)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_seed_passes_only_if_it_finishes_and_meets_every_expectation() {
+        let case = Case {
+            expect: vec![Expect::Breaks("durability".into()), Expect::Alarm(1)],
+            ..Case::default()
+        };
+        let mut summary = Summary::new(&case);
+        for (seed, checker, unmet) in [
+            (4, watchdog::CHECKER, None),
+            (1, "durability", None),
+            (2, "durability", Some("alarm on node 1: none")),
+            (3, "agreement", Some("breaks durability: no")),
+        ] {
+            let run = json!({
+                "trace": "", "virtual_s": 1.0, "wall_s": 1.0, "unmet": Vec::from_iter(unmet),
+                "violations": [{"at_ms": 5, "checker": checker, "what": "bad"}],
+            });
+            summary.add(&case, seed, &serde_json::from_value(run).unwrap());
+        }
+        assert!(!summary.ok);
+        assert_eq!(
+            summary.to_string(),
+            "  ✗ no unexpected violation: 2 of 4 seeds\n  ✗ breaks durability: 2 of 4 seeds\n  ✗ alarm on node 1: 2 of 4 seeds\n\
+             seed 2: alarm on node 1: none\nseed 3 failed at 5 ms, agreement: bad\nseed 4 did not finish: bad\n"
+        );
+    }
+}

@@ -1,0 +1,69 @@
+//! Tests what a user's own scenario can say, through the built binary: faults on the leader, aimed crashes and many seeds.
+
+use std::process::Command;
+
+use serde_json::Value;
+
+/// Runs a command with `--json` on a scenario, and asserts its exit code.
+#[track_caller]
+fn run(command: &str, scenario: &str, code: i32) -> Value {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let file = dir.path().join("mine.toml");
+    std::fs::write(&file, format!("title = 'mine'\nclients = 1\n{scenario}")).expect("a file");
+    let mut sim = Command::new(env!("CARGO_BIN_EXE_sim"));
+    let output = sim.args(command.split(' ')).arg(file).arg("--json").output();
+    let output = output.expect("the simulator starts");
+    let text = String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).into_owned();
+    assert_eq!(output.status.code(), Some(code), "{text}");
+    serde_json::from_slice(&output.stdout).expect("one JSON object")
+}
+
+#[test]
+fn faults_on_the_leader_wait_for_one_and_end_on_the_same_node() {
+    let scenario = "nodes = 3\nduration = '6s'\nexpect = ['every block is certified', 'at least 1 of a key was replaced']\nfault = [
+        { at = '1s', do = 'rotate-key', node = 'leader' },
+        { at = '2s', do = 'kill', node = 'leader', for = '2s' },
+        { at = '2s', do = 'slow-node', node = 'leader', for = '100ms' },
+        { at = '5s', do = 'empty-disk', node = 'leader' },
+    ]";
+    let report = run("replay", scenario, 0);
+    let story: Vec<(u64, String)> = serde_json::from_value(report["story"].clone()).expect("the story");
+    let leaders: Vec<(u64, &str)> = story
+        .iter()
+        .filter_map(|(at_ms, what)| Some((*at_ms, what.strip_prefix("the leader is ")?)))
+        .collect();
+    let [
+        (1_000, _),
+        (2_000, first),
+        (elected_ms @ 2_001.., second),
+        (5_000, _),
+    ] = leaders[..]
+    else {
+        panic!("{story:?}")
+    };
+    assert_ne!(first, second);
+    for step in [
+        (4_000, format!("{first} is started")),
+        (elected_ms + 100, format!("{second} runs at normal speed again")),
+    ] {
+        assert!(story.contains(&step), "{step:?} in {story:?}");
+    }
+}
+
+#[test]
+fn explore_runs_a_scenario_with_each_seed_and_counts_those_that_meet_an_expectation() {
+    let scenario = "nodes = 1\nduration = '2s'
+        expect = ['at least 1 of a crash amid a change to the snapshots', 'alarm on node 1']
+        fault = [
+            { at = '500ms', do = 'crash-at-file', node = 1, file = 'snapshot' },
+            { at = '600ms', do = 'snapshot', node = 'leader' },
+        ]";
+    let summary = run("explore --seeds 5..7", scenario, 1);
+    assert_eq!(summary["without_violation"], 2, "{summary}");
+    assert_eq!(
+        [0, 1].map(|n| &summary["expectations"][n]["met"]),
+        [2, 0],
+        "{summary}"
+    );
+    assert_eq!([0, 1].map(|n| &summary["failed"][n]["seed"]), [5, 6], "{summary}");
+}
