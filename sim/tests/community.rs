@@ -203,6 +203,48 @@ fn the_books_survive_drawn_faults_and_a_power_cut_of_all_nodes() {
 }
 
 #[test]
+fn the_bills_survive_a_lost_disk_and_its_replacement_by_a_new_node() {
+    let faults = r#"nodes = 3
+expect = ["at least 1 of a node was removed", "at least 1 of a learner was promoted", "at least 2 of a snapshot was ordered"]
+fault = [
+    { at = "12:05", do = "empty-disk", node = 1 },
+    { at = "12:10", do = "snapshot", nodes = [2, 3] },
+    { at = "12:35", do = "remove", node = 1 },
+    { at = "12:40", do = "join", node = 4 },
+    { at = "12:50", do = "promote", node = 4 },
+]"#;
+    let members = Folder::with(&SCENARIO.replace("nodes = 3", faults)).members("--json");
+    assert_eq!(column(&members, "corrected"), column(&members, "fault_free"));
+    assert!(members[0]["late_values"].as_u64() >= Some(1), "{}", members[0]);
+}
+
+#[test]
+fn a_node_with_wrong_seals_raises_an_alarm_and_changes_no_bill() {
+    let wrong = "nodes = 3\ncorrupt = [{ node = 1, from_entry = 1 }]\nexpect = ['alarm on node 1']";
+    let members = Folder::with(&SCENARIO.replace("nodes = 3", wrong)).members("--json");
+    assert_eq!(column(&members, "corrected"), column(&members, "fault_free"));
+}
+
+#[test]
+fn a_scenario_continues_past_midnight() {
+    let scenario = format!("{SCENARIO}{PARTITION}")
+        .replace(
+            "hours = \"12:00 to 13:00\"",
+            "days = 3\nhours = 'day 2 23:30 to day 3 00:30'",
+        )
+        .replace("12:10 to 12:55", "day 2 23:40 to day 3 00:25");
+    let result: Value =
+        serde_json::from_str(&Folder::with(&scenario).sim("scenario noon.toml --json", 0)).unwrap();
+    let quarters = result["costs"]["quarters"].as_array().unwrap();
+    assert_eq!(
+        column(quarters, "start"),
+        json(["day 2 23:30", "day 2 23:45", "day 3 00:00", "day 3 00:15"])
+    );
+    assert_eq!(quarters[0]["epoch"], NOON + 96 + 46);
+    assert_eq!(quarters[0]["late_values"], 1);
+}
+
+#[test]
 fn a_sweep_shows_that_waiting_avoids_corrections_and_delays_certificates() {
     let folder = Folder::with(&format!("{SCENARIO}{PARTITION}"));
     folder.sim("sweep noon.toml --seeds 4..5 --grace 1h,0m", 0);
@@ -302,7 +344,31 @@ fn errors_are_reported_with_the_line_and_the_remedy() {
             11,
             "expected it to end by 13:00",
         ),
-        ("partition", "empty-disk", 11, "not available with a community"),
+        (
+            "partition",
+            "damage-archive",
+            11,
+            "not available with a community",
+        ),
+        (
+            "hours",
+            "days = 9\nhours",
+            7,
+            "end on 13 June 2016 00:00; expected `days` up to 4",
+        ),
+        ("hours", "days = 0\nhours", 7, "expected 1 to 31"),
+        (
+            "to 12:55",
+            "to day 2 12:55",
+            11,
+            "day 2 12:55 is outside the simulated hours",
+        ),
+        (
+            "nodes = 3",
+            "corrupt = [{ node = 1, from_entry = 9, what = 'books' }]",
+            2,
+            "expected `seals`",
+        ),
         ("nodes = 3", "clients = 3", 2, "unknown field `clients`"),
     ] {
         folder.write(

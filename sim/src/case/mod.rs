@@ -16,6 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use self::expect::Expect;
 pub use self::read::{CaseError, load, parse};
+pub(crate) use self::read::{Corrupt, read_corrupt};
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 
 use crate::case::report::Report;

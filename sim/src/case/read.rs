@@ -67,13 +67,35 @@ struct Raw {
     expect: Vec<Spanned<String>>,
 }
 
+/// An entry of `corrupt`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Corrupt {
+pub(crate) struct Corrupt {
     node: u64,
     from_entry: u64,
-    #[serde(default)]
-    what: Misbehaviour,
+    pub(crate) what: Option<Misbehaviour>,
+}
+
+/// Validates `corrupt` for a cluster of `nodes` founders. An error comes with its byte offset.
+pub(crate) fn read_corrupt(
+    entries: &[Spanned<Corrupt>],
+    nodes: u64,
+    default: Misbehaviour,
+) -> Result<BTreeMap<u64, ByzantineConfig>, (usize, String)> {
+    let mut corrupt = BTreeMap::new();
+    for entry in entries {
+        let &Corrupt {
+            node,
+            from_entry: from,
+            what,
+        } = entry.get_ref();
+        let what = what.unwrap_or(default);
+        if !(1..=nodes).contains(&node) || corrupt.insert(node, ByzantineConfig { from, what }).is_some() {
+            let what = format!("`node` is {node}; expected one from 1 to {nodes}, each once");
+            return Err((entry.span().start, what));
+        }
+    }
+    Ok(corrupt)
 }
 
 /// Reads and parses a case file.
@@ -122,18 +144,8 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
                 error_at(duration.span().start, what)
             })?,
     };
-    let mut corrupt = BTreeMap::new();
-    for entry in &raw.corrupt {
-        let &Corrupt {
-            node,
-            from_entry: from,
-            what,
-        } = entry.get_ref();
-        if !(1..=nodes).contains(&node) || corrupt.insert(node, ByzantineConfig { from, what }).is_some() {
-            let what = format!("`node` is {node}; expected one from 1 to {nodes}, each once");
-            return Err(error_at(entry.span().start, what));
-        }
-    }
+    let corrupt =
+        read_corrupt(&raw.corrupt, nodes, Misbehaviour::Books).map_err(|(at, what)| error_at(at, what))?;
     if let Some(entry) = raw.corrupt.first().filter(|_| raw.parties) {
         let what =
             "`corrupt` needs a gateway key, which a cluster with `parties` doesn't have; remove one of them";

@@ -14,6 +14,7 @@ use tokio::sync::watch;
 
 use super::Scenario;
 use super::clock::Clock;
+use super::cluster::Cluster;
 use crate::env::clock::Time;
 use crate::env::host::Machine;
 use crate::faults::timeline::{self, Attempt, AttemptResult, EventKind};
@@ -35,18 +36,20 @@ const CONNECTIONS: usize = 8;
 /// The state that the clients share with each other and with the run.
 pub(super) struct Shared {
     pub(super) replay: RefCell<Replay>,
+    pub(super) cluster: Cluster,
     /// By epoch: the members whose bids missed the gate.
     pub(super) missed: RefCell<BTreeMap<u64, Vec<usize>>>,
-    /// Whether every value has been acknowledged.
+    /// Whether every value and admin command has been answered.
     pub(super) is_done: Cell<bool>,
     /// Members may report the epochs before this one: their contracts exist and their auctions are cleared.
     cleared_until: watch::Sender<u64>,
 }
 
 impl Shared {
-    pub(super) fn new(replay: Replay) -> Self {
+    pub(super) fn new(scenario: &Scenario) -> Self {
         Shared {
-            replay: RefCell::new(replay),
+            replay: RefCell::new(scenario.replay.clone()),
+            cluster: Cluster::new(&scenario.case),
             missed: RefCell::default(),
             is_done: Cell::new(false),
             cleared_until: watch::Sender::new(0),
@@ -61,6 +64,7 @@ struct Client<'a> {
     rng: Rng,
     time: &'a Time,
     clock: &'a Clock,
+    cluster: &'a Cluster,
     /// The nodes to use. Requests go to the first, and the list rotates after a failure.
     nodes: Vec<u64>,
     failures: u32,
@@ -79,7 +83,9 @@ impl Client<'_> {
 
     /// Sends a request once. Returns `None`, after a pause, if it should be sent again; a refusal is an error.
     async fn attempt(&mut self, what: &str, action: &str, body: &Value) -> Result<Option<Value>, String> {
-        let (key, node, asked_ms) = (format!("{}-{what}", self.name), self.nodes[0], self.time.now_ms());
+        let (key, asked_ms) = (format!("{}-{what}", self.name), self.time.now_ms());
+        let replacement = self.cluster.replacement(self.nodes[0]);
+        let node = replacement.map_or(self.nodes[0], |(node, _)| node);
         let deadline = Duration::from_millis(REQUEST_MS + 200);
         let nonce = Some(key.as_str()).filter(|_| action != READ);
         let (outcome, result) = match self.http.call(node, action, nonce, body, deadline).await {
@@ -93,6 +99,9 @@ impl Client<'_> {
                     status @ (429 | 500..) => (AttemptResult::Unsure(status), Ok(None)),
                     // The clocks may have jumped since the node signed the request, so retry.
                     409 if code == "expired" => (AttemptResult::Refused(409, code.to_owned()), Ok(None)),
+                    status if self.cluster.is_unreliable(node) => {
+                        (AttemptResult::Refused(status, code.to_owned()), Ok(None))
+                    }
                     status => (
                         AttemptResult::Refused(status, code.to_owned()),
                         Err(format!(
@@ -137,13 +146,19 @@ impl Client<'_> {
 }
 
 /// Runs all clients. Returns only if a request is refused.
-pub(super) async fn run(scenario: &Scenario, shared: &Shared, machine: Machine) -> Result<(), String> {
+pub(super) async fn run(
+    scenario: &Scenario,
+    shared: &Shared,
+    cluster_id: ledger::Digest,
+    machine: Machine,
+) -> Result<(), String> {
     let network: Arc<dyn raft::Network> = Arc::new(machine.network);
     let client = |name: String, nodes: Vec<u64>| Client {
         rng: Rng::fork(scenario.case.seed, &format!("client {name}")),
         http: Http::new(Arc::clone(&network)),
         time: &machine.time,
         clock: &scenario.clock,
+        cluster: &shared.cluster,
         failures: 0,
         name,
         nodes,
@@ -156,7 +171,18 @@ pub(super) async fn run(scenario: &Scenario, shared: &Shared, machine: Machine) 
         let mut pool: Vec<Client> = (0..CONNECTIONS).map(|_| operator("operator")).collect();
         set_up(&mut pool[0], &scenario.replay).await?;
         let members = try_join(try_join_all(reports), try_join_all(bids));
-        try_join(members, operate(pool, shared)).await?;
+        try_join(members, operate(pool, shared)).await
+    };
+    let admin = async {
+        let http = Http::new(Arc::clone(&network));
+        shared
+            .cluster
+            .administer(&scenario.case, cluster_id, http, &machine.time)
+            .await;
+        Ok(())
+    };
+    let work = async {
+        try_join(work, admin).await?;
         shared.is_done.set(true);
         Ok(())
     };

@@ -14,15 +14,24 @@ const SETUP_MS: u64 = 3_000;
 #[derive(Clone, Debug)]
 pub(super) struct Clock {
     first: u64,
-    /// By epoch: the minute of the day at which it starts. An hour repeats or is skipped when daylight saving time changes.
+    /// By epoch: the minute at which it starts, counted from the first day's midnight. An hour repeats or is skipped when daylight saving
+    /// time changes.
     minutes: Vec<u64>,
     /// The virtual duration of a quarter-hour.
     pub(super) quarter_ms: u64,
 }
 
 impl Clock {
-    /// `minutes` must not be empty.
-    pub(super) fn new(first: u64, minutes: Vec<u64>, quarter_ms: u64) -> Self {
+    /// `minutes` has each epoch's minute of the day, and must not be empty.
+    pub(super) fn new(first: u64, mut minutes: Vec<u64>, quarter_ms: u64) -> Self {
+        let (mut midnight, mut previous) = (0, 0);
+        for minute in &mut minutes {
+            // Daylight saving time sets the clock back by far less than half a day.
+            if std::mem::replace(&mut previous, *minute) > *minute + DAY_MINUTES / 2 {
+                midnight += DAY_MINUTES;
+            }
+            *minute += midnight;
+        }
         Clock {
             first,
             minutes,
@@ -62,13 +71,30 @@ impl Clock {
         self.minutes.last().map_or(0, |last| last + 15)
     }
 
-    /// Returns the virtual time at which the clock first shows this minute of the day.
+    /// Returns the number of the last day, starting at 1.
+    pub(super) fn days(&self) -> u64 {
+        self.end_minute().div_ceil(DAY_MINUTES)
+    }
+
+    /// Formats a minute as [`read_time`] reads it, with its day unless there is only one.
+    fn format(&self, minute: u64) -> String {
+        match self.days() == 1 && minute <= DAY_MINUTES {
+            true => time(minute),
+            false => format!("day {} {}", minute / DAY_MINUTES + 1, time(minute % DAY_MINUTES)),
+        }
+    }
+
+    /// Returns the virtual time at which the clock first shows this minute.
     pub(super) fn at(&self, minute: u64) -> Result<u64, String> {
         let mut quarters = self.epochs().zip(&self.minutes);
         if let Some((epoch, start)) = quarters.find(|(_, start)| (**start..**start + 15).contains(&minute)) {
             return Ok(self.start_ms(epoch) + self.to_virtual((minute - start) * 60_000));
         }
-        let (time, first, last) = (time(minute), time(self.minutes[0]), time(self.end_minute()));
+        let (time, first, last) = (
+            self.format(minute),
+            self.format(self.minutes[0]),
+            self.format(self.end_minute()),
+        );
         if minute == self.end_minute() {
             Ok(self.span_ms().end)
         } else if (self.minutes[0]..self.end_minute()).contains(&minute) {
@@ -80,7 +106,7 @@ impl Clock {
         }
     }
 
-    /// Returns the quarter-hours between two minutes of the day.
+    /// Returns the quarter-hours between two minutes.
     pub(super) fn between(&self, from: u64, until: u64) -> Result<Self, String> {
         if !(from.is_multiple_of(15) && until.is_multiple_of(15)) {
             return Err("expected whole quarter-hours, such as \"10:00 to 16:15\"".into());
@@ -96,7 +122,11 @@ impl Clock {
         let minutes: Vec<u64> = minutes.map(|(_, minute)| *minute).collect();
         match minutes.is_empty() {
             true => Err("expected at least a quarter-hour".into()),
-            false => Ok(Clock::new(self.first + from, minutes, self.quarter_ms)),
+            false => Ok(Clock {
+                first: self.first + from,
+                minutes,
+                quarter_ms: self.quarter_ms,
+            }),
         }
     }
 
@@ -108,7 +138,11 @@ impl Clock {
             Some(start) => start + elapsed % 15,
             None => self.end_minute() + elapsed - 15 * self.minutes.len() as u64,
         };
-        time(minute % DAY_MINUTES)
+        self.format(if self.days() == 1 {
+            minute % DAY_MINUTES
+        } else {
+            minute
+        })
     }
 }
 
@@ -116,30 +150,36 @@ fn time(minute: u64) -> String {
     format!("{:02}:{:02}", minute / 60, minute % 60)
 }
 
-/// Reads `12:00` or `12:00 to 15:00` as minutes of the day.
-pub(super) fn read_times(text: &str) -> Result<(u64, Option<u64>), String> {
-    let minute = |word: &str| {
-        let (hour, minute) = word.split_once(':')?;
-        let digits = hour
-            .bytes()
-            .chain(minute.bytes())
-            .all(|byte| byte.is_ascii_digit());
-        if !digits || hour.len() > 2 || minute.len() != 2 {
-            return None;
-        }
-        let (hour, minute): (u64, u64) = (hour.parse().ok()?, minute.parse().ok()?);
-        Some(hour * 60 + minute).filter(|total| minute < 60 && *total <= DAY_MINUTES)
+/// Reads `12:00` or `day 2 12:00` as minutes since the first day's midnight. Without a day, it is that of the minute `after`.
+pub(super) fn read_time(words: &[&str], after: u64) -> Option<u64> {
+    let (day, word) = match words {
+        [word] => (after / DAY_MINUTES, word),
+        ["day", day, word] => (u64::from(day.parse::<u16>().ok()?.checked_sub(1)?), word),
+        _ => return None,
     };
-    let parsed = match text.split_whitespace().collect::<Vec<_>>()[..] {
-        [at] => minute(at).map(|at| (at, None)),
-        [from, "to", until] => minute(from)
-            .zip(minute(until))
-            .map(|(from, until)| (from, Some(until))),
+    let (hour, minute) = word.split_once(':')?;
+    let digits = hour
+        .bytes()
+        .chain(minute.bytes())
+        .all(|byte| byte.is_ascii_digit());
+    if !digits || hour.len() > 2 || minute.len() != 2 {
+        return None;
+    }
+    let (hour, minute): (u64, u64) = (hour.parse().ok()?, minute.parse().ok()?);
+    (minute < 60 && hour * 60 + minute <= DAY_MINUTES).then_some(day * DAY_MINUTES + hour * 60 + minute)
+}
+
+/// Reads a time, or a range such as `12:00 to 15:00` or `22:00 to day 2 06:00`; see [`read_time`].
+pub(super) fn read_times(text: &str) -> Result<(u64, Option<u64>), String> {
+    let words: Vec<&str> = text.split_whitespace().collect();
+    let parsed = match words.split(|word| *word == "to").collect::<Vec<_>>()[..] {
+        [at] => read_time(at, 0).map(|at| (at, None)),
+        [from, until] => read_time(from, 0).and_then(|from| Some((from, Some(read_time(until, from)?)))),
         _ => None,
     };
     match parsed {
         Some((from, Some(until))) if until <= from => Err(format!(
-            "`{text}` doesn't end after it starts; expected times of one day, which ends at 24:00"
+            "`{text}` doesn't end after it starts; name a later day as in \"22:00 to day 2 06:00\""
         )),
         Some(parsed) => Ok(parsed),
         None => Err(format!(
@@ -199,6 +239,27 @@ mod tests {
         let autumn = day((0..180).chain(120..1_440));
         assert_eq!(autumn.at(120), Ok(6_000 + 8 * 3_000));
         assert_eq!(autumn.at(180), Ok(6_000 + 16 * 3_000));
+    }
+
+    #[test]
+    fn times_on_later_days_name_their_day() {
+        let clock = day((0..1_440).chain((0..180).chain(120..1_440)).chain(0..1_440));
+        assert_eq!(clock.days(), 3);
+        assert_eq!(read_times("day 2 1:00 to 4:00"), Ok((1_500, Some(1_680))));
+        assert_eq!(read_times("22:00 to day 3 06:00"), Ok((1_320, Some(3_240))));
+        let at_ms = 6_000 + (96 + 100 + 24) * 3_000;
+        assert_eq!(
+            (clock.at(3_240), clock.time_of_day(at_ms)),
+            (Ok(at_ms), "day 3 06:00".into())
+        );
+        let late = clock.between(1_500, 3_240).unwrap();
+        assert_eq!(late.time_of_day(late.span_ms().start), "day 2 01:00");
+        assert!(
+            late.at(60)
+                .unwrap_err()
+                .contains("expected day 2 01:00 to day 3 06:00")
+        );
+        assert!(read_times("day 0 12:00").is_err() && read_times("day 12:00").is_err());
     }
 
     #[test]

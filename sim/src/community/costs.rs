@@ -6,6 +6,7 @@ use serde::Serialize;
 use study::{Bills, MemberBill, Replay, Seals};
 
 use super::Scenario;
+use super::cluster::Cluster;
 use crate::faults::timeline::{EventKind, Timeline};
 
 /// The names of the report's counters that hold a run's totals.
@@ -141,6 +142,7 @@ impl Costs {
         replay: &Replay,
         epochs: &[SealedEpoch],
         missed: &BTreeMap<u64, Vec<usize>>,
+        cluster: &Cluster,
         timeline: &Timeline,
     ) -> Result<Self, String> {
         let seals =
@@ -154,15 +156,23 @@ impl Costs {
         let is_late = |sealed: &SealedEpoch, index: u64| sealed.blocks.range(..index).next().is_some();
         let mut members = Vec::new();
         for (n, (member, &node)) in community.member.iter().zip(&scenario.nodes).enumerate() {
-            let certificates = certificates(timeline, node);
+            let used = std::iter::once((node, 0)).chain(cluster.replacement(node));
+            let used: Vec<_> = used
+                .map(|(node, since_ms)| (certificates(timeline, node), since_ms))
+                .collect();
+            let certified_ms = |block: &u64| {
+                let times = used
+                    .iter()
+                    .filter_map(|(times, since_ms)| Some(*times.range(block..).next()?.1.max(since_ms)));
+                times.min()
+            };
             let (mut late, mut waits_s) = (Vec::new(), Vec::new());
             for (epoch, sealed) in clock.epochs().zip(epochs) {
                 late.extend(is_late(sealed, sealed.booked[n]).then(|| replay.metered(epoch, n)));
                 let block = sealed.blocks.range(sealed.booked[n]..).next();
-                let (_, at_ms) = (block.and_then(|(block, _)| certificates.range(block..).next()))
-                    .ok_or_else(|| {
-                        format!("n{node} has no certificate for {} in epoch {epoch}", member.name)
-                    })?;
+                let at_ms = (block.and_then(|(block, _)| certified_ms(block))).ok_or_else(|| {
+                    format!("n{node} has no certificate for {} in epoch {epoch}", member.name)
+                })?;
                 waits_s.push(clock.to_community(at_ms.saturating_sub(clock.start_ms(epoch + 1))) / 1_000);
             }
             members.push(MemberCosts {

@@ -1,10 +1,12 @@
-//! Scenarios in which a study's community trades for a day under faults, and what the faults cost each member (docs/faults/outages.md).
+//! Scenarios in which a study's community trades under faults, and what the faults cost each member (docs/faults/outages.md).
 //!
 //! `read` parses the file, `clients` report the members' values, `run` drives the cluster, and `costs` bills and checks its seals.
-//! `tables` and `page` present the result, and `sweep` repeats a scenario with other settings.
+//! `cluster` follows changes of its nodes. `tables` and `page` present the result, and `sweep` repeats a scenario with other
+//! settings.
 
 mod clients;
 mod clock;
+mod cluster;
 mod command;
 mod costs;
 mod figure;

@@ -15,7 +15,11 @@ const EXPLANATION: &str = "A quarter-hour is sealed once its grace period is ove
 
 pub(super) fn page(scenario: &Scenario, report: &Report, costs: Option<&Costs>) -> String {
     let (clock, epochs) = (&scenario.clock, scenario.clock.epochs());
-    let label_suffix = if epochs.end - epochs.start > 16 { ":00" } else { "" };
+    let label_suffix = match epochs.end - epochs.start {
+        ..=16 => "",
+        17..=100 => ":00",
+        _ => "00:00",
+    };
     let starts = (epochs.start..=epochs.end + scenario.grace_epochs).map(|epoch| clock.start_ms(epoch));
     let labels = starts.map(|at_ms| (at_ms, clock.time_of_day(at_ms)));
     let mut lead = format!(

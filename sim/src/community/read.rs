@@ -6,18 +6,20 @@ use std::sync::Arc;
 
 use clap::Args;
 use serde::Deserialize;
+use server::byzantine::Misbehaviour;
 use study::{Replay, Study};
 use toml::Spanned;
 
 use super::Scenario;
 use super::clock::{Clock, read_grace, read_times};
-use crate::case::{Case, CaseError, Expect};
+use crate::case::{Case, CaseError, Corrupt, Expect, read_corrupt};
 use crate::faults::duration::{DurationText, duration, read_duration};
 use crate::faults::syntax::{self, Step, TimedFault};
 use crate::faults::{Fault, Plan};
 
-/// The number of members is limited because every node keeps the whole day's seals in memory.
-const MAX_MEMBERS: usize = 500;
+/// The members times the days are limited because every node keeps all seals in memory.
+const MAX_MEMBER_DAYS: usize = 500;
+const MAX_DAYS: u8 = 31;
 const DEFAULT_QUARTER_MS: u64 = 4_000;
 const DAY_MS: u64 = 86_400_000;
 /// The maximum number of names that an error message lists.
@@ -50,6 +52,8 @@ struct File {
     rough: bool,
     #[serde(default)]
     drawn: bool,
+    #[serde(default)]
+    corrupt: Vec<Spanned<Corrupt>>,
     community: Table,
     #[serde(default, rename = "fault")]
     faults: Vec<Spanned<Step>>,
@@ -64,6 +68,7 @@ struct Table {
     variant: Option<Spanned<String>>,
     /// A TOML date, or a string.
     day: Option<Spanned<toml::Value>>,
+    days: Option<Spanned<i64>>,
     hours: Option<Spanned<String>>,
     grace: Option<Spanned<DurationText>>,
     quarter_hour: Option<Spanned<DurationText>>,
@@ -158,12 +163,19 @@ impl Table {
             })?,
         };
         let count = study.variants[variant].0.community.member.len();
-        if count > MAX_MEMBERS {
+        let days = self.days()?;
+        let most = MAX_MEMBER_DAYS / usize::from(days);
+        if count > most {
+            let period = if days > 1 {
+                format!(" for {days} days")
+            } else {
+                String::new()
+            };
             let what =
-                format!("the community has {count} members; the simulator takes at most {MAX_MEMBERS}");
+                format!("the community has {count} members; the simulator takes at most {most}{period}");
             return Err(error_at(&self.file, what));
         }
-        let clock = self.clock(&study, variant)?;
+        let clock = self.clock(&study, variant, days)?;
         let epochs = clock.epochs();
         Ok(Scenario {
             case: Case::default(),
@@ -177,7 +189,21 @@ impl Table {
         })
     }
 
-    fn clock(&self, study: &Study, variant: usize) -> Result<Clock, Located> {
+    fn days(&self) -> Result<u8, Located> {
+        let Some(days) = &self.days else { return Ok(1) };
+        match u8::try_from(*days.get_ref()) {
+            Ok(2..=MAX_DAYS) if self.day.is_none() => {
+                Err(error_at(days, "`days` needs `day`, the first date"))
+            }
+            Ok(count @ 1..=MAX_DAYS) => Ok(count),
+            _ => Err(error_at(
+                days,
+                format!("`days` is {}; expected 1 to {MAX_DAYS}", days.get_ref()),
+            )),
+        }
+    }
+
+    fn clock(&self, study: &Study, variant: usize, days: u8) -> Result<Clock, Located> {
         let quarter_ms = match &self.quarter_hour {
             None => DEFAULT_QUARTER_MS,
             Some(text) => (read_duration(&text.get_ref().0).ok())
@@ -203,11 +229,23 @@ impl Table {
                         format!("invalid day `{text}`; expected a date such as 2016-06-09"),
                     )
                 })?;
-                (study.days(date, 1)).map_err(|e| error_at(day, format!("{e}; choose a day among them")))?
+                let period = |count| {
+                    study
+                        .days(date, count)
+                        .map_err(|e| error_at(day, format!("{e}; choose a day among them")))
+                };
+                period(1).and_then(|_| period(days.into()))?
             }
         };
         let minutes = epochs.clone().map(|epoch| study.minute_of_day(epoch));
         let mut clock = Clock::new(epochs.start, minutes.collect(), quarter_ms);
+        if let Some(given) = self.days.as_ref().filter(|_| clock.days() < days.into()) {
+            let (end, most) = (study.moment(epochs.end), clock.days());
+            return Err(error_at(
+                given,
+                format!("the meter values end on {end}; expected `days` up to {most}"),
+            ));
+        }
         if let Some(hours) = &self.hours {
             clock = match read_times(hours.get_ref()) {
                 Ok((from, Some(until))) => clock.between(from, until),
@@ -264,21 +302,30 @@ impl File {
             }
         };
         let (seed, span) = (overrides.seed.unwrap_or(self.seed), scenario.clock.span_ms());
+        let joiners: BTreeSet<u64> = self
+            .faults
+            .iter()
+            .flat_map(|step| step.get_ref().joiners())
+            .collect();
         let mut timed = Vec::new();
         for step in &self.faults {
-            timed
-                .extend(faults(step.get_ref(), &scenario.clock, nodes).map_err(|what| error_at(step, what))?);
+            timed.extend(
+                faults(step.get_ref(), &scenario.clock, nodes, &joiners)
+                    .map_err(|what| error_at(step, what))?,
+            );
         }
         let mut steps = syntax::steps(&timed);
         if self.drawn {
             // Generated clock jumps are dropped: they are in virtual time, so they would skip days on the community's clock.
             let drawn = Plan::draw(seed, nodes, span.end - span.start).steps.into_iter();
-            let drawn = drawn.filter(|(_, fault)| is_supported(fault) && !matches!(fault, Fault::Clock(..)));
+            let drawn = drawn.filter(|(_, fault)| is_transient(fault) && !matches!(fault, Fault::Clock(..)));
             steps.extend(drawn.map(|(at_ms, fault)| (span.start + at_ms, fault)));
             steps.sort_by_key(|(at_ms, _)| *at_ms);
         }
         let expectation = |sentence: &Spanned<String>| {
-            let read = Expect::read(sentence.get_ref(), nodes, &|node| (1..=nodes).contains(&node));
+            let read = Expect::read(sentence.get_ref(), nodes, &|node| {
+                (1..=nodes).contains(&node) || joiners.contains(&node)
+            });
             match read.map_err(|what| error_at(sentence, what))? {
                 read if read.begins_ms() < span.end => Ok(read),
                 read => Err(error_at(
@@ -287,6 +334,14 @@ impl File {
                 )),
             }
         };
+        if let Some(entry) = self
+            .corrupt
+            .iter()
+            .find(|entry| entry.get_ref().what == Some(Misbehaviour::Books))
+        {
+            let what = "`books` doesn't falsify the totals that members report; expected `seals`, `signs` or `withholds`";
+            return Err(error_at(entry, what));
+        }
         scenario.nodes = self
             .community
             .assign_nodes(&scenario.replay.community().member, nodes)?;
@@ -299,6 +354,7 @@ impl File {
             clients: scenario.nodes.len() as u64,
             duration_ms: span.end,
             rough: self.rough,
+            corrupt: read_corrupt(&self.corrupt, nodes, Misbehaviour::Seals)?,
             steps,
             expect: self.expect.iter().map(expectation).collect::<Result<_, _>>()?,
             ..Case::default()
@@ -307,19 +363,25 @@ impl File {
     }
 }
 
-/// Whether a fault is allowed with a community. Each member uses a single node, so every node must stay in the cluster and recover.
-fn is_supported(fault: &Fault) -> bool {
+/// Whether every node stays in the cluster and recovers from a fault. `drawn` adds only such faults.
+fn is_transient(fault: &Fault) -> bool {
     !fault.is_order() && fault.risks().is_none() && *fault != Fault::CrashAtChange
 }
 
 /// Reads a step whose times are on the community's clock.
-fn faults(step: &Step, clock: &Clock, nodes: u64) -> Result<Vec<TimedFault>, String> {
+fn faults(
+    step: &Step,
+    clock: &Clock,
+    nodes: u64,
+    joiners: &BTreeSet<u64>,
+) -> Result<Vec<TimedFault>, String> {
     let (from, until) = read_times(&step.at.0).map_err(|e| format!("`at`: {e}"))?;
     let time = |minute| clock.at(minute).map_err(|e| format!("`at`: {e}"));
     let compressed = |field: &str, text: &str| match read_duration(text) {
-        Ok(ms) if ms <= DAY_MS && clock.to_virtual(ms) > 0 => Ok(clock.to_virtual(ms)),
+        Ok(ms) if ms <= clock.days() * DAY_MS && clock.to_virtual(ms) > 0 => Ok(clock.to_virtual(ms)),
         Ok(_) => Err(format!(
-            "`{field}` is `{text}`; expected `1s` to `24h` on the community's clock"
+            "`{field}` is `{text}`; expected `1s` to `{}h` on the community's clock",
+            24 * clock.days()
         )),
         Err(e) => Err(format!("`{field}`: {e}")),
     };
@@ -348,27 +410,14 @@ fn faults(step: &Step, clock: &Clock, nodes: u64) -> Result<Vec<TimedFault>, Str
             .map_or(("", by.as_str()), |amount| ("-", amount));
         *by = format!("{sign}{}", duration(compressed("by", amount)?));
     }
-    let unsupported = || {
-        format!(
-            "`{}` is not available with a community, whose nodes must all stay and recover; use `power-cut` or `partition` for an outage",
-            step.name
-        )
+    let timed = step.read(nodes, joiners)?;
+    let why = match timed.first().map(|timed| timed.fault.effect()) {
+        Some(Fault::Line(..)) => "whose time is compressed; use `slow-link` or `lossy-link`",
+        Some(Fault::DamageArchive(_)) => "whose nodes archive nothing; use `rot` or `lose-file`",
+        _ => return Ok(timed),
     };
-    if step.name == "join" {
-        return Err(unsupported());
-    }
-    let timed = step.read(nodes, &BTreeSet::new())?;
-    if timed
-        .iter()
-        .any(|timed| matches!(timed.fault.effect(), Fault::Line(..)))
-    {
-        return Err(format!(
-            "`{}` is not available with a community, whose time is compressed; use `slow-link` or `lossy-link`",
-            step.name
-        ));
-    }
-    match timed.iter().all(|timed| is_supported(&timed.fault)) {
-        true => Ok(timed),
-        false => Err(unsupported()),
-    }
+    Err(format!(
+        "`{}` is not available with a community, {why}",
+        step.name
+    ))
 }

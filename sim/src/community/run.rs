@@ -15,6 +15,7 @@ use study::{Replay, SealFigures};
 
 use super::Scenario;
 use super::clients::{self, REQUEST_MS, Shared};
+use super::cluster::corrupt_ledgers;
 use super::costs::{Costs, SealedEpoch};
 use crate::case::report::Report;
 use crate::env::host::Machine;
@@ -25,7 +26,6 @@ use crate::harness::cluster::{self, ClusterSetup, ClusterView};
 use crate::harness::observer::Observer;
 use crate::harness::run::OutputArgs;
 use crate::support::trace::Origin;
-use crate::workload::roster::Roster;
 
 /// Everything must be certified within this much virtual time after the last grace period.
 const CERTIFY_TIMEOUT_MS: u64 = 60_000;
@@ -34,14 +34,21 @@ const POLL_MS: u64 = 20;
 
 /// Runs a scenario. There are no costs if a check failed before the end.
 pub(super) fn run(scenario: &Scenario, output: &OutputArgs) -> io::Result<(Report, Option<Costs>)> {
-    let shared = Rc::new(Shared::new(scenario.replay.clone()));
+    let shared = Rc::new(Shared::new(scenario));
     let mut epochs = None;
     let mut report = output.run(scenario.case.seed, || simulate(scenario, &shared, &mut epochs))?;
     let Some(epochs) = epochs else {
         return Ok((report, None));
     };
     let (replay, missed) = (shared.replay.borrow(), shared.missed.borrow());
-    let costs = Costs::new(scenario, &replay, &epochs, &missed, &report.timeline);
+    let costs = Costs::new(
+        scenario,
+        &replay,
+        &epochs,
+        &missed,
+        &shared.cluster,
+        &report.timeline,
+    );
     match &costs {
         Ok(costs) => costs
             .figures()
@@ -80,7 +87,8 @@ pub(super) fn run(scenario: &Scenario, output: &OutputArgs) -> io::Result<(Repor
 
 /// Configures a cluster with the product's defaults, except for compressed time and an archive that stays empty.
 fn configure(scenario: &Scenario, origin_ms: u64, view: cluster::Shared) -> io::Result<ClusterSetup> {
-    let mut setup = ClusterSetup::new(&scenario.case, &BTreeSet::new(), view).map_err(io::Error::other)?;
+    let mut setup =
+        ClusterSetup::new(&scenario.case, &scenario.case.joiners(), view).map_err(io::Error::other)?;
     let cluster = &mut setup.cluster;
     cluster.epoch_ms = scenario.clock.quarter_ms;
     cluster.limits = Limits::default();
@@ -119,23 +127,27 @@ fn simulate(
     let (case, clock) = (&scenario.case, &scenario.clock);
     let (view, origin_ms) = (cluster::Shared::default(), clock.origin_ms().unwrap_or(0));
     let setup = configure(scenario, origin_ms, Arc::clone(&view))?;
-    let roster = Roster::new(case.nodes, 0);
-    let mut observer = Observer::new(BTreeSet::new(), BTreeSet::new(), Arc::clone(&view), roster);
+    let (plan, roster) = (case.plan(), Arc::clone(&shared.cluster.roster));
+    let mut observer = Observer::new(plan.damaged(), corrupt_ledgers(case), Arc::clone(&view), roster);
+    for (node, _) in case.corrupt.iter().filter(|(_, how)| !how.is_of_ledger()) {
+        observer.watch.distrust_signer(*node);
+    }
     observer.origin_ms = origin_ms;
     let (leader_view, client_state) = (Arc::clone(&view), (Rc::new(scenario.clone()), Rc::clone(shared)));
+    let (change_view, key_setup, cluster_id) = (Arc::clone(&view), setup.clone(), setup.id());
     let mut world = World::new(Setup {
         seed: case.seed,
         nodes: case.nodes,
         node: setup.program(),
         clients: Some(Rc::new(move |machine: Machine| {
             let (scenario, shared) = client_state.clone();
-            Box::pin(async move { clients::run(&scenario, &shared, machine).await })
+            Box::pin(async move { clients::run(&scenario, &shared, cluster_id, machine).await })
         })),
         leader: Rc::new(move || leader_view.lock().leader()),
-        leader_of_change: Rc::new(|| None),
-        new_key: Rc::new(|_| ()),
+        leader_of_change: Rc::new(move || change_view.lock().leader_of_change()),
+        new_key: Rc::new(move |node| key_setup.renew_key(node)),
         rough: case.rough,
-        plan: case.plan(),
+        plan,
     })?;
     for host in world.nodes() {
         // This also removes the clock skew that `rough` adds, which would be many minutes on the community's clock.
@@ -162,8 +174,9 @@ fn simulate(
         if !view.violations.is_empty() {
             break;
         }
-        let gateways = || (1..=case.nodes).filter_map(|node| view.gateway(node));
-        let heads = gateways().filter_map(|gateway| Some(gateway.ledger().read().head()?.header.index));
+        shared.cluster.update(&world);
+        let gateways = world.nodes().iter().filter_map(|host| view.gateway(host.id()));
+        let heads = gateways.filter_map(|gateway| Some(gateway.ledger().read().head()?.header.index));
         if let Some(head) = heads.max() {
             created_ms.entry(head).or_insert(now);
         }
@@ -175,8 +188,9 @@ fn simulate(
             );
             failure = Some(("liveness", what));
         } else if shared.is_done.get()
-            && is_settled(&world, &view, scenario)
-            && let Some(gateway) = gateways().next()
+            && let healthy = shared.cluster.healthy()
+            && is_settled(&world, &view, &healthy, scenario)
+            && let Some(gateway) = healthy.first().and_then(|node| view.gateway(*node))
         {
             match read(&gateway.ledger().read(), &shared.replay.borrow(), &created_ms) {
                 Ok(read) => *epochs = Some(read),
@@ -210,12 +224,23 @@ fn simulate(
     report
         .violations
         .extend(failure.map(|(checker, what)| Violation { at_ms, checker, what }));
+    let history = shared.cluster.history.lock();
+    let wrong_responses = history.oddities.iter().map(|(at_ms, what)| Violation {
+        at_ms: *at_ms,
+        checker: "honest answers",
+        what: what.clone(),
+    });
+    report.violations.extend(wrong_responses);
+    for (what, n) in &history.counts {
+        report.count(what, *n);
+    }
     Ok(report)
 }
 
-/// Whether every node is running, has sealed everything, and has the same newest block and its certificate.
-fn is_settled(world: &World, view: &ClusterView, scenario: &Scenario) -> bool {
-    let certified = world.nodes().iter().map(|host| {
+/// Whether every healthy node is running, has sealed everything, and has the same newest block and its certificate.
+fn is_settled(world: &World, view: &ClusterView, healthy: &BTreeSet<u64>, scenario: &Scenario) -> bool {
+    let hosts = world.nodes().iter().filter(|host| healthy.contains(&host.id()));
+    let certified = hosts.map(|host| {
         let ledger = view
             .gateway(host.id())
             .filter(|_| host.is_running())?

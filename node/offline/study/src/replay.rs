@@ -200,6 +200,19 @@ impl Replay {
         Comparison::of(&self.layout, epoch, seals, &self.energy[self.index(epoch)])
     }
 
+    /// Returns the seller and the buyer of each agreement that delivers energy, as indices of members.
+    pub fn agreements(&self) -> Vec<(usize, usize)> {
+        let contracts = self.layout.contracts.iter();
+        contracts
+            .filter_map(|contract| Some((contract.seller?, contract.buyer)))
+            .collect()
+    }
+
+    /// Returns the watt-hours that each of the [agreements](Self::agreements) delivered, according to an epoch's seals.
+    pub fn deliveries(&self, epoch: u64, seals: &Seals) -> Result<Vec<i64>, String> {
+        Ok(self.layout.read(epoch, seals)?.agreements)
+    }
+
     /// Returns the study's bills, with all orders.
     pub fn bills_in_study(&self) -> &Bills {
         &self.in_study

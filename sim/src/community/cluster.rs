@@ -1,0 +1,99 @@
+//! Tracks a community's nodes through admin commands and permanent faults: which are healthy, and which one a client uses.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use checkers::history::History;
+use parking_lot::Mutex;
+
+use crate::case::Case;
+use crate::env::clock::Time;
+use crate::env::world::World;
+use crate::support::rng::Rng;
+use crate::workload::Options;
+use crate::workload::admin::Admin;
+use crate::workload::genesis::key;
+use crate::workload::http::Http;
+use crate::workload::roster::{self, Roster};
+
+pub(super) struct Cluster {
+    pub(super) roster: roster::Shared,
+    /// The admin's counters, and the wrong responses that it got.
+    pub(super) history: Arc<Mutex<History>>,
+    /// The nodes with a damaged disk or a corrupt ledger, which may never serve again.
+    faulty: RefCell<BTreeSet<u64>>,
+    /// The nodes that clients no longer use, each with the virtual time at which they stopped.
+    abandoned: RefCell<BTreeMap<u64, u64>>,
+}
+
+/// Returns the nodes whose ledgers compute wrongly.
+pub(super) fn corrupt_ledgers(case: &Case) -> BTreeSet<u64> {
+    let corrupt = case.corrupt.iter().filter(|(_, how)| how.is_of_ledger());
+    corrupt.map(|(node, _)| *node).collect()
+}
+
+impl Cluster {
+    pub(super) fn new(case: &Case) -> Self {
+        Cluster {
+            roster: Roster::new(case.nodes, case.plan().orders().len()),
+            history: Arc::default(),
+            faulty: RefCell::new(corrupt_ledgers(case)),
+            abandoned: RefCell::default(),
+        }
+    }
+
+    /// Clients abandon a removed node at once, and a faulty one when the simulated hours end.
+    pub(super) fn update(&self, world: &World) {
+        let (now, mut faulty) = (world.now_ms(), self.faulty.borrow_mut());
+        faulty.extend(world.damaged_nodes());
+        let given_up = faulty.iter().filter(|_| now >= world.quiet_from_ms());
+        for node in self.roster.lock().left.iter().chain(given_up) {
+            self.abandoned.borrow_mut().entry(*node).or_insert(now);
+        }
+    }
+
+    /// Returns the members that must end with the same certified ledger.
+    pub(super) fn healthy(&self) -> BTreeSet<u64> {
+        &self.roster.lock().members - &self.faulty.borrow()
+    }
+
+    /// Whether a node is faulty or removed, so that its refusals say nothing about a request.
+    pub(super) fn is_unreliable(&self, node: u64) -> bool {
+        self.faulty.borrow().contains(&node) || self.abandoned.borrow().contains_key(&node)
+    }
+
+    /// If a node was abandoned, returns the next healthy one, which its clients use instead, and the time at which they moved.
+    pub(super) fn replacement(&self, node: u64) -> Option<(u64, u64)> {
+        let since_ms = *self.abandoned.borrow().get(&node)?;
+        let healthy = self.healthy();
+        Some((*healthy.range(node..).next().or(healthy.first())?, since_ms))
+    }
+
+    /// Carries out the case's admin commands, if it has any.
+    pub(super) async fn administer(&self, case: &Case, id: ledger::Digest, http: Http, time: &Time) {
+        let orders = case.plan().orders();
+        if orders.is_empty() {
+            return;
+        }
+        let options = Options {
+            seed: case.seed,
+            cluster: id,
+            nodes: case.nodes,
+            until_ms: case.duration_ms,
+            roster: Arc::clone(&self.roster),
+            ..Options::default()
+        };
+        let mut admin = Admin {
+            rng: Rng::fork(case.seed, "admin"),
+            http,
+            time: time.clone(),
+            key: key(case.seed, "gateway", 0),
+            cosigner: None,
+            orders,
+            load: Arc::new(options),
+            history: Arc::clone(&self.history),
+        };
+        admin.work().await;
+    }
+}
