@@ -205,7 +205,7 @@ fn the_books_survive_drawn_faults_and_a_power_cut_of_all_nodes() {
 #[test]
 fn the_bills_survive_a_lost_disk_and_its_replacement_by_a_new_node() {
     let faults = r#"nodes = 3
-expect = ["at least 1 of a node was removed", "at least 1 of a learner was promoted", "at least 2 of a snapshot was ordered"]
+expect = ["at least 1 of a node was removed", "at least 1 of a learner was promoted", "at least 1 of a snapshot installed"]
 fault = [
     { at = "12:05", do = "empty-disk", node = 1 },
     { at = "12:10", do = "snapshot", nodes = [2, 3] },
@@ -242,6 +242,57 @@ fn a_scenario_continues_past_midnight() {
     );
     assert_eq!(quarters[0]["epoch"], NOON + 96 + 46);
     assert_eq!(quarters[0]["late_values"], 1);
+}
+
+#[test]
+fn expectations_cover_bills_deliveries_and_times_on_the_clock() {
+    let expected = [
+        ("bill of ann is 0.48", "met"),
+        ("bill of ann is 0.47", "violated"),
+        ("bill of ann is at most 0.479", "violated"),
+        ("bill of the roof is at least -0.48 EUR", "met"),
+        ("delivery from the roof to ann is 2.4 kWh", "met"),
+        (
+            "delivery from the roof to ann is 1200 Wh between 12:15 and 12:45",
+            "met",
+        ),
+        ("delivery from the roof to ann is at most 2399 Wh", "violated"),
+        ("node 1 acknowledges no writes between 12:15 and 12:50", "met"),
+        ("node 1 acknowledges writes between 12:15 and 12:50", "violated"),
+        ("writes resume within 15m on the community's clock", "met"),
+        ("writes resume within 0s", "violated"),
+        ("at most 0 of missed bids", "met"),
+        ("at most 0 of late values", "violated"),
+        ("at most 0 of typos", "not checked"),
+    ];
+    let sentences = expected.map(|(sentence, _)| sentence);
+    let folder = Folder::with(&format!(
+        "title = 'Bills'\nnodes = 3\nexpect = {sentences:?}\n\
+         community = {{ file = 'community.toml', quarter_hour = '2s', members = {{ 'the roof' = 2, ann = 1 }} }}\n{PARTITION}"
+    ));
+    let rows = ["00", "15", "30", "45"].map(|minute| format!("2026-06-01 12:{minute},1500,600\n"));
+    folder.write("m.csv", &format!("start,a (Wh),b (Wh)\n{}", rows.concat()));
+    folder.write(
+        "community.toml",
+        r#"name = "Hamlet"
+time_zone = "Europe/Berlin"
+tariff = [{ name = "none", buy = "0 ct", sell = "0 ct" }]
+member = [{ name = "the roof" }, { name = "ann" }]
+ppa = [{ seller = "the roof", buyer = "ann", price = "20 ct" }]
+[[files]]
+path = "m.csv"
+layout.stamp = "start"
+layout.columns = { "a (Wh)" = { flow = "fed-in", meter = "the roof" }, "b (Wh)" = { flow = "drawn", meter = "ann" } }
+"#,
+    );
+    let result: Value = serde_json::from_str(&folder.sim("scenario noon.toml --json", 1)).unwrap();
+    let verdicts = &result["expectations"].as_array().unwrap()[1..];
+    assert_eq!(column(verdicts, "what"), json(sentences));
+    assert_eq!(
+        column(verdicts, "status"),
+        json(expected.map(|(_, status)| status)),
+        "{verdicts:#?}"
+    );
 }
 
 #[test]
@@ -346,7 +397,7 @@ fn errors_are_reported_with_the_line_and_the_remedy() {
         ),
         (
             "partition",
-            "damage-archive",
+            "bandwidth\"\nby = \"2Mbit/s",
             11,
             "not available with a community",
         ),
@@ -368,6 +419,30 @@ fn errors_are_reported_with_the_line_and_the_remedy() {
             "corrupt = [{ node = 1, from_entry = 9, what = 'books' }]",
             2,
             "expected `seals`",
+        ),
+        (
+            "nodes = 3",
+            "expect = ['bill of Ann is 1']",
+            2,
+            "unknown member \"Ann\"",
+        ),
+        (
+            "nodes = 3",
+            "expect = ['bill of =Roof is 1 ct']",
+            2,
+            "invalid amount `1 ct`",
+        ),
+        (
+            "nodes = 3",
+            "expect = ['delivery from House_12 to =Roof is 1 Wh']",
+            2,
+            "one of \"=Roof to House_12\"",
+        ),
+        (
+            "nodes = 3",
+            "expect = ['writes resume within 10m']",
+            2,
+            "add `on the community's clock`",
         ),
         ("nodes = 3", "clients = 3", 2, "unknown field `clients`"),
     ] {

@@ -20,7 +20,9 @@ fn run(command: &str, scenario: &str, code: i32) -> Value {
 
 #[test]
 fn faults_on_the_leader_wait_for_one_and_end_on_the_same_node() {
-    let scenario = "nodes = 3\nduration = '6s'\nexpect = ['every block is certified', 'at least 1 of a key was replaced']\nfault = [
+    let scenario = "nodes = 3\nduration = '6s'
+    expect = ['every block is certified', 'at least 1 of a key was replaced', 'at most 0 of a node was removed']
+    fault = [
         { at = '1s', do = 'rotate-key', node = 'leader' },
         { at = '2s', do = 'kill', node = 'leader', for = '2s' },
         { at = '2s', do = 'slow-node', node = 'leader', for = '100ms' },

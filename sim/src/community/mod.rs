@@ -1,14 +1,15 @@
 //! Scenarios in which a study's community trades under faults, and what the faults cost each member (docs/faults/outages.md).
 //!
 //! `read` parses the file, `clients` report the members' values, `run` drives the cluster, and `costs` bills and checks its seals.
-//! `cluster` follows changes of its nodes. `tables` and `page` present the result, and `sweep` repeats a scenario with other
-//! settings.
+//! `cluster` follows changes of its nodes, and `expect` adds expectations. `tables` and `page` present the result, and `sweep`
+//! repeats a scenario with other settings.
 
 mod clients;
 mod clock;
 mod cluster;
 mod command;
 mod costs;
+mod expect;
 mod figure;
 mod page;
 mod read;
@@ -37,6 +38,8 @@ pub struct Scenario {
     grace_epochs: u64,
     /// By member: the node that it reports through.
     nodes: Vec<u64>,
+    /// The expectations about bills and deliveries, each with the quantity to measure for it.
+    quantities: Vec<(String, expect::Quantity)>,
 }
 
 impl Scenario {

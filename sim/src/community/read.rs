@@ -10,8 +10,8 @@ use server::byzantine::Misbehaviour;
 use study::{Replay, Study};
 use toml::Spanned;
 
-use super::Scenario;
 use super::clock::{Clock, read_grace, read_times};
+use super::{Scenario, expect};
 use crate::case::{Case, CaseError, Corrupt, Expect, read_corrupt};
 use crate::faults::duration::{DurationText, duration, read_duration};
 use crate::faults::syntax::{self, Step, TimedFault};
@@ -118,7 +118,7 @@ pub(super) fn load_each(path: &Path, settings: &[Overrides]) -> Result<Vec<Scena
     read().map_err(|(byte, what): Located| error(line(byte), what))
 }
 
-fn format_names<'a>(names: impl ExactSizeIterator<Item = &'a String>) -> String {
+pub(super) fn format_names<'a>(names: impl ExactSizeIterator<Item = &'a String>) -> String {
     let more = if names.len() > MAX_LISTED_NAMES {
         ", …"
     } else {
@@ -186,6 +186,7 @@ impl Table {
             clock,
             grace_epochs,
             nodes: Vec::new(),
+            quantities: Vec::new(),
         })
     }
 
@@ -322,18 +323,26 @@ impl File {
             steps.extend(drawn.map(|(at_ms, fault)| (span.start + at_ms, fault)));
             steps.sort_by_key(|(at_ms, _)| *at_ms);
         }
-        let expectation = |sentence: &Spanned<String>| {
-            let read = Expect::read(sentence.get_ref(), nodes, &|node| {
-                (1..=nodes).contains(&node) || joiners.contains(&node)
-            });
-            match read.map_err(|what| error_at(sentence, what))? {
-                read if read.begins_ms() < span.end => Ok(read),
-                read => Err(error_at(
-                    sentence,
-                    format!("`{read}` is after the end, {}", duration(span.end)),
-                )),
+        let is_known = |node| (1..=nodes).contains(&node) || joiners.contains(&node);
+        let read_virtual = |sentence: &str| match Expect::read(sentence, nodes, &is_known)? {
+            read if read.begins_ms() >= span.end => {
+                Err(format!("`{read}` is after the end, {}", duration(span.end)))
             }
+            Expect::WritesResume(ms) if ms >= span.end => Err(format!(
+                "`{sentence}` can't fail in {} of virtual time; shorten it, or add `on the community's clock`",
+                duration(span.end)
+            )),
+            read => Ok(read),
         };
+        let mut expectations = Vec::new();
+        for sentence in &self.expect {
+            let (expectation, quantity) = expect::read(sentence.get_ref(), &scenario, read_virtual)
+                .map_err(|what| error_at(sentence, what))?;
+            scenario
+                .quantities
+                .extend(quantity.map(|quantity| (expectation.to_string(), quantity)));
+            expectations.push(expectation);
+        }
         if let Some(entry) = self
             .corrupt
             .iter()
@@ -356,7 +365,7 @@ impl File {
             rough: self.rough,
             corrupt: read_corrupt(&self.corrupt, nodes, Misbehaviour::Seals)?,
             steps,
-            expect: self.expect.iter().map(expectation).collect::<Result<_, _>>()?,
+            expect: expectations,
             ..Case::default()
         };
         Ok(scenario)

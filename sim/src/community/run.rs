@@ -68,6 +68,16 @@ pub(super) fn run(scenario: &Scenario, output: &OutputArgs) -> io::Result<(Repor
     let equal = format!("quarter-hour(s) equal to the study's to the watt-hour{qualifier}");
     report.checked("books", epochs.len() as u64, equal);
     report.ok = report.violations.is_empty();
+    if let Ok(costs) = &costs {
+        let (at_ms, who) = (report.end_ms(), Origin::World);
+        let quantities = scenario.quantities.iter();
+        let measured = quantities
+            .filter_map(|(sentence, quantity)| quantity.measure(sentence, scenario, &epochs, costs));
+        report
+            .timeline
+            .events
+            .extend(measured.map(|what| Event { at_ms, who, what }));
+    }
     for (epoch, sealed) in scenario.clock.epochs().zip(&epochs) {
         let events = (0..).zip(&sealed.blocks).map(|(version, (block, at_ms))| Event {
             at_ms: *at_ms,
@@ -205,6 +215,7 @@ fn simulate(
     world.miss_armed();
     let (mut report, at_ms) = (Report::new(case.seed, &world), world.now_ms());
     report.add_evidence(observer.evidence());
+    report.reached = observer.watch.reached();
     match epochs {
         Some(epochs) => {
             let values = epochs.iter().map(|epoch| epoch.booked.len() as u64).sum();

@@ -58,7 +58,7 @@ impl fmt::Display for LineProperty {
 }
 
 /// The decimal number before `unit`, times ten to the power of `digits`.
-fn scaled(text: &str, unit: &str, digits: usize) -> Option<u64> {
+pub(crate) fn scaled(text: &str, unit: &str, digits: usize) -> Option<u64> {
     let number = text.strip_suffix(unit)?.trim_end();
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let fits = whole.starts_with(|first: char| first.is_ascii_digit()) && fraction.len() <= digits;

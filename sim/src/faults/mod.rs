@@ -15,6 +15,7 @@ use std::fmt;
 
 pub(crate) use self::leader::LEADER;
 pub use self::line::LineProperty;
+pub(crate) use self::line::scaled;
 use crate::support::rng::{PerMillion, Rng};
 
 /// What happens to a disk's unsynced changes in a crash.

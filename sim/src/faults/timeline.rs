@@ -82,6 +82,14 @@ pub enum EventKind {
         fault: Fault,
         why: &'static str,
     },
+    /// The quantity that an expectation is about was measured.
+    Measured {
+        /// The expectation.
+        sentence: String,
+        value: i64,
+        /// The value with its unit and its source, in words.
+        evidence: String,
+    },
     /// Checkers report what they have examined.
     Checked(Box<Evidence>),
 }

@@ -20,7 +20,7 @@ const GRACE_MS: u64 = 1_000;
 const NO_WRITE: &str = "no write was sent there at that time";
 
 /// Whether an action is a write. Every action other than the listed reads counts as one.
-fn is_write(action: &str) -> bool {
+pub(super) fn is_write(action: &str) -> bool {
     !matches!(
         action,
         "balancing.journal" | "balancing.proof" | "cluster.status" | "cluster.blocks" | "contract.list"

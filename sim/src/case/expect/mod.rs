@@ -1,15 +1,20 @@
 //! Scenario expectations: the sentences allowed in `expect`, their parser, and their evaluation.
 
+mod community;
 mod evaluate;
+mod limits;
 
 use std::fmt;
 
 use checkers::evidence::Unchecked;
 
+pub(crate) use self::community::Claim;
+pub use self::community::CommunityExpectation;
 use self::evaluate::{
     check_acknowledges, check_acknowledges_none, check_all_certified, check_caught_up,
     check_leader_after_heal, check_leads, check_minority_refuses, check_response_time, first_event,
 };
+use self::limits::{check_at_most, check_writes_resume, unknown_counter};
 use super::Case;
 use super::guarantees::Guarantees;
 use super::verdict::Verdict;
@@ -61,7 +66,7 @@ pub(crate) const CHECKERS: &[&str] = &[
     "upstream",
 ];
 
-/// The templates of all expectations. Words in capitals are placeholders.
+/// The templates of the basic expectations. Words in capitals are placeholders.
 pub const SENTENCES: [&str; 15] = [
     "every promise holds",
     "breaks CHECKER",
@@ -79,6 +84,9 @@ pub const SENTENCES: [&str; 15] = [
     "node N leads at TIME",
     "at least N of COUNT",
 ];
+
+/// The other templates. They are separate because the length of [`SENTENCES`] is part of its public type.
+const MORE_SENTENCES: &str = "at most N of COUNT; writes resume within TIME; bill of MEMBER is AMOUNT; delivery from SELLER to BUYER is ENERGY";
 
 /// An expectation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -121,6 +129,12 @@ pub enum Expect {
     Leads(u64, u64),
     /// `(n, counter)`: the report's counter of that name is at least `n`.
     AtLeast(u64, String),
+    /// `(n, counter)`: the report's counter of that name is at most `n`.
+    AtMost(u64, String),
+    /// After every fault, clients wait at most this many milliseconds until some node acknowledges a new write.
+    WritesResume(u64),
+    /// An expectation that needs a community.
+    Community(Box<CommunityExpectation>),
 }
 
 impl fmt::Display for Expect {
@@ -149,6 +163,9 @@ impl fmt::Display for Expect {
             Expect::CatchesUp(node, ms) => write!(f, "node {node} catches up within {}", duration(*ms)),
             Expect::Leads(node, ms) => write!(f, "node {node} leads at {}", duration(*ms)),
             Expect::AtLeast(n, counter) => write!(f, "at least {n} of {counter}"),
+            Expect::AtMost(n, counter) => write!(f, "at most {n} of {counter}"),
+            Expect::WritesResume(ms) => write!(f, "writes resume within {}", duration(*ms)),
+            Expect::Community(expectation) => f.write_str(&expectation.sentence),
         }
     }
 }
@@ -157,7 +174,7 @@ impl Expect {
     /// Parses an expectation for a cluster with `nodes` founding nodes. `known` tells whether a node id exists.
     ///
     /// # Errors
-    /// The sentence matches none of [`SENTENCES`], or a placeholder has an invalid value.
+    /// The sentence matches no template, or a placeholder has an invalid value.
     pub fn read(sentence: &str, nodes: u64, known: &dyn Fn(u64) -> bool) -> Result<Self, String> {
         let node = |text: &str| match text.parse() {
             Ok(node) if known(node) => Ok(node),
@@ -207,15 +224,24 @@ impl Expect {
             ["node", n, "stops"] => Expect::Stops(node(n)?),
             ["node", n, "catches", "up", "within", within] => Expect::CatchesUp(node(n)?, time(within)?),
             ["node", n, "leads", "at", at] => Expect::Leads(node(n)?, time(at)?),
-            ["at", "least", n, "of", _, ..] => {
+            ["at", bound @ ("least" | "most"), n, "of", _, ..] => {
                 let n = n
                     .parse()
                     .map_err(|_| format!("`{sentence}`: expected a number, not `{n}`"))?;
-                Expect::AtLeast(n, words[4..].join(" "))
+                match bound {
+                    "least" => Expect::AtLeast(n, words[4..].join(" ")),
+                    _ => Expect::AtMost(n, words[4..].join(" ")),
+                }
+            }
+            ["writes", "resume", "within", within] => Expect::WritesResume(time(within)?),
+            ["bill", "of", ..] | ["delivery", "from", ..] => {
+                return Err(format!(
+                    "`{sentence}` needs members and contracts; expected a scenario with a [community]"
+                ));
             }
             _ => {
                 return Err(format!(
-                    "unknown expectation `{sentence}`; expected one of: {}",
+                    "unknown expectation `{sentence}`; expected one of: {}; {MORE_SENTENCES}",
                     SENTENCES.join("; ")
                 ));
             }
@@ -270,6 +296,10 @@ impl Expect {
             Expect::Leader(ms) | Expect::CatchesUp(_, ms) => {
                 end_ms >= case.duration_ms + if verdict.is_met() { 0 } else { *ms }
             }
+            Expect::AtMost(..) => verdict.is_violated(),
+            Expect::WritesResume(_) => verdict.is_violated() || reached(u64::MAX),
+            // It has already taken an early end into account.
+            Expect::Community(_) => true,
             // The others are about the final state.
             _ => false,
         }
@@ -318,16 +348,15 @@ impl Expect {
                 first_event(events, *node, is_exit, "exit(s)", "the node never stopped")
             }
             Expect::CatchesUp(node, ms) => check_caught_up(events, *node, *ms, case.duration_ms),
+            Expect::AtMost(n, counter) => check_at_most(case, report, *n, counter),
+            Expect::WritesResume(ms) => check_writes_resume(events, *ms, case.duration_ms),
+            Expect::Community(expectation) => expectation.verdict(case, report),
             Expect::AtLeast(n, counter) => {
                 let mut counts = report.counts.iter().chain(&report.reached);
                 match counts.find(|(what, _)| **what == counter.as_str()) {
                     Some((_, found)) if found >= n => Verdict::Met(format!("the count is {found}")),
                     Some((_, found)) => Verdict::Violated(format!("the count is {found}")),
-                    None => {
-                        let counts = report.counts.keys().chain(report.reached.keys());
-                        let known: Vec<&str> = counts.copied().collect();
-                        Verdict::NotChecked(format!("no such counter; the report has {}", known.join(", ")))
-                    }
+                    None => unknown_counter(report),
                 }
             }
         }
@@ -356,6 +385,8 @@ mod tests {
             "node 4 catches up within 10s",
             "node 2 leads at 12s",
             "at least 100 of answered by a retry",
+            "at most 0 of unknown",
+            "writes resume within 2s",
         ] {
             assert_eq!(
                 Expect::read(sentence, 5, &|node| node <= 5).unwrap().to_string(),
@@ -369,6 +400,7 @@ mod tests {
             "leader within 3 of heal",
             "node 1 acknowledges no writes between 9s and 5s",
             "at least many of done",
+            "bill of ann is 0.96",
         ] {
             assert!(
                 Expect::read(invalid, 5, &|node| node <= 5)

@@ -1,0 +1,161 @@
+//! Evaluates the expectations that limit an outage or a counter.
+
+use checkers::coverage;
+use checkers::wording::counted;
+
+use super::evaluate::is_write;
+use crate::case::Case;
+use crate::case::report::Report;
+use crate::case::verdict::Verdict;
+use crate::faults::duration::duration;
+use crate::faults::timeline::{Attempt, AttemptResult, Event, EventKind};
+
+/// Counters of the built-in clients that a report omits when they are 0, as it does with coverage states.
+const OUTCOMES: [&str; 5] = [
+    "done",
+    "refused",
+    "unknown",
+    "answered by a retry",
+    "requests without an answer",
+];
+
+/// Checks that after every fault step and every exit of a process before `faults_end_ms`, some node acknowledges a new write within
+/// `within_ms`. Time counts only from when a client waits for a write, so that idle clients don't look like an outage.
+pub(super) fn check_writes_resume(events: &[Event], within_ms: u64, faults_end_ms: u64) -> Verdict {
+    let writes = events.iter().filter_map(|event| match &event.what {
+        EventKind::Attempt(attempt) if is_write(&attempt.action) => Some((event.at_ms, attempt)),
+        _ => None,
+    });
+    let writes: Vec<(u64, &Attempt)> = writes.collect();
+    let end_ms = events.last().map_or(0, |event| event.at_ms);
+    // The longest outage after each fault, counting simultaneous steps once.
+    let mut outages: Vec<(u64, u64)> = Vec::new();
+    for event in events.iter().take_while(|event| event.at_ms < faults_end_ms) {
+        let (cause, is_fault) = match &event.what {
+            EventKind::Fault(fault) => (fault.to_string(), !fault.is_ending()),
+            EventKind::Stopped(_) => (format!("{} exits", event.who), true),
+            _ => continue,
+        };
+        let fault_ms = event.at_ms;
+        let later = || writes.iter().filter(|(at_ms, _)| *at_ms > fault_ms);
+        // A write that was already under way may have been committed before the fault, so its success proves nothing.
+        let waiting = later().filter(|(_, write)| match write.heard {
+            AttemptResult::Done => write.asked_ms >= fault_ms,
+            AttemptResult::Refused(..) => false,
+            AttemptResult::Unsure(_) | AttemptResult::NoResponse => true,
+        });
+        let since_ms = waiting.map(|(_, write)| write.asked_ms.max(fault_ms)).min();
+        let Some(since_ms) = since_ms.filter(|since_ms| *since_ms < faults_end_ms) else {
+            continue;
+        };
+        let resumed =
+            later().find(|(_, write)| write.heard == AttemptResult::Done && write.asked_ms >= fault_ms);
+        let waited_ms = resumed.map_or(end_ms, |(at_ms, _)| *at_ms) - since_ms;
+        if waited_ms > within_ms {
+            let (waited, at) = (duration(waited_ms), duration(fault_ms));
+            return Verdict::Violated(format!(
+                "no write was acknowledged for {waited} after the step at {at} ({cause})"
+            ));
+        }
+        if resumed.is_none() {
+            return Verdict::NotChecked("the run ended while writes were waiting".into());
+        }
+        outages.extend(is_fault.then_some((waited_ms, fault_ms)));
+    }
+    outages.dedup();
+    match outages.iter().max() {
+        None => Verdict::NotChecked("no write was sent after a fault".into()),
+        Some((waited_ms, at_ms)) => Verdict::Met(format!(
+            "{}; the longest wait was {}, after {}",
+            counted(outages.len() as u64, "fault(s)"),
+            duration(*waited_ms),
+            duration(*at_ms)
+        )),
+    }
+}
+
+/// Checks that a counter is at most `limit`. A counter that the report lacks is 0 only if this kind of run is known to count it.
+pub(super) fn check_at_most(case: &Case, report: &Report, limit: u64, counter: &str) -> Verdict {
+    let is_counted = match case.parties {
+        true => coverage::PARTIES.contains(&counter),
+        false => coverage::STATES.contains(&counter) || OUTCOMES.contains(&counter),
+    };
+    let had_workload = report
+        .counts
+        .get("operations")
+        .is_some_and(|operations| *operations > 0);
+    let found = report.counts.get(counter).max(report.reached.get(counter));
+    match found.copied().or((is_counted && had_workload).then_some(0)) {
+        Some(found) if found <= limit => Verdict::Met(format!("the count is {found}")),
+        Some(found) => Verdict::Violated(format!("the count is {found}")),
+        None => unknown_counter(report),
+    }
+}
+
+pub(super) fn unknown_counter(report: &Report) -> Verdict {
+    let known: Vec<&str> = report
+        .counts
+        .keys()
+        .chain(report.reached.keys())
+        .copied()
+        .collect();
+    Verdict::NotChecked(format!("no such counter; the report has {}", known.join(", ")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::AttemptResult::{Done, NoResponse};
+    use super::*;
+    use crate::faults::Fault;
+    use crate::support::trace::Origin;
+
+    /// Judges writes, each with its start, end and result, after a partition at 1 s.
+    fn judge(writes: &[(u64, u64, AttemptResult)], within_ms: u64) -> Verdict {
+        let write = |(asked_ms, at_ms, heard): (u64, u64, AttemptResult)| {
+            let (key, action) = ("c1-1".into(), "balancing.seal".into());
+            (
+                at_ms,
+                EventKind::Attempt(Attempt {
+                    key,
+                    node: 1,
+                    action,
+                    asked_ms,
+                    heard,
+                }),
+            )
+        };
+        let events =
+            std::iter::once((1_000, EventKind::Fault(Fault::Ring))).chain(writes.iter().cloned().map(write));
+        let who = Origin::World;
+        let events: Vec<Event> = events.map(|(at_ms, what)| Event { at_ms, who, what }).collect();
+        check_writes_resume(&events, within_ms, 9_000)
+    }
+
+    #[test]
+    fn an_outage_lasts_from_the_first_waiting_write_to_a_new_acknowledgement() {
+        let busy = [(990, 1_001, Done), (995, 2_000, NoResponse), (2_400, 2_500, Done)];
+        let evidence = "1 fault; the longest wait was 1500ms, after 1s";
+        assert_eq!(judge(&busy, 1_500), Verdict::Met(evidence.into()));
+        assert!(judge(&busy, 1_499).is_violated());
+        assert!(
+            judge(&[(990, 1_001, Done), (7_000, 7_010, Done)], 10).is_met(),
+            "the clients were idle"
+        );
+        assert!(judge(&[(1_000, 4_000, NoResponse)], 2_000).is_violated());
+    }
+
+    #[test]
+    fn without_a_new_write_nothing_is_checked() {
+        for writes in [
+            &[][..],
+            &[(990, 1_001, Done)],
+            &[(9_500, 9_510, Done)],
+            &[(1_000, 1_500, NoResponse)],
+        ] {
+            assert!(
+                matches!(judge(writes, 2_000), Verdict::NotChecked(_)),
+                "{writes:?}"
+            );
+        }
+    }
+}
