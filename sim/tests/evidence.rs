@@ -128,7 +128,7 @@ fn the_history_has_a_line_for_each_request_and_changes_no_trace() {
     assert!(lines.is_sorted_by_key(|line| line["ended_ms"].as_u64()));
     let with_outcome = |outcome: &str| {
         let mut writes = lines.iter().filter(|line| line["key"].is_string());
-        writes.find(|line| line["outcome"] == outcome).expect(outcome)
+        writes.rfind(|line| line["outcome"] == outcome).expect(outcome)
     };
     let (done, unsent) = (with_outcome("done"), with_outcome("not sent"));
     assert!(done["status"] == 200 && done["response"].is_object(), "{done}");

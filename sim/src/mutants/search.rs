@@ -153,7 +153,12 @@ fn start(binary: &Path, mut args: Vec<OsString>, plant: Option<&str>) -> io::Res
     if let Some(name) = plant {
         args.extend(["--plant".into(), name.into()]);
     }
-    let child::CaseOutcome { mut outcome, unmet } = child::run_case(binary, &args, RUN_TIMEOUT)?;
+    let child::CaseOutcome {
+        mut outcome,
+        mut unmet,
+    } = child::run_case(binary, &args, RUN_TIMEOUT)?;
+    // Some seeds give an expectation nothing to check. That neither detects a bug nor is a failure without one.
+    unmet.retain(|what| !what.contains(": not checked: "));
     outcome
         .violations
         .extend(unmet.into_iter().map(|what| child::Violation {

@@ -245,7 +245,7 @@ impl Canvas {
         let mut next_free_x = 0.0;
         for (at_ms, label) in labels.unwrap_or(&in_seconds) {
             let x = self.x(*at_ms);
-            if labels.is_some() && x < next_free_x {
+            if x < next_free_x {
                 continue;
             }
             next_free_x = x + 40.0;
