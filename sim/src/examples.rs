@@ -13,6 +13,15 @@ const SCENARIOS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/scenarios
 /// The files of `sim/communities`, which use the example community of studies.
 const COMMUNITIES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/communities.rs"));
 
+/// The example with a user's program: its name, and its files with the scenario first.
+const PROGRAM: (&str, [(&str, &str); 2]) = (
+    "retry",
+    [
+        ("scenario.toml", include_str!("../programs/retry/scenario.toml")),
+        ("client.sh", include_str!("../programs/retry/client.sh")),
+    ],
+);
+
 /// Appended to the example community.
 const AUCTION: &str = "\n[[variant]]\nname = \"auction\"\nmarket = { kind = \"uniform\" }\n";
 
@@ -27,6 +36,10 @@ fn find(examples: &[(&str, &'static str)], name: &str) -> Option<&'static str> {
 fn files(name: &str) -> Option<Vec<(String, String)>> {
     if let Some(text) = find(SCENARIOS, name) {
         return Some(vec![(format!("{name}.toml"), text.to_owned())]);
+    }
+    if name == PROGRAM.0 {
+        let file = |(file, text): (&str, &str)| (format!("{name}/{file}"), text.to_owned());
+        return Some(PROGRAM.1.map(file).into());
     }
     let mut files = vec![(
         format!("{name}/scenario.toml"),
@@ -56,8 +69,9 @@ pub fn write(name: &str) -> io::Result<bool> {
             _ => format!("unknown example {name:?}"),
         };
         let (communities, scenarios) = (format_list(COMMUNITIES), format_list(SCENARIOS));
+        let programs = format_list(&[(PROGRAM.0, PROGRAM.1[0].1)]);
         return Err(io::Error::other(format!(
-            "{problem}.\nA community of twenty houses under faults:{communities}\nThe built-in workload under faults:{scenarios}"
+            "{problem}.\nA community of twenty houses under faults:{communities}\nA program of your own under faults:{programs}\nThe built-in workload under faults:{scenarios}"
         )));
     };
     for (path, text) in &files {

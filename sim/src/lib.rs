@@ -5,6 +5,7 @@
 //! - [`tools`], [`chaos`]: seed exploration, shrinking, reports, and tests with real processes.
 //! - [`harness`]: runs one case and feeds the [`checkers`], which are a separate crate.
 //! - [`case`], [`mutants`]: scenario files, the result of a run, and the planted bugs.
+//! - [`program`]: users' programs, which take part over HTTP.
 //! - [`workload`]: HTTP clients that record their requests and responses in a [`checkers::history`].
 //! - [`mod@env`]: simulated hosts, disks, clocks and network.
 //! - [`faults`], [`support`]: the fault plan, seeded randomness and the trace.
@@ -30,6 +31,7 @@ pub mod examples;
 pub mod faults;
 pub mod harness;
 pub mod mutants;
+pub mod program;
 pub mod support;
 pub mod tools;
 pub mod workload;

@@ -5,6 +5,7 @@ mod compat;
 mod determinism;
 mod evidence;
 mod own_scenarios;
+mod programs;
 mod promises;
 mod scenarios;
 

@@ -10,5 +10,6 @@ mod invoices;
 mod live;
 mod resealing;
 mod signing;
+mod simulated;
 mod study;
 pub mod up;

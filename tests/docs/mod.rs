@@ -50,6 +50,7 @@ fn external_every_example_runs_and_prints_what_the_page_shows() {
     }
     archive(&cluster);
     shell.run(&Page::read("docs/reference/archive.md"));
+    shell.run(&Page::read("docs/faults/programs.md"));
     // The reference uses the files that the tutorial writes.
     shell.run(&Page::read("docs/research/getting-started.md"));
     shell.run(&Page::read("docs/research/studies.md"));

@@ -8,6 +8,10 @@ export interface Options {
 export interface EafNode {
   /** Calls `service.action`, trying the nodes in turn. Every retry has the same idempotency key, so a write is applied once. */
   call<Result = unknown>(action: string, params?: object, options?: { idempotencyKey?: string }): Promise<Result>;
+  /** Milliseconds since the Unix epoch: this machine's time, or the virtual time in the simulator. */
+  now(): Promise<number>;
+  /** Waits on the clock of `now`. */
+  sleep(ms: number): Promise<void>;
 }
 
 /** The most used fields of a balance. Energy is in watt-hours. */
@@ -28,5 +32,5 @@ export class EafError extends Error {
   data: Record<string, unknown>;
 }
 
-/** `nodes` are `host:port` or URLs; by default, those of `gridseal up`. */
+/** `nodes` are `host:port` or URLs; by default, those of `gridseal up`, or the simulator's in a scenario. */
 export function connect(nodes?: string | string[], options?: Options): EafNode;

@@ -4,6 +4,10 @@ const LOCAL_NODES = [3000, 3001, 3002].map((port) => `127.0.0.1:${port}`);
 /** Nodes remember an idempotency key for 15 minutes. A later retry could book twice. */
 const MAX_TIMEOUT_MS = 600_000;
 const PROBE_MS = 500;
+const ENVIRONMENT = /** @type {{process?: {env: Record<string, string | undefined>}}} */ (globalThis).process?.env ?? {};
+/** The address of the simulator's clock, if this process is one of a scenario's programs. */
+const SIMULATOR = ENVIRONMENT.GRIDSEAL_SIM;
+const SIMULATED_NODES = SIMULATOR ? ENVIRONMENT.GRIDSEAL_NODES?.split(" ") : undefined;
 
 export class EafError extends Error {
   /**
@@ -22,9 +26,11 @@ export class EafError extends Error {
 }
 
 /** @type {typeof import("./eaf.d.mts").connect} */
-export function connect(nodes = LOCAL_NODES, { token, timeout = 30_000 } = {}) {
+export function connect(nodes = SIMULATED_NODES ?? LOCAL_NODES, { token, timeout = 30_000 } = {}) {
   const urls = [nodes].flat().map((node) => new URL(`${node.includes("://") ? "" : "http://"}${node.replace(/\/?$/, "/")}`));
   if (urls.length === 0) throw new TypeError("nodes is empty; expected at least one host:port or URL");
+  const foreign = SIMULATED_NODES && urls.find(({ host }) => !SIMULATED_NODES.includes(host));
+  if (foreign) throw new TypeError(`${foreign.host} is not a node of the simulation; name no nodes, or those of GRIDSEAL_NODES`);
   if (!(timeout > 0 && timeout <= MAX_TIMEOUT_MS)) {
     throw new RangeError(`timeout is ${timeout}; expected 1 to ${MAX_TIMEOUT_MS} milliseconds`);
   }
@@ -32,20 +38,26 @@ export function connect(nodes = LOCAL_NODES, { token, timeout = 30_000 } = {}) {
   let isNeverReached = true;
 
   return {
-    async call(action, params = {}, { idempotencyKey = newKey() } = {}) {
+    now: async () => (SIMULATOR ? JSON.parse(await askSimulator("now")).now : Date.now()),
+    sleep: pause,
+    async call(action, params = {}, options = {}) {
       if (!/^\w+\.\w+$/.test(action)) throw new TypeError(`the action is "${action}"; expected service.action, such as asset.get`);
+      const idempotencyKey = options.idempotencyKey ?? (await newKey());
       const headers = new Headers({ "content-type": "application/json", "idempotency-key": idempotencyKey });
       if (token) headers.set("authorization", `Bearer ${token}`);
       const request = { method: "POST", headers, body: JSON.stringify(params ?? {}, finite) };
-      const deadline = performance.now() + timeout;
+      const deadline = (await monotonic()) + timeout;
       /** @type {Map<string, string>} */
       const failures = new Map();
 
-      for (let attempt = 0, index = preferred; performance.now() < deadline; attempt++, index = (index + 1) % urls.length) {
+      for (let attempt = 0, index = preferred; (await monotonic()) < deadline; attempt++, index = (index + 1) % urls.length) {
         if (attempt >= urls.length) await pause(Math.min(25 * attempt, 500));
         const isStuck = () => shouldLeave(urls[index], urls, PROBE_MS * (1 + attempt));
         const url = new URL(`api/${action.replace(".", "/")}`, urls[index]);
-        const { status, body, failure } = await send(url, request, deadline, isStuck);
+        // The simulator allows no concurrent probes. A timeout that grows with each round replaces them.
+        const patience = urls.length > 1 ? 2 * PROBE_MS * 2 ** Math.floor(attempt / urls.length) : timeout;
+        const sent = SIMULATOR ? sendSimulated(url, request, deadline, patience) : send(url, request, deadline, isStuck);
+        const { status, body, failure } = await sent;
         isNeverReached &&= failure === "ECONNREFUSED";
         if (isNeverReached && attempt + 1 === urls.length) {
           const hosts = urls.map(({ host }) => host).join(", ");
@@ -93,7 +105,6 @@ async function shouldLeave(node, nodes, timeout) {
  * @param {RequestInit} request
  * @param {number} deadline
  * @param {() => Promise<boolean>} isStuck
- * @returns {Promise<{status: number, body?: any, failure?: string}>}
  */
 async function send(url, request, deadline, isStuck) {
   const abort = new AbortController();
@@ -101,8 +112,36 @@ async function send(url, request, deadline, isStuck) {
   const probes = setInterval(() => isStuck().then((stuck) => stuck && giveUp()), PROBE_MS);
   const limit = setTimeout(giveUp, Math.max(deadline - performance.now(), PROBE_MS));
   try {
+    return await exchange(url, { ...request, signal: abort.signal });
+  } finally {
+    clearInterval(probes);
+    clearTimeout(limit);
+  }
+}
+
+/**
+ * Sends one request through the simulator, and waits in virtual time until the deadline, or for `patience`.
+ * @param {URL} url
+ * @param {RequestInit} request
+ * @param {number} deadline
+ * @param {number} patience
+ */
+async function sendSimulated(url, request, deadline, patience) {
+  const headers = new Headers(request.headers);
+  const remaining = Math.max(deadline - (await monotonic()), PROBE_MS);
+  headers.set("gridseal-sim-timeout", String(Math.ceil(Math.min(remaining, patience))));
+  return exchange(url, { ...request, headers });
+}
+
+/**
+ * @param {URL} url
+ * @param {RequestInit} request
+ * @returns {Promise<{status: number, body?: any, failure?: string}>}
+ */
+async function exchange(url, request) {
+  try {
     // Following a redirect could turn the call into a GET without its parameters.
-    const response = await fetch(url, { ...request, redirect: "manual", signal: abort.signal });
+    const response = await fetch(url, { ...request, redirect: "manual" });
     const { status } = response;
     const text = await response.text();
     const isJson = status === 200 || response.headers.get("content-type")?.includes("json");
@@ -112,9 +151,6 @@ async function send(url, request, deadline, isStuck) {
   } catch (error) {
     const { cause } = /** @type {{cause?: {code?: string}}} */ (error);
     return { status: 0, failure: cause?.code === "ECONNREFUSED" ? cause.code : String(cause ?? error) };
-  } finally {
-    clearInterval(probes);
-    clearTimeout(limit);
   }
 }
 
@@ -129,11 +165,26 @@ function finite(name, value) {
 }
 
 /** Returns an idempotency key, which must be unique but needn't be secret. */
-function newKey() {
+async function newKey() {
+  if (SIMULATOR) return askSimulator("nonce");
   return [Date.now(), Math.random(), Math.random()].map((part) => part.toString(36)).join("-");
 }
 
 /** @param {number} ms */
-function pause(ms) {
-  return new Promise((resolve) => setTimeout(resolve, ms));
+async function pause(ms) {
+  if (SIMULATOR) await askSimulator(`sleep?ms=${Math.ceil(Math.max(ms, 0))}`, "POST");
+  else await new Promise((resolve) => setTimeout(resolve, ms));
+}
+
+/** @returns {Promise<number>} milliseconds on a clock that never goes back */
+async function monotonic() {
+  return SIMULATOR ? JSON.parse(await askSimulator("now")).elapsed_ms : performance.now();
+}
+
+/** @param {string} path */
+async function askSimulator(path, method = "GET") {
+  const response = await fetch(`http://${SIMULATOR}/sim/${path}`, { method });
+  const text = await response.text();
+  if (!response.ok) throw new Error(`the simulator refused ${path}: ${text}`);
+  return text;
 }

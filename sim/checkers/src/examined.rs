@@ -1,5 +1,6 @@
 //! Counts what the checkers that run after the end examine, as their [`Evidence`].
 
+use crate::clients::programs;
 use crate::evidence::Evidence;
 use crate::history::{History, Operation, Outcome};
 use crate::oracle::comparison::Comparison;
@@ -73,6 +74,7 @@ pub(crate) fn replay<S>(history: &History, comparison: &Comparison<S>, evidence:
         "signature(s) counted alike",
     );
     invariants::examined(book, evidence);
+    programs::examined(history, evidence);
 
     let shown = || history.shown.values();
     let queries = || shown().flat_map(|shown| &shown.asked);

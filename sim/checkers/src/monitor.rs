@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 
 use super::clients::rights::{self, LogGrowth};
-use super::clients::{answers, exactly_once};
+use super::clients::{answers, exactly_once, programs};
 use super::consensus::isolation::Isolation;
 use super::consensus::progress::{self, Stability};
 use super::consensus::raft::{Finding, Raft};
@@ -498,6 +498,10 @@ impl Monitor {
         let state_findings = self.states.check(&comparison.states).into_iter();
         self.record_violations(at_ms, state_findings.chain(invariants::check(book)));
         for (at_ms, checker, what) in exactly_once::check(history, &comparison) {
+            self.record_violations(at_ms, [(checker, what)]);
+        }
+        let last_index = log.keys().next_back().copied().unwrap_or_default();
+        for (at_ms, checker, what) in programs::check(history, &comparison.first_answers, last_index) {
             self.record_violations(at_ms, [(checker, what)]);
         }
         let rights = rights::check(history, &self.growth, &comparison);

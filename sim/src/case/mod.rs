@@ -22,6 +22,7 @@ use server::byzantine::{ByzantineConfig, Misbehaviour};
 use crate::case::report::Report;
 use crate::case::verdict::Verdict;
 use crate::faults::{Fault, Plan};
+use crate::program::ProgramSpec;
 use crate::support::rng::{PerMillion, Rng};
 use crate::workload::Mix;
 
@@ -54,6 +55,8 @@ pub struct Case {
     pub mix: Mix,
     /// The keys of the client operations to skip.
     pub mute: BTreeSet<String>,
+    /// The user's programs that take part.
+    pub programs: Vec<ProgramSpec>,
     /// The faults, each with its time in virtual milliseconds, in chronological order.
     pub steps: Vec<(u64, Fault)>,
     /// The expectations, in addition to the implicit one that all guarantees hold.
@@ -77,6 +80,7 @@ impl Default for Case {
             corrupt: BTreeMap::new(),
             mix: Mix::default(),
             mute: BTreeSet::new(),
+            programs: Vec::new(),
             steps: Vec::new(),
             expect: Vec::new(),
         }

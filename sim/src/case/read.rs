@@ -11,6 +11,7 @@ use toml::Spanned;
 use super::{Case, Expect};
 use crate::faults::duration::{DurationText, duration, read_duration};
 use crate::faults::syntax::{self, Step};
+use crate::program::ProgramTable;
 use crate::workload::Mix;
 
 /// An error in a case file.
@@ -61,6 +62,8 @@ struct Raw {
     workload: Mix,
     #[serde(default)]
     mute: Vec<Spanned<String>>,
+    #[serde(default, rename = "program")]
+    programs: Vec<Spanned<ProgramTable>>,
     #[serde(default, rename = "fault")]
     faults: Vec<Spanned<Step>>,
     #[serde(default)]
@@ -130,7 +133,10 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
     };
     let defaults = Case::default();
     let nodes = in_range(raw.nodes.as_ref(), "nodes", defaults.nodes, 9)?;
-    let clients = in_range(raw.clients.as_ref(), "clients", defaults.clients, 64)?;
+    let clients = match &raw.clients {
+        Some(clients) if *clients.get_ref() == 0 && !raw.programs.is_empty() => 0,
+        clients => in_range(clients.as_ref(), "clients", defaults.clients, 64)?,
+    };
     let duration_ms = match &raw.duration {
         None => defaults.duration_ms,
         Some(duration) => read_duration(&duration.get_ref().0)
@@ -164,6 +170,14 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
         return Err(error_at(key.span().start, what));
     }
     let known = |node: u64| (1..=nodes).contains(&node) || joiners.contains(&node);
+    let mut programs = Vec::new();
+    for table in &raw.programs {
+        let program = match raw.parties {
+            true => Err("a program needs a development cluster; remove `parties`".to_owned()),
+            false => table.get_ref().read(Path::new(file), &programs, known),
+        };
+        programs.push(program.map_err(|what| error_at(table.span().start, what))?);
+    }
     let mut timed = Vec::new();
     for step in &raw.faults {
         let error_here = |what| error_at(step.span().start, what);
@@ -211,6 +225,7 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
         corrupt,
         mix: raw.workload,
         mute: raw.mute.into_iter().map(Spanned::into_inner).collect(),
+        programs,
         steps,
         expect,
     })

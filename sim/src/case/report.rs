@@ -9,6 +9,7 @@ use serde::Serialize;
 use crate::env::world::{AMID_CHANGE, World};
 use crate::faults::timeline::{Event, EventKind, Timeline};
 use crate::mutants;
+use crate::program::ProgramReport;
 use crate::support::trace::{self, Origin};
 
 /// The result of a run.
@@ -39,6 +40,9 @@ pub struct Report {
     /// How often the code of each planted bug was reached, whether or not it was enabled. Empty in a build without planted bugs.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub bugs: BTreeMap<&'static str, u64>,
+    /// The exit code and output of each of the scenario's programs.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub programs: Vec<ProgramReport>,
     /// The events that the text and HTML reports show.
     #[serde(skip)]
     pub timeline: Timeline,
@@ -64,6 +68,7 @@ impl Report {
             reached: BTreeMap::new(),
             faults: BTreeMap::new(),
             bugs: BTreeMap::new(),
+            programs: Vec::new(),
             timeline: Timeline::default(),
             recent: Vec::new(),
         };

@@ -65,6 +65,9 @@ impl Case {
                 line(format_args!("{name} = {weight}"));
             }
         }
+        for program in &self.programs {
+            line(format_args!("\n{}", program.to_toml()));
+        }
         for (at, fault) in &self.steps {
             line(format_args!("\n[[fault]]\n{}", fault.to_step(*at).trim_end()));
         }

@@ -234,15 +234,16 @@ impl ClusterSetup {
         // A short timeout makes nodes report unknown outcomes.
         let request_ms = *rng.pick(&[if case.is_wide_area() { 10_000 } else { 1_000 }, 10_000]);
         // In ledger time, every epoch that the clients use ended long ago.
-        let auto = rng.chance(PerMillion::percent(15)) && !case.parties;
+        let auto = rng.chance(PerMillion::percent(15)) && !case.parties && case.programs.is_empty();
         let grace_epochs = rng.below(3);
         // With small segments, the log is purged while clients work.
         let segment_bytes = rng.pick(&[64 << 10, 1 << 20]);
         // The actors' maximum backlog is a multiple of this limit.
-        let body_bytes = match rng.chance(PerMillion::percent(50)) || case.mix.is_large() {
-            true => 8 << 20,
-            false => SMALL_BODY,
-        };
+        let body_bytes =
+            match rng.chance(PerMillion::percent(50)) || case.mix.is_large() || !case.programs.is_empty() {
+                true => 8 << 20,
+                false => SMALL_BODY,
+            };
         // With a small cache, readers evict each other's data.
         let cache_statements = rng.pick(&[0, 50, 300_000]);
         // A small batch covers only part of the entries that are ready to apply, and a large entry exceeds it.

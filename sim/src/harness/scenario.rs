@@ -18,6 +18,7 @@ use crate::harness::cluster::{ClusterSetup, ClusterView};
 use crate::harness::final_phase_faults::FinalPhaseFaults;
 use crate::harness::ledger_fuzz;
 use crate::harness::observer::Observer;
+use crate::program::{self, Programs};
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace::{self, Origin};
 use crate::workload;
@@ -72,6 +73,7 @@ pub fn run(case: &Case, expected_checkers: &[&str]) -> io::Result<Report> {
 /// which holds the nodes' gateways, last.
 struct Run<'a> {
     world: World,
+    programs: Programs,
     final_faults: FinalPhaseFaults,
     setup: ClusterSetup,
     observer: Observer,
@@ -137,8 +139,15 @@ impl<'a> Run<'a> {
             let disks = world.nodes().iter().map(|host| host.disk());
             disks.for_each(|disk| disk.change(|faults| faults.lies = true));
         }
+        let cluster = program::Cluster {
+            seed,
+            genesis: setup.genesis.clone(),
+            end_ms: case.duration_ms,
+            history: Arc::clone(&history),
+        };
         Ok(Run {
             world,
+            programs: Programs::new(&case.programs, cluster),
             final_faults,
             setup,
             observer,
@@ -157,6 +166,9 @@ impl<'a> Run<'a> {
             && self.world.now_ms() < self.world.quiet_from_ms() + self.time_limit_ms
         {
             self.world.step()?;
+            let has_leader = || self.view.lock().leader().is_some();
+            let failures = self.programs.step(&self.world, has_leader)?;
+            self.view.lock().violations.extend(failures);
             if let Some(label) = self.final_faults.inject(&mut self.world) {
                 self.observer.watch.count(label, 1);
             }
@@ -202,6 +214,14 @@ impl<'a> Run<'a> {
     fn begin_report(&mut self) -> Report {
         self.world.miss_armed();
         let mut report = Report::new(self.case.seed, &self.world);
+        report.programs = self.programs.finish(self.world.now_ms());
+        if !report.programs.is_empty() {
+            let programs = || report.programs.iter();
+            let succeeded = programs().filter(|program| program.exit_code == Some(0)).count();
+            let requests = programs().map(|program| program.requests).sum();
+            report.checked("program", succeeded as u64, "program(s) exited with code 0");
+            report.checked("lockstep", requests, "request(s) of programs relayed");
+        }
         report.violations = std::mem::take(&mut self.view.lock().violations);
         report
     }
@@ -249,7 +269,9 @@ impl<'a> Run<'a> {
             observer.conclude_with_evidence(at_ms, &history, is_complete)
         }));
         let seed = self.case.seed;
-        let fuzz_findings = match self.case.parties {
+        // A failed program should be reported at once, and the fuzzer has nothing to add to it.
+        let is_cut_short = !self.case.programs.is_empty() && self.first_violation_ms.is_some();
+        let fuzz_findings = match self.case.parties || is_cut_short {
             true => Vec::new(),
             false => catch_unwind(|| ledger_fuzz::check(seed)).unwrap_or_default(),
         };

@@ -41,7 +41,8 @@ pub(crate) fn sections(assessment: &Assessment) -> String {
                 .collect(),
         ),
     ];
-    let mut out = String::new();
+    let programs = assessment.report.programs.iter();
+    let mut out: String = programs.map(|program| format!("{program}\n\n")).collect();
     for (title, lines) in sections.into_iter().filter(|(_, lines)| !lines.is_empty()) {
         out += &format!("{title}\n");
         out.extend(lines.iter().map(|line| format!("  {}\n", line.trim_end())));

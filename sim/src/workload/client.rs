@@ -416,7 +416,7 @@ pub(super) fn check_response(
 }
 
 /// Records a request in the timeline.
-pub(super) fn record_attempt(
+pub(crate) fn record_attempt(
     key: &str,
     node: u64,
     action: &str,

@@ -74,7 +74,7 @@ pub(super) fn rejection(answer: &Response) -> Option<Outcome> {
 }
 
 /// Classifies a response as done, refused or unknown.
-pub(super) fn outcome_of(answer: &Response) -> Outcome {
+pub(crate) fn outcome_of(answer: &Response) -> Outcome {
     match answer.status {
         200 => Outcome::Done,
         // The node is overloaded. This attempt had no effect, but an earlier one may have had one.
@@ -150,22 +150,7 @@ impl Http {
         let line = history_file::Request::begin(node, action, key, body);
         let result = self.send(node, request.body(Full::new(content)), deadline).await;
         if let Some(line) = line {
-            let outcome = match result
-                .as_ref()
-                .map(|response| rejection(response).unwrap_or_else(|| outcome_of(response)))
-            {
-                Ok(Outcome::Done) => "done",
-                Ok(Outcome::Refused(..)) => "refused",
-                Err(NoResponse::NotSent(_)) => "not sent",
-                Ok(Outcome::Unknown) | Err(_) => "unknown",
-            };
-            line.end(
-                outcome,
-                result
-                    .as_ref()
-                    .ok()
-                    .map(|response| (response.status, &response.body)),
-            );
+            end_history_line(line, &result);
         }
         result
     }
@@ -266,6 +251,26 @@ impl Http {
         tokio::spawn(async move { drop(connection.await) });
         Ok(sender)
     }
+}
+
+/// Completes a request's line in the history file.
+pub(crate) fn end_history_line(line: history_file::Request, result: &Result<Response, NoResponse>) {
+    let outcome = match result
+        .as_ref()
+        .map(|response| rejection(response).unwrap_or_else(|| outcome_of(response)))
+    {
+        Ok(Outcome::Done) => "done",
+        Ok(Outcome::Refused(..)) => "refused",
+        Err(NoResponse::NotSent(_)) => "not sent",
+        Ok(Outcome::Unknown) | Err(_) => "unknown",
+    };
+    line.end(
+        outcome,
+        result
+            .as_ref()
+            .ok()
+            .map(|response| (response.status, &response.body)),
+    );
 }
 
 /// Returns the content type and the encoded body. About half of the lists are sent as NDJSON, and about half of the objects with only

@@ -34,6 +34,7 @@ use parking_lot::Mutex;
 use self::admin::Admin;
 use self::adversary::Adversary;
 use self::client::Client;
+pub(crate) use self::client::record_attempt;
 use self::community::Community;
 pub use self::mix::Mix;
 use crate::env::clock::Time;

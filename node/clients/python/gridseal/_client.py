@@ -4,18 +4,19 @@ import datetime
 import json
 import math
 import os
-import re
 import secrets
 import shutil
-import subprocess
 import sysconfig
+import weakref
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 
-_NO_ANSWER = 3
+from . import _environment, _workers
+
+_UNIX_EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC)
 
 
 class ClientError(Exception):
@@ -67,15 +68,16 @@ _BY_STATUS |= dict.fromkeys((400, 413, 415, 422), Invalid)
 
 
 class Client:
-    """Calls the nodes at `urls` in turn, for up to `patience` seconds per call.
+    """Calls the nodes at `urls` in turn, for up to `patience` seconds per call, and keeps its connections.
 
+    Without `urls` it calls the simulator's nodes if it runs in a scenario, and otherwise those of the cluster file.
     With a `key` file it signs writes on this machine, and only for the cluster of `genesis`. A `token` only reads.
     `ca` is a PEM file with certificates to trust for `https://` addresses, besides the system's.
     """
 
     def __init__(
         self,
-        urls: str | Iterable[str],
+        urls: str | Iterable[str] | None = None,
         *,
         key: str | os.PathLike[str] | None = None,
         genesis: str | os.PathLike[str] | None = None,
@@ -83,25 +85,28 @@ class Client:
         ca: str | os.PathLike[str] | None = None,
         patience: float = 20,
     ) -> None:
-        nodes = [urls] if isinstance(urls, str) else list(urls)
-        if not nodes:
+        nodes = [urls] if isinstance(urls, str) else [] if urls is None else list(urls)
+        if urls is not None and not nodes:
             raise ValueError("urls is empty; expected at least one node, as host:port")
         if key is not None and token is not None:
             raise ValueError("pass a key or a token, not both: a key makes its own tokens")
         if not 0 <= patience < 2**32:
             raise ValueError(f"patience is {patience}; expected a number of seconds")
-        self._program = _program()
-        self._options = [f"--node={node}" for node in nodes] + [f"--patience={math.ceil(patience)}", "--json"]
+        command = [_program(), "call", "--pipe", f"--patience={math.ceil(patience)}"]
+        command += [f"--node={node}" for node in nodes]
         if genesis is not None:
-            self._options.append(f"--genesis={Path(genesis).absolute()}")
+            command.append(f"--genesis={Path(genesis).absolute()}")
         if ca is not None:
-            self._options.append(f"--ca={Path(ca).absolute()}")
-        # Other users can see a process's arguments, but not its environment.
-        self._environment: dict[str, str] = {}
+            command.append(f"--ca={Path(ca).absolute()}")
+        self._command = tuple(command)
+        self._credentials: tuple[str, str] | None = None
         if key is not None:
-            self._environment = {"GRIDSEAL_KEY": str(Path(key).absolute())}
+            self._credentials = str(Path(key).absolute()), ""
         elif token is not None:
-            self._environment = {"GRIDSEAL_KEY": "", "GRIDSEAL_TOKEN": token}
+            self._credentials = "", token
+        self._epoch_ms: int | None = None
+        self._id = secrets.token_hex(16)
+        weakref.finalize(self, _workers.stop, self._id)
 
     def call(self, action: str, /, *, idempotency_key: str | None = None, **params: Any) -> Any:
         """Calls `service.action` and returns its response. A write that returns has taken effect."""
@@ -111,26 +116,43 @@ class Client:
         """Calls an action that takes a list, such as `balancing.setSettlements`. All items take effect, or none."""
         return self._send(action, [dict(item) for item in items], idempotency_key)
 
+    def now(self) -> datetime.datetime:
+        """The time in UTC: this machine's, or the virtual time in the simulator."""
+        return _UNIX_EPOCH + datetime.timedelta(milliseconds=_environment.now_ms())
+
+    def sleep(self, seconds: float) -> None:
+        """Waits on the clock of `now`."""
+        if not 0 <= seconds < math.inf:
+            raise ValueError(f"seconds is {seconds}; expected a finite number, 0 or more")
+        _environment.sleep(seconds)
+
+    def epoch(self) -> int:
+        """The cluster's epoch at the time `now`."""
+        length_ms = self._epoch_length_ms()
+        return _environment.now_ms() // length_ms
+
+    def wait_for_epoch(self, epoch: int) -> None:
+        """Sleeps until `epoch` has begun."""
+        start_ms = epoch * self._epoch_length_ms()
+        while (remaining_ms := start_ms - _environment.now_ms()) > 0:
+            _environment.sleep(remaining_ms / 1000)
+
+    def _epoch_length_ms(self) -> int:
+        if self._epoch_ms is None:
+            self._epoch_ms = int(self.call("cluster.genesis")["epoch_ms"])
+        return self._epoch_ms
+
     def _send(self, action: str, body: object, idempotency_key: str | None) -> Any:
-        once = secrets.token_hex(16) if idempotency_key is None else idempotency_key
-        done = subprocess.run(
-            [self._program, "call", *self._options, f"--idempotency-key={once}", "--", action, "@-"],
-            input=json.dumps(body, allow_nan=False, default=_plain),
-            env=os.environ | self._environment,
-            capture_output=True,
-            encoding="utf-8",
-            check=False,
-        )
-        message = done.stderr.strip().removeprefix("gridseal: ")
-        # A program that was killed may have sent the write.
-        if done.returncode == _NO_ANSWER or done.returncode < 0:
-            raise NoAnswer(message or f"gridseal ended with signal {-done.returncode}", once)
-        if done.returncode > 1 or not done.stdout:
+        text = json.dumps(body, allow_nan=False, default=_plain)
+        once = _environment.new_key() if idempotency_key is None else str(idempotency_key)
+        inherited = os.environ.get("GRIDSEAL_KEY", ""), os.environ.get("GRIDSEAL_TOKEN", "")
+        settings = _workers.Settings(self._id, self._command, *(self._credentials or inherited))
+        exit_code, message, status, response = _workers.call(settings, action, once, text)
+        if exit_code == _workers.NO_ANSWER:
+            raise NoAnswer(message, once)
+        if not status:
             raise ClientError(message)
-        response = json.loads(done.stdout)
-        if done.returncode:
-            found = re.search(rf"{re.escape(action)}: (\d{{3}}) ", message)
-            status = int(found[1]) if found else 0
+        if exit_code:
             details = response.get("error") if isinstance(response, dict) else None
             raise _BY_STATUS.get(status, Refused)(message, status, details)
         if isinstance(response, dict) and response.keys() >= {"pending", "missing"} and "assetId" not in response:

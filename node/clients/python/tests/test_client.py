@@ -1,7 +1,9 @@
 """`gridseal.Client` against a real node that accepts only signed writes."""
 
+import concurrent.futures
 import datetime
 import http.server
+import multiprocessing
 import socket
 import ssl
 import subprocess
@@ -12,6 +14,7 @@ import numpy as np
 import pytest
 
 import gridseal
+from gridseal import _workers
 
 
 def free_address():
@@ -115,3 +118,63 @@ def test_a_502_of_a_tls_1_2_proxy_is_an_unknown_outcome(tmp_path):
         client = gridseal.Client(f"https://127.0.0.1:{proxy.server_port}", ca=tmp_path / "cert", patience=0)
         with pytest.raises(gridseal.NoAnswer, match=r"502.*may have taken effect"):
             client.call("asset.upsert", assetId="a")
+
+
+def test_calls_reuse_connections():
+    class Echo(http.server.BaseHTTPRequestHandler):
+        protocol_version = "HTTP/1.1"
+
+        def do_POST(self):
+            self.rfile.read(int(self.headers["content-length"]))
+            body = str(self.client_address[1]).encode()
+            self.send_response(200)
+            self.send_header("content-length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body)
+
+        def log_message(self, *_):
+            pass
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Echo) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        client = gridseal.Client(f"127.0.0.1:{server.server_port}")
+        # A call may open another connection if the last one isn't back in the pool yet.
+        assert len({client.call("asset.find") for _ in range(20)}) < 10
+        server.shutdown()
+
+
+def echo(client, name):
+    client.call("asset.upsert", assetId=name)
+    return client.call("asset.get", assetId=name)["assetId"]
+
+
+def test_a_used_client_works_in_threads_forks_and_copies(node):
+    client = gridseal.Client(node.api, key=node.data / "gateway.key")
+    names = [f"shared-{n}" for n in range(20)]
+    with concurrent.futures.ThreadPoolExecutor(4) as threads:
+        assert list(threads.map(echo, [client] * 20, names)) == names
+    with multiprocessing.get_context("fork").Pool(2) as processes:
+        assert processes.starmap(echo, [(client, name) for name in names]) == names
+    assert echo(client, "after") == "after"
+
+
+def test_a_dead_worker_is_replaced_and_none_outlives_its_client(node):
+    client = gridseal.Client(node.api, key=node.data / "gateway.key")
+    echo(client, "before")
+    first = _workers._idle[-1].process
+    first.kill()
+    first.wait()
+    assert echo(client, "after") == "after"
+    second = _workers._idle[-1].process
+    del client
+    assert second.returncode is not None
+
+
+def test_the_clock_is_the_machines_outside_the_simulator(node):
+    before = datetime.datetime.now(datetime.UTC) - datetime.timedelta(milliseconds=1)
+    epoch, now = node.admin.epoch(), node.admin.now()
+    assert before <= now <= datetime.datetime.now(datetime.UTC)
+    epoch_s = node.admin.call("cluster.genesis")["epoch_ms"] / 1000
+    assert before.timestamp() // epoch_s <= epoch <= now.timestamp() // epoch_s
+    with pytest.raises(ValueError, match="seconds is -1"):
+        node.admin.sleep(-1)

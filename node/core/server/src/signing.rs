@@ -18,10 +18,9 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use crate::api::signable::{SentId, Signable, Write};
-use crate::base::seams::{Clock as _, SystemClock};
 use crate::client::credentials::{Attempt, CallState, Credentials, Signer};
-use crate::client::{ApiRequest, Client, Error, RawResponse};
-use crate::keys::identity::{os_entropy, public, sign_envelope};
+use crate::client::{ApiRequest, Client, Error, RawResponse, environment};
+use crate::keys::identity::{public, sign_envelope};
 use crate::keys::reader_token;
 
 /// An envelope's lifetime, in milliseconds. It tolerates equal clock skew ahead of and behind the ledger's time.
@@ -176,7 +175,7 @@ impl KeySigner {
         {
             let known = self.known.lock();
             if let Some(((cluster, epoch_ms), (now, told))) = known.cluster.zip(known.time)
-                && told.elapsed() < STALE
+                && environment::instant() - told < STALE
                 && known.checked.contains(address)
             {
                 return Ok(Ok(Context {
@@ -220,7 +219,7 @@ impl KeySigner {
     /// Records the time of a response, and returns it.
     fn observe(&self, now: u64) -> Timestamp {
         let now = Timestamp::ZERO.plus(now);
-        self.known.lock().time = Some((now, Instant::now()));
+        self.known.lock().time = Some((now, environment::instant()));
         now
     }
 }
@@ -340,7 +339,9 @@ impl Exchange<'_> {
         state: &mut CallState,
     ) -> Attempt {
         loop {
-            let not_after = *state.not_after.get_or_insert(SystemClock.now().plus(ENVELOPE_MS));
+            let not_after = *state
+                .not_after
+                .get_or_insert(environment::now()?.plus(ENVELOPE_MS));
             let envelope = sign_envelope(
                 &self.signer.key,
                 self.context.cluster,
@@ -388,9 +389,7 @@ fn random_nonce(state: &mut CallState) -> Result<Nonce, Error> {
     if let Some(nonce) = state.nonce {
         return Ok(nonce);
     }
-    let mut nonce = Nonce::default();
-    os_entropy(&mut nonce).map_err(|error| Error::Impossible(error.to_string()))?;
-    Ok(*state.nonce.insert(nonce))
+    Ok(*state.nonce.insert(environment::new_nonce()?))
 }
 
 fn parsed(response: &RawResponse) -> Value {

@@ -13,8 +13,8 @@ use super::cluster_file;
 use crate::cli::Failure;
 use server::base::config::split_scheme;
 use server::base::output;
-use server::client::{Client, connect};
-use server::keys::identity::{self, os_entropy};
+use server::client::{Client, connect, new_nonce, simulated_nodes};
+use server::keys::identity;
 
 /// How long a node may take to accept or refuse a connection.
 const CONNECT: Duration = Duration::from_secs(1);
@@ -89,6 +89,9 @@ impl Credentials {
 /// Fails if all of these nodes refuse connections, since there is then no cluster to wait for, or if retrying can't
 /// help because their certificates are refused.
 pub(in crate::cli) async fn check_listening(nodes: &[String]) -> Result<(), Failure> {
+    if simulated_nodes().is_some() {
+        return Ok(());
+    }
     let mut untrusted = None;
     let mut attempts: FuturesUnordered<_> = nodes
         .iter()
@@ -113,12 +116,15 @@ pub(in crate::cli) async fn check_listening(nodes: &[String]) -> Result<(), Fail
     )))
 }
 
-/// The nodes of the command line, else of the cluster file, as `host:port` or `https://host:port`.
+/// The nodes of the command line, else of the simulator or the cluster file, as `host:port` or `https://host:port`.
 pub(in crate::cli) fn addresses(
     named: &[String],
     cluster: Option<&std::path::Path>,
 ) -> Result<Vec<String>, Failure> {
     if named.is_empty() {
+        if let Some(nodes) = simulated_nodes() {
+            return Ok(nodes.to_vec());
+        }
         let (cluster, _) = cluster_file::find(cluster)?;
         return Ok(cluster.nodes.into_iter().map(|node| node.api).collect());
     }
@@ -137,9 +143,7 @@ pub(in crate::cli) fn addresses(
 
 /// A key that no other call has.
 pub(in crate::cli) fn random_key() -> Result<String, Failure> {
-    let mut bits = [0; 16];
-    os_entropy(&mut bits).map_err(|error| Failure::Broken(error.to_string()))?;
-    Ok(hex::encode(bits))
+    Ok(hex::encode(new_nonce()?))
 }
 
 /// Prints JSON on standard output.

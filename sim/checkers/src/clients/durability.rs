@@ -80,6 +80,10 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
             .map(|s| (s.meter.as_str(), s.label.as_str()));
         let submitted: BTreeSet<(&str, &str)> = submitted.collect();
         for (meter, label) in booked.keys().filter(|reported| !submitted.contains(*reported)) {
+            // Users' programs have meters of their own, and their own checker.
+            if !history.program_writes.is_empty() && submitted.iter().all(|(known, _)| known != meter) {
+                continue;
+            }
             violations.push((
                 0,
                 format!("n{node} has booked {label} for {meter}, which no client sent"),

@@ -127,6 +127,25 @@ pub struct Operation {
     pub told: Option<WriteResponse>,
 }
 
+/// One request of a user's program that writes.
+#[derive(Clone, Debug, Default)]
+pub struct ProgramWrite {
+    /// The program's name.
+    pub program: String,
+    /// `service.action`.
+    pub action: String,
+    /// The signer and nonce by which the ledger recognizes a retry. `None` if it is unsigned and has no idempotency key.
+    pub id: Option<([u8; 32], [u8; 16])>,
+    /// The settlements that it adds.
+    pub settles: Vec<Reported>,
+    /// When it was sent.
+    pub asked_ms: u64,
+    /// Its outcome.
+    pub outcome: Outcome,
+    /// The log index in the response.
+    pub index: Option<u64>,
+}
+
 /// An interval in which a client waited at a node for the response to a settlement, whether or not one came.
 #[derive(Clone, Copy, Debug)]
 pub struct Wait {
@@ -269,6 +288,8 @@ pub struct Shown {
 pub struct History {
     /// The writes, in order of completion.
     pub operations: Vec<Operation>,
+    /// The writes of users' programs, in the order in which they were sent.
+    pub program_writes: Vec<ProgramWrite>,
     /// The intervals in which clients waited, in order of completion.
     pub waits: Vec<Wait>,
     /// The retries of answered operations, in order of response.

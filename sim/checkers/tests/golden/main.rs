@@ -25,6 +25,7 @@ mod oracle;
 mod parties;
 #[path = "../../../src/harness/product.rs"]
 mod product;
+mod programs;
 mod raft;
 mod reads;
 mod rights;

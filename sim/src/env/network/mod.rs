@@ -54,6 +54,8 @@ struct NetState {
     machines: BTreeMap<IpAddr, HostState>,
     links: BTreeMap<(IpAddr, IpAddr), Link>,
     lines: Lines,
+    /// Machines that reach others over the links of a node, and that node.
+    sites: BTreeMap<IpAddr, IpAddr>,
     /// Machines that receive nothing on connections that others opened.
     undiallable: BTreeSet<IpAddr>,
     conns: BTreeMap<ConnId, Conn>,
@@ -177,6 +179,7 @@ impl SimNet {
             machines: BTreeMap::new(),
             links: BTreeMap::new(),
             lines: Lines::default(),
+            sites: BTreeMap::new(),
             undiallable: BTreeSet::new(),
             conns: BTreeMap::new(),
             next_conn: 0,
@@ -288,6 +291,11 @@ impl SimNet {
         }
     }
 
+    /// Places `machine` beside the node `site`: its traffic with other nodes takes that node's links, with their cuts and delays.
+    pub(crate) fn place(&self, machine: IpAddr, site: IpAddr) {
+        self.0.lock().sites.insert(machine, site);
+    }
+
     pub(crate) fn is_diallable(&self, machine: IpAddr) -> bool {
         !self.0.lock().undiallable.contains(&machine)
     }
@@ -388,7 +396,10 @@ impl NetState {
         let Some(conn) = self.conns.get(&id).filter(|conn| !conn.lost) else {
             return;
         };
-        let direction = (conn.ends[1 - to].addr.ip(), conn.ends[to].addr.ip());
+        let ends = (conn.ends[1 - to].addr.ip(), conn.ends[to].addr.ip());
+        let site = |machine| self.sites.get(&machine).copied().unwrap_or(machine);
+        let sites = (site(ends.0), site(ends.1));
+        let direction = if sites.0 == sites.1 { ends } else { sites };
         let link = self.links.entry(direction).or_default();
         if link.cut || (to == ACCEPTER && self.undiallable.contains(&direction.1)) {
             self.held.entry(direction).or_default().push((send_ms, packet));

@@ -230,6 +230,16 @@ impl World {
         &self.net
     }
 
+    /// Creates a further machine for clients, which the caller runs after each step. It shares the links of the node `site`, if any.
+    pub(crate) fn client_machine(&self, seed: u64, number: u64, site: Option<u64>, program: Program) -> Host {
+        let (id, time) = (CLIENTS + 1 + number, self.time.clone());
+        if let Some(site) = site {
+            self.net.place(ip(id), ip(site));
+        }
+        let clock = WallClock::new(time.clone(), 0, 0);
+        Host::new(seed, Origin::Clients, id, self.net.clone(), time, clock, program)
+    }
+
     /// The injected faults and process exits so far, as text with their times.
     pub fn story(&self) -> &[(u64, String)] {
         &self.story

@@ -74,6 +74,9 @@ pub(crate) fn page_with(case: &Case, report: &Report, additions: Option<&Additio
     additions.iter().for_each(|additions| add(&additions.section));
     add(&findings::agreement(&assessment));
     add(&findings::verdicts(&assessment));
+    for program in &report.programs {
+        add(&format!("<pre>{}</pre>", escaped(&program.to_string())));
+    }
     add("<h2>Injected faults</h2>\n<table>");
     let quiet_ms = report.timeline.quiet_ms().unwrap_or(u64::MAX);
     let first_final = report.story.partition_point(|(at_ms, _)| *at_ms < quiet_ms);

@@ -26,6 +26,7 @@ pub(crate) mod signable;
 mod tests;
 mod wire;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::Router;
@@ -34,6 +35,8 @@ use axum::http::Method;
 use axum::middleware::{self, Next};
 use axum::response::Response;
 use axum::routing::get;
+use bytes::Bytes;
+use ledger::Action;
 use tokio::time::Instant;
 
 pub use crate::backend;
@@ -60,6 +63,21 @@ pub fn reads(name: &str) -> bool {
         .split_once('.')
         .and_then(|(service, action)| routes::find(service, action));
     route.is_some_and(|route| route.access != Access::Write && route.methods.list().contains(&Method::GET))
+}
+
+/// Whether `service.action` writes through the log.
+#[doc(hidden)]
+pub fn writes(name: &str) -> bool {
+    routes::all().any(|route| route.name == name && route.access == Access::Write)
+}
+
+/// The action that a node would sign for a write. `None` if the request is invalid, or isn't exactly one action.
+#[doc(hidden)]
+pub fn requested_action(name: &str, content_type: &str, body: Bytes, epoch_ms: u64) -> Option<Action> {
+    let write = signable::Write::find(name).filter(|write| write.can_be_signed())?;
+    let parsed = write.parse(content_type, body, "any key", epoch_ms, &BTreeSet::new());
+    let [(_, action)] = <[_; 1]>::try_from(parsed.ok()?.actions).ok()?;
+    Some(action)
 }
 
 /// Builds the router for all of a node's HTTP routes.

@@ -2,6 +2,7 @@
 
 use std::error::Error as _;
 use std::io;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use bytes::BytesMut;
@@ -15,10 +16,14 @@ use tokio::time::{Instant, timeout};
 
 use super::connector::{CONNECT, Connector};
 use super::response::RawResponse;
+use super::simulator::Simulator;
+use super::{Error, environment};
 use crate::base::config::{api_url, split_scheme};
 
 /// How long an unresponsive node is tried last.
 const AVOID: Duration = Duration::from_secs(60);
+/// The first timeout at a simulated node, if there are others to try.
+const SIMULATED_TIMEOUT: Duration = Duration::from_secs(1);
 /// The maximum number of JSON values in a size-limited response. A parsed value can take a hundred times its encoded size.
 const MAX_VALUES: usize = 100_000;
 
@@ -44,6 +49,8 @@ pub(super) struct Endpoint {
     pub(super) limit: Option<usize>,
     /// The time at which the node was found unresponsive; `None` if it has responded since.
     silent_at: Mutex<Option<Instant>>,
+    /// The number of consecutive simulated requests without a response.
+    unanswered: AtomicU32,
 }
 
 impl Endpoint {
@@ -54,19 +61,45 @@ impl Endpoint {
             pool,
             limit: None,
             silent_at: Mutex::new(None),
+            unanswered: AtomicU32::new(0),
         }
     }
 
     pub(super) fn mark_silent(&self) {
-        *self.silent_at.lock() = Some(Instant::now());
+        *self.silent_at.lock() = Some(environment::instant());
     }
 
     pub(super) fn was_silent(&self) -> bool {
-        self.silent_at.lock().is_some_and(|at| at.elapsed() < AVOID)
+        let silent_at = *self.silent_at.lock();
+        silent_at.is_some_and(|at| environment::instant() - at < AVOID)
     }
 
     pub(super) fn address(&self) -> &str {
         &self.address
+    }
+
+    /// Sends a request through the simulator, which allows no concurrent health checks. If the caller has an alternative, a short
+    /// timeout replaces them, and doubles with each miss up to `patience`.
+    pub(super) fn send_simulated(
+        &self,
+        simulator: &Simulator,
+        request: &Request<Bytes>,
+        patience: Duration,
+        has_alternative: bool,
+    ) -> Result<Result<RawResponse, String>, Error> {
+        let factor = 2u32.saturating_pow(self.unanswered.load(Ordering::Relaxed));
+        let timeout = match has_alternative {
+            true => patience.min(SIMULATED_TIMEOUT * factor),
+            false => patience,
+        };
+        let Some(response) = simulator.send(&self.address, request, timeout)? else {
+            self.unanswered.fetch_add(1, Ordering::Relaxed);
+            self.mark_silent();
+            return Ok(Err(format!("{}: it doesn't respond", self.address)));
+        };
+        self.unanswered.store(0, Ordering::Relaxed);
+        *self.silent_at.lock() = None;
+        Ok(Ok(response))
     }
 
     /// Sends a request and reads the whole response. Fails if nothing arrives for `patience`.

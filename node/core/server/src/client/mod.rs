@@ -27,23 +27,31 @@
 //!
 //! An address `https://host:port` uses TLS 1.3 or 1.2, and trusts the system's certificates and those of [`trust_ca_file`]. Redirects,
 //! forward proxies and cookies are not supported.
+//!
+//! In a program that the simulator started, a client takes its time, timeouts and nonces from the simulator, and sends one request at
+//! a time.
 
 mod connector;
 pub(crate) mod credentials;
 mod endpoint;
+pub(crate) mod environment;
 mod error;
 mod liveness;
 mod request;
 mod response;
+mod simulator;
 pub mod stream;
 #[cfg(test)]
 mod tests;
 
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep, timeout};
+use http_body_util::Full;
+use tokio::time::timeout;
 
 pub use connector::{connect, trust_ca_file};
+#[doc(hidden)]
+pub use environment::{new_nonce, simulated_nodes};
 pub use error::Error;
 pub use request::ApiRequest;
 pub use response::{ApiResponse, RawResponse, missing_in_words};
@@ -51,6 +59,7 @@ pub use response::{ApiResponse, RawResponse, missing_in_words};
 use credentials::{CallState, Credentials};
 use endpoint::{Endpoint, SendError};
 pub(crate) use response::is_outcome_unknown;
+use simulator::Simulator;
 
 #[doc(hidden)]
 pub use crate::compat::client_names::*;
@@ -147,7 +156,7 @@ impl Client {
     /// # Errors
     /// [`Error::NoAnswer`] on timeout, with the last attempt's error; [`Error::Impossible`] if the request is invalid.
     pub async fn call(&self, first: usize, request: &ApiRequest) -> Result<ApiResponse, Error> {
-        let started = Instant::now();
+        let started = environment::instant();
         let (mut tried, mut state) = (0usize, CallState::default());
         let mut order: Vec<usize> = (0..self.len()).map(|step| (first + step) % self.len()).collect();
         order.sort_by_cached_key(|node| self.nodes[*node].was_silent());
@@ -176,12 +185,13 @@ impl Client {
                 Err(silence) => silence,
             };
             tried += 1;
+            let elapsed = environment::instant() - started;
             if let Some(Progress(progress)) = &self.progress
-                && started.elapsed() > LONG
+                && elapsed > LONG
             {
                 progress(&format!("{}: {last}", request.action));
             }
-            if started.elapsed() >= self.patience {
+            if elapsed >= self.patience {
                 // A signed envelope has its nonce in place of a key.
                 let writes = request.key.is_some() || state.uncertain || request.action == "envelope.submit";
                 let outcome = if writes { "; it may have taken effect" } else { "" };
@@ -191,7 +201,7 @@ impl Client {
                 )));
             }
             if tried.is_multiple_of(self.nodes.len()) {
-                sleep(PAUSE).await;
+                environment::sleep(PAUSE).await?;
             }
         }
     }
@@ -273,7 +283,11 @@ impl Client {
             http.headers_mut()
                 .insert(hyper::header::AUTHORIZATION, credentials::bearer(token)?);
         }
-        match endpoint.send(http, ATTEMPT).await {
+        if let Some(simulator) = Simulator::detect() {
+            let has_alternative = self.len() > 1;
+            return endpoint.send_simulated(simulator, &http, ATTEMPT, has_alternative);
+        }
+        match endpoint.send(http.map(Full::new), ATTEMPT).await {
             Ok(reply) => Ok(Ok(reply)),
             Err(SendError::Failed(why)) => Ok(Err(format!("{}: {why}", endpoint.address()))),
             Err(SendError::TooLarge(limit)) => Err(Error::Impossible(format!(

@@ -1,6 +1,5 @@
 //! An API request, which can be sent to any node.
 
-use http_body_util::Full;
 use hyper::body::Bytes;
 use hyper::{Method, Request};
 use serde_json::Value;
@@ -68,7 +67,7 @@ impl ApiRequest {
         }
     }
 
-    pub(super) fn to_http(&self, host: &str) -> Result<Request<Full<Bytes>>, Error> {
+    pub(super) fn to_http(&self, host: &str) -> Result<Request<Bytes>, Error> {
         let mut path = match self.action.split_once('.') {
             _ if self.action.starts_with('/') => self.action.clone(),
             Some((service, action)) => format!("/api/{service}/{action}"),
@@ -96,7 +95,7 @@ impl ApiRequest {
             request = request.header("idempotency-key", key);
         }
         request
-            .body(Full::new(self.body.clone().unwrap_or_default()))
+            .body(self.body.clone().unwrap_or_default())
             .map_err(|error| Error::Impossible(format!("{}: invalid request: {error}", self.action)))
     }
 }

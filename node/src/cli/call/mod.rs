@@ -1,5 +1,7 @@
 //! `gridseal call`: calls any API action from a shell.
 
+mod pipe;
+
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -14,7 +16,7 @@ pub(super) use super::support::client::{addresses, print, random_key};
 use super::support::program_name::as_called;
 use super::{Failure, text};
 use server::api;
-use server::client::ApiRequest;
+use server::client::{ApiRequest, ApiResponse};
 
 /// Seconds to go on trying.
 const PATIENCE: u64 = 20;
@@ -36,7 +38,8 @@ A call carries an Idempotency-Key, so it can be retried on the next node after a
 does the same. Exit codes: 0 success, or signed and waiting for others (`pending`); 1 refused (the error is printed); 3 no response.")]
 pub(super) struct Call {
     /// SERVICE.ACTION, such as balancing.seal; /api/openapi.json on any node lists them.
-    action: String,
+    #[arg(required_unless_present = "pipe")]
+    action: Option<String>,
     /// key=value, key:=JSON, nested.key=value, or @FILE.
     #[arg(value_name = "PARAMETER")]
     parameters: Vec<String>,
@@ -60,12 +63,19 @@ pub(super) struct Call {
     /// Print compact JSON on one line.
     #[arg(long)]
     json: bool,
+    /// Make the calls that arrive on standard input, for the Python client.
+    #[arg(long, hide = true, conflicts_with = "action")]
+    pipe: bool,
 }
 
 impl Call {
     pub(super) async fn run(mut self) -> Result<(), Failure> {
         let nodes = addresses(&self.node, self.cluster.as_deref())?;
-        let (body, content_type) = body(&self.action, &self.parameters)?;
+        let patience = Duration::from_secs(self.patience.unwrap_or(PATIENCE));
+        let Some(action) = self.action else {
+            return pipe::serve(&self.credentials.client(nodes, patience)?).await;
+        };
+        let (body, content_type) = body(&action, &self.parameters)?;
         if self.patience.is_none() {
             check_listening(&nodes).await?;
         }
@@ -74,16 +84,14 @@ impl Call {
             .key
             .take_if(|key| self.idempotency_key.is_none() && !is_key_file(key));
         let no_file = no_file.map(|key| key.to_string_lossy().into_owned());
-        let client = self
-            .credentials
-            .client(nodes, Duration::from_secs(self.patience.unwrap_or(PATIENCE)))?;
+        let client = self.credentials.client(nodes, patience)?;
         let key = match self.idempotency_key.or(no_file.clone()) {
-            _ if api::reads(&self.action) => None,
+            _ if api::reads(&action) => None,
             Some(key) => Some(key),
             None => Some(random_key()?),
         };
         let ask = ApiRequest {
-            action: self.action,
+            action,
             body: Some(body),
             content_type,
             key,
@@ -91,22 +99,9 @@ impl Call {
         };
         let answer = client.call(0, &ask).await?;
         print(&answer.body, self.json)?;
-        if let Some(waiting) = answer.pending() {
-            text::note(&as_called(&format!("{}: {waiting}", ask.action)));
-        }
-        if ask.action == "asset.upsert" && answer.pending().is_some() && answer.body["valid_from"].is_u64() {
-            text::note("If a meter was installed or has moved, its metering party's approval is enough.");
-        }
-        if ask.action == "access.revoke" && answer.body["valid_from"].is_u64() {
-            text::note("The role is revoked already. Only the removal of its assets from the group waits.");
-        }
-        if ask.action == "metering.updateReading" && answer.body["processed"] == false {
-            text::note(&format!(
-                "warning: the reading was ignored and nothing was booked, because it is lower than the last one ({} Wh) or not newer. \
-                 If the meter was exchanged, declare that with metering.exchange",
-                answer.body["reading"]
-            ));
-        }
+        notes(&ask.action, &answer)
+            .iter()
+            .for_each(|note| text::note(note));
         if let (Some(key), 401 | 403, None) = (no_file, answer.status, client.signer()) {
             text::note(&format!(
                 "{key} is not a key file, so --key was taken as an Idempotency-Key"
@@ -114,6 +109,32 @@ impl Call {
         }
         Ok(answer.ok(&ask.action).map(drop)?)
     }
+}
+
+/// What the user should know about a response, besides its body.
+fn notes(action: &str, answer: &ApiResponse) -> Vec<String> {
+    let pending = answer.pending();
+    let mut notes = Vec::from_iter(
+        pending
+            .iter()
+            .map(|waiting| as_called(&format!("{action}: {waiting}"))),
+    );
+    let is_dated = answer.body["valid_from"].is_u64();
+    notes.extend(match action {
+        "asset.upsert" if pending.is_some() && is_dated => {
+            Some("If a meter was installed or has moved, its metering party's approval is enough.".to_owned())
+        }
+        "access.revoke" if is_dated => {
+            Some("The role is revoked already. Only the removal of its assets from the group waits.".to_owned())
+        }
+        "metering.updateReading" if answer.body["processed"] == false => Some(format!(
+            "warning: the reading was ignored and nothing was booked, because it is lower than the last one ({} Wh) or not newer. \
+             If the meter was exchanged, declare that with metering.exchange",
+            answer.body["reading"]
+        )),
+        _ => None,
+    });
+    notes
 }
 
 /// Whether `--key` names a key file. Anything else is an Idempotency-Key, as it was before clients signed.

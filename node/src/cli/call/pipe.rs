@@ -1,0 +1,62 @@
+//! `gridseal call --pipe`: makes many calls with one client, and so on one connection. The Python client keeps such a process.
+//!
+//! A call is two lines on standard input: a [`Header`], and the JSON body. Its result is one line on standard output, with what a
+//! single `gridseal call` would give: `exit_code`, `message` and `body`, and the HTTP `status`. The process ends with its input.
+
+use hyper::body::Bytes;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::{JSON, notes};
+use crate::cli::support::client::print;
+use crate::cli::support::program_name::as_called;
+use crate::cli::{Failure, text};
+use server::api;
+use server::client::{ApiRequest, Client};
+
+#[derive(Deserialize)]
+struct Header {
+    action: String,
+    idempotency_key: String,
+}
+
+pub(super) async fn serve(client: &Client) -> Result<(), Failure> {
+    while let (Some(header), Some(body)) = (read_line()?, read_line()?) {
+        let header: Header = serde_json::from_str(&header)
+            .map_err(|error| Failure::Usage(format!("--pipe: invalid header line: {error}")))?;
+        let request = ApiRequest {
+            key: Some(header.idempotency_key).filter(|_| !api::reads(&header.action)),
+            ..ApiRequest::bytes(&header.action, JSON, Bytes::from(body))
+        };
+        print(&call(client, &request).await, true)?;
+    }
+    Ok(())
+}
+
+/// Returns the next complete line, without its end. Blocking is harmless, because the connections have the runtime's worker threads.
+fn read_line() -> Result<Option<String>, Failure> {
+    let mut line = String::new();
+    let read = std::io::stdin().read_line(&mut line);
+    read.map_err(|error| Failure::Usage(format!("standard input: {error}")))?;
+    Ok((line.pop() == Some('\n')).then_some(line))
+}
+
+async fn call(client: &Client, request: &ApiRequest) -> Value {
+    let mut answer = match client.call(0, request).await.map_err(Failure::from) {
+        Ok(answer) => answer,
+        Err(failure) => return json!({"exit_code": failure.code(), "message": describe(&failure)}),
+    };
+    let notes = notes(&request.action, &answer);
+    let mut lines = Vec::from_iter(notes.iter().map(|note| text::printable(note).into_owned()));
+    let refusal = (!answer.is_ok()).then(|| answer.clone().ok(&request.action));
+    let refusal = refusal.and_then(Result::err).map(Failure::from);
+    lines.extend(refusal.as_ref().map(describe));
+    let exit_code = refusal.as_ref().map_or(0, Failure::code);
+    let mut result = json!({"exit_code": exit_code, "message": lines.join("\n"), "status": answer.status});
+    result["body"] = answer.body.take();
+    result
+}
+
+fn describe(failure: &Failure) -> String {
+    as_called(&failure.to_string())
+}

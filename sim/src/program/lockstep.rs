@@ -1,0 +1,256 @@
+//! One running program: resumes it when its response or its time has come, and waits in real time for its next request.
+
+use std::fmt;
+use std::io;
+use std::process::ExitStatus;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::Cluster;
+use super::loopback::{Call, Loopback, Responder};
+use super::output::{MAX_BYTES, MAX_LINES, Output};
+use super::process::Process;
+use super::recorder::Recorder;
+use super::relay::Relay;
+use super::report::ProgramReport;
+use super::service::{Decision, Service};
+use super::spec::ProgramSpec;
+use crate::env::host::Host;
+use crate::env::world::World;
+use crate::faults::duration::duration;
+use crate::support::rng::Rng;
+use crate::support::watchdog;
+
+/// How often the exit status and the output of a computing program are polled.
+const POLL_INTERVAL: Duration = Duration::from_millis(2);
+
+/// Why a program takes no further part.
+pub(super) enum Ending {
+    Exited(ExitStatus),
+    /// It let no virtual time pass for its patience, in which it made `calls` requests that take none.
+    Stalled {
+        patience_ms: u64,
+        calls: u64,
+    },
+    TooMuchOutput,
+    Overlapped,
+    HungUp,
+    Overran,
+}
+
+impl Ending {
+    /// The checker that reports this ending, unless it is a success.
+    pub(super) fn checker(&self) -> Option<&'static str> {
+        match self {
+            Ending::Exited(status) => (!status.success()).then_some("program"),
+            _ => Some("lockstep"),
+        }
+    }
+}
+
+impl fmt::Display for Ending {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Ending::Exited(status) => match status.code() {
+                Some(code) => write!(f, "exited with code {code}"),
+                None => write!(f, "was ended by {status}"),
+            },
+            Ending::Stalled { patience_ms, calls } => {
+                let did = match calls {
+                    0 => "neither sent a request nor ended",
+                    _ => "sent only requests that take no virtual time",
+                };
+                let patience = duration(*patience_ms);
+                write!(
+                    f,
+                    "{did} for {patience} of real time; wait with POST /sim/sleep, or raise its `patience`"
+                )
+            }
+            Ending::TooMuchOutput => {
+                write!(f, "wrote more than {MAX_LINES} lines or {} MiB of output", MAX_BYTES >> 20)
+            }
+            Ending::Overlapped => f.write_str(
+                "sent a request while another was open, which isn't reproducible; send one at a time, or use several programs",
+            ),
+            Ending::HungUp => f.write_str(
+                "closed a connection before its response; replace timeouts in real time with the header GridSeal-Sim-Timeout",
+            ),
+            Ending::Overran => f.write_str(
+                "was still running at the scenario's end; make it stop earlier, or raise `duration`",
+            ),
+        }
+    }
+}
+
+/// What a program waits for.
+enum Awaited {
+    /// It has just been started.
+    Nothing,
+    Time(u64, Responder),
+    Node(Responder),
+}
+
+pub(super) struct Running {
+    // Dropped first, so that the program is dead before its connections close.
+    process: Process,
+    spec: ProgramSpec,
+    output: Output,
+    loopback: Loopback,
+    service: Service,
+    relay: Rc<Relay>,
+    host: Host,
+    awaited: Awaited,
+    requests: u64,
+}
+
+impl Running {
+    /// Starts the program at this position in the scenario.
+    pub(super) fn start(
+        spec: &ProgramSpec,
+        position: usize,
+        cluster: &Cluster,
+        world: &World,
+    ) -> io::Result<Self> {
+        let loopback = Loopback::bind(&Vec::from_iter(world.nodes().iter().map(Host::id)))?;
+        let addresses = loopback.addresses()?;
+        let nodes = Vec::from_iter(addresses[1..].iter().map(|(_, address)| address.as_str()));
+        let mut process = Process::prepare(cluster.seed, &cluster.genesis)?;
+        let variables = [
+            ("GRIDSEAL_SIM", addresses[0].1.clone()),
+            ("GRIDSEAL_NODES", nodes.join(" ")),
+            ("GRIDSEAL_SEED", cluster.seed.to_string()),
+            ("no_proxy", "127.0.0.1".to_owned()),
+            ("NO_PROXY", "127.0.0.1".to_owned()),
+            // Otherwise Python's output would get later times, and its sets another order in each run.
+            ("PYTHONUNBUFFERED", "1".to_owned()),
+            ("PYTHONHASHSEED", "0".to_owned()),
+        ];
+        let pipe = process.start(spec, &variables)?;
+
+        let name_of = |node: Option<u64>| node.map_or("$GRIDSEAL_SIM".to_owned(), |node| format!("n{node}"));
+        let mut replacements = Vec::from_iter(
+            addresses
+                .into_iter()
+                .map(|(node, address)| (address, name_of(node))),
+        );
+        replacements.push((process.data().display().to_string(), "$GRIDSEAL_DATA".to_owned()));
+
+        let relay = Rc::new(Relay::default());
+        let recorder = Recorder::new(
+            spec.name.clone(),
+            cluster.genesis.clone(),
+            Arc::clone(&cluster.history),
+        );
+        let mut host =
+            world.client_machine(cluster.seed, position as u64, spec.site, relay.program(recorder));
+        host.start()?;
+        Ok(Running {
+            process,
+            spec: spec.clone(),
+            output: Output::new(pipe, replacements),
+            loopback,
+            service: Service {
+                nonces: Rng::fork(cluster.seed, &format!("nonces of program {position}")),
+                epoch_ms: cluster.genesis.epoch_ms,
+                end_ms: cluster.end_ms,
+                default_timeout_ms: spec.timeout_ms,
+            },
+            relay,
+            host,
+            awaited: Awaited::Nothing,
+            requests: 0,
+        })
+    }
+
+    /// Runs the program's machine for one tick, and the program itself if its wait is over.
+    pub(super) fn step(&mut self, now_ms: u64) -> io::Result<Option<Ending>> {
+        self.host.run();
+        watchdog::rest();
+        let response = match &self.awaited {
+            Awaited::Nothing => Some(None),
+            Awaited::Time(until_ms, _) => (*until_ms <= now_ms).then(|| Some(self.service.time(now_ms))),
+            Awaited::Node(_) => self.relay.take_result(),
+        };
+        let Some(response) = response else {
+            return Ok((now_ms >= self.service.end_ms).then_some(Ending::Overran));
+        };
+        if let Awaited::Time(_, responder) | Awaited::Node(responder) =
+            std::mem::replace(&mut self.awaited, Awaited::Nothing)
+        {
+            if self.loopback.arrived().is_some() {
+                return Ok(Some(Ending::Overlapped));
+            }
+            if responder.is_closed() {
+                let crash = self.process.exit_status()?.filter(|status| !status.success());
+                return Ok(Some(crash.map_or(Ending::HungUp, Ending::Exited)));
+            }
+            if let Some(response) = response {
+                // The connection was open a moment ago, and nothing has polled it since.
+                let _ = responder.send(response);
+            }
+        }
+        self.run_until_blocked(now_ms)
+    }
+
+    /// Serves the program until it waits for virtual time to pass, or ends.
+    fn run_until_blocked(&mut self, now_ms: u64) -> io::Result<Option<Ending>> {
+        // Outside a simulated runtime this is real time.
+        let resumed = tokio::time::Instant::now();
+        let (patience_ms, mut calls) = (self.spec.patience_ms, 0);
+        loop {
+            let call = self.loopback.wait(POLL_INTERVAL);
+            let exit_status = self.process.exit_status()?;
+            // Whatever the program wrote before this request or its exit is in the pipe by now.
+            if self.output.drain(now_ms).is_err() {
+                return Ok(Some(Ending::TooMuchOutput));
+            }
+            if let Some(status) = exit_status {
+                return Ok(Some(Ending::Exited(status)));
+            }
+            if let Some(call) = call {
+                calls += 1;
+                if let Some(awaited) = self.serve(call, now_ms) {
+                    self.awaited = awaited;
+                    return Ok(None);
+                }
+            }
+            if resumed.elapsed() > Duration::from_millis(patience_ms) {
+                return Ok(Some(Ending::Stalled { patience_ms, calls }));
+            }
+        }
+    }
+
+    /// Returns what the program now waits for, unless the request was answered at once.
+    fn serve(&mut self, call: Call, now_ms: u64) -> Option<Awaited> {
+        match self.service.decide(call.node, call.request, now_ms) {
+            Decision::Respond(response) => {
+                // A program that hangs up here has missed nothing that affects the run.
+                let _ = call.responder.send(response);
+                None
+            }
+            Decision::Sleep(ms) => Some(Awaited::Time(now_ms + ms, call.responder)),
+            Decision::Forward(outgoing) => {
+                self.requests += 1;
+                self.relay.submit(outgoing);
+                Some(Awaited::Node(call.responder))
+            }
+        }
+    }
+
+    /// Kills what is left of the program's processes.
+    pub(super) fn finish(self, ending: Option<&Ending>, now_ms: u64) -> ProgramReport {
+        drop(self.process);
+        ProgramReport {
+            name: self.spec.name,
+            command: self.spec.command,
+            exit_code: match ending {
+                Some(Ending::Exited(status)) => status.code(),
+                _ => None,
+            },
+            ended_ms: now_ms,
+            requests: self.requests,
+            output: self.output.into_lines(now_ms),
+        }
+    }
+}

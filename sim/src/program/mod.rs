@@ -1,0 +1,133 @@
+//! Users' programs: real processes that call the simulated cluster over loopback HTTP, in lockstep with virtual time.
+//!
+//! ```text
+//! process ─ loopback ─ service ─┬─ the clock and nonces
+//!                               └─ relay ─ simulated network ─ node
+//!                                    └─ recorder ─ history
+//! ```
+//!
+//! Virtual time stands still while a program computes. It advances only while every program waits for a response or has ended, and
+//! programs are resumed one at a time, in the scenario's order. Real time therefore never affects a run, unless it fails it.
+//!
+//! Deliberately absent: streams and concurrent requests, since a program that has one open may be waiting or computing.
+
+mod lockstep;
+mod loopback;
+mod output;
+mod process;
+mod recorder;
+mod relay;
+mod report;
+mod service;
+mod spec;
+
+use std::io;
+use std::sync::Arc;
+
+use checkers::Violation;
+use checkers::history::History;
+use ledger::Genesis;
+use parking_lot::Mutex;
+
+use self::lockstep::Running;
+pub use self::report::{OutputLine, ProgramReport};
+pub use self::spec::ProgramSpec;
+pub(crate) use self::spec::ProgramTable;
+use crate::env::world::World;
+use crate::support::trace::{self, Origin};
+
+/// When programs start if the cluster has no leader yet.
+const LATEST_START_MS: u64 = 1_000;
+
+/// What programs need to know about the run.
+pub(crate) struct Cluster {
+    pub(crate) seed: u64,
+    pub(crate) genesis: Genesis,
+    /// The virtual time by which every program must have ended.
+    pub(crate) end_ms: u64,
+    pub(crate) history: Arc<Mutex<History>>,
+}
+
+enum State {
+    NotStarted,
+    Running(Box<Running>),
+    Ended(ProgramReport),
+}
+
+/// The programs of a run. Dropping this kills them.
+pub(crate) struct Programs {
+    cluster: Cluster,
+    programs: Vec<(ProgramSpec, State)>,
+}
+
+impl Programs {
+    pub(crate) fn new(specs: &[ProgramSpec], cluster: Cluster) -> Self {
+        let programs = specs.iter().map(|spec| (spec.clone(), State::NotStarted));
+        Programs {
+            cluster,
+            programs: programs.collect(),
+        }
+    }
+
+    /// Gives each program its turn, after a step of the world, and returns their failures. They start once there is a leader.
+    ///
+    /// # Errors
+    /// A program can't be started.
+    pub(crate) fn step(
+        &mut self,
+        world: &World,
+        has_leader: impl Fn() -> bool,
+    ) -> io::Result<Vec<Violation>> {
+        let (at_ms, mut failures) = (world.now_ms(), Vec::new());
+        for (position, (spec, state)) in self.programs.iter_mut().enumerate() {
+            if matches!(state, State::NotStarted) && (at_ms >= LATEST_START_MS || has_leader()) {
+                *state = State::Running(Box::new(start(spec, position, &self.cluster, world)?));
+            }
+            let State::Running(running) = state else { continue };
+            let Some(ending) = running.step(at_ms)? else {
+                continue;
+            };
+            let what = format!("the program `{}` {ending}", spec.name);
+            trace::enter(at_ms, Origin::Clients);
+            trace::record(format_args!("{what}"));
+            failures.extend(ending.checker().map(|checker| Violation { at_ms, checker, what }));
+            if let State::Running(running) = std::mem::replace(state, State::NotStarted) {
+                *state = State::Ended(running.finish(Some(&ending), at_ms));
+            }
+        }
+        Ok(failures)
+    }
+
+    /// Kills the programs that are still running, and returns the reports of all.
+    pub(crate) fn finish(&mut self, now_ms: u64) -> Vec<ProgramReport> {
+        let reports = self.programs.drain(..).filter_map(|(_, state)| match state {
+            State::NotStarted => None,
+            State::Running(running) => Some(running.finish(None, now_ms)),
+            State::Ended(report) => Some(report),
+        });
+        reports.collect()
+    }
+}
+
+/// Shows a program's command, since a scenario may come from somebody else, and starts it.
+fn start(spec: &ProgramSpec, position: usize, cluster: &Cluster, world: &World) -> io::Result<Running> {
+    let (command, directory) = (
+        spec.command_line().replace(char::is_control, " "),
+        spec.directory.display(),
+    );
+    server::errln!("Running {command} in {directory}");
+    Running::start(spec, position, cluster, world).map_err(|error| {
+        let (name, executable) = (&spec.name, &spec.command[0]);
+        let hint = match error.kind() {
+            _ if !spec.directory.is_dir() => format!("; {directory} is not a directory"),
+            io::ErrorKind::NotFound => {
+                format!("; expected `{executable}` on the PATH, or a path such as ./client.sh in {directory}")
+            }
+            _ => String::new(),
+        };
+        io::Error::new(
+            error.kind(),
+            format!("can't start the program `{name}`: {error}{hint}"),
+        )
+    })
+}

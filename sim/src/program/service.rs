@@ -1,0 +1,108 @@
+//! Decides what a program's request asks for, and answers those that need no virtual time: the clock, nonces and refusals.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use hyper::{Method, Request, Response, StatusCode};
+use serde_json::json;
+
+use super::relay::{Outgoing, TIMEOUT_HEADER};
+use crate::env::clock::EPOCH_MS;
+use crate::support::rng::Rng;
+
+/// The longest sleep or timeout, which is the longest scenario.
+const MAX_MS: u64 = 86_400_000;
+
+/// What to do with a request.
+pub(super) enum Decision {
+    Respond(Response<Bytes>),
+    /// Respond with the time, after this many virtual milliseconds.
+    Sleep(u64),
+    Forward(Outgoing),
+}
+
+pub(super) struct Service {
+    pub(super) nonces: Rng,
+    pub(super) epoch_ms: u64,
+    /// The virtual time by which the program must have ended.
+    pub(super) end_ms: u64,
+    pub(super) default_timeout_ms: u64,
+}
+
+impl Service {
+    /// Decides on a request to a node's port, or with `None` to the clock's.
+    pub(super) fn decide(&mut self, node: Option<u64>, request: Request<Bytes>, now_ms: u64) -> Decision {
+        let Some(node) = node else {
+            return self.decide_own(&request, now_ms);
+        };
+        if matches!(request.uri().path(), "/api/events" | "/api/stream") {
+            let message = "the simulator serves no streams, because it can't tell when their reader waits; poll instead";
+            return refusal(StatusCode::BAD_REQUEST, "not_simulated", message);
+        }
+        let timeout_ms = match request.headers().get(TIMEOUT_HEADER) {
+            Some(value) => milliseconds(value.as_bytes()),
+            None => Some(self.default_timeout_ms),
+        };
+        match timeout_ms {
+            Some(ms) => Decision::Forward(Outgoing {
+                node,
+                request,
+                timeout: Duration::from_millis(ms),
+            }),
+            None => invalid("the header GridSeal-Sim-Timeout"),
+        }
+    }
+
+    fn decide_own(&mut self, request: &Request<Bytes>, now_ms: u64) -> Decision {
+        match (request.method(), request.uri().path()) {
+            (&Method::GET, "/sim/now") => Decision::Respond(self.time(now_ms)),
+            (&Method::GET, "/sim/nonce") => {
+                let mut nonce = [0; 16];
+                self.nonces.fill(&mut nonce);
+                Decision::Respond(response(StatusCode::OK, "text/plain", hex::encode(nonce)))
+            }
+            (&Method::POST, "/sim/sleep") => {
+                let parameter = request.uri().query().map_or(&request.body()[..], str::as_bytes);
+                match parameter.strip_prefix(b"ms=").and_then(milliseconds) {
+                    Some(0) => Decision::Respond(self.time(now_ms)),
+                    Some(ms) => Decision::Sleep(ms),
+                    None => invalid("the parameter ms, as in /sim/sleep?ms=500,"),
+                }
+            }
+            _ => {
+                let message = "expected GET /sim/now, POST /sim/sleep?ms=N or GET /sim/nonce; the API is at $GRIDSEAL_NODES";
+                refusal(StatusCode::NOT_FOUND, "unknown_route", message)
+            }
+        }
+    }
+
+    /// The response that tells the time.
+    pub(super) fn time(&self, now_ms: u64) -> Response<Bytes> {
+        let now = EPOCH_MS + now_ms;
+        let remaining_ms = self.end_ms.saturating_sub(now_ms);
+        let time = json!({"now": now, "epoch": now / self.epoch_ms, "elapsed_ms": now_ms, "remaining_ms": remaining_ms});
+        response(StatusCode::OK, "application/json", time.to_string())
+    }
+}
+
+fn milliseconds(text: &[u8]) -> Option<u64> {
+    str::from_utf8(text).ok()?.parse().ok().filter(|ms| *ms <= MAX_MS)
+}
+
+fn invalid(what: &str) -> Decision {
+    let message = format!("{what} must be a whole number of milliseconds up to {MAX_MS}");
+    refusal(StatusCode::BAD_REQUEST, "invalid_parameter", &message)
+}
+
+fn refusal(status: StatusCode, code: &str, message: &str) -> Decision {
+    let body = json!({"error": {"code": code, "message": message}});
+    Decision::Respond(response(status, "application/json", body.to_string()))
+}
+
+fn response(status: StatusCode, content_type: &'static str, body: String) -> Response<Bytes> {
+    let mut response = Response::new(Bytes::from(body));
+    *response.status_mut() = status;
+    let content_type = hyper::header::HeaderValue::from_static(content_type);
+    response.headers_mut().insert("content-type", content_type);
+    response
+}

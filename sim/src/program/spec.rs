@@ -1,0 +1,118 @@
+//! A scenario's `[[program]]` tables: parsing, validation and writing them back.
+
+use std::fmt::Write as _;
+use std::path::{Path, PathBuf};
+
+use serde::Deserialize;
+
+use crate::faults::duration::{DurationText, duration, read_duration};
+use crate::support::program::quoted;
+
+const MAX_PROGRAMS: usize = 32;
+/// Longer than a node's own request timeout, so that its error arrives.
+const DEFAULT_TIMEOUT_MS: u64 = 15_000;
+const DEFAULT_PATIENCE_MS: u64 = 30_000;
+
+/// A program that takes part in a scenario.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ProgramSpec {
+    /// Unique within the scenario.
+    pub(super) name: String,
+    /// The executable and its arguments. Never empty.
+    pub(super) command: Vec<String>,
+    /// The absolute path of its working directory.
+    pub(super) directory: PathBuf,
+    /// The node whose side of a partition it shares.
+    pub(super) site: Option<u64>,
+    /// The virtual time after which a request without a timeout of its own is abandoned.
+    pub(super) timeout_ms: u64,
+    /// The real time for which it may keep virtual time from advancing.
+    pub(super) patience_ms: u64,
+}
+
+/// A `[[program]]` table, before validation.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ProgramTable {
+    command: Vec<String>,
+    name: Option<String>,
+    directory: Option<PathBuf>,
+    site: Option<u64>,
+    timeout: Option<DurationText>,
+    patience: Option<DurationText>,
+}
+
+impl ProgramTable {
+    /// Validates the table of a scenario in `file`, whose earlier programs are `earlier`.
+    pub(crate) fn read(
+        &self,
+        file: &Path,
+        earlier: &[ProgramSpec],
+        is_node: impl Fn(u64) -> bool,
+    ) -> Result<ProgramSpec, String> {
+        if self.command.first().is_none_or(String::is_empty) {
+            return Err("`command` is empty; expected a list such as [\"sh\", \"client.sh\"]".to_owned());
+        }
+        if earlier.len() == MAX_PROGRAMS {
+            return Err(format!("too many programs; expected at most {MAX_PROGRAMS}"));
+        }
+        if let Some(site) = self.site.filter(|site| !is_node(*site)) {
+            return Err(format!("`site` is {site}; expected one of the scenario's nodes"));
+        }
+        let name = self.name.clone().unwrap_or_else(|| shell_words(&self.command));
+        if earlier.iter().any(|other| other.name == name) {
+            return Err(format!(
+                "two programs are called `{name}`; give each its own `name`"
+            ));
+        }
+        let file = std::path::absolute(file).map_err(|error| format!("{}: {error}", file.display()))?;
+        let mut directory = file.parent().unwrap_or(&file).to_owned();
+        directory.extend(&self.directory);
+        Ok(ProgramSpec {
+            name,
+            command: self.command.clone(),
+            directory,
+            site: self.site,
+            timeout_ms: read_limit("timeout", self.timeout.as_ref(), DEFAULT_TIMEOUT_MS)?,
+            patience_ms: read_limit("patience", self.patience.as_ref(), DEFAULT_PATIENCE_MS)?,
+        })
+    }
+}
+
+fn read_limit(field: &str, text: Option<&DurationText>, default_ms: u64) -> Result<u64, String> {
+    let Some(DurationText(text)) = text else {
+        return Ok(default_ms);
+    };
+    let ms = read_duration(text)
+        .ok()
+        .filter(|ms| (1..=86_400_000).contains(ms));
+    ms.ok_or_else(|| format!("`{field}` is `{text}`; expected a time from `1ms` to `24h`"))
+}
+
+fn shell_words(words: &[String]) -> String {
+    Vec::from_iter(words.iter().map(|word| quoted(word))).join(" ")
+}
+
+impl ProgramSpec {
+    /// The command, as it would be typed in a shell.
+    pub(super) fn command_line(&self) -> String {
+        shell_words(&self.command)
+    }
+
+    /// Returns the program's table. It names the directory, so it works in a file anywhere on this machine.
+    pub(crate) fn to_toml(&self) -> String {
+        let mut text = format!(
+            "[[program]]\nname = {}\ncommand = {}\ndirectory = {}\ntimeout = \"{}\"\npatience = \"{}\"",
+            toml::Value::from(self.name.as_str()),
+            toml::Value::from(self.command.clone()),
+            toml::Value::from(self.directory.display().to_string()),
+            duration(self.timeout_ms),
+            duration(self.patience_ms)
+        );
+        if let Some(site) = self.site {
+            // Writing to a string can't fail.
+            let _ = write!(text, "\nsite = {site}");
+        }
+        text
+    }
+}

@@ -1,0 +1,218 @@
+//! Users' programs in scenarios. The tests of `gridseal call` and the other clients are with those.
+
+use std::io::{BufRead as _, BufReader, Read as _};
+use std::path::Path;
+use std::process::{Command, Output, Stdio};
+
+use rustix::fs::{CWD, FileType, Mode};
+use serde_json::{Value, json};
+
+const ONE_NODE: &str = "title = \"test\"\nnodes = 1\nclients = 0\nduration = \"3s\"\n";
+
+fn sim(folder: &Path) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_sim"));
+    command.current_dir(folder);
+    command
+}
+
+/// A `[[program]]` table that runs a shell script.
+fn program(script: &str, settings: &str) -> String {
+    let command = toml::Value::from(vec!["sh", "-c", script]);
+    format!("[[program]]\nname = \"agent\"\ncommand = {command}\n{settings}\n")
+}
+
+fn run_file(folder: &Path, file: &str) -> Output {
+    let output = sim(folder).args(["scenario", "--json", file]).output();
+    output.expect("the simulator starts")
+}
+
+fn run(scenario: &str) -> Output {
+    let folder = tempfile::tempdir().expect("a temporary directory");
+    std::fs::write(folder.path().join("test.toml"), scenario).expect("a file");
+    run_file(folder.path(), "test.toml")
+}
+
+#[track_caller]
+fn report(output: &Output, exit_code: i32) -> Value {
+    let [printed, errors] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+    assert_eq!(output.status.code(), Some(exit_code), "{printed}{errors}");
+    serde_json::from_str::<Value>(&printed).expect("JSON")["report"].take()
+}
+
+/// Runs a program that must fail the run, and returns the report.
+#[track_caller]
+fn assert_fails(script: &str, settings: &str, checker: &str, message: &str) -> Value {
+    let report = report(&run(&format!("{ONE_NODE}{}", program(script, settings))), 1);
+    let [violation] = &report["violations"].as_array().expect("a list")[..] else {
+        panic!("{script}: {}", report["violations"]);
+    };
+    assert_eq!(violation["checker"], checker, "{violation}");
+    let what = violation["what"].as_str().expect("a text");
+    assert!(
+        what.starts_with(&format!("the program `agent` {message}")),
+        "{what}"
+    );
+    report
+}
+
+#[test]
+fn an_invalid_or_missing_program_is_an_error() {
+    for (table, message) in [
+        ("command = []", "test.toml:5: `command` is empty"),
+        ("command = [\"true\"]\nsite = 2", "test.toml:5: `site` is 2"),
+        ("command = [\"true\"]\ntimeout = \"soon\"", "`timeout` is `soon`"),
+        (
+            "command = [\"true\"]\n[[program]]\ncommand = [\"true\"]",
+            "two programs are called `true`",
+        ),
+        ("command = [\"./absent\"]", "can't start the program `./absent`"),
+        (
+            "command = [\"true\"]\ndirectory = \"absent\"",
+            "absent is not a directory",
+        ),
+    ] {
+        let output = run(&format!("{ONE_NODE}[[program]]\n{table}"));
+        let errors = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(2), "{table}: {errors}");
+        assert!(errors.contains(message), "{table}: {errors}");
+    }
+}
+
+#[test]
+fn a_program_round_trips_through_toml() {
+    let text = format!(
+        "{ONE_NODE}{}",
+        program("echo \"a\"\necho 'b'", "site = 1\ntimeout = \"300ms\"")
+    );
+    let case = sim::case::parse("here/test.toml", &text).expect("a case");
+    assert_eq!(sim::case::parse("elsewhere/copy.toml", &case.to_toml()), Ok(case));
+}
+
+#[test]
+fn a_crashing_silent_or_endlessly_talking_program_fails_the_run() {
+    let report = assert_fails(
+        "echo $GRIDSEAL_NODES; printf oops >&2; exit 3",
+        "",
+        "program",
+        "exited with code 3",
+    );
+    assert_eq!(report["programs"][0]["exit_code"], 3);
+    let at_ms = &report["programs"][0]["ended_ms"];
+    let output = json!([{"at_ms": at_ms, "text": "n1"}, {"at_ms": at_ms, "text": "oops"}]);
+    assert_eq!(report["programs"][0]["output"], output);
+    assert_fails("kill -s KILL $$", "", "program", "was ended by signal: 9");
+    assert_fails(
+        "sleep 600",
+        "patience = \"200ms\"",
+        "lockstep",
+        "neither sent a request nor ended",
+    );
+    assert_fails("yes", "", "lockstep", "wrote more than");
+    assert_fails("cat /dev/zero", "", "lockstep", "wrote more than");
+}
+
+/// The program's child holds a named pipe open, so that the pipe's end shows that the child is dead.
+#[test]
+fn no_process_outlives_its_program_or_the_simulator() {
+    for (rest, kills_simulator) in [("read _ <go; exit 1", false), ("wait", true)] {
+        let folder = tempfile::tempdir().expect("a temporary directory");
+        let path = |name| folder.path().join(name);
+        for name in ["alive", "go"] {
+            rustix::fs::mknodat(CWD, path(name), FileType::Fifo, Mode::RWXU, 0).expect("a named pipe");
+        }
+        let script = format!("(echo \"$GRIDSEAL_DATA\"; exec sleep 600) >alive & {rest}");
+        std::fs::write(path("test.toml"), format!("{ONE_NODE}{}", program(&script, ""))).expect("a file");
+        let mut simulator = sim(folder.path());
+        simulator.args(["scenario", "test.toml"]).stdout(Stdio::null());
+        let mut simulator = simulator.spawn().expect("the simulator starts");
+        let mut alive = BufReader::new(std::fs::File::open(path("alive")).expect("the pipe"));
+        let mut data = String::new();
+        alive.read_line(&mut data).expect("a line");
+        let data = Path::new(data.trim_end());
+        assert!(data.join("genesis.json").exists());
+        match kills_simulator {
+            true => simulator.kill().expect("the simulator is killed"),
+            false => std::fs::write(path("go"), "\n").expect("the pipe"),
+        }
+        assert!(!simulator.wait().expect("a status").success());
+        assert_eq!(alive.read_to_end(&mut Vec::new()).expect("the pipe's end"), 0);
+        assert!(!data.exists());
+    }
+}
+
+#[test]
+#[ignore = "needs curl: run by `.ci/run`"]
+fn external_a_program_that_never_stops_calling_fails_the_run() {
+    let spin = "while curl -s -o /dev/null $GRIDSEAL_SIM/sim/now; do :; done";
+    assert_fails(
+        spin,
+        "patience = \"2s\"",
+        "lockstep",
+        "sent only requests that take no virtual time",
+    );
+    let poll = "while curl -s $GRIDSEAL_SIM/sim/sleep -d ms=900; do echo; done";
+    let report = assert_fails(poll, "", "lockstep", "was still running at the scenario's end");
+    let line = &report["programs"][0]["output"][1];
+    let time: Value = serde_json::from_str(line["text"].as_str().expect("a text")).expect("JSON");
+    let at_ms = |line: &Value| line["at_ms"].as_u64().expect("a time");
+    assert_eq!(at_ms(line) - at_ms(&report["programs"][0]["output"][0]), 900);
+    assert_eq!(
+        [&time["elapsed_ms"], &time["remaining_ms"]],
+        [at_ms(line), 3_000 - at_ms(line)]
+    );
+}
+
+#[test]
+#[ignore = "needs curl: run by `.ci/run`"]
+fn external_a_program_shares_the_partition_of_its_site() {
+    let script = "set -- $GRIDSEAL_NODES; curl -s -o /dev/null $GRIDSEAL_SIM/sim/sleep -d ms=1000
+        for url in $1/healthz $2/healthz $1/api/events; do
+            curl -s -o /dev/null -w '%{http_code}\\n' -H 'GridSeal-Sim-Timeout: 200' $url || true
+        done
+        exit 1 # skips the final checks";
+    let fault = "[[fault]]\nat = \"900ms\"\ndo = \"partition\"\nnodes = [1]\n";
+    let scenario = format!(
+        "{}{}{fault}",
+        ONE_NODE.replace("nodes = 1", "nodes = 2"),
+        program(script, "site = 1")
+    );
+    let report = report(&run(&scenario), 1);
+    let output = &report["programs"][0]["output"];
+    assert_eq!([0, 1, 2].map(|line| &output[line]["text"]), ["200", "000", "400"]);
+    let at_ms = |line: usize| output[line]["at_ms"].as_u64().expect("a time");
+    assert!((200..205).contains(&(at_ms(1) - at_ms(0))), "{output}");
+}
+
+#[test]
+#[ignore = "needs curl: run by `.ci/run`"]
+fn external_the_example_books_twice_until_it_is_fixed() {
+    let folder = tempfile::tempdir().expect("a temporary directory");
+    let folder = folder.path();
+    assert!(
+        sim(folder)
+            .args(["--example", "retry"])
+            .output()
+            .expect("an output")
+            .status
+            .success()
+    );
+    let first = report(&run_file(folder, "retry/scenario.toml"), 1);
+    let violations = first["violations"].as_array().expect("a list");
+    assert!(!violations.is_empty());
+    assert!(
+        violations
+            .iter()
+            .all(|violation| violation["checker"] == "double booking"),
+        "{violations:?}"
+    );
+
+    let client = folder.join("retry/client.sh");
+    let script = std::fs::read_to_string(&client).expect("the script");
+    let fixed = script.replace("curl -fs", "curl -fs -H \"Idempotency-Key: roof-$epoch\"");
+    std::fs::write(&client, fixed).expect("the script");
+    let report = report(&run_file(folder, "retry/scenario.toml"), 0);
+    assert!(
+        report["programs"][0]["requests"].as_u64() > Some(6),
+        "it still retries"
+    );
+}
