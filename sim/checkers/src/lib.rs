@@ -16,6 +16,7 @@ mod examined;
 pub mod history;
 pub mod monitor;
 pub mod oracle;
+pub mod services;
 pub mod signatures;
 pub mod storage;
 pub mod wal;

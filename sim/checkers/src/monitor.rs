@@ -16,6 +16,7 @@ use super::consensus::replay::{self, Files, Snapshots};
 use super::consensus::states::States;
 use super::coverage;
 use super::oracle::invariants;
+use super::services::{audit, billing, bills, events, readings};
 use super::signatures::attestation::Attestations;
 use super::signatures::{certificates, tokens};
 use super::storage::archive;
@@ -503,6 +504,17 @@ impl Monitor {
         let last_index = log.keys().next_back().copied().unwrap_or_default();
         for (at_ms, checker, what) in programs::check(history, &comparison.first_answers, last_index) {
             self.record_violations(at_ms, [(checker, what)]);
+        }
+        for (checker, findings) in [
+            ("bills", bills::check(history, book)),
+            ("events", events::check(history, book)),
+            ("readings", readings::check(history, book)),
+            ("audit", audit::check(history, log, book)),
+            ("billing", billing::check(history, book)),
+        ] {
+            for (at_ms, what) in findings.violations {
+                self.record_violations(at_ms, [(checker, what)]);
+            }
         }
         let rights = rights::check(history, &self.growth, &comparison);
         self.checked(

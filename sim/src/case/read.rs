@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::Path;
 
+use ledger::state::rules_version::NEWEST;
 use serde::Deserialize;
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 use toml::Spanned;
@@ -58,8 +59,8 @@ struct Raw {
     parties: bool,
     #[serde(default)]
     corrupt: Vec<Spanned<Corrupt>>,
-    #[serde(default)]
-    workload: Mix,
+    rules: Option<Spanned<u64>>,
+    workload: Option<Spanned<Mix>>,
     #[serde(default)]
     mute: Vec<Spanned<String>>,
     #[serde(default, rename = "program")]
@@ -137,6 +138,18 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
         Some(clients) if *clients.get_ref() == 0 && !raw.programs.is_empty() => 0,
         clients => in_range(clients.as_ref(), "clients", defaults.clients, 64)?,
     };
+    let rules = in_range(raw.rules.as_ref(), "rules", 0, NEWEST.into())?;
+    if let Some(given) = raw.rules.as_ref().filter(|_| raw.parties && rules != 3) {
+        let what = "a cluster with `parties` has rules 3; remove `rules`";
+        return Err(error_at(given.span().start, what.to_owned()));
+    }
+    let rules = raw.rules.as_ref().and(u32::try_from(rules).ok());
+    let (listed, at) = raw
+        .workload
+        .as_ref()
+        .map(|mix| (*mix.get_ref(), mix.span().start))
+        .unzip();
+    let mix = Mix::of_scenario(listed, rules).map_err(|what| error_at(at.unwrap_or(0), what))?;
     let duration_ms = match &raw.duration {
         None => defaults.duration_ms,
         Some(duration) => read_duration(&duration.get_ref().0)
@@ -223,7 +236,7 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
         lying_disks: raw.lying_disks,
         parties: raw.parties,
         corrupt,
-        mix: raw.workload,
+        mix,
         mute: raw.mute.into_iter().map(Spanned::into_inner).collect(),
         programs,
         steps,

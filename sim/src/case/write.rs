@@ -24,6 +24,9 @@ impl Case {
             "seed = {}\nnodes = {}\nclients = {}",
             self.seed, self.nodes, self.clients
         ));
+        if let Some(rules) = self.mix.rules() {
+            line(format_args!("rules = {rules}"));
+        }
         line(format_args!("duration = \"{}\"", duration(self.duration_ms)));
         for (name, set) in [
             ("rough", self.rough),

@@ -156,6 +156,15 @@ impl ClusterView {
         self.gateways.get(&node).map_or(0, |(boot, _)| *boot)
     }
 
+    /// The newest version of the rules that is in force on any node.
+    pub(crate) fn rules(&self) -> u64 {
+        let ledgers = self.gateways.values().map(|(_, gateway)| gateway.ledger());
+        ledgers
+            .map(|ledger| ledger.read().rules().into())
+            .max()
+            .unwrap_or(0)
+    }
+
     /// The leader of the newest term that any node knows.
     pub fn leader(&self) -> Option<u64> {
         self.leaders
@@ -274,6 +283,8 @@ impl ClusterSetup {
             genesis.admins = (0..3).map(|admin| public(&key(seed, "admin", admin))).collect();
             genesis.gateways.clear();
             genesis = genesis.jointly(3);
+        } else if let Some(rules) = case.mix.rules() {
+            genesis = genesis.with_rules(rules).keeping_log(case.mix["audit"] > 0);
         }
         Ok(ClusterSetup {
             seed,

@@ -44,6 +44,9 @@ const READ_STATE_MS: u64 = 600_000;
 /// Extra time if the leader seals automatically, because it retries a held seal only after half a minute.
 const HELD_SEAL_MS: u64 = 45_000;
 
+/// Extra time if the final checks use services, which wait for unreachable voters.
+const SERVICES_MS: u64 = 180_000;
+
 /// Virtual time for which a run with a planted bug continues after the first violation.
 const AFTER_VIOLATION_MS: u64 = 15_000;
 
@@ -222,6 +225,7 @@ impl<'a> Run<'a> {
             report.checked("program", succeeded as u64, "program(s) exited with code 0");
             report.checked("lockstep", requests, "request(s) of programs relayed");
         }
+        report.count("rules", self.view.lock().rules());
         report.violations = std::mem::take(&mut self.view.lock().violations);
         report
     }
@@ -350,6 +354,7 @@ fn time_limit_ms(options: &workload::Options, final_faults: &FinalPhaseFaults, g
         + u64::from(final_faults.keeps_a_node_down()) * NODE_DOWN_MS
         + u64::from(options.whole) * POWER_LOSS_MS
         + u64::from(options.seals_after.is_some()) * HELD_SEAL_MS
+        + u64::from(options.mix.has_services()) * SERVICES_MS
 }
 
 /// Adds the clients' counters to the report.

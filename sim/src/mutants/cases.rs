@@ -26,6 +26,9 @@ pub(super) const CASES: &[(&str, &[&str])] = &[
     ("clock-jump", &["leaders-clock-trusted"]),
     ("wrong-seals", &["seals-believed", "alarmed-node-shows-seals"]),
     ("false-signer", &["alarmed-by-one"]),
+    ("services", &[
+        "bill-of-first-seals", "resumed-one-entry-late", "reading-rounded", "kept-log-not-restored", "billed-again", "fees-vanish",
+    ]),
     ("parties", &["read-without-scope", "peers-in-plain-text"]),
     ("scenarios/lost-log-file", &["lost-segment-unnoticed"]),
     ("scenarios/shortened-log-file", &["short-segment-unnoticed"]),

@@ -36,6 +36,8 @@ pub(super) struct Client {
     pub(super) load: Arc<Options>,
     /// The nodes that this client avoids.
     pub(super) distrusted: BTreeSet<u64>,
+    /// The only node that this client uses until the faults end, if it is a stand-in.
+    pub(super) home: Option<u64>,
     pub(super) community: Arc<Community>,
     pub(super) history: Arc<Mutex<History>>,
     /// The gateways' public key in hexadecimal, which is also an auditor's key.
@@ -72,8 +74,11 @@ impl Client {
             .collect()
     }
 
-    /// Picks a random member, or occasionally a removed node.
+    /// Picks a random member, or occasionally a removed node. A stand-in picks its own node.
     pub(super) fn any_node(&mut self) -> u64 {
+        if let Some(home) = self.home.filter(|_| self.time.now_ms() < self.load.until_ms) {
+            return home;
+        }
         let pick_removed = self.rng.chance(PerMillion::percent(3));
         let roster = self.load.roster.lock();
         let nodes = if pick_removed && !roster.left.is_subset(&self.distrusted) {
@@ -117,7 +122,10 @@ impl Client {
                 duplicate,
             } = self.send(node, action, &key, &body).await;
             ended = self.moment();
-            self.check_early_failure(&key, node, sent_ms..received_ms, &answer);
+            // A reading first waits for a read barrier, which it may share with earlier requests, and so fail sooner.
+            if action != "metering.updateReading" {
+                self.check_early_failure(&key, node, sent_ms..received_ms, &answer);
+            }
             if !settles.is_empty() {
                 self.history.lock().waits.push(Wait {
                     node,

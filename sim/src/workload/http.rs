@@ -9,6 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use checkers::history::Outcome;
 use http_body_util::{BodyExt, Full};
+use hyper::body::Incoming;
 use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper::{Request, StatusCode};
 use hyper_util::rt::TokioIo;
@@ -235,6 +236,20 @@ impl Http {
         let opened = tokio::time::timeout(deadline, opened).await;
         let opened = opened.map_err(|_| NoResponse::NotSent("connection timed out".to_owned()))?;
         opened.map_err(|error| NoResponse::NotSent(error.to_string()))
+    }
+
+    /// Opens the event stream of a node after the event `last_id`, optionally for one asset. Dropping the body closes the connection.
+    pub(super) async fn events(&self, node: u64, asset: Option<&str>, last_id: &str) -> Option<Incoming> {
+        let filter = asset.map_or_else(String::new, |asset| format!("?assetId={}", escaped(asset)));
+        let request = Request::get(format!("/api/events{filter}"))
+            .header("host", "node")
+            .header("last-event-id", last_id);
+        let mut sender = self.connect(node).await.ok()?;
+        let response = sender
+            .send_request(request.body(Full::default()).ok()?)
+            .await
+            .ok()?;
+        (response.status() == StatusCode::OK).then(|| response.into_body())
     }
 
     async fn connect(&self, node: u64) -> Result<SendRequest<Full<Bytes>>, NoResponse> {

@@ -1,14 +1,15 @@
-//! The workload mix: the relative frequency of each kind of client operation.
+//! The workload mix: the relative frequency of each kind of client operation, the services in use, and the cluster's initial rules.
 
 use std::collections::BTreeMap;
 use std::ops::{Index, IndexMut};
 
+use ledger::state::rules_version::NEWEST;
 use serde::Deserialize;
 
 use crate::support::rng::Rng;
 
-/// The kinds of operation, each with its default weight.
-const KINDS: [(&str, u64); 15] = [
+/// The kinds of operation and then the services, each with its default weight.
+const KINDS: [(&str, u64); OPERATIONS + SERVICES.len()] = [
     // Settlements, alone and in batches.
     ("settle", 50),
     // Seals of one asset, and of a whole epoch.
@@ -33,16 +34,39 @@ const KINDS: [(&str, u64); 15] = [
     ("tardy", 0),
     // Invalid requests, which must be refused.
     ("blunder", 2),
-    // Features of rules 2: totals, dated terms and shared pools. The cluster starts with these rules, unless `adopt` is enabled too.
+    // Features of rules 2: totals, dated terms and shared pools. A cluster without initial rules adopts newer ones first,
+    // unless `adopt` is enabled too.
     ("newer", 0),
     // Adoptions of rules 2 or 3.
     ("adopt", 0),
+    ("bills", 0),
+    ("events", 0),
+    ("readings", 0),
+    ("audit", 0),
+    ("billing", 0),
+];
+
+/// How many of [`KINDS`] are operations, which clients draw by weight.
+const OPERATIONS: usize = 15;
+
+/// The services, each with the oldest initial rules that it needs. Any weight above 0 adds one client for a service.
+const SERVICES: [(&str, Option<u32>); 5] = [
+    ("bills", None),
+    ("events", None),
+    ("readings", Some(2)),
+    // Only a genesis that names its rules can keep the log.
+    ("audit", Some(1)),
+    ("billing", Some(3)),
 ];
 
 /// The weight of each kind of operation. In a scenario file, a kind that is not listed has weight 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "BTreeMap<Kind, u64>")]
-pub struct Mix([u64; KINDS.len()]);
+pub struct Mix {
+    weights: [u64; KINDS.len()],
+    /// The rules that the genesis names. Without any, a cluster starts with rules 1.
+    rules: Option<u32>,
+}
 
 /// An index into [`KINDS`].
 #[derive(PartialEq, Eq, PartialOrd, Ord, Deserialize)]
@@ -51,7 +75,10 @@ struct Kind(usize);
 
 impl Default for Mix {
     fn default() -> Self {
-        Mix(KINDS.map(|(_, weight)| weight))
+        Mix {
+            weights: KINDS.map(|(_, weight)| weight),
+            rules: None,
+        }
     }
 }
 
@@ -59,8 +86,9 @@ fn position(kind: &str) -> Option<usize> {
     KINDS.iter().position(|(name, _)| *name == kind)
 }
 
-fn names() -> String {
-    KINDS.map(|(name, _)| name).join(", ")
+/// The names of the first `count` kinds.
+fn names(count: usize) -> String {
+    KINDS.map(|(name, _)| name)[..count].join(", ")
 }
 
 impl TryFrom<String> for Kind {
@@ -68,7 +96,7 @@ impl TryFrom<String> for Kind {
 
     fn try_from(kind: String) -> Result<Self, String> {
         let position = position(&kind).map(Kind);
-        position.ok_or_else(|| format!("unknown field `{kind}`, expected one of {}", names()))
+        position.ok_or_else(|| format!("unknown field `{kind}`, expected one of {}", names(KINDS.len())))
     }
 }
 
@@ -76,13 +104,17 @@ impl TryFrom<BTreeMap<Kind, u64>> for Mix {
     type Error = String;
 
     fn try_from(weights: BTreeMap<Kind, u64>) -> Result<Self, String> {
-        let mut mix = Mix([0; KINDS.len()]);
-        weights.iter().for_each(|(kind, weight)| mix.0[kind.0] = *weight);
-        match mix.0.iter().max() {
-            Some(1..=1_000) => Ok(mix),
-            _ => Err(format!(
+        let mut mix = Mix::default();
+        mix.weights.fill(0);
+        weights
+            .iter()
+            .for_each(|(kind, weight)| mix.weights[kind.0] = *weight);
+        let has_operation = mix.weights[..OPERATIONS].iter().any(|weight| *weight > 0);
+        match has_operation && mix.weights.iter().all(|weight| *weight <= 1_000) {
+            true => Ok(mix),
+            false => Err(format!(
                 "expected weights up to 1000, at least one of {} above 0",
-                names()
+                names(OPERATIONS)
             )),
         }
     }
@@ -92,20 +124,21 @@ impl Index<&str> for Mix {
     type Output = u64;
 
     fn index(&self, kind: &str) -> &u64 {
-        &self.0[position(kind).expect("a kind of the list")]
+        &self.weights[position(kind).expect("a kind of the list")]
     }
 }
 
 impl IndexMut<&str> for Mix {
     fn index_mut(&mut self, kind: &str) -> &mut u64 {
-        &mut self.0[position(kind).expect("a kind of the list")]
+        &mut self.weights[position(kind).expect("a kind of the list")]
     }
 }
 
 impl Mix {
     /// The mix for a seed: the default weights, plus large batches (10% of seeds), the community week (10%), occasional (30%) or
-    /// constant (20%) reads after writes, late values (20%), or many concurrent settlements without keys (10%). Half of the seeds stay
-    /// with rules 1. The others start with newer rules or adopt them during the run.
+    /// constant (20%) reads after writes, late values (20%), or many concurrent settlements without keys (10%). Seven in ten seeds
+    /// have the newest rules; the others adopt newer rules first, adopt them during the run, or stay with rules 1. All use bills and
+    /// events, and three in ten the other services too.
     pub fn of_seed(seed: u64) -> Self {
         let extra: &[(&str, u64)] = match Rng::fork(seed, "mix").below(10) {
             0 => &[("large", 1)],
@@ -117,17 +150,62 @@ impl Mix {
             // Many requests queue up together while there is no leader.
             _ => &[("crowd", 40)],
         };
-        let rules: &[(&str, u64)] = match Rng::fork(seed, "rules").below(4) {
-            0 => &[("newer", 20)],
-            1 => &[("newer", 15), ("adopt", 1)],
-            _ => &[],
+        let (rules, features): (_, &[(&str, u64)]) = match Rng::fork(seed, "rules").below(10) {
+            0..3 => (
+                Some(NEWEST),
+                &[("newer", 20), ("readings", 1), ("audit", 1), ("billing", 1)],
+            ),
+            3..6 => (Some(NEWEST), &[("newer", 20)]),
+            6 => (Some(NEWEST), &[]),
+            7 => (None, &[("newer", 20)]),
+            8 => (None, &[("newer", 15), ("adopt", 1)]),
+            _ => (None, &[]),
         };
-        let mut mix = Mix::default();
+        let mut mix = Mix::standard(rules);
         extra
             .iter()
-            .chain(rules)
+            .chain(features)
             .for_each(|(kind, weight)| mix[kind] = *weight);
         mix
+    }
+
+    /// The default operations with bills and events. The other services book far newer epochs, so that the nodes archive all others at
+    /// once, or keep the log, which slows snapshots down.
+    pub(crate) fn standard(rules: Option<u32>) -> Self {
+        let mut mix = Mix {
+            rules,
+            ..Mix::default()
+        };
+        (mix["bills"], mix["events"]) = (1, 1);
+        mix
+    }
+
+    /// The mix of a scenario file, from its `[workload]` and `rules`. A file without either has the default operations only.
+    pub(crate) fn of_scenario(listed: Option<Mix>, rules: Option<u32>) -> Result<Self, String> {
+        let mix = match (listed, rules) {
+            (Some(listed), _) => Mix { rules, ..listed },
+            (None, Some(_)) => Mix::standard(rules),
+            (None, None) => Mix::default(),
+        };
+        let mut unsupported = SERVICES
+            .iter()
+            .filter(|(service, needs)| mix[service] > 0 && rules < *needs);
+        match unsupported.next() {
+            Some((service, _)) => Err(format!(
+                "`{service}` needs newer rules; write `rules = {NEWEST}` at the top of the file"
+            )),
+            None => Ok(mix),
+        }
+    }
+
+    /// The rules that the genesis names, if any.
+    pub(crate) fn rules(&self) -> Option<u32> {
+        self.rules
+    }
+
+    /// Whether any service is enabled.
+    pub(crate) fn has_services(&self) -> bool {
+        SERVICES.iter().any(|(service, _)| self[service] > 0)
     }
 
     /// Whether the mix includes requests of more than a few kilobytes.
@@ -137,25 +215,75 @@ impl Mix {
 
     /// Whether rules 2 or 3 are adopted before anything else.
     pub fn begins_with_newer_rules(&self) -> bool {
-        self["newer"] > 0 && self["adopt"] == 0
+        self.rules.is_none() && self["newer"] > 0 && self["adopt"] == 0
     }
 
     /// Each kind's name and weight.
     pub fn weights(&self) -> impl Iterator<Item = (&'static str, u64)> {
         KINDS
             .iter()
-            .zip(self.0)
+            .zip(self.weights)
             .map(|((name, _), weight)| (*name, weight))
     }
 
     /// Draws the name of the next kind of operation.
     pub(super) fn draw(&self, rng: &mut Rng) -> &'static str {
-        let mut n = rng.below(self.0.iter().sum());
+        let mut n = rng.below(self.weights[..OPERATIONS].iter().sum());
         let drawn = self.weights().find(|(_, weight)| {
             let is_hit = n < *weight;
             n = n.saturating_sub(*weight);
             is_hit
         });
         drawn.map_or("settle", |(name, _)| name)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::case::parse;
+
+    #[test]
+    fn most_seeds_have_the_newest_rules_and_clients_draw_no_service() {
+        let mixes: Vec<Mix> = (0..200).map(Mix::of_seed).collect();
+        let newest = mixes.iter().filter(|mix| mix.rules == Some(NEWEST)).count();
+        assert!((120..160).contains(&newest), "{newest}");
+        assert!(mixes.iter().any(|mix| mix.rules.is_none() && mix["newer"] == 0));
+        for (service, _) in SERVICES {
+            let mix = mixes.iter().find(|mix| mix[service] > 0).expect(service);
+            let rng = &mut Rng::new(0);
+            assert!((0..2_000).all(|_| mix.draw(rng) != service));
+        }
+    }
+
+    #[test]
+    fn a_scenario_has_the_rules_that_it_names() {
+        let mix = |text: &str| parse("my.toml", &format!("title = 'x'\n{text}")).map(|case| case.mix);
+        assert_eq!(mix(""), Ok(Mix::default()));
+        assert_eq!(mix("rules = 2"), Ok(Mix::standard(Some(2))));
+        let listed = mix("rules = 3\n[workload]\nnewer = 1\nbilling = 1").unwrap();
+        assert_eq!(
+            (listed.rules, listed["bills"], listed["billing"]),
+            (Some(3), 0, 1)
+        );
+        assert!(!listed.begins_with_newer_rules());
+        for (text, line, message) in [
+            ("rules = 4", 2, "`rules` is 4; expected 1 to 3"),
+            (
+                "rules = 1\nparties = true",
+                2,
+                "a cluster with `parties` has rules 3",
+            ),
+            (
+                "rules = 2\n[workload]\nsettle = 1\nbilling = 1",
+                3,
+                "`billing` needs newer rules",
+            ),
+            ("[workload]\nsettle = 1\naudit = 1", 2, "write `rules = 3`"),
+            ("[workload]\nbills = 1", 2, "at least one of settle"),
+        ] {
+            let error = mix(text).unwrap_err();
+            assert!(error.line == line && error.what.contains(message), "{error}");
+        }
     }
 }

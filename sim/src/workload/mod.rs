@@ -2,7 +2,8 @@
 //!
 //! The clients work concurrently on the same assets and epochs, so seals race and values arrive late. An operation has an idempotency
 //! key and is retried a few times on other nodes; after that its outcome is unknown. Some answered operations are resent and must get
-//! the same response. Meanwhile the [`admin`] executes the plan's orders and the [`adversary`] sends forgeries.
+//! the same response. Meanwhile the [`admin`] executes the plan's orders and the [`adversary`] sends forgeries. [`stand_in`] clients
+//! keep working where the others are stalled, and [`services`] have clients of their own.
 //!
 //! After the faults, [`run`] checks that every node accepts writes, everything can be sealed and every block is certified, and
 //! records each node's final state.
@@ -19,6 +20,8 @@ mod operations;
 pub mod parties;
 mod readiness;
 pub mod roster;
+mod services;
+mod stand_in;
 mod stream;
 mod trade;
 mod week;
@@ -37,6 +40,7 @@ use self::client::Client;
 pub(crate) use self::client::record_attempt;
 use self::community::Community;
 pub use self::mix::Mix;
+use self::stand_in::Activity;
 use crate::env::clock::Time;
 use crate::env::host::{Machine, Program};
 use crate::faults::Fault;
@@ -133,12 +137,14 @@ pub async fn run(
     let workload = Workload::new(load, gateway, network, time, history);
     // The founder lives until the end, because dropping it would close its connections.
     let _founder = workload.create_community().await;
-    let mut admin = workload.work().await?;
+    let (admin, biller) = futures::join!(workload.work(), workload.use_services());
+    let mut admin = admin?;
 
     let mut verifier = workload.client("judge");
     workload.check_membership_and_certificates(&mut verifier).await?;
     workload.check_writes_and_seals(&mut verifier).await?;
     workload.check_catch_up(&mut verifier, admin.as_mut()).await?;
+    workload.check_services(&mut verifier, biller).await?;
     workload.record_final_state(&mut verifier).await?;
     workload.check_idle_cluster(&mut verifier, admin.as_mut()).await?;
     workload.begin_phase("done");
@@ -194,6 +200,7 @@ impl Workload {
             time: self.time.clone(),
             load: Arc::clone(&self.load),
             distrusted: self.load.distrusted.clone(),
+            home: None,
             community: Arc::clone(&self.community),
             history: Arc::clone(&self.history),
             auditor: self.auditor.clone(),
@@ -223,7 +230,9 @@ impl Workload {
     async fn work(&self) -> Result<Option<Admin>, String> {
         let load = &self.load;
         self.begin_phase("work");
-        let clients = (1..=load.clients).map(|n| self.client(&format!("c{n}")).work(load.until_ms));
+        let activity = Activity::new(load.clients, self.time.clone());
+        let clients = (1..).zip(activity.clients());
+        let clients = clients.map(|(n, began_ms)| self.client(&format!("c{n}")).work(began_ms));
         let meter = self.community.meters[0].id.as_str();
         let adversary = Adversary {
             rng: Rng::fork(load.seed, "rogue"),
@@ -251,11 +260,25 @@ impl Workload {
         };
         futures::join!(
             futures::future::join_all(clients),
+            self.run_stand_ins(&activity),
             adversary.work(load.until_ms),
             self.client("balancer").probe_readiness(load.until_ms),
             admin_work
         );
         Ok(admin)
+    }
+
+    /// Runs a stand-in for each node that is or will be a member, unless its disk or ledger is faulty. A single node needs none.
+    async fn run_stand_ins(&self, activity: &Activity) {
+        let load = &self.load;
+        let joiners = crate::faults::joiners(load.orders.as_deref().unwrap_or_default());
+        let nodes: BTreeSet<u64> = (1..=load.nodes).chain(joiners).collect();
+        let sound = nodes.difference(&load.excused).filter(|_| nodes.len() > 1);
+        let stand_ins = sound.map(|node| {
+            let client = self.client(&format!("c{}", stand_in::FIRST_NUMBER + node));
+            client.stand_in(*node, activity)
+        });
+        futures::future::join_all(stand_ins).await;
     }
 
     /// Checks that the membership converges and that blocks are certified without the help of a later block.

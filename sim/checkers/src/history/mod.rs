@@ -1,5 +1,6 @@
 //! The client history of a run: requests, responses and their times.
 
+pub mod services;
 pub mod write_response;
 
 use std::collections::BTreeMap;
@@ -302,6 +303,8 @@ pub struct History {
     pub refused_reads: Vec<RefusedRead>,
     /// The seal digests that clients received, in order of response.
     pub seals: Vec<SealSeen>,
+    /// Bills, events, audits and billing runs.
+    pub services: services::Services,
     /// Responses that no node should ever give, each as a time and a message.
     pub oddities: Vec<(u64, String)>,
     /// Every process start, as the node and the time in milliseconds. Empty if starts were not recorded.

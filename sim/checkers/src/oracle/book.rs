@@ -36,6 +36,8 @@ pub struct Book {
     types: BTreeMap<String, String>,
     journals: BTreeMap<(String, u64), Vec<Hash>>,
     seals: BTreeMap<(String, u64), Vec<Hash>>,
+    /// For each statement: the index of its log entry, and its position in that entry.
+    statement_ids: Vec<(u64, u64)>,
     configs: Vec<BTreeSet<u64>>,
     keys: BTreeMap<u64, Key>,
     /// Every key that a node ever had.
@@ -187,6 +189,11 @@ impl Book {
     /// The (signer, nonce) pairs that are currently in the nonce table.
     pub fn nonces(&self) -> impl Iterator<Item = &(Key, Nonce)> {
         self.nonces.keys()
+    }
+
+    /// All statements in booking order, each with the index of its log entry and its position in that entry.
+    pub fn booked(&self) -> impl Iterator<Item = ((u64, u64), &Statement)> {
+        self.statement_ids.iter().copied().zip(&self.oracle.statements)
     }
 
     /// The digests of the versions of a seal.
@@ -598,6 +605,7 @@ impl Book {
                     None => drop(self.booked_last.insert(side.clone(), index)),
                 }
             }
+            self.statement_ids.push((index, position));
             applied.booked.push((position, s.clone()));
         }
         for seal in &self.oracle.seals[seals_before..] {

@@ -58,6 +58,13 @@ pub struct Genesis {
     pub rules: u64,
 }
 
+impl Genesis {
+    /// Whether the cluster is jointly founded, or its salt, with which the bytes begin, says that it keeps its log.
+    fn needs_version_4(&self) -> bool {
+        self.joint || (self.bytes.starts_with(b"gs:rules") && self.bytes[12..].starts_with(b"gs:audit"))
+    }
+}
+
 /// A signed action.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Envelope {
@@ -379,7 +386,7 @@ impl Reader<'_> {
             4 => {
                 let mut genesis = self.genesis()?;
                 genesis.rules = self.uint()?;
-                let expected = if genesis.joint { 4 } else { 3 };
+                let expected = if genesis.needs_version_4() { 4 } else { 3 };
                 let body = Body::Genesis(genesis);
                 return (version == expected).then_some(Entry { at, body });
             }
@@ -394,6 +401,7 @@ impl Reader<'_> {
             Body::Envelopes(all) if all.iter().any(|envelope| envelope.action_bytes[0] >= 34) => 5,
             Body::Envelopes(all) if all.iter().any(needs_version_4) => 4,
             Body::Envelopes(all) if all.iter().any(is_batch) => 3,
+            Body::Genesis(genesis) if genesis.needs_version_4() => 4,
             _ => 1 + u8::from(newer),
         };
         (version == expected).then_some(Entry { at, body })

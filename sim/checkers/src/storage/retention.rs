@@ -145,7 +145,10 @@ pub fn at_rest(
     }
     let referenced = of_newest_snapshot(disk_view);
     let archived = paths.iter().filter_map(|path| path.strip_prefix("archive/"));
+    // The chunks of a kept log are never deleted.
+    let is_chunk = |name: &str| name.starts_with("log-") && name.ends_with(".gz");
     let mut unreferenced = archived
+        .filter(|name| !is_chunk(name))
         .filter(|name| !needed.contains(*name) && !referenced.iter().any(|referenced| referenced == name));
     if let Some(first) = unreferenced.next() {
         violations.push(format!(

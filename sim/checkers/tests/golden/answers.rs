@@ -125,7 +125,7 @@ impl Backend for ReadOnlyBackend {
 }
 
 /// The product's API over a log, and the oracle's books for the same log.
-struct Node {
+pub(super) struct Node {
     book: Book,
     router: axum::Router,
 }
@@ -145,6 +145,10 @@ impl Node {
             rule: None,
             metadata: metadata.into(),
         });
+        Node::of(cluster)
+    }
+
+    pub(super) fn of(cluster: Cluster) -> Self {
         let entries = cluster.log.iter();
         let log: BTreeMap<u64, Payload> = entries
             .map(|(index, bytes)| (*index, Payload::App(Bytes::from(bytes.clone()))))
@@ -156,7 +160,7 @@ impl Node {
         }
     }
 
-    fn ask(&self, action: &str, params: &Value) -> Value {
+    pub(super) fn ask(&self, action: &str, params: &Value) -> Value {
         let request = Request::post(format!("/api/{}", action.replace('.', "/")));
         let request = request.header("content-type", "application/json");
         let request = request.body(Body::from(params.to_string())).expect("a request");

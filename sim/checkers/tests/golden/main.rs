@@ -29,5 +29,6 @@ mod programs;
 mod raft;
 mod reads;
 mod rights;
+mod services;
 mod tokens;
 mod wal;

@@ -28,6 +28,7 @@ use crate::env::world::{Setup, World};
 use crate::faults::{Fault, Plan};
 use crate::harness::cluster::ClusterSetup;
 use crate::support::rng::{PerMillion, Rng};
+use crate::workload::Mix;
 use crate::workload::http::Http;
 
 /// The coverage states that 200 seeds must reach between them.
@@ -60,9 +61,11 @@ pub fn run(seed: u64, nodes: Option<u64>, duration_ms: u64) -> io::Result<Report
     let mut plan = Plan::draw(seed, nodes, duration_ms);
     plan.steps
         .retain(|(_, fault)| rough && is_partition_or_crash(fault));
+    let rules = Mix::of_seed(seed).rules();
     let case = Case {
         seed,
         nodes,
+        mix: Mix::standard(rules),
         ..Case::default()
     };
     let setup = ClusterSetup::new(&case, &BTreeSet::new(), Arc::default()).map_err(io::Error::other)?;
@@ -94,6 +97,7 @@ pub fn run(seed: u64, nodes: Option<u64>, duration_ms: u64) -> io::Result<Report
     }
 
     let mut report = Report::new(seed, &world);
+    report.count("rules", rules.unwrap_or(1).into());
     let at_ms = world.now_ms();
     let superseded = world
         .stops()

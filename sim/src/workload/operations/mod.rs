@@ -8,6 +8,7 @@ mod late_settlements;
 mod read_after_write;
 mod rules_v2;
 
+use std::cell::Cell;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -49,28 +50,34 @@ impl Client {
         }
     }
 
-    /// Performs random operations from the mix until the virtual time `until_ms`.
-    pub(super) async fn work(mut self, until_ms: u64) {
-        while self.time.now_ms() < until_ms {
-            self.pause(1..=60).await;
-            match self.load.mix.draw(&mut self.rng) {
-                "seal" => self.seal("balancing.seal").await,
-                "seal_epoch" => self.seal_epoch().await,
-                "correct" => self.seal("balancing.correct").await,
-                "trade" if self.operation_count.is_multiple_of(5) => self.send_batch().await,
-                "trade" => self.trade().await,
-                "read" => self.read().await,
-                "large" => self.settle_many().await,
-                "week" => self.settle_week().await,
-                "approve" => self.approve().await,
-                "crowd" => self.settle_concurrently().await,
-                "chase" => self.read_after_write().await,
-                "tardy" => self.settle_after_seal().await,
-                "blunder" => self.send_invalid_request().await,
-                "newer" => self.use_rules_v2().await,
-                "adopt" => drop(self.adopt().await),
-                _ => self.settle().await,
-            }
+    /// Performs operations until the faults end, and notes in `began_ms` when each begins.
+    pub(super) async fn work(mut self, began_ms: &Cell<u64>) {
+        while self.time.now_ms() < self.load.until_ms {
+            began_ms.set(self.time.now_ms());
+            self.perform_operation().await;
+        }
+    }
+
+    /// Pauses briefly, and performs a random operation from the mix.
+    pub(super) async fn perform_operation(&mut self) {
+        self.pause(1..=60).await;
+        match self.load.mix.draw(&mut self.rng) {
+            "seal" => self.seal("balancing.seal").await,
+            "seal_epoch" => self.seal_epoch().await,
+            "correct" => self.seal("balancing.correct").await,
+            "trade" if self.operation_count.is_multiple_of(5) => self.send_batch().await,
+            "trade" => self.trade().await,
+            "read" => self.read().await,
+            "large" => self.settle_many().await,
+            "week" => self.settle_week().await,
+            "approve" => self.approve().await,
+            "crowd" => self.settle_concurrently().await,
+            "chase" => self.read_after_write().await,
+            "tardy" => self.settle_after_seal().await,
+            "blunder" => self.send_invalid_request().await,
+            "newer" => self.use_rules_v2().await,
+            "adopt" => drop(self.adopt().await),
+            _ => self.settle().await,
         }
     }
 

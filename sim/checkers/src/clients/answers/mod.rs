@@ -652,24 +652,9 @@ fn check_statements(actual: &Value, expected: &[&Statement]) -> Verdict {
             expected.len()
         ));
     }
-    let matches = |actual: &Value, s: &Statement| {
-        let number = |actual: &Value, number: i128| actual.as_i64().map(i128::from) == Some(number);
-        let text = |actual: &Value, text: Option<&str>| actual.as_str() == text;
-        text(&actual["from"], Some(&s.from))
-            && text(&actual["to"], Some(&s.to))
-            && number(&actual["epoch"], s.epoch.into())
-            && number(&actual["energy"], s.energy)
-            && number(&actual["co2eq"], s.co2)
-            && actual["back"].as_bool().unwrap_or(false) == s.back
-            && text(&actual["kind"], Some(s.kind))
-            && text(&actual["label"], Some(&s.label))
-            && text(&actual["meter"], s.meter.as_deref())
-            && text(&actual["contractId"], s.contract.as_deref())
-            && actual["value"].as_i64().map(i128::from) == s.value
-    };
     let mut ids = BTreeSet::new();
     for (actual, s) in actual.iter().zip(expected) {
-        if !matches(actual, s) {
+        if !is_statement(actual, s) {
             return Err(format!("has {actual}, expected {s}"));
         }
         // A statement that is late for two assets is listed once for each.
@@ -679,4 +664,21 @@ fn check_statements(actual: &Value, expected: &[&Statement]) -> Verdict {
         }
     }
     Ok(())
+}
+
+/// Whether a statement in a response has the fields of `s`. Its id is not compared.
+pub(crate) fn is_statement(actual: &Value, s: &Statement) -> bool {
+    let number = |actual: &Value, number: i128| actual.as_i64().map(i128::from) == Some(number);
+    let text = |actual: &Value, text: Option<&str>| actual.as_str() == text;
+    text(&actual["from"], Some(&s.from))
+        && text(&actual["to"], Some(&s.to))
+        && number(&actual["epoch"], s.epoch.into())
+        && number(&actual["energy"], s.energy)
+        && number(&actual["co2eq"], s.co2)
+        && actual["back"].as_bool().unwrap_or(false) == s.back
+        && text(&actual["kind"], Some(s.kind))
+        && text(&actual["label"], Some(&s.label))
+        && text(&actual["meter"], s.meter.as_deref())
+        && text(&actual["contractId"], s.contract.as_deref())
+        && actual["value"].as_i64().map(i128::from) == s.value
 }

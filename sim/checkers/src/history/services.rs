@@ -1,0 +1,120 @@
+//! What clients received from the services that build on the ledger: bills, the event stream, audits and billing runs.
+
+use std::ops::RangeInclusive;
+
+use serde_json::Value;
+
+use crate::oracle::comparison::Payload;
+
+/// The responses of the services, each list in order of arrival. Meter readings are ordinary [operations](super::Operation).
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "self-explanatory fields")]
+pub struct Services {
+    pub bills: Vec<IssuedBill>,
+    pub events: Vec<EventBatch>,
+    pub audits: Vec<Audit>,
+    pub billing_runs: Vec<BillingRun>,
+    /// The responses to `community.runs`, by node, after the last run was recorded.
+    pub run_lists: Vec<(u64, Value)>,
+}
+
+/// A response to `balancing.bill`.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "self-explanatory fields")]
+pub struct IssuedBill {
+    pub at_ms: u64,
+    pub node: u64,
+    /// The requested asset.
+    pub asset: String,
+    /// The requested period.
+    pub epochs: RangeInclusive<u64>,
+    /// The `bill` of the response.
+    pub bill: Value,
+    /// The bill that the product's verifier computed from the proof, or why it rejected the proof.
+    pub verified: Result<Value, String>,
+}
+
+impl IssuedBill {
+    /// A bill that `node` returned at `at_ms`, for an asset and a period.
+    pub fn new(
+        (at_ms, node): (u64, u64),
+        (asset, epochs): (&str, RangeInclusive<u64>),
+        bill: Value,
+        verified: Result<Value, String>,
+    ) -> Self {
+        IssuedBill {
+            at_ms,
+            node,
+            asset: asset.to_owned(),
+            epochs,
+            bill,
+            verified,
+        }
+    }
+}
+
+/// The events that a client received between two event ids. The first id may be from an earlier connection.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "self-explanatory fields")]
+pub struct EventBatch {
+    pub at_ms: u64,
+    pub node: u64,
+    /// The `assetId` filter of the connection.
+    pub asset: Option<String>,
+    /// The log index in the previous id.
+    pub after: u64,
+    /// The log index in the id that ended the batch.
+    pub until: u64,
+    /// Whether the node announced that events are missing.
+    pub has_gap: bool,
+    /// The data of the `statement` events.
+    pub statements: Vec<Value>,
+    /// The data of the `seal` events.
+    pub seals: Vec<Value>,
+}
+
+/// An audit of the log that one node keeps.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "self-explanatory fields")]
+pub struct Audit {
+    pub at_ms: u64,
+    pub node: u64,
+    /// The entries that the node returned, each with its index.
+    pub log: Vec<(u64, Payload)>,
+    /// The report, as `gridseal audit --json` prints it, or why the audit failed.
+    pub report: Result<Value, String>,
+}
+
+impl Audit {
+    /// An audit of the log that `node` returned at `at_ms`.
+    pub fn new((at_ms, node): (u64, u64), log: Vec<(u64, Payload)>, report: Result<Value, String>) -> Self {
+        Audit {
+            at_ms,
+            node,
+            log,
+            report,
+        }
+    }
+}
+
+/// A response to `community.run` that has invoices.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "self-explanatory fields")]
+pub struct BillingRun {
+    pub at_ms: u64,
+    pub node: u64,
+    /// The community's name, with which the ids of its assets begin.
+    pub community: String,
+    /// The month, as in `2026-11`.
+    pub month: String,
+    /// The month's last epoch.
+    pub last_epoch: u64,
+    /// Whether the response said that the run is recorded, or the cluster acknowledged its record.
+    pub is_recorded: bool,
+    pub body: Value,
+}

@@ -1,0 +1,347 @@
+//! The checkers of bills, events, readings, audits and billing runs accept correct responses, and name each single defect.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use checkers::history::services::{Audit, BillingRun, EventBatch, IssuedBill};
+use checkers::history::{History, Operation, Outcome, write_response};
+use checkers::oracle::book::Book;
+use checkers::oracle::comparison::Payload;
+use checkers::services::{Findings, audit, billing, bills, events, readings};
+use ledger::Body;
+use serde_json::{Value, json};
+
+use super::answers::Node;
+use super::common::{Cluster, attestation, node_key, script};
+use super::log::Compared;
+
+/// A roof sells to a flat in epoch 7. The flat's value is corrected, and then comes one that is not sealed.
+const TRADE: [&str; 9] = [
+    "contract sun roof->coop/member/flat 900 matched price=200000",
+    "total roof 7 -1000",
+    "total coop/member/flat 7 600",
+    "epoch 7",
+    "certify",
+    "total coop/member/flat 7 700",
+    "epoch 7",
+    "certify",
+    "total coop/member/flat 7 705",
+];
+const FLAT: &str = "coop/member/flat";
+
+/// Runs script lines under rules 3, and returns the log index of each. `certify` has two nodes sign the newest block.
+fn run(lines: &[&str]) -> (Cluster, Vec<u64>) {
+    let mut cluster = Cluster::with_rules(3);
+    let apply = |line: &&str| {
+        if let Some(action) = script::parse(line) {
+            assert_eq!(cluster.act(action).refusal(), None, "{line}");
+        } else {
+            let header = &cluster.ledger.head().expect("a block").header;
+            let attestations = [1, 2]
+                .map(|node| attestation(node, &node_key(node), header))
+                .into();
+            cluster.apply(Body::Attestations { attestations });
+        }
+        cluster.index
+    };
+    let indexes = lines.iter().map(apply).collect();
+    (cluster, indexes)
+}
+
+fn log_and_book(cluster: &Cluster) -> (BTreeMap<u64, Payload>, Book) {
+    let entries = cluster.log.iter();
+    let log = entries
+        .map(|(index, bytes)| (*index, Payload::App(Bytes::from(bytes.clone()))))
+        .collect();
+    let book = Compared::of(&log).book;
+    (log, book)
+}
+
+#[track_caller]
+fn assert_met(findings: &Findings, compared: u64) {
+    assert_eq!((&findings.violations[..], findings.compared), (&[][..], compared));
+}
+
+#[track_caller]
+fn assert_violated(findings: &Findings, part: &str) {
+    let is_named = findings.violations.iter().any(|(_, what)| what.contains(part));
+    assert!(is_named, "`{part}` in {:?}", findings.violations);
+}
+
+/// A part of the expected message, and a function that introduces the defect.
+type Defect<T> = (&'static str, fn(&mut T));
+
+#[test]
+fn a_bill_must_verify_and_equal_the_newest_certified_seals() {
+    let bill_after = |lines: &[&str]| {
+        let params = json!({"assetId": FLAT, "from": 6, "to": 8});
+        Node::of(run(lines).0).ask("balancing.bill", &params)["bill"].take()
+    };
+    let (cluster, _) = run(&TRADE);
+    let book = log_and_book(&cluster).1;
+    let check = |bill: &Value, verified: Result<Value, String>| {
+        let mut history = History::default();
+        history.services.bills = vec![IssuedBill::new((9, 2), (FLAT, 6..=8), bill.clone(), verified)];
+        bills::check(&history, &book)
+    };
+    let (earlier, bill) = (bill_after(&TRADE[..7]), bill_after(&TRADE));
+    assert_eq!(
+        (&earlier["due"], &bill["due"]),
+        (&json!("0.120000"), &json!("0.140000"))
+    );
+    assert_met(&check(&earlier, Ok(earlier.clone())), 1);
+    assert_met(&check(&bill, Ok(bill.clone())), 1);
+
+    assert_violated(
+        &check(&bill, Ok(earlier.clone())),
+        "differs from the bill that its proof gives",
+    );
+    assert_violated(&check(&bill, Err("why".into())), "doesn't verify: why");
+    let mut unlinked = bill.clone();
+    unlinked["unlinkedBlock"] = json!(9);
+    assert_met(&check(&unlinked, Err("why".into())), 1);
+
+    let mut outdated = earlier;
+    outdated["period"]["asOfBlock"] = bill["period"]["asOfBlock"].clone();
+    assert_violated(
+        &check(&outdated, Ok(outdated.clone())),
+        "n2's bill of coop/member/flat for epochs 6 to 8 states 0.120000 as the amount bought under sun",
+    );
+    let defects: [Defect<Value>; 6] = [
+        ("0.705 as the kWh drawn", |b| {
+            b["period"]["drawnKwh"] = json!("0.705")
+        }),
+        ("as the kWh fed in", |b| b["period"]["fedInKwh"] = json!("0.001")),
+        ("as the total due", |b| b["due"] = json!("-0.140000")),
+        ("states nothing as", |b| b["period"]["contracts"] = json!([])),
+        ("as the kWh bought", |b| {
+            b["period"]["contracts"][0]["energyKwh"] = json!("0.600")
+        }),
+        ("doesn't certify", |b| b["period"]["asOfBlock"] = json!(1)),
+    ];
+    for (part, introduce) in defects {
+        let mut bill = bill.clone();
+        introduce(&mut bill);
+        assert_violated(&check(&bill, Ok(bill.clone())), part);
+    }
+}
+
+#[test]
+fn a_stream_may_omit_events_only_with_a_gap_and_may_invent_none() {
+    let (cluster, indexes) = run(&TRADE);
+    let book = log_and_book(&cluster).1;
+    let epoch = ledger::Epoch::new(7).unwrap();
+    let record = &cluster.ledger.seals(&FLAT.parse().unwrap(), epoch)[0];
+    let seal = json!({
+        "assetId": FLAT, "epoch": 7, "version": 0, "digest": record.seal.digest(), "block": indexes[3],
+        "in": record.seal.energy_in, "out": record.seal.energy_out,
+    });
+    let journal =
+        Node::of(run(&TRADE[..5]).0).ask("balancing.journal", &json!({"assetId": FLAT, "epoch": 7}));
+    let mut batch = EventBatch::default();
+    (batch.asset, batch.after, batch.until) = (Some(FLAT.to_owned()), indexes[1], indexes[4]);
+    (batch.statements, batch.seals) = (journal["statements"].as_array().unwrap().clone(), vec![seal]);
+    let events = batch.statements.len() as u64 + 1;
+    let check = |change: fn(&mut EventBatch), has_gap: bool| {
+        let mut history = History::default();
+        history.services.events = vec![batch.clone()];
+        history.services.events[0].has_gap = has_gap;
+        change(&mut history.services.events[0]);
+        events::check(&history, &book)
+    };
+    assert_met(&check(|_| {}, false), events);
+    let omissions: [Defect<EventBatch>; 5] = [
+        (
+            "(600 Wh from eaf_generic_balancegroup to coop/member/flat in epoch 7)",
+            |b| drop(b.statements.remove(0)),
+        ),
+        ("omits statement", |b| drop(b.statements.pop())),
+        (
+            "omits version 0 of the seal of coop/member/flat in epoch 7",
+            |b| b.seals.clear(),
+        ),
+        ("omits statement", |b| b.until += 1),
+        ("omits", |b| b.asset = None),
+    ];
+    for (part, omit) in omissions {
+        assert_violated(&check(omit, false), part);
+        assert_eq!(check(omit, true).violations, [], "{part}");
+    }
+    let inventions: [fn(&mut EventBatch); 6] = [
+        |b| b.statements.insert(0, b.statements[0].clone()),
+        |b| b.statements[0]["energy"] = json!(601),
+        |b| b.statements[0]["id"] = json!("1.0"),
+        |b| b.seals[0]["digest"] = json!("00"),
+        |b| b.seals[0]["block"] = json!(1),
+        |b| b.after += 1,
+    ];
+    for invent in inventions {
+        for has_gap in [false, true] {
+            assert_violated(
+                &check(invent, has_gap),
+                "an event that the log doesn't have there",
+            );
+        }
+    }
+    assert_violated(
+        &check(|b| b.until = 1, false),
+        "goes back without announcing a gap",
+    );
+}
+
+#[test]
+fn a_meter_draws_exactly_what_its_register_advances() {
+    let (cluster, indexes) = run(&[
+        "read m 5000 at=1000",
+        "read m 5100 at=2000000",
+        "read m 9000 at=1500000",
+        "read m 5377 at=4000000",
+    ]);
+    let book = log_and_book(&cluster).1;
+    let check = |sent: [(u64, u64); 4], unknown: Option<usize>| {
+        let operation = |(n, (reading, time))| Operation {
+            action: "metering.updateReading".into(),
+            body: json!({"meterId": "m", "reading": reading, "time": time}),
+            outcome: if unknown == Some(n) {
+                Outcome::Unknown
+            } else {
+                Outcome::Done
+            },
+            told: Some(write_response::parse(
+                "",
+                &Value::Null,
+                &json!({"index": indexes[n]}),
+            )),
+            ..Operation::default()
+        };
+        let history = History {
+            operations: sent.into_iter().enumerate().map(operation).collect(),
+            ..History::default()
+        };
+        readings::check(&history, &book)
+    };
+    let mut sent = [
+        (5_000, 1_000),
+        (5_100, 2_000_000),
+        (9_000, 1_500_000),
+        (5_377, 4_000_000),
+    ];
+    assert_met(&check(sent, None), 2);
+    assert_met(&check(sent, Some(3)), 1);
+    sent[3].0 += 1;
+    assert_violated(
+        &check(sent, None),
+        "the register of m has advanced by 378 Wh since its first reading, but 377 Wh are booked",
+    );
+}
+
+#[test]
+fn an_audit_needs_the_committed_log_and_must_find_its_seals() {
+    let (cluster, _) = run(&TRADE);
+    let (log, book) = log_and_book(&cluster);
+    let head = cluster.ledger.head().unwrap();
+    let report = json!({"seals": book.oracle.seals.len(), "newest": [head.header.index, head.digest]});
+    let check = |change: fn(&mut Audit)| {
+        let mut history = History::default();
+        history.services.audits = vec![Audit::new(
+            (9, 2),
+            Vec::from_iter(log.clone()),
+            Ok(report.clone()),
+        )];
+        change(&mut history.services.audits[0]);
+        audit::check(&history, &log, &book)
+    };
+    assert_met(&check(|_| {}), log.len() as u64);
+    assert_met(&check(|a| drop(a.log.pop())), log.len() as u64 - 1);
+    let defects: [Defect<Audit>; 6] = [
+        ("the log that n2 keeps for audits lacks entry 1", |a| {
+            drop(a.log.remove(0))
+        }),
+        ("has an entry 3 that", |a| a.log[2].1 = Payload::Blank),
+        ("has an entry 99 that", |a| a.log.push((99, Payload::Blank))),
+        ("fails the audit: why", |a| a.report = Err("why".into())),
+        ("but the audit finds 1", |a| {
+            a.report.as_mut().unwrap()["seals"] = json!(1)
+        }),
+        ("doesn't certify", |a| {
+            a.report.as_mut().unwrap()["newest"][1] = json!("00")
+        }),
+    ];
+    for (part, introduce) in defects {
+        assert_violated(&check(introduce), part);
+    }
+}
+
+#[test]
+fn a_month_is_billed_once_and_adds_up_to_zero() {
+    let (cluster, indexes) = run(&TRADE);
+    let book = log_and_book(&cluster).1;
+    let billing_run = |month: &str, entry: u64, cents: i64, energy: Value| {
+        let mut flat = energy;
+        (flat["member"], flat["total"]) = (json!("flat"), json!(cents + 3));
+        let mut run = BillingRun::default();
+        (run.community, run.month, run.last_epoch) = ("coop".to_owned(), month.to_owned(), 7);
+        run.is_recorded = true;
+        run.body = json!({
+            "root": month, "entry": entry, "invoices": [flat, {"member": "roof", "total": -cents}],
+            "account": {"vat": -2, "fees": 0, "rounding": -1, "total": -3},
+        });
+        run
+    };
+    let mut history = History::default();
+    history.services.billing_runs = vec![
+        billing_run("01", indexes[4], 12, json!({"energy": {"from_community": 600}})),
+        billing_run(
+            "02",
+            indexes[7],
+            2,
+            json!({"corrections": [{"from_community": 100}]}),
+        ),
+    ];
+    let list = json!({"runs": [{"month": "01", "root": "01"}, {"month": "02", "root": "02"}]});
+    history.services.run_lists = vec![(3, list)];
+    let check = |change: fn(&mut History)| {
+        let mut history = history.clone();
+        change(&mut history);
+        billing::check(&history, &book)
+    };
+    fn add_rival(history: &mut History, is_recorded: bool) {
+        let mut rival = history.services.billing_runs[0].clone();
+        (rival.body["root"], rival.is_recorded) = (json!("other"), is_recorded);
+        history.services.billing_runs.insert(1, rival);
+    }
+    fn body(history: &mut History, run: usize) -> &mut Value {
+        &mut history.services.billing_runs[run].body
+    }
+    fn listed(history: &mut History) -> &mut Vec<Value> {
+        history.services.run_lists[0].1["runs"].as_array_mut().unwrap()
+    }
+    assert_met(&check(|_| {}), 2);
+    assert_met(&check(|h| add_rival(h, false)), 3);
+    let defects: [Defect<History>; 8] = [
+        ("is recorded, but so is a different one", |h| add_rival(h, true)),
+        (
+            "the invoices total 3 ct, and the community's account -2 ct",
+            |h| body(h, 0)["account"]["total"] = json!(-2),
+        ),
+        ("only with -11 ct of rounding", |h| {
+            body(h, 0)["account"]["rounding"] = json!(-11)
+        }),
+        ("billed to flat to 1300 Wh, but 700 Wh were delivered", |h| {
+            body(h, 1)["invoices"][0]["corrections"][0]["from_community"] = json!(700);
+        }),
+        ("billed to flat to 600 Wh, but 700 Wh", |h| {
+            body(h, 1)["invoices"][0]["corrections"] = json!([])
+        }),
+        ("has 0 runs for 02", |h| drop(listed(h).pop())),
+        ("has 2 runs for 01", |h| {
+            listed(h).push(json!({"month": "01", "root": "01"}))
+        }),
+        ("has another run for 01", |h| {
+            listed(h)[0]["root"] = json!("other")
+        }),
+    ];
+    for (part, introduce) in defects {
+        assert_violated(&check(introduce), part);
+    }
+}

@@ -1,0 +1,98 @@
+//! Clients of the services that build on the ledger: bills, the event stream, meter readings, audits and a community's billing.
+//!
+//! Each service that the mix enables has one client. They only record the responses; [`checkers::services`] checks them.
+
+mod audit;
+mod billing;
+mod bills;
+mod events;
+mod readings;
+
+use std::time::Duration;
+
+use serde_json::Value;
+
+pub(super) use self::billing::Biller;
+use super::Workload;
+use super::client::Client;
+use super::http::Response;
+use crate::support::trace;
+
+/// The timeout of a request. A node may wait several seconds for other voters to confirm a bill.
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+impl Workload {
+    /// Runs the clients of the enabled services until the faults end. Returns the community's biller, which may not have finished.
+    pub(super) async fn use_services(&self) -> Option<Biller> {
+        let is_enabled = |service: &str| self.load.mix[service] > 0;
+        let client = |service: &str| is_enabled(service).then(|| self.client(service));
+        let mut biller = client("billing").map(|client| Biller::new(client, self.gateway.clone()));
+        let all = async {
+            futures::join!(
+                run(client("bills").map(Client::request_bills)),
+                run(client("events").map(Client::follow_events)),
+                run(client("readings").map(Client::send_readings)),
+                run(client("audit").map(Client::audit_amid_faults)),
+                run(biller.as_mut().map(Biller::work)),
+            )
+        };
+        let remaining = Duration::from_millis(self.load.until_ms.saturating_sub(self.time.now_ms()));
+        // Most of the clients never end by themselves. An interrupted request has an unknown outcome.
+        let _ = tokio::time::timeout(remaining, all).await;
+        biller
+    }
+
+    /// Uses the services once more, after everything has been sealed and certified.
+    pub(super) async fn check_services(
+        &self,
+        verifier: &mut Client,
+        biller: Option<Biller>,
+    ) -> Result<(), String> {
+        if self.load.mix["bills"] > 0 {
+            self.begin_phase("bills are issued");
+            verifier.request_final_bills().await?;
+        }
+        if let Some(biller) = biller {
+            self.begin_phase("the community's months are billed");
+            biller.finish().await?;
+        }
+        if self.load.mix["audit"] > 0 {
+            self.begin_phase("a node gives its log to an auditor");
+            verifier.audit_finally().await?;
+        }
+        Ok(())
+    }
+}
+
+async fn run(client: Option<impl Future<Output = ()>>) {
+    if let Some(client) = client {
+        Box::pin(client).await;
+    }
+}
+
+impl Client {
+    /// Picks any node while there are faults, and a healthy one afterwards.
+    fn service_node(&mut self) -> u64 {
+        let healthy = self.healthy_nodes();
+        match self.time.now_ms() < self.load.until_ms || healthy.is_empty() {
+            true => self.any_node(),
+            false => *self.rng.pick(&healthy),
+        }
+    }
+
+    /// Whether a service must work after the faults. With fewer sound voters or disks, it may lack a quorum or a file.
+    fn is_cluster_intact(&self) -> bool {
+        self.load.unmoved && self.load.excused.is_empty() && self.load.roster.lock().halted.is_empty()
+    }
+
+    /// Sends a request once, and returns the response if it is a success.
+    async fn ask(&mut self, node: u64, action: &str, body: &Value) -> Option<Response> {
+        let answer = self.http.call(node, action, None, body, TIMEOUT).await.ok()?;
+        trace::record(format_args!(
+            "{} receives from n{node} for {action}: {answer}",
+            self.name
+        ));
+        self.check_response(action, node, &answer);
+        (answer.status == 200).then_some(answer)
+    }
+}

@@ -1,0 +1,42 @@
+//! The built-in workload keeps a majority busy, and uses the services under the newest rules.
+
+use sim::case::report::Report;
+use sim::harness::run::OutputArgs;
+
+/// Runs a scenario, whose guarantees and expectations must all be met.
+fn run(text: &str) -> Report {
+    let case = sim::case::parse("test.toml", text).expect("a valid scenario");
+    let _guard = crate::SIMULATING.lock();
+    let report = OutputArgs::default()
+        .run(case.seed, || case.run())
+        .expect("a run");
+    assert!(report.ok, "{}", report.to_text());
+    assert_eq!(case.unmet(&report), [""; 0]);
+    report
+}
+
+#[test]
+fn the_majority_keeps_trading_while_all_ordinary_clients_wait_at_the_minority() {
+    run(r#"
+        title = "A partition"
+        nodes = 3
+        clients = 1
+        duration = "4s"
+        workload = { settle = 1 }
+        fault = [{ at = "1s", do = "partition", nodes = [1] }]
+        expect = [
+            "minority refuses writes",
+            "node 2 acknowledges writes between 3s and 4s",
+            "node 3 acknowledges writes between 3s and 4s",
+        ]
+    "#);
+}
+
+#[test]
+fn every_service_is_used_under_the_newest_rules() {
+    let report = run(include_str!("../planted/cases/services.toml"));
+    assert_eq!((report.counts["rules"], report.counts["a month billed"]), (3, 2));
+    for used in ["bills", "an event stream resumed", "meter readings", "audits"] {
+        assert!(report.counts[used] > 0, "{used}");
+    }
+}
