@@ -36,7 +36,15 @@ fn the_majority_keeps_trading_while_all_ordinary_clients_wait_at_the_minority() 
 fn every_service_is_used_under_the_newest_rules() {
     let report = run(include_str!("../planted/cases/services.toml"));
     assert_eq!((report.counts["rules"], report.counts["a month billed"]), (3, 2));
-    for used in ["bills", "an event stream resumed", "meter readings", "audits"] {
-        assert!(report.counts[used] > 0, "{used}");
+    let text = report.to_text();
+    for part in [
+        "under rules 3.",
+        "✓ audit",
+        "✓ billing",
+        "✓ bills",
+        "✓ events",
+        "✓ readings",
+    ] {
+        assert!(text.contains(part), "`{part}` in {text}");
     }
 }

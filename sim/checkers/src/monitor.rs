@@ -16,7 +16,7 @@ use super::consensus::replay::{self, Files, Snapshots};
 use super::consensus::states::States;
 use super::coverage;
 use super::oracle::invariants;
-use super::services::{audit, billing, bills, events, readings};
+use super::services;
 use super::signatures::attestation::Attestations;
 use super::signatures::{certificates, tokens};
 use super::storage::archive;
@@ -505,13 +505,11 @@ impl Monitor {
         for (at_ms, checker, what) in programs::check(history, &comparison.first_answers, last_index) {
             self.record_violations(at_ms, [(checker, what)]);
         }
-        for (checker, findings) in [
-            ("bills", bills::check(history, book)),
-            ("events", events::check(history, book)),
-            ("readings", readings::check(history, book)),
-            ("audit", audit::check(history, log, book)),
-            ("billing", billing::check(history, book)),
-        ] {
+        for (checker, unit, findings) in services::check(history, log, book) {
+            // Only the caller knows whether a service without responses was part of the run.
+            if findings.compared > 0 {
+                self.checked(checker, findings.compared, unit);
+            }
             for (at_ms, what) in findings.violations {
                 self.record_violations(at_ms, [(checker, what)]);
             }

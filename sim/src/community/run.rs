@@ -228,6 +228,7 @@ fn simulate(
         }
         None => report.end_early(&["agreement", "books", "durability", "liveness"]),
     }
+    report.count("rules", view.lock().rules());
     report.violations = std::mem::take(&mut view.lock().violations);
     report
         .violations

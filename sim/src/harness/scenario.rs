@@ -226,6 +226,9 @@ impl<'a> Run<'a> {
             report.checked("lockstep", requests, "request(s) of programs relayed");
         }
         report.count("rules", self.view.lock().rules());
+        for service in self.case.mix.services().filter(|_| !self.case.parties) {
+            report.checked(service, 0, "response(s)");
+        }
         report.violations = std::mem::take(&mut self.view.lock().violations);
         report
     }
@@ -354,7 +357,7 @@ fn time_limit_ms(options: &workload::Options, final_faults: &FinalPhaseFaults, g
         + u64::from(final_faults.keeps_a_node_down()) * NODE_DOWN_MS
         + u64::from(options.whole) * POWER_LOSS_MS
         + u64::from(options.seals_after.is_some()) * HELD_SEAL_MS
-        + u64::from(options.mix.has_services()) * SERVICES_MS
+        + u64::from(options.mix.services().next().is_some()) * SERVICES_MS
 }
 
 /// Adds the clients' counters to the report.

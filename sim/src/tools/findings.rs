@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use checkers::wording::{self, counted, list, short};
+use ledger::state::rules_version::NEWEST;
 
 use crate::case::agreement::{Agreement, AroundFault, Blocks, Newest};
 use crate::case::assessment::{Assessment, Missed};
@@ -41,14 +42,24 @@ pub(crate) fn sections(assessment: &Assessment) -> String {
                 .collect(),
         ),
     ];
+    let mut out = rules(assessment);
     let programs = assessment.report.programs.iter();
-    let mut out: String = programs.map(|program| format!("{program}\n\n")).collect();
+    out.extend(programs.map(|program| format!("{program}\n\n")));
     for (title, lines) in sections.into_iter().filter(|(_, lines)| !lines.is_empty()) {
         out += &format!("{title}\n");
         out.extend(lines.iter().map(|line| format!("  {}\n", line.trim_end())));
         out.push('\n');
     }
     out
+}
+
+/// Names the rules in force at the end, in a run that has a ledger.
+fn rules(assessment: &Assessment) -> String {
+    match assessment.report.counts.get("rules") {
+        None | Some(0) => String::new(),
+        Some(rules) if *rules == u64::from(NEWEST) => format!("The cluster ran under rules {rules}.\n\n"),
+        Some(rules) => format!("The cluster ran under rules {rules}; a new one has `rules = {NEWEST}`.\n\n"),
+    }
 }
 
 fn line(what: &str, verdict: &Verdict) -> String {

@@ -203,9 +203,10 @@ impl Mix {
         self.rules
     }
 
-    /// Whether any service is enabled.
-    pub(crate) fn has_services(&self) -> bool {
-        SERVICES.iter().any(|(service, _)| self[service] > 0)
+    /// The enabled services. Each has the name of its checker.
+    pub(crate) fn services(&self) -> impl Iterator<Item = &'static str> {
+        let names = SERVICES.into_iter().map(|(service, _)| service);
+        names.filter(|service| self[service] > 0)
     }
 
     /// Whether the mix includes requests of more than a few kilobytes.

@@ -6,13 +6,43 @@ pub mod bills;
 pub mod events;
 pub mod readings;
 
+use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use serde_json::Value;
 
+use crate::history::History;
 use crate::oracle::book::Book;
+use crate::oracle::comparison::Payload;
 use crate::oracle::digest::Hash;
 use crate::oracle::model::Seal;
+
+/// Runs all checkers. Returns for each its name, what it counts as evidence, and its findings.
+pub(crate) fn check(
+    history: &History,
+    log: &BTreeMap<u64, Payload>,
+    book: &Book,
+) -> [(&'static str, &'static str, Findings); 5] {
+    [
+        ("audit", "log entr(ies) audited", audit::check(history, log, book)),
+        (
+            "billing",
+            "billing run(s) added up",
+            billing::check(history, book),
+        ),
+        ("bills", "bill(s) equal to the seals", bills::check(history, book)),
+        (
+            "events",
+            "event(s) compared with the log",
+            events::check(history, book),
+        ),
+        (
+            "readings",
+            "meter reading(s) booked exactly",
+            readings::check(history, book),
+        ),
+    ]
+}
 
 /// The result of one checker.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
