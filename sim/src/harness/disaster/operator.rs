@@ -62,8 +62,8 @@ impl Operator {
     /// A majority starts again with empty disks.
     async fn lose_majority(&mut self, nodes: &[NodeId]) -> Result<(), String> {
         let (lost, survivors) = nodes.split_at(nodes.len() / 2 + 1);
-        let with_homes = self.rng.chance(PerMillion::percent(50));
-        self.record_coverage(match with_homes {
+        let with_directories = self.rng.chance(PerMillion::percent(50));
+        self.record_coverage(match with_directories {
             true => "a majority lost its disks and its record of earlier runs",
             false => "a majority lost its disks",
         });
@@ -75,12 +75,12 @@ impl Operator {
         self.stop(stopped).await;
         for node in lost {
             self.site.borrow().disks[node].wipe();
-            if with_homes {
-                self.site.borrow().homes[node].wipe();
+            if with_directories {
+                self.site.borrow().directories[node].wipe();
             }
         }
         // If no survivor is reachable, this is a rollback to the empty ledger, which is indistinguishable from a new cluster.
-        if with_homes && self.rough {
+        if with_directories && self.rough {
             self.record_rollback();
         }
         self.start(nodes).await;

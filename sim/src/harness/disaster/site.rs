@@ -33,7 +33,7 @@ pub(super) struct Site {
     pub(super) setup: ClusterSetup,
     pub(super) disks: BTreeMap<NodeId, SimDisk>,
     /// The directories of the nodes' keys.
-    pub(super) homes: BTreeMap<NodeId, SimDisk>,
+    pub(super) directories: BTreeMap<NodeId, SimDisk>,
     /// Each machine's `generation.json`.
     pub(super) lineages: BTreeMap<NodeId, Lineage>,
     /// Nodes that the operator keeps down.
@@ -56,7 +56,7 @@ impl Site {
             nodes,
             setup,
             disks: BTreeMap::new(),
-            homes: (1..=nodes).map(home).collect(),
+            directories: (1..=nodes).map(home).collect(),
             lineages: (1..=nodes).map(|node| (node, Lineage::default())).collect(),
             kept_down: BTreeSet::new(),
             gateways: BTreeMap::new(),
@@ -85,7 +85,7 @@ pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), Strin
         let site = site.borrow();
         let home = Home {
             lineage: site.lineages[&id].clone(),
-            directory: Some(Arc::new(site.homes[&id].mount())),
+            directory: Some(Arc::new(site.directories[&id].mount())),
         };
         (home, site.setup.config(id))
     };
