@@ -52,6 +52,13 @@ test("two equal calls are two writes", async () => {
   assert.deepEqual(await booked("twice"), [40, 40]);
 });
 
+test("a call sends its parameters as they were when it was made", async () => {
+  const params = settlement("reused");
+  const calls = [10, 20].map((consumption) => direct.call("balancing.addSettlement", Object.assign(params, { consumption })));
+  await Promise.all(calls);
+  assert.deepEqual((await booked("reused")).sort(), [10, 20]);
+});
+
 test("a second seal returns EAF's message", async () => {
   assert.deepEqual(await direct.call("balancing.seal", { assetId: "seller1", epoch: 1337 }), { err: "balance already sealed" });
 });

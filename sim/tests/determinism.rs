@@ -51,7 +51,8 @@ fn a_seed_gives_the_same_trace_in_two_processes_and_other_seeds_differ() {
 #[test]
 #[ignore = "needs the simulator that `.ci/release sim` builds"]
 fn the_optimised_simulator_matches_this_build_and_repeats_many_seeds() {
-    let optimised = &*std::env::var("GRIDSEAL_SIM").expect("GRIDSEAL_SIM names the optimised simulator");
+    let optimised =
+        &*std::env::var("GRIDSEAL_SIM_BINARY").expect("GRIDSEAL_SIM_BINARY names the optimised simulator");
     compare([SIM, optimised], 1, 1);
     compare([optimised, optimised], 24, 12);
 }

@@ -150,6 +150,9 @@ fn external_a_program_that_never_stops_calling_fails_the_run() {
         "lockstep",
         "sent only requests that take no virtual time",
     );
+    let rush = "curl -s $GRIDSEAL_SIM/sim/sleep -d ms=$(($(curl -s $GRIDSEAL_SIM/sim/now | sed 's/.*remaining_ms\":\\([0-9]*\\).*/\\1/') - 5))
+        while curl -s $GRIDSEAL_SIM/sim/sleep -d ms=1; do :; done";
+    assert_fails(rush, "", "lockstep", "was still running at the scenario's end");
     let poll = "while curl -s $GRIDSEAL_SIM/sim/sleep -d ms=900; do echo; done";
     let report = assert_fails(poll, "", "lockstep", "was still running at the scenario's end");
     let line = &report["programs"][0]["output"][1];

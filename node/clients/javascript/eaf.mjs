@@ -6,7 +6,7 @@ const MAX_TIMEOUT_MS = 600_000;
 const PROBE_MS = 500;
 const ENVIRONMENT = /** @type {{process?: {env: Record<string, string | undefined>}}} */ (globalThis).process?.env ?? {};
 /** The address of the simulator's clock, if this process is one of a scenario's programs. */
-const SIMULATOR = ENVIRONMENT.GRIDSEAL_SIM;
+const SIMULATOR = ENVIRONMENT.GRIDSEAL_NODES && ENVIRONMENT.GRIDSEAL_SIM;
 const SIMULATED_NODES = SIMULATOR ? ENVIRONMENT.GRIDSEAL_NODES?.split(" ") : undefined;
 
 export class EafError extends Error {
@@ -42,10 +42,12 @@ export function connect(nodes = SIMULATED_NODES ?? LOCAL_NODES, { token, timeout
     sleep: pause,
     async call(action, params = {}, options = {}) {
       if (!/^\w+\.\w+$/.test(action)) throw new TypeError(`the action is "${action}"; expected service.action, such as asset.get`);
+      // Before the first `await`, after which the caller may change its parameters.
+      const json = JSON.stringify(params ?? {}, finite);
       const idempotencyKey = options.idempotencyKey ?? (await newKey());
       const headers = new Headers({ "content-type": "application/json", "idempotency-key": idempotencyKey });
       if (token) headers.set("authorization", `Bearer ${token}`);
-      const request = { method: "POST", headers, body: JSON.stringify(params ?? {}, finite) };
+      const request = { method: "POST", headers, body: json };
       const deadline = (await monotonic()) + timeout;
       /** @type {Map<string, string>} */
       const failures = new Map();

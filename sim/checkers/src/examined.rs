@@ -1,6 +1,5 @@
 //! Counts what the checkers that run after the end examine, as their [`Evidence`].
 
-use crate::clients::programs;
 use crate::evidence::Evidence;
 use crate::history::{History, Operation, Outcome};
 use crate::oracle::comparison::Comparison;
@@ -12,11 +11,19 @@ fn count<T>(items: impl IntoIterator<Item = T>) -> u64 {
     items.into_iter().count() as u64
 }
 
+/// The prefix of the keys that the final checks write with.
+const FINAL_CHECKS_KEY: &str = "judge-";
+
 /// Adds the evidence of [`crate::check`].
 pub(crate) fn history(history: &History, evidence: &mut Evidence) {
     let nodes = counted(count(&history.shown), "node(s)");
     let writes = || history.operations.iter();
-    let is_acknowledged = |write: &&Operation| write.outcome == Outcome::Done && !write.settles.is_empty();
+    // The final checks write after the faults have ended, so their writes show nothing about durability.
+    let is_acknowledged = |write: &&Operation| {
+        write.outcome == Outcome::Done
+            && !write.settles.is_empty()
+            && !write.key.starts_with(FINAL_CHECKS_KEY)
+    };
     let found = if history.shown.is_empty() {
         0
     } else {
@@ -74,7 +81,6 @@ pub(crate) fn replay<S>(history: &History, comparison: &Comparison<S>, evidence:
         "signature(s) counted alike",
     );
     invariants::examined(book, evidence);
-    programs::examined(history, evidence);
 
     let shown = || history.shown.values();
     let queries = || shown().flat_map(|shown| &shown.asked);

@@ -502,6 +502,7 @@ impl Monitor {
             self.record_violations(at_ms, [(checker, what)]);
         }
         let last_index = log.keys().next_back().copied().unwrap_or_default();
+        programs::examined(history, last_index, &mut self.evidence);
         for (at_ms, checker, what) in programs::check(history, &comparison.first_answers, last_index) {
             self.record_violations(at_ms, [(checker, what)]);
         }

@@ -167,6 +167,10 @@ impl Running {
     pub(super) fn step(&mut self, now_ms: u64) -> io::Result<Option<Ending>> {
         self.host.run();
         watchdog::rest();
+        // A program whose every wait lasts one tick would never be found waiting below.
+        if now_ms > self.service.end_ms {
+            return Ok(Some(Ending::Overran));
+        }
         let response = match &self.awaited {
             Awaited::Nothing => Some(None),
             Awaited::Time(until_ms, _) => (*until_ms <= now_ms).then(|| Some(self.service.time(now_ms))),

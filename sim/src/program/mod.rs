@@ -109,13 +109,15 @@ impl Programs {
     }
 }
 
-/// Shows a program's command, since a scenario may come from somebody else, and starts it.
+/// Shows a program's command, since a scenario may come from somebody else.
+pub(crate) fn announce(spec: &ProgramSpec) {
+    let command = spec.command_line().replace(char::is_control, " ");
+    server::errln!("Running {command} in {}", spec.directory.display());
+}
+
 fn start(spec: &ProgramSpec, position: usize, cluster: &Cluster, world: &World) -> io::Result<Running> {
-    let (command, directory) = (
-        spec.command_line().replace(char::is_control, " "),
-        spec.directory.display(),
-    );
-    server::errln!("Running {command} in {directory}");
+    announce(spec);
+    let directory = spec.directory.display();
     Running::start(spec, position, cluster, world).map_err(|error| {
         let (name, executable) = (&spec.name, &spec.command[0]);
         let hint = match error.kind() {

@@ -111,8 +111,13 @@ impl Drop for Process {
     fn drop(&mut self) {
         // The errors mean that there is nothing left to clean up. The group's id can't be reused before the guard is reaped.
         let _ = kill_process_group(Pid::from_child(&self.guard), Signal::KILL);
+        // The program may have left the group for one of its own, as `timeout` does. Once it is reaped, its id may be another's.
+        if let Some(program) = &mut self.program
+            && matches!(program.try_wait(), Ok(None))
+        {
+            let _ = kill_process_group(Pid::from_child(program), Signal::KILL);
+        }
         for child in self.program.iter_mut().chain([&mut self.guard]) {
-            // The program may have left the group.
             let _ = child.kill();
             let _ = child.wait();
         }

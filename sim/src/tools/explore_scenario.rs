@@ -132,6 +132,8 @@ fn load(file: &Path, nodes: Option<u64>) -> io::Result<Case> {
 /// Runs a scenario with every seed, prints the summary, and returns whether all seeds passed. Progress goes to standard error.
 pub(crate) fn run(file: &Path, args: &ExploreArgs) -> io::Result<bool> {
     let case = load(file, args.nodes)?;
+    // The child processes' own announcements are not shown.
+    case.programs.iter().for_each(crate::program::announce);
     let (executable, path) = (std::env::current_exe()?, std::path::absolute(file)?);
     let nodes = args
         .nodes

@@ -146,7 +146,8 @@ class Client:
         text = json.dumps(body, allow_nan=False, default=_plain)
         once = _environment.new_key() if idempotency_key is None else str(idempotency_key)
         inherited = os.environ.get("GRIDSEAL_KEY", ""), os.environ.get("GRIDSEAL_TOKEN", "")
-        settings = _workers.Settings(self._id, self._command, *(self._credentials or inherited))
+        key, token = self._credentials or inherited
+        settings = _workers.Settings(self._id, self._command, key, token, _workers.file_version(key))
         exit_code, message, status, response = _workers.call(settings, action, once, text)
         if exit_code == _workers.NO_ANSWER:
             raise NoAnswer(message, once)

@@ -29,7 +29,7 @@ def new_key() -> str:
 def _ask_simulator(method: str, path: str) -> str | None:
     """Returns the body of the simulator's response, or None outside the simulator."""
     address = os.environ.get("GRIDSEAL_SIM")
-    if not address:
+    if not address or "GRIDSEAL_NODES" not in os.environ:
         return None
     # No timeout: it would be in real time.
     with contextlib.closing(http.client.HTTPConnection(address, timeout=None)) as connection:

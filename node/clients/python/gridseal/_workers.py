@@ -1,7 +1,7 @@
 """Long-lived `gridseal call --pipe` processes. Each keeps its connections, and makes one call at a time.
 
 Idle workers are kept here and not in their client, so that a client can be pickled, and shared between threads. The list needs no
-lock: whoever removes a worker from it owns that worker.
+lock: the thread that removes a worker from it owns that worker.
 """
 
 import atexit
@@ -24,6 +24,16 @@ class Settings(NamedTuple):
     command: tuple[str, ...]
     key: str
     token: str
+    key_version: tuple[int, int] | None
+
+
+def file_version(path: str) -> tuple[int, int] | None:
+    """A value that changes when the file is replaced or rewritten. A worker reads its key file only once."""
+    try:
+        status = os.stat(path)
+    except OSError:
+        return None
+    return status.st_ino, status.st_mtime_ns
 
 
 class Result(NamedTuple):
@@ -86,7 +96,7 @@ def call(settings: Settings, action: str, idempotency_key: str, body: str) -> Re
         worker.stop()
         raise
     if result.status in (0, 401):
-        # The key file or the cluster may have been replaced, which only a new process notices.
+        # The cluster may have been replaced, which only a new process notices.
         worker.stop()
     else:
         _idle.append(worker)

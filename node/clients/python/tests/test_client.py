@@ -170,6 +170,18 @@ def test_a_dead_worker_is_replaced_and_none_outlives_its_client(node):
     assert second.returncode is not None
 
 
+def test_a_replaced_key_file_signs_the_next_call(node, tmp_path, command):
+    key = tmp_path / "current.key"
+    key.write_bytes((node.data / "gateway.key").read_bytes())
+    key.chmod(0o600)
+    client = gridseal.Client(node.api, key=key)
+    echo(client, "with-the-old-key")
+    command("keys", "new", tmp_path / "new.key").check_returncode()
+    (tmp_path / "new.key").replace(key)
+    with pytest.raises(gridseal.Forbidden):
+        client.call("asset.upsert", assetId="with-the-old-key")
+
+
 def test_the_clock_is_the_machines_outside_the_simulator(node):
     before = datetime.datetime.now(datetime.UTC) - datetime.timedelta(milliseconds=1)
     epoch, now = node.admin.epoch(), node.admin.now()

@@ -27,13 +27,11 @@ pub fn check(history: &History, log: &[FirstAnswer], last_index: u64) -> Vec<(u6
     if history.program_writes.is_empty() {
         return Vec::new();
     }
-    // If the run ended early, the monitor may not have seen the newest entries.
-    let is_known = |write: &ProgramWrite| !history.shown.is_empty() || write.index <= Some(last_index);
     let accepted = || log.iter().filter(|answer| answer.code.is_none());
     let indexes: BTreeSet<u64> = accepted().map(|answer| answer.index).collect();
     let mut violations = Vec::new();
     let mut requests: BTreeMap<Value<'_>, Requests<'_>> = BTreeMap::new();
-    for write in history.program_writes.iter().filter(|write| is_known(write)) {
+    for write in known_writes(history, last_index) {
         if let (Outcome::Done, Some(index)) = (&write.outcome, write.index)
             && !indexes.contains(&index)
         {
@@ -71,10 +69,16 @@ pub fn check(history: &History, log: &[FirstAnswer], last_index: u64) -> Vec<(u6
     violations
 }
 
+/// The writes that can be compared with the log. If the run ended early, the monitor may not have seen the newest entries.
+fn known_writes(history: &History, last_index: u64) -> impl Iterator<Item = &ProgramWrite> {
+    let writes = history.program_writes.iter();
+    writes.filter(move |write| !history.shown.is_empty() || write.index <= Some(last_index))
+}
+
 /// Records what [`check`] examines.
-pub(crate) fn examined(history: &History, evidence: &mut Evidence) {
-    let writes = || history.program_writes.iter();
-    if writes().next().is_none() {
+pub(crate) fn examined(history: &History, last_index: u64, evidence: &mut Evidence) {
+    let writes = || known_writes(history, last_index);
+    if history.program_writes.is_empty() {
         return;
     }
     let acknowledged = writes().filter(|write| write.outcome == Outcome::Done && write.index.is_some());

@@ -28,39 +28,56 @@ pub(super) fn check_writes_resume(events: &[Event], within_ms: u64, faults_end_m
     });
     let writes: Vec<(u64, &Attempt)> = writes.collect();
     let end_ms = events.last().map_or(0, |event| event.at_ms);
-    // The longest outage after each fault, counting simultaneous steps once.
-    let mut outages: Vec<(u64, u64)> = Vec::new();
-    for event in events.iter().take_while(|event| event.at_ms < faults_end_ms) {
-        let (cause, is_fault) = match &event.what {
-            EventKind::Fault(fault) => (fault.to_string(), !fault.is_ending()),
-            EventKind::Stopped(_) => (format!("{} exits", event.who), true),
-            _ => continue,
-        };
-        let fault_ms = event.at_ms;
-        let later = || writes.iter().filter(|(at_ms, _)| *at_ms > fault_ms);
-        // A write that was already under way may have been committed before the fault, so its success proves nothing.
+    // The wait for a write from `from_ms` on, and whether it ended. `None` if no client waited before the faults ended.
+    let wait_from = |from_ms: u64| {
+        let later = || writes.iter().filter(|(at_ms, _)| *at_ms > from_ms);
+        // A write that was already under way may have been committed before, so its success proves nothing.
         let waiting = later().filter(|(_, write)| match write.heard {
-            AttemptResult::Done => write.asked_ms >= fault_ms,
+            AttemptResult::Done => write.asked_ms >= from_ms,
             AttemptResult::Refused(..) => false,
             AttemptResult::Unsure(_) | AttemptResult::NoResponse => true,
         });
-        let since_ms = waiting.map(|(_, write)| write.asked_ms.max(fault_ms)).min();
-        let Some(since_ms) = since_ms.filter(|since_ms| *since_ms < faults_end_ms) else {
+        let since_ms = waiting.map(|(_, write)| write.asked_ms.max(from_ms)).min();
+        let since_ms = since_ms.filter(|since_ms| *since_ms < faults_end_ms)?;
+        let resumed =
+            later().find(|(_, write)| write.heard == AttemptResult::Done && write.asked_ms >= from_ms);
+        Some((
+            resumed.map_or(end_ms, |(at_ms, _)| *at_ms) - since_ms,
+            resumed.is_some(),
+        ))
+    };
+    let acknowledged = writes
+        .iter()
+        .filter(|(_, write)| write.heard == AttemptResult::Done);
+    let acknowledged_ms: Vec<u64> = acknowledged.map(|(at_ms, _)| *at_ms).chain([end_ms]).collect();
+    let steps = steps_that_struck(events, faults_end_ms);
+    // The longest outage after each fault, counting simultaneous steps once.
+    let mut outages: Vec<(u64, u64)> = Vec::new();
+    for (fault_ms, cause, is_fault) in &steps {
+        let Some((mut waited_ms, mut has_resumed)) = wait_from(*fault_ms) else {
             continue;
         };
-        let resumed =
-            later().find(|(_, write)| write.heard == AttemptResult::Done && write.asked_ms >= fault_ms);
-        let waited_ms = resumed.map_or(end_ms, |(at_ms, _)| *at_ms) - since_ms;
+        // A step may take effect only after further writes, as an admin command does.
+        let next_ms = steps.iter().map(|step| step.0).find(|at_ms| at_ms > fault_ms);
+        let window = *fault_ms..next_ms.unwrap_or(faults_end_ms);
+        for gap in acknowledged_ms.windows(2) {
+            if window.contains(&gap[0])
+                && gap[1] - gap[0] > waited_ms
+                && let Some(later) = wait_from(gap[0]).filter(|(later_ms, _)| *later_ms > waited_ms)
+            {
+                (waited_ms, has_resumed) = later;
+            }
+        }
         if waited_ms > within_ms {
-            let (waited, at) = (duration(waited_ms), duration(fault_ms));
+            let (waited, at) = (duration(waited_ms), duration(*fault_ms));
             return Verdict::Violated(format!(
                 "no write was acknowledged for {waited} after the step at {at} ({cause})"
             ));
         }
-        if resumed.is_none() {
+        if !has_resumed {
             return Verdict::NotChecked("the run ended while writes were waiting".into());
         }
-        outages.extend(is_fault.then_some((waited_ms, fault_ms)));
+        outages.extend(is_fault.then_some((waited_ms, *fault_ms)));
     }
     outages.dedup();
     match outages.iter().max() {
@@ -74,8 +91,28 @@ pub(super) fn check_writes_resume(events: &[Event], within_ms: u64, faults_end_m
     }
 }
 
+/// The fault steps and process exits before `until_ms` that had an effect: each one's time, description, and whether it begins a fault.
+fn steps_that_struck(events: &[Event], until_ms: u64) -> Vec<(u64, String, bool)> {
+    let missed = Vec::from_iter(events.iter().filter_map(|event| match &event.what {
+        EventKind::Missed { due_ms, fault, .. } => Some((*due_ms, fault)),
+        _ => None,
+    }));
+    let early = events.iter().take_while(|event| event.at_ms < until_ms);
+    let steps = early.filter_map(|event| match &event.what {
+        EventKind::Fault(fault) if !missed.contains(&(event.at_ms, fault)) => {
+            Some((event.at_ms, fault.to_string(), !fault.is_ending()))
+        }
+        EventKind::Stopped(_) => Some((event.at_ms, format!("{} exits", event.who), true)),
+        _ => None,
+    });
+    steps.collect()
+}
+
 /// Checks that a counter is at most `limit`. A counter that the report lacks is 0 only if this kind of run is known to count it.
 pub(super) fn check_at_most(case: &Case, report: &Report, limit: u64, counter: &str) -> Verdict {
+    if !case.programs.is_empty() && OUTCOMES.contains(&counter) {
+        return Verdict::NotChecked("this counter leaves out the requests of programs".into());
+    }
     let is_counted = match case.parties {
         true => coverage::PARTIES.contains(&counter),
         false => coverage::STATES.contains(&counter) || OUTCOMES.contains(&counter),
@@ -142,6 +179,37 @@ mod tests {
             "the clients were idle"
         );
         assert!(judge(&[(1_000, 4_000, NoResponse)], 2_000).is_violated());
+    }
+
+    #[test]
+    fn an_outage_that_begins_after_further_writes_counts() {
+        let delayed = [
+            (1_000, 1_010, Done),
+            (1_010, 3_000, NoResponse),
+            (3_000, 3_010, Done),
+        ];
+        assert!(judge(&delayed, 2_000).is_met());
+        assert!(judge(&delayed, 1_999).is_violated());
+    }
+
+    #[test]
+    fn a_fault_that_never_struck_is_no_step() {
+        let (due_ms, fault, who) = (1_000, Fault::CrashAtChange, Origin::World);
+        let injected = EventKind::Fault(fault.clone());
+        let events = [
+            (due_ms, injected),
+            (
+                9_000,
+                EventKind::Missed {
+                    due_ms,
+                    fault,
+                    why: "",
+                },
+            ),
+        ];
+        let events = events.map(|(at_ms, what)| Event { at_ms, who, what });
+        assert_eq!(steps_that_struck(&events[..1], 9_000).len(), 1);
+        assert_eq!(steps_that_struck(&events, 9_000), []);
     }
 
     #[test]
