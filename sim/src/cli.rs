@@ -6,8 +6,8 @@ use std::process::ExitCode;
 use clap::{Args, Parser, Subcommand};
 
 use crate::support::history_file;
-use crate::tools::{bench, explore_scenario, shrink};
-use crate::{chaos, commands, community, examples, mutants};
+use crate::tools::{bench, shrink};
+use crate::{chaos, commands, community, examples, explore_scenario, mutants};
 
 /// Stops mimalloc from returning free memory to the system after 10 ms: requesting it again would take a seventh of a run's time.
 /// A process runs only one seed, so its memory doesn't accumulate.

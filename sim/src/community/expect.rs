@@ -4,11 +4,10 @@ use std::ops::{Range, RangeInclusive};
 
 use checkers::wording::counted;
 
-use super::Scenario;
 use super::clock::{Clock, read_time};
 use super::costs::{Costs, SealedEpoch};
-use super::read::format_names;
 use super::tables::decimal;
+use super::{Scenario, format_names};
 use crate::case::Expect;
 use crate::case::expect::{Claim, CommunityExpectation};
 use crate::faults::duration::{duration, read_duration};

@@ -47,3 +47,20 @@ impl Scenario {
         self.case
     }
 }
+
+/// The maximum number of names that an error message lists.
+const MAX_LISTED_NAMES: usize = 20;
+
+/// Lists names for an error message.
+fn format_names<'a>(names: impl ExactSizeIterator<Item = &'a String>) -> String {
+    let more = if names.len() > MAX_LISTED_NAMES {
+        ", …"
+    } else {
+        ""
+    };
+    let names: Vec<String> = names
+        .take(MAX_LISTED_NAMES)
+        .map(|name| format!("{name:?}"))
+        .collect();
+    names.join(", ") + more
+}

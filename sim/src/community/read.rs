@@ -11,7 +11,7 @@ use study::{Replay, Study};
 use toml::Spanned;
 
 use super::clock::{Clock, read_grace, read_times};
-use super::{Scenario, expect};
+use super::{Scenario, expect, format_names};
 use crate::case::{Case, CaseError, Corrupt, Expect, read_corrupt};
 use crate::faults::duration::{DurationText, duration, read_duration};
 use crate::faults::syntax::{self, Step, TimedFault};
@@ -22,8 +22,6 @@ const MAX_MEMBER_DAYS: usize = 500;
 const MAX_DAYS: u8 = 31;
 const DEFAULT_QUARTER_MS: u64 = 4_000;
 const DAY_MS: u64 = 86_400_000;
-/// The maximum number of names that an error message lists.
-const MAX_LISTED_NAMES: usize = 20;
 
 /// Settings that replace those in the file.
 #[derive(Args, Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -116,19 +114,6 @@ pub(super) fn load_each(path: &Path, settings: &[Overrides]) -> Result<Vec<Scena
     };
     let line = |byte| 1 + text.bytes().take(byte).filter(|byte| *byte == b'\n').count();
     read().map_err(|(byte, what): Located| error(line(byte), what))
-}
-
-pub(super) fn format_names<'a>(names: impl ExactSizeIterator<Item = &'a String>) -> String {
-    let more = if names.len() > MAX_LISTED_NAMES {
-        ", …"
-    } else {
-        ""
-    };
-    let names: Vec<String> = names
-        .take(MAX_LISTED_NAMES)
-        .map(|name| format!("{name:?}"))
-        .collect();
-    names.join(", ") + more
 }
 
 impl Table {

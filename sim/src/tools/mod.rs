@@ -2,7 +2,6 @@
 
 pub mod bench;
 pub mod explore;
-pub(crate) mod explore_scenario;
 pub(crate) mod findings;
 pub mod html;
 pub mod shrink;

@@ -12,11 +12,11 @@ use serde::Serialize;
 use serde_json::json;
 use server::outln;
 
-use super::explore::{ExploreArgs, FailedSeed};
 use crate::case::{self, Case, Expect};
 use crate::community;
 use crate::support::child::{self, CaseOutcome};
 use crate::support::{program, watchdog};
+use crate::tools::explore::{ExploreArgs, FailedSeed};
 
 /// The `checker` of a seed that kept all guarantees but missed an expectation.
 const EXPECTATION: &str = "expectation";
