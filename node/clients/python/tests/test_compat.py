@@ -249,8 +249,10 @@ PROGRAMS = (interface, studies, agents, client, frames, mechanisms, sweeps, epis
 
 
 def assert_unchanged(recorded, current, path):
-    """Dictionaries may have gained keys."""
-    if isinstance(recorded, dict):
+    """Dictionaries may have gained keys, and a required parameter may have become optional."""
+    if path.endswith(".required"):
+        assert set(current) <= set(recorded), f"{path}: {current} instead of {recorded}"
+    elif isinstance(recorded, dict):
         for key, value in recorded.items():
             assert key in current, f"{path} has no {key}"
             assert_unchanged(value, current[key], f"{path}.{key}")
