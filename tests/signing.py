@@ -18,6 +18,7 @@ STRUCTS = {
     "row": "place:u32 consumption:int co2eq:int",
     "upsert": "asset:str type:text? rule:rule? metadata:map valid_from:int?",
     "contract": "terms:terms status:str priority:int",
+    "limit": "name:str value:int",
     "allowance": "meter:str first:int last:int count:int old_drawn:int old_fed_in:int drawn:int fed_in:int",
     "voter": "node:int key:raw?",
     "document": "name:text version:int valid_from:int content:bytes",
@@ -63,6 +64,7 @@ ACTIONS = {
     36: "allowances:allowance*",
     37: "action:raw",
     38: "asset:str record:record",
+    39: "key:key? reset:bool limits:limit*",
 }
 
 

@@ -35,10 +35,10 @@ fn the_majority_keeps_trading_while_all_ordinary_clients_wait_at_the_minority() 
 #[test]
 fn every_service_is_used_under_the_newest_rules() {
     let report = run(include_str!("../planted/cases/services.toml"));
-    assert_eq!((report.counts["rules"], report.counts["a month billed"]), (3, 2));
+    assert_eq!((report.counts["rules"], report.counts["a month billed"]), (4, 2));
     let text = report.to_text();
     for part in [
-        "under rules 3.",
+        "under rules 4.",
         "✓ audit",
         "✓ billing",
         "✓ bills",

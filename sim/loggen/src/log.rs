@@ -49,7 +49,7 @@ impl Log {
         let mut log = Log::new(genesis, rng, generator);
         // Some logs don't adopt rules 2, some adopt them at the start, and some after much has been booked and sealed.
         let rules_2_at = log.rng.pick(&[None, Some(0), Some(entries / 3)]);
-        // Half of each kind adopt rules 3.
+        // Half of each kind adopt rules 3 or 4.
         let rules_3_at = log
             .rng
             .pick(&[None, None, rules_2_at.or(Some(0)), Some(entries / 2)]);
@@ -58,7 +58,7 @@ impl Log {
                 log.adopt();
             }
             if rules_3_at == Some(step) {
-                log.adopt_rules(3);
+                log.adopt_rules(if seed.is_multiple_of(3) { 3 } else { 4 });
             }
             log.step();
         }

@@ -44,7 +44,7 @@ impl Log {
         let rules_3_at = log.rng.pick(&[None, Some(0), Some(0), Some(entries / 8)]);
         for step in 0..entries {
             if rules_3_at == Some(step) {
-                log.adopt_rules(3);
+                log.adopt_rules(if seed.is_multiple_of(3) { 3 } else { 4 });
             }
             let actions = match log.rng.below(10) {
                 0..4 => vec![log.values(), log.seal_epoch()],

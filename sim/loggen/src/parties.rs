@@ -7,7 +7,8 @@ use ledger::model::allowance::Allowance;
 use ledger::model::contract::{Change, LAST_PRIORITY, Status};
 use ledger::state::access::PENDING_MS;
 use ledger::{
-    Action, AssetId, Body, Digest, Envelope, Genesis, Grant, PublicKey, Role, Scope, SealPolicy, Signature,
+    Action, AssetId, Body, Digest, Envelope, Genesis, Grant, Limit, PublicKey, Role, Scope, SealPolicy,
+    Signature,
 };
 
 use crate::actions::ActionGenerator;
@@ -61,7 +62,7 @@ impl Log {
         };
         if joint {
             genesis.gateways.clear();
-            genesis = genesis.jointly(rng.pick(&[2, 3, 3, 3]));
+            genesis = genesis.jointly(rng.pick(&[2, 3, 4, 4]));
         }
         let assets = 5 + rng.below(8);
         let mut generator = ActionGenerator::community(assets);
@@ -94,6 +95,9 @@ impl Log {
             if !joint && entry == entries / 3 {
                 parties.log.cluster.adopt(3);
             }
+            if !joint && entry == entries / 2 {
+                parties.log.cluster.adopt(4);
+            }
             if parties.log.rng.chance(if parties.log.cluster.ledger.rules() > 2 {
                 25
             } else {
@@ -108,6 +112,7 @@ impl Log {
             parties.submit(record);
             parties.cosign();
         }
+        parties.under_tight_limits(entries / 3);
         if seed.is_multiple_of(16) {
             parties.flood();
         }
@@ -573,6 +578,44 @@ impl Parties {
                 epoch: self.log.generator.epoch(rng),
             },
             _ => self.grant(),
+        }
+    }
+
+    /// Continues under limits that are close to the keys' usage. Before rules 4, setting them is refused.
+    fn under_tight_limits(&mut self, steps: usize) {
+        for step in 0..steps {
+            if step % 5 == 0 {
+                let (any, rng) = (self.any_key(), &mut self.log.rng);
+                let holder = rng.pick(&[any, public(&key(METERING)), public(&key(OPERATORS[0]))]);
+                let usage = self.log.cluster.ledger.usage(&holder);
+                let memory = (
+                    Limit::MemoryBytes,
+                    usage.stored + usage.unsealed + rng.below(3) * 1500,
+                );
+                let outcomes = (Limit::OutcomeBytes, usage.outcomes + rng.below(2000));
+                let horizon = (Limit::HorizonEpochs, rng.below(2));
+                let action = Action::SetLimits {
+                    key: rng.maybe(50, |_| holder),
+                    reset: rng.chance(60),
+                    limits: [rng.pick(&[memory, memory, (Limit::MemoryBytes, 1), outcomes, horizon])].into(),
+                };
+                self.by_admins(vec![action]);
+            }
+            if !self.log.cluster.ledger.has_limits() {
+                return;
+            }
+            // The epochs in use become old.
+            if self.log.rng.chance(1) {
+                self.log.cluster.now += 90 * DAY_MS;
+            }
+            match self.log.rng.below(10) {
+                0..2 => self.step_of_rules_3(),
+                2..4 => {
+                    let values = self.log.values();
+                    self.submit(values);
+                }
+                _ => self.step(),
+            }
         }
     }
 

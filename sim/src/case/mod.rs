@@ -47,7 +47,7 @@ pub struct Case {
     pub drawn: bool,
     /// Whether every disk acknowledges syncs without performing them.
     pub lying_disks: bool,
-    /// Whether three parties found the cluster jointly. Its clients sign, and `mix` doesn't apply.
+    /// Whether three parties found the cluster jointly. Its clients sign, and of `mix` only the rules apply.
     pub parties: bool,
     /// The Byzantine nodes, each with its misbehaviour and the log index at which that starts.
     pub corrupt: BTreeMap<u64, ByzantineConfig>,
@@ -160,6 +160,7 @@ impl Case {
             duration_ms,
             rough: true,
             parties: true,
+            mix: Mix::default().with_newest_rules(),
             steps,
             ..Case::default()
         }

@@ -139,8 +139,8 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
         clients => in_range(clients.as_ref(), "clients", defaults.clients, 64)?,
     };
     let rules = in_range(raw.rules.as_ref(), "rules", 0, NEWEST.into())?;
-    if let Some(given) = raw.rules.as_ref().filter(|_| raw.parties && rules != 3) {
-        let what = "a cluster with `parties` has rules 3; remove `rules`";
+    if let Some(given) = raw.rules.as_ref().filter(|_| raw.parties && rules < 3) {
+        let what = "a cluster with `parties` has rules 3 or later; remove `rules`";
         return Err(error_at(given.span().start, what.to_owned()));
     }
     let rules = raw.rules.as_ref().and(u32::try_from(rules).ok());

@@ -123,7 +123,10 @@ fn configure(scenario: &Scenario, origin_ms: u64, view: cluster::Shared) -> io::
         most_statements: unlimited,
         ..Archiving::default()
     };
-    setup.genesis = setup.genesis.clone().with_rules(3);
+    setup.genesis = setup
+        .genesis
+        .clone()
+        .with_rules(ledger::state::rules_version::NEWEST);
     setup.genesis.epoch_ms = scenario.clock.quarter_ms;
     setup.genesis.created = Timestamp::new(origin_ms).unwrap_or_default();
     Ok(setup)

@@ -282,7 +282,7 @@ impl ClusterSetup {
         if case.parties {
             genesis.admins = (0..3).map(|admin| public(&key(seed, "admin", admin))).collect();
             genesis.gateways.clear();
-            genesis = genesis.jointly(3);
+            genesis = genesis.jointly(case.mix.rules().unwrap_or(3));
         } else if let Some(rules) = case.mix.rules() {
             genesis = genesis.with_rules(rules).keeping_log(case.mix["audit"] > 0);
         }

@@ -258,6 +258,10 @@ fn code(refusal: &Refusal) -> String {
             format!("downstream_open {}", names.join(" "))
         }
         Refusal::MissingRole { role, scope } => format!("missing_role {role} {scope}"),
+        Refusal::OverBudget { used, needed, .. } | Refusal::AwaitingSeals { used, needed, .. } => {
+            format!("{} {used} {needed}", refusal.code())
+        }
+        Refusal::TooManyOutcomes { seconds } => format!("budget_busy {seconds} s"),
         Refusal::InBatch { item, refusal } => format!("{} in item {item}", code(refusal)),
         other => other.code().to_owned(),
     }

@@ -37,7 +37,7 @@ const KINDS: [(&str, u64); OPERATIONS + SERVICES.len()] = [
     // Features of rules 2: totals, dated terms and shared pools. A cluster without initial rules adopts newer ones first,
     // unless `adopt` is enabled too.
     ("newer", 0),
-    // Adoptions of rules 2 or 3.
+    // Adoptions of newer rules.
     ("adopt", 0),
     ("bills", 0),
     ("events", 0),
@@ -180,6 +180,13 @@ impl Mix {
         mix
     }
 
+    pub(crate) fn with_newest_rules(self) -> Self {
+        Mix {
+            rules: Some(NEWEST),
+            ..self
+        }
+    }
+
     /// The mix of a scenario file, from its `[workload]` and `rules`. A file without either has the default operations only.
     pub(crate) fn of_scenario(listed: Option<Mix>, rules: Option<u32>) -> Result<Self, String> {
         let mix = match (listed, rules) {
@@ -214,7 +221,7 @@ impl Mix {
         self["large"] + self["week"] > 0
     }
 
-    /// Whether rules 2 or 3 are adopted before anything else.
+    /// Whether newer rules are adopted before anything else.
     pub fn begins_with_newer_rules(&self) -> bool {
         self.rules.is_none() && self["newer"] > 0 && self["adopt"] == 0
     }
@@ -269,7 +276,7 @@ mod tests {
         );
         assert!(!listed.begins_with_newer_rules());
         for (text, line, message) in [
-            ("rules = 4", 2, "`rules` is 4; expected 1 to 3"),
+            ("rules = 5", 2, "`rules` is 5; expected 1 to 4"),
             (
                 "rules = 1\nparties = true",
                 2,
@@ -280,7 +287,7 @@ mod tests {
                 3,
                 "`billing` needs newer rules",
             ),
-            ("[workload]\nsettle = 1\naudit = 1", 2, "write `rules = 3`"),
+            ("[workload]\nsettle = 1\naudit = 1", 2, "write `rules = 4`"),
             ("[workload]\nbills = 1", 2, "at least one of settle"),
         ] {
             let error = mix(text).unwrap_err();

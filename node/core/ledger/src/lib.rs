@@ -46,6 +46,7 @@ pub use log::refusal::Refusal;
 pub use log::voters::NodeId;
 pub use model::asset::{AssetId, ROOT};
 pub use model::contract::ContractId;
+pub use model::limit::{Limit, Usage};
 pub use model::role::{Grant, Role, Scope};
 pub use model::roster::{RosterBatch, RosterId};
 pub use model::seal_policy::SealPolicy;

@@ -115,8 +115,8 @@ impl<'a> Sender<'a> {
         while !changes.is_empty() {
             let (batch, later) = changes.split_at(batch_length(changes, most));
             let answer = self.client.call(self.node, &request(window, batch)?).await?;
-            if answer.code() == "too_many_archived" && most > 1 {
-                // Nothing was booked: a request may correct only a limited number of archived epochs.
+            if matches!(answer.code(), "too_many_archived" | "over_budget") && most > 1 {
+                // Nothing was booked: a request may reopen only a limited number of sealed epochs.
                 most = most.min(batch.len()).div_ceil(2);
                 continue;
             }

@@ -140,6 +140,12 @@ impl Book {
             Body::Envelopes(envelopes) => {
                 for envelope in &envelopes {
                     let answered = self.envelope(index, envelope, &mut applied);
+                    let (signer, action) = (&envelope.signer, &envelope.action);
+                    if answered.let_in && self.view().is_limited(signer, action) {
+                        self.parties
+                            .usage
+                            .add_outcome(signer, action, &answered.answer, now);
+                    }
                     applied.answers.push(answered);
                 }
                 applied.asked = envelopes.into_iter().map(|envelope| envelope.action).collect();
@@ -234,6 +240,7 @@ impl Book {
         match genesis.rules {
             2 => self.oracle.in_force = Rules::Two,
             3 => self.oracle.in_force = Rules::Three,
+            4 => self.oracle.in_force = Rules::Four,
             _ => {}
         }
         self.parties = Parties::of(&genesis);
@@ -265,6 +272,11 @@ impl Book {
             return answered(previous.answer.clone(), previous.index, true);
         }
         let answer = self.perform(index, envelope, &action, applied);
+        if let (Answer::Refused(refusal), Some(code)) = (&answer, answer.code())
+            && self.view().forgets(&envelope.signer, &envelope.action, code)
+        {
+            return rejected(refusal);
+        }
         let remembered = NonceEntry {
             not_after: envelope.not_after,
             action,
@@ -300,6 +312,9 @@ impl Book {
         if envelope.action_bytes[0] >= 34 && self.oracle.in_force <= Rules::Two {
             return Err("rules_too_old".into());
         }
+        if envelope.action_bytes[0] >= 39 && self.oracle.in_force < Rules::Four {
+            return Err("rules_too_old".into());
+        }
         if !is_signed() {
             return Err("bad_signature".into());
         }
@@ -323,20 +338,33 @@ impl Book {
     /// Executes an admitted action with this digest, or records its signature.
     fn perform(&mut self, index: u64, envelope: &Envelope, action: &Hash, applied: &mut Applied) -> Answer {
         let signer = &envelope.signer;
+        if self.view().is_limited(signer, &envelope.action)
+            && let Err(code) = self.parties.usage.check_outcomes(signer, self.now)
+        {
+            return Answer::Refused(code);
+        }
         if let Action::Cosign(digest) = &envelope.action {
             return self.cosign(envelope, digest).unwrap_or_else(Answer::Refused);
         }
+        let quote = |key| {
+            self.view()
+                .quote(key, &envelope.action, (&self.metadata, &self.types))
+        };
         let allowed = match self.view().decide(signer, &envelope.action, action) {
             Err(code) => return Answer::Refused(code),
             Ok(Decision::Wait(parties, admins)) => {
-                let signed = self.parties.sign(envelope, action, self.now);
+                let signed = quote(signer).and_then(|_| self.parties.sign(envelope, action, &self.oracle));
                 return signed.map_or_else(Answer::Refused, |()| Answer::Pending(parties, admins));
             }
             Ok(Decision::Execute(allowed)) => allowed,
         };
+        let quote = match quote(&allowed.author) {
+            Ok(quote) => quote,
+            Err(code) => return Answer::Refused(code),
+        };
         let past = Past::before(&self.view(), &allowed);
         if allowed.deferral.is_some()
-            && let Err(code) = self.parties.clone().sign(envelope, action, self.now)
+            && let Err(code) = self.parties.clone().sign(envelope, action, &self.oracle)
         {
             return Answer::Refused(code);
         }
@@ -348,13 +376,18 @@ impl Book {
         self.oracle.fixes_directions = rules > Rules::Two && (self.parties.joint || has_metering);
         let mut answer = self.execute_with_deferral(index, &allowed, applied);
         if answer.code().is_none() {
-            self.parties
-                .after_execution(&envelope.action, &lapsing, self.oracle.in_force > rules, self.now);
+            self.parties.usage.settle(quote, &self.oracle);
+            self.parties.after_execution(
+                &envelope.action,
+                &lapsing,
+                rules < Rules::Three && self.oracle.in_force > rules,
+                self.now,
+            );
             if let Action::Confirm { contract, .. } = &envelope.action {
                 self.parties.confirmed(contract, allowed.author);
             }
             match allowed.deferral.clone() {
-                Some((parties, from)) if self.parties.sign(envelope, action, self.now).is_ok() => {
+                Some((parties, from)) if self.parties.sign(envelope, action, &self.oracle).is_ok() => {
                     self.parties
                         .defer(action, (from - 1).saturating_mul(self.oracle.clock.1));
                     answer = Answer::Deferred(parties, from);
@@ -395,7 +428,7 @@ impl Book {
             }
             _ => Answer::Pending(Vec::new(), 0),
         };
-        self.parties.sign(envelope, digest, self.now).map(|()| answer)
+        self.parties.sign(envelope, digest, &self.oracle).map(|()| answer)
     }
 
     /// Executes an action that may be deferred, or brought forward.
@@ -715,6 +748,7 @@ impl Book {
             1 => Rules::One,
             2 => Rules::Two,
             3 => Rules::Three,
+            4 => Rules::Four,
             _ => return Answer::Refused("out_of_range".to_owned()),
         };
         if requested < self.oracle.in_force {
@@ -739,6 +773,7 @@ impl Book {
             Rules::One => 1,
             Rules::Two => 2,
             Rules::Three => 3,
+            Rules::Four => 4,
         })
     }
 

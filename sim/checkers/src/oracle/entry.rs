@@ -398,6 +398,7 @@ impl Reader<'_> {
         let is_batch = |envelope: &Envelope| matches!(envelope.action, Action::Batch { .. });
         let needs_version_4 = |envelope: &Envelope| envelope.action_bytes[0] >= 25;
         let expected = match &body {
+            Body::Envelopes(all) if all.iter().any(|envelope| envelope.action_bytes[0] >= 39) => 6,
             Body::Envelopes(all) if all.iter().any(|envelope| envelope.action_bytes[0] >= 34) => 5,
             Body::Envelopes(all) if all.iter().any(needs_version_4) => 4,
             Body::Envelopes(all) if all.iter().any(is_batch) => 3,
@@ -592,6 +593,11 @@ impl Reader<'_> {
             })?),
             37 => Action::Cosign(self.array()?),
             38 => Action::Record(self.name()?, self.record()?),
+            39 => Action::Access(AccessChange::SetLimits(
+                self.option(Self::array)?,
+                self.flag()?,
+                self.list(|reader| Some((reader.name()?, reader.uint()?)))?,
+            )),
             _ => return None,
         })
     }

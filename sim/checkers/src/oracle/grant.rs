@@ -71,6 +71,8 @@ pub enum AccessChange {
     ReplaceKey(Key, Option<Key>),
     /// Replaces the policy.
     SetPolicy(Policy),
+    /// Sets the limits of a key, or the defaults: whether to reset them first, and the new values by name.
+    SetLimits(Option<Key>, bool, Vec<(String, u64)>),
     /// Removes the signer's signature of the action with this digest.
     Withdraw(Hash),
 }

@@ -22,8 +22,10 @@ pub enum Rules {
     One,
     /// Each owner serves all its contracts in one turn.
     Two,
-    /// The current rules.
+    /// Priorities hold across owners.
     Three,
+    /// Keys with roles have limits.
+    Four,
 }
 
 /// One booking.
@@ -360,7 +362,7 @@ impl Oracle {
         let Rule { from, to } = self.rule(asset, epoch);
         let (from, to) = match self.rules_of(epoch) {
             Rules::One => (from, to),
-            Rules::Two | Rules::Three => (from.clone().or(to.clone()), to.or(from)),
+            Rules::Two | Rules::Three | Rules::Four => (from.clone().or(to.clone()), to.or(from)),
         };
         let or_root = |upstream: Option<String>| upstream.unwrap_or_else(|| ROOT.to_owned());
         (or_root(from), or_root(to))
@@ -417,7 +419,7 @@ impl Oracle {
     pub(super) fn valid_from(&self, given: Option<u64>, default: impl FnOnce(&Self) -> u64) -> u64 {
         match self.in_force {
             Rules::One => 0,
-            Rules::Two | Rules::Three => given.unwrap_or_else(|| default(self)),
+            Rules::Two | Rules::Three | Rules::Four => given.unwrap_or_else(|| default(self)),
         }
     }
 
@@ -586,7 +588,9 @@ impl Oracle {
         match self.rules_of(epoch) {
             // The sort is stable, so ties stay ordered by id.
             Rules::One => order.sort_by_key(|c| *c.priority.at(epoch)),
-            Rules::Two | Rules::Three => order.sort_by_key(|c| (c.sells(), *c.priority.at(epoch), c.age)),
+            Rules::Two | Rules::Three | Rules::Four => {
+                order.sort_by_key(|c| (c.sells(), *c.priority.at(epoch), c.age))
+            }
         }
         order
     }
@@ -703,7 +707,9 @@ impl Oracle {
                 };
                 if consumption < 0 { (to, from) } else { (from, to) }
             }
-            Rules::Two | Rules::Three => self.flow(meter, epoch, rule.to.is_some() == (consumption >= 0)),
+            Rules::Two | Rules::Three | Rules::Four => {
+                self.flow(meter, epoch, rule.to.is_some() == (consumption >= 0))
+            }
         };
         self.append(Statement {
             from,

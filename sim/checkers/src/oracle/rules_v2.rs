@@ -225,7 +225,7 @@ impl Oracle {
         let community = self.community(epoch, &valid);
         let delivered = match self.rules_of(epoch) {
             Rules::One | Rules::Two => allocation::deal(&community),
-            Rules::Three => quantities::allocate(&community),
+            Rules::Three | Rules::Four => quantities::allocate(&community),
         };
         Some(valid.iter().map(|c| c.terms.id.clone()).zip(delivered).collect())
     }

@@ -79,6 +79,9 @@ fn the_ledger_and_the_oracle_agree_on_authorization() {
         "no_reading",
         "record_conflict",
         "run_unconfirmed",
+        "beyond_horizon",
+        "over_budget",
+        "budget_busy",
     ] {
         assert!(codes.contains(code), "no log has the refusal {code}: {codes:?}");
     }

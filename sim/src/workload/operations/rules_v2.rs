@@ -14,7 +14,7 @@ use checkers::history::{Outcome, Reported};
 const GROUPS: [&str; 3] = ["east", "west", "district"];
 
 impl Client {
-    /// Adopts rules 2 or 3 before any other request. Retries until the nodes have announced support for them.
+    /// Adopts newer rules before any other request. Retries until the nodes have announced support for them.
     pub(in crate::workload) async fn start_with_rules_v2(&mut self) {
         while self.time.now_ms() < self.load.until_ms / 2 && self.adopt().await != Outcome::Done {
             self.pause(100..=500).await;
@@ -22,7 +22,7 @@ impl Client {
     }
 
     pub(super) async fn adopt(&mut self) -> Outcome {
-        let body = json!({"rules": if self.rng.below(3) == 0 { 2 } else { 3 }});
+        let body = json!({"rules": 2 + self.rng.below(3)});
         let outcome = self.operate("cluster.adoptRules", body, Vec::new()).await;
         if outcome == Outcome::Done {
             self.history.lock().count("newer rules adopted");

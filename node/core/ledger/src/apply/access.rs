@@ -138,6 +138,7 @@ impl Ledger {
             !pending.signatures.is_empty()
         });
         access.revoked.insert(*old);
+        self.budgets.replace_key(old, new);
         Ok(())
     }
 

@@ -11,6 +11,7 @@ mod audit;
 pub(crate) mod authorization;
 mod batch;
 mod block;
+mod budget;
 mod contract;
 mod deferral;
 pub(crate) mod dry_run;
@@ -167,17 +168,23 @@ impl Ledger {
         let (outcome, duplicate, let_in) = match self.admit(envelope, action) {
             Err(refusal) => (refusal.into(), false, false),
             Ok(Some(first)) => (first, true, true),
-            Ok(None) => {
-                let outcome = self.perform(work, envelope, action).unwrap_or_else(Outcome::from);
-                let remembered = NonceEntry {
-                    not_after: envelope.not_after,
-                    action,
-                    outcome: outcome.clone(),
-                };
-                self.nonces.remember(id, remembered);
-                (outcome, false, true)
-            }
+            Ok(None) => match self.perform(work, envelope, action) {
+                Err(refusal) if self.forgets(envelope, &refusal) => (refusal.into(), false, false),
+                result => {
+                    let outcome = result.unwrap_or_else(Outcome::from);
+                    let remembered = NonceEntry {
+                        not_after: envelope.not_after,
+                        action,
+                        outcome: outcome.clone(),
+                    };
+                    self.nonces.remember(id, remembered);
+                    (outcome, false, true)
+                }
+            },
         };
+        if let_in {
+            self.charge_outcome(envelope, &outcome);
+        }
         work.record(0, |out| {
             id.encode(out);
             action.encode(out);
@@ -200,14 +207,19 @@ impl Ledger {
         envelope: &Envelope,
         digest: Digest,
     ) -> Result<Outcome, Refusal> {
+        self.check_outcomes(&envelope.signer, &envelope.action)?;
         let (author, dated, deferral) = match self.authorize(&envelope.signer, &envelope.action, &digest)? {
-            Decision::Wait(missing) => return self.add_signature(work.index, envelope, digest, missing),
+            Decision::Wait(missing) => {
+                self.check_budget(&envelope.signer, &envelope.action)?;
+                return self.add_signature(work.index, envelope, digest, missing);
+            }
             Decision::Execute {
                 author,
                 dated,
                 deferral,
             } => (author, dated, deferral),
         };
+        let cost = self.affordable(&author, &envelope.action)?;
         let pending = self.access.pending(&digest, self.now);
         if deferral.is_some() && pending.is_none() {
             // Refused now, before anything has changed, if the signer has too many.
@@ -223,12 +235,17 @@ impl Ledger {
         let lapsing = self.lapsing_proposals(&author, &envelope.action);
         let action = dated.as_deref().unwrap_or(&envelope.action);
         let ranked = self.with_last_priority(action);
+        let earlier_events = work.applied.events.len();
         let outcome = self.execute(
             work,
             authors.as_ref().unwrap_or(envelope),
             ranked.as_ref().unwrap_or(action),
             timing,
         )?;
+        if let Some(cost) = cost {
+            self.charge(author, action, cost, &work.applied.events[earlier_events..]);
+        }
+        self.release_sealed(&outcome);
         for proposal in lapsing {
             self.safeguards.proposals.remove(&proposal);
         }
@@ -286,6 +303,7 @@ impl Ledger {
                 self.access.policy = Some(*policy);
                 Ok(Outcome::Access { index })
             }
+            Action::SetLimits { key, reset, limits } => self.set_limits(*key, *reset, limits).map(changed),
             Action::Withdraw { action } => self.withdraw(&envelope.signer, action).map(changed),
             Action::Endorse { voters, admins } => self.endorse(envelope, voters, admins).map(changed),
             Action::UpsertAsset {

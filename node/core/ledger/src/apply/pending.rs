@@ -1,6 +1,7 @@
 //! Collects the signatures of actions that need several.
 
 use super::authorization::Decision;
+use super::budget::cost::pending_overhead;
 use crate::crypto::digest::Digest;
 use crate::crypto::key::PublicKey;
 use crate::log::action::Action;
@@ -73,7 +74,10 @@ impl Ledger {
     }
 
     pub(super) fn start_pending(&self, envelope: &Envelope) -> Result<Pending, Refusal> {
-        let new = Pending::new(&envelope.action, self.now);
+        let mut new = Pending::new(&envelope.action, self.now);
+        if self.has_limits() {
+            new.bytes += pending_overhead(&envelope.action);
+        }
         let all = self.access.pending.values();
         let own = all.filter(|pending| {
             pending.expires >= self.now && pending.signatures.contains_key(&envelope.signer)

@@ -17,9 +17,9 @@ use crate::state::ledger::Ledger;
 use crate::state::nonce::NonceTable;
 use crate::state::rules_version::Rules;
 use crate::state::snapshot::{
-    BEFORE_ACCESS, BEFORE_GENERATIONS, BEFORE_GROUPS, BEFORE_READINGS, BEFORE_RECORDS, BEFORE_RULES,
-    BEFORE_SAFEGUARDS, Bounds, Captured, OLDEST, SnapshotError, VERSION, decode_stored, inconsistent,
-    restore_seals,
+    BEFORE_ACCESS, BEFORE_BUDGETS, BEFORE_GENERATIONS, BEFORE_GROUPS, BEFORE_READINGS, BEFORE_RECORDS,
+    BEFORE_RULES, BEFORE_SAFEGUARDS, Bounds, Captured, OLDEST, SnapshotError, VERSION, decode_stored,
+    inconsistent, restore_seals,
 };
 use crate::state::stored::Tag;
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,7 +37,8 @@ impl Ledger {
     pub fn capture(&self) -> Captured {
         let mut out = Encoder::new();
         let version = match (self.in_force.is_old(), self.readings.is_empty()) {
-            _ if !self.records.is_empty() => VERSION,
+            _ if self.has_limits() => VERSION,
+            _ if !self.records.is_empty() => BEFORE_BUDGETS,
             _ if *self.safeguards != Default::default() => BEFORE_RECORDS,
             _ if self.access.joint || *self.access != first_rights(self.genesis.as_ref()) => {
                 BEFORE_SAFEGUARDS
@@ -86,6 +87,9 @@ impl Ledger {
         }
         if version > BEFORE_RECORDS {
             self.records.encode(&mut behind);
+        }
+        if version > BEFORE_BUDGETS {
+            self.budgets.encode(&mut behind);
         }
         Captured {
             out,
@@ -200,6 +204,9 @@ fn decode(version: u8, from: &mut Decoder<'_>) -> Result<Ledger, SnapshotError> 
     }
     if version > BEFORE_RECORDS {
         *ledger.records = Canonical::decode(from)?;
+    }
+    if version > BEFORE_BUDGETS {
+        *ledger.budgets = Canonical::decode(from)?;
     }
     if ledger.epochs.keys().any(|epoch| ledger.archive.contains(*epoch)) {
         return Err(inconsistent("archived epochs"));

@@ -49,7 +49,7 @@ impl Ledger {
 
     /// Changes the rules for all epochs without a seal, once all voters' builds support them.
     pub(crate) fn adopt_rules(&mut self, work: &mut ApplyContext, rules: u32) -> Result<Outcome, Refusal> {
-        // Refusals are hashed, and to a build without rules 3 they are out of range. While such a build votes, all must answer alike.
+        // Refusals are hashed, and to a build without these rules they are out of range. While such a build votes, all must answer alike.
         let is_known = |wanted: &Rules| {
             *wanted <= self.in_force.rules.max(Rules::Two) || self.unaware_of(rules).is_empty()
         };
@@ -67,7 +67,7 @@ impl Ledger {
                 return Err(Refusal::RulesUnknownTo { rules, nodes });
             }
             let had_safeguards = self.has_safeguards();
-            if wanted == Rules::Three {
+            if !had_safeguards && wanted >= Rules::Three {
                 let in_memory = self
                     .epochs
                     .iter()
@@ -83,7 +83,9 @@ impl Ledger {
                 self.carry_over_proposals();
             }
             self.allocations.forget();
-            self.seal_progress.rules_adopted();
+            if !had_safeguards {
+                self.seal_progress.rules_adopted();
+            }
             work.event(Event::RulesAdopted { rules });
         }
         Ok(self.rules_outcome(work))
@@ -113,7 +115,7 @@ impl Ledger {
         let handle = self.sealable(asset)?;
         match self.rules_of(epoch) {
             Rules::One => self.seal_v1(work, handle, epoch),
-            Rules::Two | Rules::Three => self.seal_v2(work, handle, epoch),
+            Rules::Two | Rules::Three | Rules::Four => self.seal_v2(work, handle, epoch),
         }
         .inspect(|_| self.seal_progress.sealed_part(epoch, |held| held == asset, &[]))
     }
@@ -128,7 +130,7 @@ impl Ledger {
         let handle = self.sealable(asset)?;
         match self.rules_of(epoch) {
             Rules::One => self.correct_v1(work, handle, epoch),
-            Rules::Two | Rules::Three => self.correct_v2(work, handle, epoch),
+            Rules::Two | Rules::Three | Rules::Four => self.correct_v2(work, handle, epoch),
         }
         .inspect(|_| self.seal_progress.sealed_part(epoch, |held| held == asset, &[]))
     }
@@ -150,7 +152,7 @@ impl Ledger {
         };
         let (seals, held) = match self.rules_of(epoch) {
             Rules::One => self.seal_epoch_v1(work, epoch, scope.as_ref()),
-            Rules::Two | Rules::Three => self.seal_epoch_v2(work, epoch, scope.as_ref())?,
+            Rules::Two | Rules::Three | Rules::Four => self.seal_epoch_v2(work, epoch, scope.as_ref())?,
         };
         match &scope {
             None => self.seal_progress.sealed_whole(epoch, &held),

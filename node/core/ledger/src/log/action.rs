@@ -10,6 +10,7 @@ use crate::model::allowance::Allowance;
 use crate::model::asset::AssetId;
 use crate::model::balancing_rule::Rule;
 use crate::model::contract::{Change, ContractId, Status, Terms};
+use crate::model::limit::Limit;
 use crate::model::record::Record;
 use crate::model::role::Grant;
 use crate::model::roster::RosterBatch;
@@ -212,6 +213,14 @@ pub enum Action {
     },
     /// Under rules 3: adds terms, prices or a billing run to a community's asset.
     Record { asset: AssetId, record: Record },
+    /// Under rules 4: changes the limits of keys with roles.
+    SetLimits {
+        /// The key; `None` changes the defaults.
+        key: Option<PublicKey>,
+        /// Whether to drop first what was set earlier.
+        reset: bool,
+        limits: BTreeMap<Limit, u64>,
+    },
 }
 
 /// The entry version of asset and contract batches. A node must not propose one until all members read that version.
@@ -222,6 +231,9 @@ pub const ACCESS_VERSION: u8 = 4;
 
 /// The entry version of the actions of rules 3. Every build that supports those rules reads it.
 pub const SAFEGUARDS_VERSION: u8 = 5;
+
+/// The entry version of the actions of rules 4. Every build that supports those rules reads it.
+pub const LIMITS_VERSION: u8 = 6;
 
 impl From<AssetUpsert> for Action {
     fn from(item: AssetUpsert) -> Action {
@@ -328,4 +340,5 @@ canonical_enum!(Action {
     36 => AllowValues { allowances },
     37 => Cosign { action },
     38 => Record { asset, record },
+    39 => SetLimits { key, reset, limits },
 });

@@ -1,6 +1,6 @@
 //! The properties of each action, in one table without a wildcard, so that a new action doesn't compile until it has a row.
 
-use crate::log::action::{ACCESS_VERSION, Action, BATCH_VERSION, SAFEGUARDS_VERSION};
+use crate::log::action::{ACCESS_VERSION, Action, BATCH_VERSION, LIMITS_VERSION, SAFEGUARDS_VERSION};
 use crate::model::contract::{Delivery, LAST_PRIORITY};
 
 /// One row of the table.
@@ -56,6 +56,7 @@ impl Action {
             | Action::AllowValues { .. }
             | Action::Record { .. }
             | Action::Cosign { .. } => (SAFEGUARDS_VERSION, 3, false),
+            Action::SetLimits { .. } => (LIMITS_VERSION, 4, false),
         };
         Properties {
             version,
@@ -90,9 +91,9 @@ impl Action {
         }
     }
 
-    /// Whether the action is refused under rules 1 and 2.
-    pub(crate) fn needs_rules_3(&self) -> bool {
-        self.properties().rules > 2
+    /// The oldest rules that accept this kind of action.
+    pub(crate) fn oldest_rules(&self) -> u32 {
+        self.properties().rules
     }
 
     /// Whether the action is refused under rules 1.

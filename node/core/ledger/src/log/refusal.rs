@@ -330,6 +330,31 @@ pub enum Refusal {
     /// A run's signatures are invalid or too few.
     #[error("the billing run is not signed by a quorum of the current voters; compute it again")]
     RunUnconfirmed {},
+    /// A key with roles named an epoch that is too far ahead.
+    #[error(
+        "epoch {epoch} is too far ahead: this key may book up to epoch {last}. Check the sender's clock and epoch length, or have the admins raise `horizon_epochs` with `access.setLimits`"
+    )]
+    BeyondHorizon { epoch: Epoch, last: Epoch },
+    /// The action doesn't fit into its author's memory budget.
+    #[error(
+        "this needs {needed} bytes of the key's memory budget, of which {used} of {budget} are in use (see `access.limits`). Seal its open epochs (`gridseal seal`, or import with --seal), send less at once, or have the admins raise `memory_bytes` with `access.setLimits`"
+    )]
+    OverBudget { used: u64, needed: u64, budget: u64 },
+    /// The action will fit once the nodes have sealed the epochs that are due.
+    #[error(
+        "this needs {needed} bytes of the key's memory budget, of which {used} of {budget} are in use until the nodes have sealed its epochs; retry shortly. If this persists, look for held assets in `gridseal status`, or have the admins raise `memory_bytes` with `access.setLimits`"
+    )]
+    AwaitingSeals { used: u64, needed: u64, budget: u64 },
+    /// The signer's budget for outcomes is used up.
+    #[error(
+        "the outcomes kept for this key's retries fill its budget; retry in {seconds} s, use batches, or have the admins raise `outcome_bytes` with `access.setLimits`"
+    )]
+    TooManyOutcomes { seconds: u64 },
+    /// Limits were to be set for a key that they don't apply to.
+    #[error(
+        "limits apply to keys with roles, and this key has no grant or needs none; `access.list` shows the grants"
+    )]
+    KeyWithoutLimits {},
 }
 
 canonical_enum!(Refusal {
@@ -404,6 +429,11 @@ canonical_enum!(Refusal {
     68 => RunConflict { next },
     69 => RunOutdated {},
     70 => RunUnconfirmed {},
+    71 => BeyondHorizon { epoch, last },
+    72 => OverBudget { used, needed, budget },
+    73 => AwaitingSeals { used, needed, budget },
+    74 => TooManyOutcomes { seconds },
+    75 => KeyWithoutLimits {},
 });
 
 impl Refusal {
@@ -466,7 +496,7 @@ impl Refusal {
             Refusal::EpochNotEnded { .. } => "epoch_not_ended",
             Refusal::NotDue { .. } => "not_due",
             Refusal::UnknownGrant { .. } => "unknown_grant",
-            Refusal::UnknownKey {} => "unknown_key",
+            Refusal::UnknownKey {} | Refusal::KeyWithoutLimits {} => "unknown_key",
             Refusal::LastAdmin {} => "last_admin",
             Refusal::UnknownPending { .. } => "unknown_pending",
             Refusal::TooManyPending {} => "too_many_pending",
@@ -480,6 +510,24 @@ impl Refusal {
                 "record_conflict"
             }
             Refusal::RunUnconfirmed {} => "run_unconfirmed",
+            Refusal::BeyondHorizon { .. } => "beyond_horizon",
+            Refusal::OverBudget { .. } => "over_budget",
+            Refusal::AwaitingSeals { .. } | Refusal::TooManyOutcomes { .. } => "budget_busy",
+        }
+    }
+
+    /// Whether a key has reached its horizon or a budget. Such a refusal uses up no nonce.
+    pub fn is_limit(&self) -> bool {
+        matches!(self, Refusal::BeyondHorizon { .. } | Refusal::OverBudget { .. })
+            || self.retry_after_seconds().is_some()
+    }
+
+    /// When to send the envelope again, if waiting cures the refusal.
+    pub fn retry_after_seconds(&self) -> Option<u64> {
+        match self {
+            Refusal::AwaitingSeals { .. } => Some(1),
+            Refusal::TooManyOutcomes { seconds } => Some(*seconds),
+            _ => None,
         }
     }
 

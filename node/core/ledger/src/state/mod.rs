@@ -4,6 +4,7 @@ pub mod access;
 pub(crate) mod allocation_cache;
 pub mod archive;
 pub(crate) mod archive_row;
+pub(crate) mod budgets;
 pub mod journal;
 pub mod ledger;
 pub mod nonce;

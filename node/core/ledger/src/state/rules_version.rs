@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The newest rules version that this build supports.
-pub const NEWEST: u32 = 3;
+pub const NEWEST: u32 = 4;
 
 /// A version of the rules.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -28,6 +28,8 @@ pub(crate) enum Rules {
     Two,
     /// Like rules 2, but priorities hold across owners, and confirmed contracts are protected against one-sided changes.
     Three,
+    /// Like rules 3, but keys with roles have a horizon and budgets. Seals are the same, so epochs of rules 3 count as these.
+    Four,
 }
 
 impl Rules {
@@ -36,11 +38,12 @@ impl Rules {
             Rules::One => 1,
             Rules::Two => 2,
             Rules::Three => 3,
+            Rules::Four => 4,
         }
     }
 
     pub(crate) fn of(number: u32) -> Option<Rules> {
-        [Rules::One, Rules::Two, Rules::Three]
+        [Rules::One, Rules::Two, Rules::Three, Rules::Four]
             .into_iter()
             .find(|rules| rules.number() == number)
     }
@@ -63,8 +66,10 @@ impl Rules {
         match self {
             Rules::One => links.upstreams(),
             // One that is missing is the other.
-            Rules::Two | Rules::Three => [links.from().or(links.to()), links.to().or(links.from())]
-                .map(|upstream| upstream.unwrap_or(ROOT_HANDLE)),
+            Rules::Two | Rules::Three | Rules::Four => {
+                [links.from().or(links.to()), links.to().or(links.from())]
+                    .map(|upstream| upstream.unwrap_or(ROOT_HANDLE))
+            }
         }
     }
 
@@ -73,7 +78,9 @@ impl Rules {
         match self {
             Rules::One => settlement::sides(links, meter, consumption),
             // Delivered goes to the one upstream, drawn comes from the other.
-            Rules::Two | Rules::Three => self.flow(links, meter, links.to().is_some() == (consumption >= 0)),
+            Rules::Two | Rules::Three | Rules::Four => {
+                self.flow(links, meter, links.to().is_some() == (consumption >= 0))
+            }
         }
     }
 
@@ -99,7 +106,7 @@ impl Order {
     pub(crate) fn compare(self, a: &contract::Record, b: &contract::Record) -> Ordering {
         match self.rules {
             Rules::One => a.rank_in(self.epoch).cmp(&b.rank_in(self.epoch)),
-            Rules::Two | Rules::Three => a.place_in(self.epoch).cmp(&b.place_in(self.epoch)),
+            Rules::Two | Rules::Three | Rules::Four => a.place_in(self.epoch).cmp(&b.place_in(self.epoch)),
         }
     }
 }

@@ -23,8 +23,9 @@
 //! | 8 | appends the keys' rights, pending actions and signatures of contracts |
 //! | 9 | appends the data of rules 3: open proposals, deferred actions, meters' directions and allowances |
 //! | 10 | appends the records |
+//! | 11 | appends the data of rules 4: the keys' limits and usage |
 //!
-//! A ledger is written in the oldest of versions 3 to 10 that can represent it.
+//! A ledger is written in the oldest of versions 3 to 11 that can represent it.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::base::chunks::Chunks;
@@ -45,7 +46,9 @@ use std::sync::Arc;
 pub use crate::state::archive_row::Bounds;
 
 /// The newest snapshot format version.
-pub const VERSION: u8 = 10;
+pub const VERSION: u8 = 11;
+/// The version that is written before rules 4.
+pub(crate) const BEFORE_BUDGETS: u8 = 10;
 /// The version that is written while no asset has records.
 pub(crate) const BEFORE_RECORDS: u8 = 9;
 /// The version that is written while rules 3 have recorded nothing.

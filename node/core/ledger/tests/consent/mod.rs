@@ -1,5 +1,6 @@
 //! In a jointly founded cluster, nobody changes a contract or another party's past alone.
 
+mod budgets;
 mod future;
 mod meters;
 mod one_sided;

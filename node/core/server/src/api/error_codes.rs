@@ -78,6 +78,21 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
     ),
     (
         409,
+        "beyond_horizon",
+        "the epoch is further ahead than the key may book; see access.limits",
+    ),
+    (
+        409,
+        "over_budget",
+        "the action doesn't fit into the key's memory budget; seal its epochs, or raise it with access.setLimits",
+    ),
+    (
+        429,
+        "budget_busy",
+        "a budget of the key is used up for now; the request had no effect; see Retry-After",
+    ),
+    (
+        409,
         "foreign_id",
         "a new contract's id has another operator's prefix",
     ),

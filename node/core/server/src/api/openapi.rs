@@ -300,6 +300,7 @@ fn may_return(route: &Route, code: &str) -> bool {
         "bad_signature" | "unknown_signer" => route.body == Body::Bytes,
         "not_admin" | "not_auditor" | "unknown_contract" => false,
         "needs_both_sides" | "signer_revoked" | "epoch_not_ended" | "not_due" | "too_many_pending" => false,
+        "beyond_horizon" | "over_budget" | "budget_busy" => false,
         "unsigned_refused" | "foreign_page" | "nonce_reused" | "expired" | "action_too_large"
         | "outcome_unknown" => writes,
         "prefetch" => writes && route.methods.list().contains(&Method::GET),

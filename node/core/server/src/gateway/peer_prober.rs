@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::stream::{FuturesUnordered, StreamExt as _};
-use ledger::log::action::{ACCESS_VERSION, BATCH_VERSION, SAFEGUARDS_VERSION};
+use ledger::log::action::{ACCESS_VERSION, BATCH_VERSION, LIMITS_VERSION, SAFEGUARDS_VERSION};
 use ledger::log::entry::{JUMP_VERSION, NEWEST};
 use ledger::{Action, Ledger, NodeId, SealPolicy, Timestamp};
 use parking_lot::{Mutex, RwLock};
@@ -282,10 +282,18 @@ impl PeerProber {
     /// Checks that every member can decode a log entry with this action.
     pub(crate) fn check_readable(&self, action: &Action) -> Result<(), RequestError> {
         // The ledger asks only the voters. A learner of an older build would refuse the adoption, and diverge.
-        if matches!(action, Action::AdoptRules { rules: 3 }) {
+        if let Action::AdoptRules {
+            rules: rules @ (3 | 4),
+        } = *action
+        {
+            let version = if rules == 3 {
+                SAFEGUARDS_VERSION
+            } else {
+                LIMITS_VERSION
+            };
             let state = self.state.lock();
             let old = state
-                .not_seen_to_read(NEWEST, self.node)
+                .not_seen_to_read(version, self.node)
                 .filter(|node| state.answers.contains_key(node));
             let nodes: Vec<NodeId> = old.collect();
             if !nodes.is_empty() {
@@ -300,8 +308,8 @@ impl PeerProber {
             BATCH_VERSION => state.jump_blockers(self.node).collect(),
             // A build that doesn't read the version can't read the genesis either.
             ACCESS_VERSION if state.joint => Vec::new(),
-            // Refused before rules 3, which only builds that read the version support.
-            SAFEGUARDS_VERSION => Vec::new(),
+            // Refused before their rules, which only builds that read the version support.
+            SAFEGUARDS_VERSION | LIMITS_VERSION => Vec::new(),
             version => state.not_seen_to_read(version, self.node).collect(),
         };
         let (old, unknown): (Vec<_>, Vec<_>) =

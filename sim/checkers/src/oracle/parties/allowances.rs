@@ -8,6 +8,15 @@ use crate::oracle::model::Refused;
 pub(in crate::oracle) struct Allowances(Vec<(Allowance, u64)>);
 
 impl Allowances {
+    /// The meter of each allowance that is neither used up nor expired.
+    pub(super) fn meters(&self, now: u64) -> impl Iterator<Item = &String> {
+        let open = self
+            .0
+            .iter()
+            .filter(move |(allowance, granted)| allowance.count > 0 && now <= granted + 30 * 24 * 3_600_000);
+        open.map(|(allowance, _)| &allowance.meter)
+    }
+
     pub(in crate::oracle) fn grant(&mut self, all: &[Allowance], now: u64) -> Result<(), Refused> {
         if all.iter().any(|new| new.count == 0 || new.last < new.first) {
             return Err("out_of_range".into());

@@ -86,6 +86,9 @@ impl View<'_> {
                 Action::Access(AccessChange::Revoke(grant)) => !parties.grants.contains(grant),
                 Action::Access(AccessChange::SetAdmins(keys)) => keys.iter().eq(&parties.admins),
                 Action::Access(AccessChange::SetPolicy(policy)) => parties.policy == Some(*policy),
+                Action::Access(AccessChange::SetLimits(key, reset, values)) => {
+                    parties.usage.limits_after(*key, *reset, values) == parties.usage.limits
+                }
                 _ => false,
             };
             return match admins {

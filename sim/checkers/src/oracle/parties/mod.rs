@@ -2,9 +2,10 @@
 //!
 //! `state` holds keys, grants, proposals and pending actions. `roles` decides which actions a key may sign, `consent` who else must
 //! sign, and `decision` combines both. `past` compares allocations to check that the consent rules are sufficient. `future`,
-//! `new_contracts`, `allowances` and `records` implement the additions of rules 3.
+//! `new_contracts`, `allowances` and `records` implement the additions of rules 3, and `budgets` and `usage` those of rules 4.
 
 mod allowances;
+mod budgets;
 mod consent;
 mod decision;
 mod future;
@@ -13,6 +14,7 @@ mod past;
 mod records;
 mod roles;
 mod state;
+mod usage;
 
 pub(super) use decision::{Allowed, Decision};
 pub(super) use past::Past;

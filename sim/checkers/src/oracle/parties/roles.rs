@@ -198,7 +198,7 @@ impl View<'_> {
         }
     }
 
-    fn is_due(&self, epoch: u64) -> Result<(), Refused> {
+    pub(super) fn is_due(&self, epoch: u64) -> Result<(), Refused> {
         match self.parties.policy {
             Some(policy)
                 if policy.auto && epoch.saturating_add(policy.grace) < current_epoch(self.oracle) =>

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::allowances::Allowances;
 use super::records::Records;
+use super::usage::Usage;
 use crate::oracle::digest::{Hash, Key};
 use crate::oracle::entry::{Action, Envelope, Genesis};
 use crate::oracle::grant::{AccessChange, Grant, Policy, Scope};
@@ -34,6 +35,7 @@ pub struct Parties {
     pending: BTreeMap<Hash, Pending>,
     pub(in crate::oracle) allowances: Allowances,
     pub(in crate::oracle) records: Records,
+    pub(in crate::oracle) usage: Usage,
 }
 
 /// The state of a proposal, beyond that of its contract.
@@ -163,9 +165,16 @@ impl Parties {
         &mut self,
         envelope: &Envelope,
         action: &Hash,
-        now: u64,
+        oracle: &Oracle,
     ) -> Result<(), Refused> {
-        let (key, bytes) = (&envelope.signer, envelope.action_bytes.len());
+        let overhead = envelope.action.items().iter().map(|item| match item {
+            _ if oracle.in_force < Rules::Four => 0,
+            Action::UpsertAsset { metadata, .. } => 256 + 256 * metadata.len(),
+            Action::SetMeritOrder { contracts, .. } => 256 * contracts.len(),
+            _ => 0,
+        });
+        let bytes = envelope.action_bytes.len() + overhead.sum::<usize>();
+        let (key, now) = (&envelope.signer, oracle.clock.0);
         self.pending.retain(|_, pending| pending.is_open(now));
         if !self.pending.contains_key(action) {
             let own = || self.pending.values().filter(|own| own.signers.contains(key));
@@ -287,6 +296,18 @@ impl Parties {
                 self.replace(old, *new)?;
             }
             AccessChange::SetPolicy(policy) => self.policy = Some(*policy),
+            AccessChange::SetLimits(key, reset, values) => {
+                let is_valid = |(name, value): &(String, u64)| {
+                    *value < 1 << 53 && (*value > 0 || name == "horizon_epochs")
+                };
+                require(values.iter().all(is_valid), "out_of_range")?;
+                let has_limits = self.usage.limits.keys().any(|(whose, _)| whose == key);
+                require(
+                    has_limits || key.is_none_or(|key| self.has_grants(&key) && !self.is_gateway(&key)),
+                    "unknown_key",
+                )?;
+                self.usage.limits = self.usage.limits_after(*key, *reset, values);
+            }
             AccessChange::Withdraw(action) => {
                 let open = self
                     .pending
@@ -316,6 +337,7 @@ impl Parties {
             pending.signers.remove(old);
         }
         self.revoked.insert(*old);
+        self.usage.replace(old, new);
         Ok(())
     }
 

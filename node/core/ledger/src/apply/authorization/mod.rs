@@ -234,6 +234,9 @@ impl Ledger {
             Action::Revoke { grant } => !self.access.grants.contains(grant),
             Action::SetAdmins { admins } => self.access.admins == *admins,
             Action::SetSealPolicy { policy } => self.access.policy == Some(*policy),
+            Action::SetLimits { key, reset, limits } => {
+                self.budgets.merged(*key, *reset, limits).as_ref() == self.budgets.limits.get(key)
+            }
             _ => false,
         }
     }
@@ -259,7 +262,7 @@ impl Ledger {
 }
 
 /// Whether the action is reserved for the admins. An operator may also grant and revoke some roles.
-fn is_admin_action(action: &Action) -> bool {
+pub(super) fn is_admin_action(action: &Action) -> bool {
     matches!(
         action,
         Action::SetAuditRule { .. }
@@ -272,5 +275,6 @@ fn is_admin_action(action: &Action) -> bool {
             | Action::SetAdmins { .. }
             | Action::ReplaceKey { .. }
             | Action::SetSealPolicy { .. }
+            | Action::SetLimits { .. }
     )
 }

@@ -117,12 +117,13 @@ impl Ledger {
             | Action::Revoke { .. }
             | Action::SetAdmins { .. }
             | Action::ReplaceKey { .. }
-            | Action::SetSealPolicy { .. } => Err(Refusal::NotAdmin {}),
+            | Action::SetSealPolicy { .. }
+            | Action::SetLimits { .. } => Err(Refusal::NotAdmin {}),
         }
     }
 
     /// The meters that a batch books. Execution refuses an unknown roster or position.
-    pub(super) fn meters_of<'a>(
+    pub(crate) fn meters_of<'a>(
         &'a self,
         batch: &'a crate::RosterBatch,
     ) -> impl Iterator<Item = &'a AssetId> {

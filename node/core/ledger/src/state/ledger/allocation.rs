@@ -82,7 +82,7 @@ impl Ledger {
         let parts = IncrementalAllocation::cached(&mut self.allocations.components, terms, &values);
         let rules = match self.rules_of(epoch) {
             Rules::One | Rules::Two => allocation::Rules::Two,
-            Rules::Three => allocation::Rules::Three,
+            Rules::Three | Rules::Four => allocation::Rules::Three,
         };
         let parts = parts.map(|parts| parts.under(rules));
         let mut allocation = EpochAllocation {

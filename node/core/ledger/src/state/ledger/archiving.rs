@@ -268,6 +268,7 @@ impl Ledger {
             | Action::SetAdmins { .. }
             | Action::ReplaceKey { .. }
             | Action::SetSealPolicy { .. }
+            | Action::SetLimits { .. }
             | Action::Withdraw { .. }
             | Action::Endorse { .. }
             | Action::SetMeterDirection { .. }

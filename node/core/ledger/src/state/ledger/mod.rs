@@ -55,6 +55,7 @@ use crate::state::access::Access;
 use crate::state::allocation_cache::AllocationCache;
 use crate::state::archive::Archive;
 use crate::state::archive_row::Bounds;
+use crate::state::budgets::Budgets;
 use crate::state::journal::Book;
 use crate::state::nonce::NonceTable;
 use crate::state::records::Records;
@@ -83,6 +84,7 @@ pub struct Ledger {
     pub(crate) membership: Membership,
     pub(crate) access: Shared<Access>,
     pub(crate) safeguards: Shared<Safeguards>,
+    pub(crate) budgets: Shared<Budgets>,
     pub(crate) records: Shared<BTreeMap<AssetId, Records>>,
     pub(crate) chain: Chain,
     pub(crate) generations: Generations,
@@ -169,6 +171,7 @@ impl Ledger {
             membership: Membership::default(),
             access: Shared::default(),
             safeguards: Shared::default(),
+            budgets: Shared::default(),
             records: Shared::default(),
             chain: Chain::default(),
             generations: Generations::default(),

@@ -29,6 +29,7 @@ impl Ledger {
             membership: self.membership.clone(),
             access: self.access.clone(),
             safeguards: self.safeguards.clone(),
+            budgets: self.budgets.clone(),
             records: self.records.clone(),
             chain: self.chain.clone(),
             generations: self.generations.clone(),

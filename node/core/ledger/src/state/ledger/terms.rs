@@ -24,6 +24,11 @@ impl Ledger {
         self.rules() >= 3
     }
 
+    /// Whether the rules in force give keys with roles a horizon and budgets.
+    pub fn has_limits(&self) -> bool {
+        self.in_force.rules >= Rules::Four
+    }
+
     /// The newest rules version that a node has announced support for; 1 if it has announced none.
     pub fn known_rules(&self, node: NodeId) -> u32 {
         self.in_force.known.get(&node).copied().unwrap_or(1)
@@ -50,8 +55,9 @@ impl Ledger {
     /// # Errors
     /// Returns the refusal that applying the action would produce.
     pub fn check_rules(&self, action: &Action) -> Result<(), Refusal> {
+        let needed = action.oldest_rules();
         match self.in_force.rules {
-            Rules::One | Rules::Two if action.needs_rules_3() => Err(Refusal::RulesTooOld { needed: 3 }),
+            rules if rules.number() < needed => Err(Refusal::RulesTooOld { needed }),
             Rules::One if action.needs_rules_2() => Err(TOO_OLD),
             _ => Ok(()),
         }
@@ -64,7 +70,7 @@ impl Ledger {
     pub fn check_totals(&self, epoch: Epoch) -> Result<(), Refusal> {
         match self.rules_of(epoch) {
             Rules::One => Err(TOO_OLD),
-            Rules::Two | Rules::Three => Ok(()),
+            Rules::Two | Rules::Three | Rules::Four => Ok(()),
         }
     }
 

@@ -26,7 +26,8 @@ impl Rules {
         match number {
             1 => Some(Rules::One),
             2 => Some(Rules::Two),
-            3 => Some(Rules::Three),
+            // Rules 4 only refuse more actions.
+            3 | 4 => Some(Rules::Three),
             _ => None,
         }
     }

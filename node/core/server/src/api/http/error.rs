@@ -112,7 +112,7 @@ pub(crate) enum ApiError {
         refused: Box<ApiError>,
     },
     #[error(
-        "the cluster uses older rules, which don't support this; an admin adopts the newest with `gridseal rules adopt 3` (the minimum is `{ADOPT}`)"
+        "the cluster uses older rules, which don't support this; an admin adopts the newest with `gridseal rules adopt 4` (the minimum is `{ADOPT}`)"
     )]
     NotAdopted,
     #[error("the Idempotency-Key was used for another request within 15 minutes; choose another")]
@@ -478,6 +478,7 @@ fn refused(refusal: &Refusal) -> StatusCode {
         | Refusal::UnknownRoster { .. }
         | Refusal::UnknownGrant { .. }
         | Refusal::UnknownKey {}
+        | Refusal::KeyWithoutLimits {}
         | Refusal::UnknownPending { .. }
         | Refusal::UnknownBlock { .. } => StatusCode::NOT_FOUND,
         Refusal::NotAdmin {}
@@ -491,6 +492,7 @@ fn refused(refusal: &Refusal) -> StatusCode {
         Refusal::InBatch { refusal, .. } if refused(refusal) == StatusCode::FORBIDDEN => {
             StatusCode::FORBIDDEN
         }
+        _ if refusal.retry_after_seconds().is_some() => StatusCode::TOO_MANY_REQUESTS,
         _ => StatusCode::CONFLICT,
     }
 }
@@ -517,6 +519,10 @@ fn refusal_data(refusal: &Refusal) -> Value {
         Refusal::RulesGoForward { rules } => json!({ "rules": rules }),
         Refusal::RulesUnknownTo { rules, nodes } => json!({ "rules": rules, "nodes": nodes }),
         Refusal::RulesTooOld { needed } => json!({ "needed": needed }),
+        Refusal::BeyondHorizon { epoch, last } => json!({ "epoch": epoch, "last": last }),
+        Refusal::OverBudget { used, needed, budget } | Refusal::AwaitingSeals { used, needed, budget } => {
+            json!({ "used": used, "needed": needed, "budget": budget })
+        }
         Refusal::RuleCycle { asset, through } => json!({ "assetId": asset, "through": through }),
         Refusal::ContractStatus { contract, status } => json!({ "contractId": contract, "status": status }),
         Refusal::ForeignContract { contract, asset } => json!({ "contractId": contract, "assetId": asset }),

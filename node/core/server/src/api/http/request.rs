@@ -230,9 +230,12 @@ pub(crate) async fn admit(backend: &dyn Backend, limits: Limits, action: &Action
     ids::check(backend, action).await
 }
 
-/// Refuses to adopt rules 3 and names the voters that lack support for them. The ledger itself would only answer `out_of_range`.
+/// Refuses to adopt rules 3 or later and names the voters that lack support for them. The ledger itself would only answer `out_of_range`.
 async fn check_adoption(backend: &dyn Backend, action: &Action) -> Result<(), ApiError> {
-    let Action::AdoptRules { rules: rules @ 3 } = *action else {
+    let Action::AdoptRules {
+        rules: rules @ 3..=ledger::state::rules_version::NEWEST,
+    } = *action
+    else {
         return Ok(());
     };
     backend.barrier().await?;

@@ -110,7 +110,7 @@ pub(crate) const ROUTES: &[Route] = &[
         name: "cluster.adoptRules",
         about: "Switches the cluster to newer rules, for every epoch without a seal. This can't be undone. All voters must support \
                 them. Admins only, except in a development cluster; `gridseal rules adopt` signs for an admin.",
-        params: &[required("rules", schema::COUNT, "the rules version: 2 or 3")],
+        params: &[required("rules", schema::COUNT, "the rules version: 2 to 4")],
         response: schema::of::<outcome::Rules>,
         refusals: &["rules_go_forward", "rules_unknown_to", "not_admin"],
         to_action: Some(adopt_rules),

@@ -51,6 +51,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Route> {
         community::layout::ROUTES,
         access::ROUTES,
         parties::rights::ROUTES,
+        parties::limits::ROUTES,
         parties::pending::ROUTES,
         cluster::ROUTES,
         cluster_links::ROUTES,

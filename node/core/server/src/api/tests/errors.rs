@@ -27,6 +27,7 @@ pub(super) fn good(action: &str) -> Value {
         "access.grant" | "access.revoke" => json!({ "key": "11".repeat(32), "role": "reader", "scope": "a" }),
         "access.setAdmins" => json!({ "admins": ["11".repeat(32)] }),
         "access.replaceKey" => json!({ "old": "11".repeat(32) }),
+        "access.setLimits" => json!({ "memory_bytes": 9 }),
         "access.setSealPolicy" => json!({ "auto": true, "grace_epochs": 1, "correction_epochs": 9 }),
         "access.withdraw" => json!({ "digest": "11".repeat(32) }),
         "access.list" | "access.pending" => json!({}),

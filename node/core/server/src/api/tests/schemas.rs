@@ -256,6 +256,8 @@ fn every_answer_is_as_promised() {
             json!({ "auto": false, "grace_epochs": 1, "correction_epochs": 9 }),
         ),
         ("access.list", json!({})),
+        ("access.setLimits", json!({ "horizon_epochs": 9 })),
+        ("access.limits", json!({})),
         ("access.revoke", grant),
         (
             "access.setAdmins",

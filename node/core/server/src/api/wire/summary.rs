@@ -193,6 +193,19 @@ pub fn summary(action: &Action) -> String {
             policy.grace_epochs,
             policy.correction_epochs
         ),
+        Action::SetLimits {
+            key: holder,
+            reset,
+            limits,
+        } => {
+            let whose = holder
+                .as_ref()
+                .map_or("all keys".to_owned(), |holder| format!("the key {}", key(holder)));
+            let dropped = reset.then(|| "drop the earlier settings".to_owned());
+            let set = limits.iter().map(|(limit, value)| format!("{limit} = {value}"));
+            let changes: Vec<String> = dropped.into_iter().chain(set).collect();
+            format!("Change the limits of {whose}: {}", changes.join(", "))
+        }
         Action::Withdraw { action } => format!("Withdraw the signature of the pending action {action}"),
         Action::Cosign { action } => format!("Consent to the pending action {action}"),
         Action::SetMeterDirection { meter, fed_in } => format!(

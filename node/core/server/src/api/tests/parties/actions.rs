@@ -298,6 +298,14 @@ fn administration() -> Vec<(Action, Expected)> {
         ),
         (policy(1), BY_ADMINS),
         (
+            Action::SetLimits {
+                key: None,
+                reset: false,
+                limits: [(ledger::Limit::HorizonEpochs, 9)].into(),
+            },
+            BY_ADMINS,
+        ),
+        (
             endorse,
             (
                 &[(&[Admin, Node], "done"), (&[Listed, Stranger], "unknown_signer")],

@@ -53,6 +53,7 @@ const WRITES: &[&str] = &[
     "access.setAdmins",
     "access.replaceKey",
     "access.setSealPolicy",
+    "access.setLimits",
     "access.withdraw",
     "community.record",
 ];
@@ -78,6 +79,7 @@ fn reads(client: &Client) -> Vec<(&'static str, Value, Who)> {
         ("cluster.nodes", json!({}), Who::KnownKeys),
         ("cluster.certifiedEpochs", json!({}), Who::KnownKeys),
         ("access.list", json!({}), Who::KnownKeys),
+        ("access.limits", json!({}), Who::KnownKeys),
         ("access.pending", json!({}), Who::KnownKeys),
         (
             "access.pending",

@@ -1,0 +1,261 @@
+//! The horizon and the budgets of rules 4. An action's [`cost`] is checked before its execution and charged after it, so the code that
+//! books and seals knows nothing of them.
+
+pub(super) mod cost;
+
+use super::authorization::is_admin_action;
+use crate::base::canonical::{Canonical, Encoder};
+use crate::base::units::Epoch;
+use crate::crypto::digest::digest;
+use crate::crypto::key::PublicKey;
+use crate::log::action::Action;
+use crate::log::envelope::{Envelope, LIFETIME_MS};
+use crate::log::event::Event;
+use crate::log::outcome::Outcome;
+use crate::log::refusal::Refusal;
+use crate::model::contract::Change;
+use crate::model::limit::{Limit, Usage};
+use crate::state::ledger::Ledger;
+use cost::Cost;
+use std::collections::BTreeMap;
+
+/// The age from which a new epoch is charged permanently. Time bounds the number of younger ones.
+const OLD_MS: u64 = 90 * 24 * 60 * 60 * 1000;
+/// The number of a key's recent lists of seals that are free when repeated, because the nonce table shares them.
+const SHARED_LISTS: usize = 16;
+
+impl Ledger {
+    /// Whether limits concern this key and action. Gateways, nodes and the admins' own actions are exempt.
+    pub fn is_limited(&self, key: &PublicKey, action: &Action) -> bool {
+        let administers = || {
+            is_admin_action(action)
+                && self.access.admins.contains(key)
+                && self.check_role(key, action).is_err()
+        };
+        !(self.access.is_unrestricted(key) || self.is_node(key) || administers())
+    }
+
+    fn has_budget(&self, key: &PublicKey, action: &Action) -> bool {
+        self.has_limits() && self.is_limited(key, action)
+    }
+
+    /// A key's limit, or without a key the cluster's default.
+    pub fn limit(&self, key: Option<&PublicKey>, limit: Limit) -> u64 {
+        let set = |key| self.budgets.limits.get(&key)?.get(&limit).copied();
+        set(key.copied())
+            .or_else(|| set(None))
+            .unwrap_or_else(|| limit.initial(self.epoch_ms().unwrap_or(1)))
+    }
+
+    /// What a key holds now.
+    pub fn usage(&self, key: &PublicKey) -> Usage {
+        self.budgets
+            .accounts
+            .get(key)
+            .map_or_else(Usage::default, |account| Usage {
+                stored: account.stored,
+                unsealed: account.unsealed,
+                outcomes: account.outcomes_at(self.now, self.limit(Some(key), Limit::OutcomeBytes)),
+            })
+    }
+
+    /// The keys that have been charged or have limits of their own. A key may be repeated.
+    pub fn budgeted_keys(&self) -> impl Iterator<Item = &PublicKey> {
+        self.budgets
+            .accounts
+            .keys()
+            .chain(self.budgets.limits.keys().flatten())
+    }
+
+    /// The epochs that make up a key's [`Usage::unsealed`], ascending, each with its bytes.
+    pub fn unsealed_shares(&self, key: &PublicKey) -> impl Iterator<Item = (Epoch, u64)> {
+        let own = self
+            .budgets
+            .shares
+            .iter()
+            .filter(move |((_, holder), _)| holder == key);
+        own.map(|((epoch, _), bytes)| (*epoch, *bytes))
+    }
+
+    /// Checks a new envelope against its signer's horizon and budgets, but not its rights. It may underestimate archived epochs.
+    ///
+    /// # Errors
+    /// Returns the refusal that applying the envelope now would produce.
+    pub fn check_budget(&self, key: &PublicKey, action: &Action) -> Result<(), Refusal> {
+        self.check_outcomes(key, action)?;
+        match self.affordable(key, action) {
+            // A key that only consents pays nothing.
+            Err(refusal) if self.check_role(key, action).is_ok() => Err(refusal),
+            _ => Ok(()),
+        }
+    }
+
+    pub(super) fn check_outcomes(&self, key: &PublicKey, action: &Action) -> Result<(), Refusal> {
+        if !self.has_budget(key, action) {
+            return Ok(());
+        }
+        let budget = self.limit(Some(key), Limit::OutcomeBytes);
+        match self.usage(key).outcomes.checked_sub(budget) {
+            None => Ok(()),
+            Some(excess) => Err(Refusal::TooManyOutcomes {
+                seconds: excess.saturating_mul(LIFETIME_MS / 1000) / budget.max(1) + 1,
+            }),
+        }
+    }
+
+    /// The cost of an action that is within its author's limits; `None` if the author has none.
+    pub(super) fn affordable(&self, author: &PublicKey, action: &Action) -> Result<Option<Cost>, Refusal> {
+        if !self.has_budget(author, action) {
+            return Ok(None);
+        }
+        let (cost, now) = (self.cost(author, action), self.epoch_now());
+        let horizon = now
+            .get()
+            .saturating_add(self.limit(Some(author), Limit::HorizonEpochs));
+        if let (Some((&epoch, _)), Ok(last)) = (cost.epochs.last_key_value(), Epoch::new(horizon))
+            && epoch > last
+        {
+            return Err(Refusal::BeyondHorizon { epoch, last });
+        }
+        let budget = self.limit(Some(author), Limit::MemoryBytes);
+        // A key that has used up its budget must still be able to seal, and to leave a contract.
+        let most = match action {
+            Action::SealEpoch { epoch, under: None } if self.has_unsealed(*epoch) => u64::MAX,
+            Action::Seal { .. } | Action::Correct { .. } | Action::SealEpoch { .. } => budget + budget / 2,
+            Action::ChangeContract { change, .. } | Action::ChangeContractFrom { change, .. }
+                if matches!(change, Change::Suspend | Change::Cancel) =>
+            {
+                u64::MAX
+            }
+            _ => budget,
+        };
+        let usage = self.usage(author);
+        let (used, needed) = (
+            usage.stored + usage.unsealed,
+            (cost.stored + cost.expected).saturating_sub(cost.freed),
+        );
+        if used + needed <= most || (needed == 0 && cost.epochs.is_empty()) {
+            return Ok(Some(cost));
+        }
+        let is_due = |epoch| self.access.policy.is_some_and(|policy| policy.is_due(epoch, now));
+        let due = self
+            .unsealed_shares(author)
+            .take_while(|(epoch, _)| is_due(*epoch));
+        Err(match used + needed - most <= due.map(|(_, bytes)| bytes).sum() {
+            true => Refusal::AwaitingSeals { used, needed, budget },
+            false => Refusal::OverBudget { used, needed, budget },
+        })
+    }
+
+    /// Charges the author of an action that was executed and emitted these events.
+    pub(super) fn charge(&mut self, author: PublicKey, action: &Action, cost: Cost, events: &[Event]) {
+        let mut seals = BTreeMap::<Epoch, u64>::new();
+        for event in events {
+            if let Event::Sealed(sealed) = event {
+                *seals.entry(sealed.seal.epoch).or_default() += cost::of_seal(&sealed.seal);
+            }
+        }
+        let approval = cost::APPROVAL * u64::from(matches!(action, Action::Approve { .. }));
+        let first_young = self.now.get().saturating_sub(OLD_MS) / self.epoch_ms().unwrap_or(1).max(1);
+        let mut stored = cost.stored;
+        for (epoch, before) in cost.epochs {
+            let book = self.epochs.get(&epoch);
+            if before.statements == 0 && epoch.get() < first_young {
+                stored += match book.map_or(0, |book| book.statements.len()) {
+                    0 => cost::EMPTY_EPOCH,
+                    _ => cost::OLD_EPOCH,
+                };
+            }
+            if let Some(book) = book.filter(|book| !cost::is_closed(book)) {
+                let added = cost::of_growth(book, before) + seals.get(&epoch).unwrap_or(&0) + approval;
+                if added > 0 {
+                    self.budgets.add_share(epoch, author, before.opening + added);
+                }
+            }
+        }
+        let account = self.budgets.accounts.entry(author).or_default();
+        account.stored = (account.stored + stored).saturating_sub(cost.freed);
+    }
+
+    /// Frees the shares of the epochs that the action with this outcome has closed, whoever signed it.
+    pub(super) fn release_sealed(&mut self, outcome: &Outcome) {
+        let mut release = |epoch: Epoch| {
+            if !self.budgets.shares.is_empty() && !self.has_unsealed(epoch) {
+                self.budgets.release(epoch);
+            }
+        };
+        match outcome {
+            Outcome::Sealed { seal, .. } => release(seal.epoch),
+            Outcome::EpochSealed { seals, .. } => seals.iter().take(1).for_each(|seal| release(seal.epoch)),
+            Outcome::Settled { autoseals, .. } => {
+                autoseals
+                    .iter()
+                    .flat_map(|auto| &auto.result)
+                    .for_each(|seal| release(seal.epoch));
+            }
+            _ => {}
+        }
+    }
+
+    /// Whether a refusal leaves the envelope's nonce unused. After a limit, the same envelope may succeed later. Keys that operators
+    /// can create at will must not fill the nonce table.
+    pub(super) fn forgets(&self, envelope: &Envelope, refusal: &Refusal) -> bool {
+        let key = &envelope.signer;
+        let is_appointed = || self.access.is_appointed(key) || self.access.admins.contains(key);
+        refusal.is_limit() || (self.has_budget(key, &envelope.action) && !is_appointed())
+    }
+
+    /// Charges a signer for an outcome that the nonce table keeps, or keeps for longer.
+    pub(super) fn charge_outcome(&mut self, envelope: &Envelope, outcome: &Outcome) {
+        let key = &envelope.signer;
+        if !self.has_budget(key, &envelope.action) {
+            return;
+        }
+        let level = self.usage(key).outcomes + cost::of_outcome(outcome);
+        let account = self.budgets.accounts.entry(*key).or_default();
+        (account.outcomes, account.charged) = (level, self.now);
+        if let Outcome::EpochSealed { seals, .. } = outcome {
+            let mut out = Encoder::new();
+            for seal in seals.iter() {
+                seal.asset.encode(&mut out);
+                seal.version.encode(&mut out);
+            }
+            let (list, recent) = (digest("seal-list", out.as_bytes()), &mut account.seal_lists);
+            if !recent.contains(&list) {
+                account.outcomes += cost::LISTED_SEAL * seals.len() as u64;
+            }
+            recent.retain(|known| *known != list);
+            recent.push(list);
+            recent.drain(..recent.len().saturating_sub(SHARED_LISTS));
+        }
+    }
+
+    pub(super) fn set_limits(
+        &mut self,
+        key: Option<PublicKey>,
+        reset: bool,
+        limits: &BTreeMap<Limit, u64>,
+    ) -> Result<(), Refusal> {
+        if let Some((limit, _)) = limits
+            .iter()
+            .find(|(limit, value)| !limit.range().contains(value))
+        {
+            return Err(Refusal::OutOfRange {
+                figure: limit.to_string(),
+            });
+        }
+        // A mistyped key must not pass for a change.
+        let is_subject = |key| {
+            (self.access.has_grants(&key) && !self.access.is_unrestricted(&key))
+                || self.budgets.limits.contains_key(&Some(key))
+        };
+        if !key.is_none_or(is_subject) {
+            return Err(Refusal::KeyWithoutLimits {});
+        }
+        match self.budgets.merged(key, reset, limits) {
+            Some(merged) => self.budgets.limits.insert(key, merged),
+            None => self.budgets.limits.remove(&key),
+        };
+        Ok(())
+    }
+}
