@@ -8,6 +8,7 @@
 
 mod billed;
 mod calendar;
+pub mod currency;
 mod error;
 mod invoice;
 pub mod layout;
