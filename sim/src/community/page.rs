@@ -105,7 +105,7 @@ fn table(costs: &Costs) -> String {
             };
             out += &format!(
                 "<td>{}</td><td class=\"bar\"><i class=\"{class}\" style=\"margin-left:{left:.1}%;width:{width:.1}%\"></i></td>",
-                tables::signed(tables::money(amount))
+                tables::signed(tables::money(amount, &costs.currency))
             );
         }
     }

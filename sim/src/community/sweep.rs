@@ -178,6 +178,7 @@ fn columns(points: &[&[Run]], currency: &str, has_auction: bool) -> Vec<Column> 
     let mean = |figure, unit, places: usize| {
         move |runs: &[Run]| format!("{:.places$}", spread(runs, figure, unit)[1])
     };
+    let decimals = billing::currency::decimals(currency) as usize;
     let (bills, wait) = (format!("bills, {currency}"), "certificate, min");
     let mut columns = vec![
         column("", "nodes", &|runs| runs[0].nodes.to_string()),
@@ -185,8 +186,8 @@ fn columns(points: &[&[Run]], currency: &str, has_auction: bool) -> Vec<Column> 
         column("late", "values", &mean(0, 1.0, 1)),
     ];
     columns.extend(has_auction.then(|| column("missed", "bids", &mean(1, 1.0, 1))));
-    columns.push(column(&bills, "corrected", &mean(2, 1e6, 2)));
-    columns.extend(has_auction.then(|| column(&bills, "changed for good", &mean(3, 1e6, 2))));
+    columns.push(column(&bills, "corrected", &mean(2, 1e6, decimals)));
+    columns.extend(has_auction.then(|| column(&bills, "changed for good", &mean(3, 1e6, decimals))));
     columns.push(column(wait, "mean", &mean(4, 60.0, 0)));
     columns.push(column(wait, "longest", &|runs| {
         format!("{:.0}", spread(runs, 5, 60.0)[2])

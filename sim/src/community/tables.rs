@@ -16,8 +16,8 @@ pub(super) fn decimal(amount: i64, unit: u64, places: u32) -> String {
     }
 }
 
-pub(super) fn money(millionths: i64) -> String {
-    decimal(millionths, 1_000_000, 2)
+pub(super) fn money(millionths: i64, currency: &str) -> String {
+    decimal(millionths, 1_000_000, billing::currency::decimals(currency))
 }
 
 pub(super) fn kwh(wh: i64) -> String {
@@ -65,7 +65,7 @@ pub(super) fn summary(costs: &Costs) -> Vec<String> {
     let sides = |amount_of: fn(&MemberCosts) -> i64| {
         [1, -1].map(|sign| {
             let (who, amount) = total(&|member| (sign * amount_of(member)).max(0));
-            (who, format!("{} {currency}", money(amount)))
+            (who, format!("{} {currency}", money(amount, currency)))
         })
     };
     let traded = |n: usize| kwh(costs.quarters.iter().map(|quarter| quarter.traded_wh[n]).sum());
@@ -118,31 +118,32 @@ pub(super) type Column = (String, &'static str, Vec<String>);
 
 /// Returns the members' table.
 pub(super) fn columns(costs: &Costs) -> Vec<Column> {
-    let column = |group: &str, name, cell: fn(&MemberCosts) -> String| {
+    let column = |group: &str, name, cell: &dyn Fn(&MemberCosts) -> String| {
         (group.to_owned(), name, costs.members.iter().map(cell).collect())
     };
+    let money = |amount| money(amount, &costs.currency);
     let (bill, wait) = (format!("bill, {}", costs.currency), "certificate, min");
     let mut columns = vec![
-        column("", "member", |m| m.name.clone()),
-        column("", "node", |m| m.node.to_string()),
-        column("late", "values", |m| m.late_values.to_string()),
-        column("late", "kWh", |m| kwh(m.late_wh)),
+        column("", "member", &|m| m.name.clone()),
+        column("", "node", &|m| m.node.to_string()),
+        column("late", "values", &|m| m.late_values.to_string()),
+        column("late", "kWh", &|m| kwh(m.late_wh)),
     ];
     columns.extend(
         costs
             .has_auction
-            .then(|| column("missed", "bids", |m| m.missed_bids.to_string())),
+            .then(|| column("missed", "bids", &|m| m.missed_bids.to_string())),
     );
     columns.extend([
-        column(&bill, "fault-free", |m| money(m.fault_free.amount)),
-        column(&bill, "first seal", |m| money(m.first_seal.amount)),
-        column(&bill, "final", |m| money(m.corrected.amount)),
-        column("corrections", "bill", |m| signed(money(m.correction()))),
-        column("corrections", "traded kWh", |m| {
+        column(&bill, "fault-free", &|m| money(m.fault_free.amount)),
+        column(&bill, "first seal", &|m| money(m.first_seal.amount)),
+        column(&bill, "final", &|m| money(m.corrected.amount)),
+        column("corrections", "bill", &|m| signed(money(m.correction()))),
+        column("corrections", "traded kWh", &|m| {
             signed(kwh(m.traded_correction()))
         }),
-        column(wait, "mean", |m| minutes(m.mean_wait_s)),
-        column(wait, "longest", |m| minutes(m.longest_wait_s)),
+        column(wait, "mean", &|m| minutes(m.mean_wait_s)),
+        column(wait, "longest", &|m| minutes(m.longest_wait_s)),
     ]);
     columns
 }
@@ -245,7 +246,7 @@ mod tests {
 
     #[test]
     fn amounts_are_rounded_and_zero_has_no_sign() {
-        let shown = [1_005_000, -1_005_000, 4_999, -4_999, 70_000].map(|amount| signed(money(amount)));
+        let shown = [1_005_000, -1_005_000, 4_999, -4_999, 70_000].map(|amount| signed(money(amount, "EUR")));
         assert_eq!(shown, ["+1.01", "-1.01", "0.00", "0.00", "+0.07"]);
         assert_eq!(
             (decimal(-12, 1_000_000, 6), minutes(90)),

@@ -181,3 +181,14 @@ def test_assumptions_about_files_and_doubtful_figures_are_warnings(config, batte
 def test_verify_says_that_a_frame_replaced_the_meter_files(street, day, command, tmp_path):
     gridseal.study(street, day, out=tmp_path)
     assert "meter values came from memory" in command("verify", tmp_path, "--inputs", street.parent).stdout
+
+
+@pytest.mark.parametrize(("currency", "shown"), [("JPY", "31"), ("INR", "31.23"), ("KWD", "31.234")])
+def test_amounts_are_shown_with_the_currencys_decimals(currency, shown, command, tmp_path):
+    tariff = {"name": "t", "buy": f"31.2341 {currency}/kWh"}
+    config = {"name": "one", "currency": currency, "member": [{"name": "A"}], "tariff": [tariff]}
+    used = pd.DataFrame({"epoch": [1978120, 1978121], "meter": "A", "used_wh": 500})
+    saved = gridseal.Study(config, used).save(tmp_path)
+    assert gridseal.study(saved).variants["bill"].tolist() == [31.2341]
+    assert shown in command("study", saved).stdout.split()
+    assert f'"decimals":{len(shown[3:])}' in (tmp_path / "results/report.html").read_text()

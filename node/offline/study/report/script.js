@@ -5,7 +5,8 @@ const dark = matchMedia("(prefers-color-scheme: dark)");
 const number = (value, digits = 0) =>
   value === null ? "–" : value.toLocaleString(undefined, { minimumFractionDigits: digits, maximumFractionDigits: digits });
 const percent = (value) => (value === null ? "–" : number(100 * value, 1) + " %");
-const money = (value) => number(value, 2) + " " + data.currency;
+const amount = (value) => number(value, data.decimals);
+const money = (value) => amount(value) + " " + data.currency;
 // Plotly reads tags in its texts: names and the currency are not markup.
 const plain = (text) => text.replaceAll("&", "&amp;").replaceAll("<", "&lt;");
 // It also keeps categories in an object, and drops one named "constructor" unless an invisible character follows.
@@ -13,7 +14,7 @@ const category = (name) => plain(name) + (name in {} ? "\u200b" : "");
 
 // The saving by trading has a column of its own only where it differs from the saving.
 const savingHeads = [`saving, ${data.currency}`, ...(data.tariffs_differ ? [`by trading, ${data.currency}`] : [])];
-const savingCells = (one) => [one.saving, one.saving_by_trading].slice(0, savingHeads.length).map((value) => number(value, 2));
+const savingCells = (one) => [one.saving, one.saving_by_trading].slice(0, savingHeads.length).map(amount);
 
 function table(target, head, rows) {
   const line = (cells, kind) => {
@@ -111,8 +112,8 @@ function pricesAndCharge({ stored_wh, ...prices }) {
 
 // Figures that only some studies have: the column, its heading, and its decimals.
 const extras = [
-  ["shapley_distance", `distance from fair bills, ${data.currency}`, 2], ["coalitions_better_alone", "coalitions better alone", 0],
-  ["battery_gap", `battery gap, ${data.currency}`, 2],
+  ["shapley_distance", `distance from fair bills, ${data.currency}`, data.decimals], ["coalitions_better_alone", "coalitions better alone", 0],
+  ["battery_gap", `battery gap, ${data.currency}`, data.decimals],
 ].filter(([key]) => data.variants.some((one) => key in one.details));
 
 const swept = data.variants.filter((one) => one.sweep?.values.length);
@@ -189,7 +190,8 @@ function sweep() {
     return;
   }
   const z = y.values.map((row) => x.values.map((column) => result(shown[0].variants, [x.path, column], [y.path, row])));
-  const digits = z.flat().some((value) => Math.abs(value) >= 1000) || z.flat().every(Number.isInteger) ? 0 : 2;
+  const decimals = figure.endsWith(`, ${data.currency}`) ? data.decimals : 2;
+  const digits = z.flat().some((value) => Math.abs(value) >= 1000) || z.flat().every(Number.isInteger) ? 0 : decimals;
   const fits = x.values.length <= (innerWidth < 600 ? 5 : 12) && y.values.length <= 12;
   const axis = (key) => ({ type: "category", showgrid: false, title: { text: key.title } });
   // Light colors throughout, so that dark figures can be read on a dark screen and on paper.
@@ -208,7 +210,7 @@ function ranking(place) {
   const shown = places.map((at) => data.variants[at]);
   draw("ranking", [{
     type: "bar", orientation: "h", x: shown.map((one) => one.saving), y: shown.map((one) => category(one.name)),
-    text: shown.map((one) => number(one.saving, 2)), insidetextfont: { color: "#000" },
+    text: shown.map((one) => amount(one.saving)), insidetextfont: { color: "#000" },
     marker: { color: places.map((at) => (at === place ? colors.traded : colors.from_grid)) },
   }], { height: 70 + 32 * shown.length, xaxis: { title: { text: plain(data.currency) } }, yaxis: { type: "category", autorange: "reversed" } });
 }
@@ -245,18 +247,18 @@ function show(place) {
   const head = ["member", `bill, ${data.currency}`, ...fairness.map(([name]) => `${name}, ${data.currency}`), ...savingHeads];
   find("members").classList.toggle("stacked", Boolean(shapley));
   table(find("members"), head, members.map((member, at) => [
-    member.name, number(member.bill, 2), ...fairness.map(([, values]) => number(values[at], 2)), ...savingCells(member),
+    member.name, amount(member.bill), ...fairness.map(([, values]) => amount(values[at])), ...savingCells(member),
   ]));
 }
 
-// The ways of trading that save most; those that differ by less than a cent are equal.
+// The ways of trading that save most; those that differ by less than the currency's minor unit are equal.
 function best() {
-  const cents = (one) => Math.round(100 * one.saving);
-  const most = Math.max(...data.variants.map(cents));
+  const rounded = (one) => Math.round(10 ** data.decimals * one.saving);
+  const most = Math.max(...data.variants.map(rounded));
   if (most <= 0) return "";
-  const names = data.variants.filter((one) => cents(one) === most).map((one) => `“${one.name}”`);
+  const names = data.variants.filter((one) => rounded(one) === most).map((one) => `“${one.name}”`);
   const others = names.length > 3 ? `${names.splice(2).length} others` : names.pop();
-  return ` The members together save most with ${names.length ? names.join(", ") + " and " : ""}${others}: ${money(most / 100)}.`;
+  return ` The members together save most with ${names.length ? names.join(", ") + " and " : ""}${others}: ${money(most / 10 ** data.decimals)}.`;
 }
 
 document.title = find("name").textContent = data.name;
@@ -272,7 +274,7 @@ table(
     ...extras.map(([, name]) => name),
   ],
   data.variants.map((one) => [
-    one.name, number(one.bill, 2), ...savingCells(one), percent(one.self_sufficiency), percent(one.self_consumption),
+    one.name, amount(one.bill), ...savingCells(one), percent(one.self_sufficiency), percent(one.self_consumption),
     number(one.traded), number(one.from_grid), number(one.to_grid), ...(has_co2 ? [number(one.co2_kg)] : []),
     ...(has_matching ? [percent(one.details.matching_hourly ?? null)] : []),
     ...extras.map(([key, , digits]) => number(one.details[key] ?? null, digits)),

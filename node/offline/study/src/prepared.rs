@@ -238,8 +238,9 @@ impl PreparedStudy {
             variant.community.details = Some(Arc::new(details));
             variants.push((variant, outcome));
             // Of the later variants, only the one that saves most has charts.
-            let cents = |index: usize| variants[index].1.cents_saved(&variants[0].1);
-            let other = match index > 1 && cents(index) > cents(headline) {
+            let currency = &variants[0].0.community.currency;
+            let saving = |index: usize| variants[index].1.rounded_saving(&variants[0].1, currency);
+            let other = match index > 1 && saving(index) > saving(headline) {
                 true => std::mem::replace(&mut headline, index),
                 false => index,
             };

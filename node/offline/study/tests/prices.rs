@@ -116,6 +116,8 @@ fn a_price_in_another_currency_is_an_error() {
     );
     refused(&text("", "24 p", ""), &[], &["is in GBP", "currency = \"GBP\""]);
     refused(&text("currency = 'AUD'", "0.3 USD", ""), &[], &["is in USD"]);
+    refused(&text("currency = 'SEK'", "0.3 NOK", ""), &[], &["is in NOK"]);
+    refused(&text("", "30 ct'\nmonthly = '500 JPY", ""), &[], &["is in JPY"]);
     for rest in [
         "[sharing]\nkey = 'dynamic'\nprice = '0.1 €'",
         "[[ppa]]\nseller = 'A'\nbuyer = 'B'\nprice = '0.1 €'",
@@ -132,6 +134,9 @@ fn a_price_in_another_currency_is_an_error() {
         ("€", "300 EUR/MWh"),
         ("AUD", "0.3 $"),
         ("GBP", "30 p"),
+        ("SEK", "0.30 SEK"),
+        ("inr", "300 INR/MWh"),
+        ("KWD", "0.300 KWD/kWh"),
     ] {
         let study = folder::study(
             &text(&format!("currency = '{currency}'"), buy, ""),

@@ -109,7 +109,8 @@ fn compare(file: &Path, out: &Path, strict: bool) -> Result<Study, Failure> {
 /// A line for each way of trading.
 fn compared(study: &Study, assessment: &Assessment) -> String {
     let currency = text::printable(&study.variants[0].0.community.currency);
-    let money = |millionths: i64| format!("{:.2}", millionths as f64 / 1e6);
+    let decimals = billing::currency::decimals(&currency) as usize;
+    let money = |millionths: i64| format!("{:.decimals$}", millionths as f64 / 1e6);
     let percent =
         |part: Option<f64>| part.map_or_else(|| "–".to_owned(), |part| format!("{:.1}", part * 100.0));
     let kwh = |watt_hours: i64| table::thousands(i128::from((watt_hours + 500) / 1_000));

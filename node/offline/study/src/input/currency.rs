@@ -51,7 +51,10 @@ pub(crate) fn check(file: &Table, currency: &str) -> Result<(), CommunityError> 
 fn currency_of(key: &str, text: &str) -> Option<&'static str> {
     match key {
         "unit" => code(text.split('/').next()?),
-        _ if PRICES.contains(&key) => code(&money_unit(text)?),
+        _ if PRICES.contains(&key) => {
+            let unit = money_unit(text)?;
+            code(&unit).or_else(|| billing::currency::code(&unit))
+        }
         _ => None,
     }
 }

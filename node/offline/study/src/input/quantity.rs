@@ -62,7 +62,7 @@ impl MonthlyFee {
     fn parse(text: &str) -> Option<Self> {
         let (number, unit) = split_unit(text)?;
         let money = unit.strip_suffix("/month").unwrap_or(&unit);
-        whole(number * millionths_in(money)?).map(Self)
+        whole(number * millionths_in_any(money)?).map(Self)
     }
 }
 
@@ -73,6 +73,11 @@ pub(crate) fn millionths_in(money: &str) -> Option<f64> {
         "€" | "eur" | "euro" | "chf" | "£" | "gbp" | "$" | "usd" => Some(1_000_000.0),
         _ => None,
     }
+}
+
+/// Like [`millionths_in`], and accepts any ISO 4217 code. `currency::check` compares it with the community's.
+fn millionths_in_any(money: &str) -> Option<f64> {
+    millionths_in(money).or_else(|| billing::currency::code(money).map(|_| 1_000_000.0))
 }
 
 /// `24,5 ct/kWh` is 24.5 and `ct/kwh`.
@@ -99,7 +104,7 @@ impl Price {
     fn parse(text: &str) -> Option<Self> {
         let (number, unit) = split_unit(text)?;
         let (money, energy) = unit.split_once('/').unwrap_or((&unit, "kwh"));
-        let millionths = millionths_in(money)?;
+        let millionths = millionths_in_any(money)?;
         let per_kwh = match energy {
             "kwh" => 1.0,
             "mwh" => 0.001,
@@ -168,7 +173,12 @@ fn missing_unit(number: f64, unit: &str) -> String {
         let cents = (number * 1e6).round() / 1e4;
         return format!("{number} has no unit: for {number} of the currency per kWh, write \"{cents} ct\"");
     }
-    format!("{number} has no unit: write \"{number} {unit}\"")
+    let other = match unit {
+        "ct" => " for hundredths of the currency, or its ISO 4217 code for whole units",
+        "EUR" => ", with the ISO 4217 code of your `currency`",
+        _ => "",
+    };
+    format!("{number} has no unit: write \"{number} {unit}\"{other}")
 }
 
 macro_rules! impl_deserialize {
@@ -193,10 +203,18 @@ macro_rules! impl_deserialize {
     };
 }
 
-impl_deserialize!(Price, "ct", "\"24.5 ct\" or \"245 EUR/MWh\"");
+impl_deserialize!(
+    Price,
+    "ct",
+    "\"24.5 ct\" or \"245 EUR/MWh\", with the ISO 4217 code of your `currency`"
+);
 impl_deserialize!(WattHours, "kWh", "\"500 Wh\" or \"2 kWh\"");
 impl_deserialize!(Share, "%", "\"30 %\", \"1/3\" or 0.3");
-impl_deserialize!(MonthlyFee, "EUR", "\"3 EUR\" or \"300 ct\"");
+impl_deserialize!(
+    MonthlyFee,
+    "EUR",
+    "\"300 ct\" or \"3 EUR\", with the ISO 4217 code of your `currency`"
+);
 impl_deserialize!(Factor, "%", "\"150 %\" or 1.5, up to \"100000 %\"");
 impl_deserialize!(Intensity, "g/kWh", "\"220 g/kWh\"");
 

@@ -122,14 +122,19 @@ fn data(assessment: &Assessment) -> Result<Value, Error> {
             "members": members.collect::<Vec<_>>(),
         }))
     };
-    let cents = |index: &usize| study.variants[*index].1.cents_saved(&study.variants[0].1);
-    let headline = (1..study.variants.len()).rev().max_by_key(cents).unwrap_or(0);
+    let saving = |index: &usize| {
+        study.variants[*index]
+            .1
+            .rounded_saving(&study.variants[0].1, &community.currency)
+    };
+    let headline = (1..study.variants.len()).rev().max_by_key(saving).unwrap_or(0);
     let charts = (0..study.variants.len())
         .filter(|index| *index < CHARTED || *index == headline)
         .map(chart);
     let charts = charts.collect::<Result<Vec<Value>, Error>>()?;
     Ok(json!({
         "name": community.name, "currency": community.currency, "period": period, "notes": study.values.notes,
+        "decimals": billing::currency::decimals(&community.currency),
         "missing": study.values.missing, "explanations": assessment.notes(), "tariffs_differ": assessment.tariffs_differ(),
         "variants": variants, "charts": charts, "periods": periods.into_json(), "headline": headline, "warnings": assessment.warnings(),
     }))

@@ -95,9 +95,10 @@ impl Account {
 }
 
 impl Outcome {
-    /// Returns the saving in hundredths of the currency, by which the report ranks variants.
-    pub(crate) fn cents_saved(&self, baseline: &Self) -> i64 {
-        (baseline.bill() - self.bill() + 5_000).div_euclid(10_000)
+    /// Returns the saving in the currency's minor unit, by which the report ranks variants.
+    pub(crate) fn rounded_saving(&self, baseline: &Self, currency: &str) -> i64 {
+        let unit = 10_i64.pow(6 - billing::currency::decimals(currency));
+        (baseline.bill() - self.bill() + unit / 2).div_euclid(unit)
     }
 
     /// Returns the sum of all bills.
