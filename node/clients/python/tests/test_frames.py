@@ -136,3 +136,24 @@ def test_a_changed_step_is_not_taken_as_gaps():
     assert gridseal.study(PAIR, [Frame(frame[:3], step="1h"), frame[3:]]).quarters["used_wh"].sum() == 5000
     with pytest.warns(gridseal.StudyWarning, match="counted as 0"):
         assert gridseal.study(PAIR, Frame(frame, step="15min")).quarters["used_wh"].sum() == 2750
+
+
+@pytest.mark.parametrize(("efficiency", "watts"), [(0.95, 4000), (0.8, 3333), (1, 3333)])
+def test_a_schedule_in_real_numbers_is_adjusted_only_for_rounding(battery, efficiency, watts):
+    state, plan = 0, []
+    for wanted in np.random.default_rng(1).uniform(-1500, 1500, 1000).clip(-watts / 4, watts / 4):
+        plan.append(np.clip(wanted, -state * efficiency, (3000 - state) / efficiency))
+        state += plan[-1] * efficiency ** np.sign(plan[-1])
+    times = pd.date_range(HOURS[0], periods=len(plan), freq="15min")
+    battery |= {"members": ["B"], "efficiency": efficiency, "power": f"{watts} W"}
+
+    def run(plan):
+        control = Frame(pd.Series(plan, times, name="B"), unit="Wh")
+        meters = pd.DataFrame({"=A_used_wh": 1, "B_used_wh": 1}, times)
+        return gridseal.study(PAIR | {"battery": [battery | {"control": control}]}, meters).quarters[len(plan) :]
+
+    with pytest.warns(gridseal.StudyWarning, match="schedules were adjusted"):
+        quarters = run(plan)
+    assert np.abs(quarters["charged_wh"] - quarters["discharged_wh"] - plan).mean() < 1
+    with pytest.raises(gridseal.StudyError, match="can deliver only"):
+        run([0.99 * energy if energy > 0 else energy for energy in plan])

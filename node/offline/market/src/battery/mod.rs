@@ -22,6 +22,7 @@ mod model;
 mod pieces;
 mod plan;
 mod prices;
+mod rounding;
 
 pub use community::{CommunityPlan, MAX_BATTERY_STEPS, community};
 pub use control::{charge_on_arrival, own_bill, own_use};

@@ -160,7 +160,7 @@ impl Battery {
         Ok(states)
     }
 
-    fn checked_step(&self, step: usize, state: i64, energy: i64) -> Result<i64, Violation> {
+    pub(super) fn checked_step(&self, step: usize, state: i64, energy: i64) -> Result<i64, Violation> {
         match self.status(step) {
             Status::Away { needed, .. } if state < needed => Err(Violation::Departure { state, needed }),
             Status::Away { .. } if energy != 0 => Err(Violation::Away),

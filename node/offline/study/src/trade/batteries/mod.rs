@@ -49,6 +49,8 @@ pub(crate) struct Plan {
     pub(super) fallback: Option<Arc<Plan>>,
     /// Whether an optimising battery meets prices other than 0 ≤ sell ≤ buy.
     is_nonconvex: bool,
+    /// The watt-hours by which rounding has changed schedules from files.
+    adjusted: u64,
 }
 
 /// The latest plan, which the next variant uses if it differs only in how members trade.
@@ -221,6 +223,12 @@ impl Plan {
             );
             let gap = self.gap.map(|gap| gap as f64 / 1e6);
             details.variant.push(("battery_gap", Column::Real(vec![gap])));
+        }
+        if self.adjusted > 0 {
+            details.warnings.push(format!(
+                "schedules were adjusted by {} Wh in all, because batteries count whole watt-hours",
+                self.adjusted
+            ));
         }
         if self.is_nonconvex {
             details.warnings.push("`sell` is at times negative or above the price of buying, so the schedules of `own-bill` and `community` may not be optimal".to_owned());

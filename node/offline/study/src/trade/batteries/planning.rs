@@ -92,6 +92,7 @@ pub(super) fn plan(
     let units = planner.for_members()?;
     let mut plan = Plan {
         first: values.first,
+        adjusted: units.iter().filter_map(|unit| planner.adjustment(unit)).sum(),
         is_nonconvex: planner.is_nonconvex(&units),
         units,
         ..Plan::default()
@@ -167,7 +168,7 @@ impl Planner<'_> {
                         .schedules
                         .of(path, name)
                         .map_err(|reason| block.error(reason))?;
-                    Ok(rows.energy.clone())
+                    battery.fit(&rows.energy, (block.power + 3) / 4)
                 }
             };
             let schedule = schedule.map_err(|error| self.error(index, member, &error))?;
@@ -175,6 +176,17 @@ impl Planner<'_> {
             units.push(self.unit(index, member, schedule)?);
         }
         Ok(())
+    }
+
+    /// Returns the watt-hours by which a unit departs from the schedule in its file, if it has one.
+    fn adjustment(&self, unit: &Unit) -> Option<u64> {
+        let Control::Schedule(path) = &self.blocks[unit.block].control else {
+            return None;
+        };
+        let name = &self.community.member[unit.member].name;
+        let wanted = &self.values.schedules.of(path, name).ok()?.energy;
+        let steps = wanted.iter().zip(&unit.schedule);
+        Some(steps.map(|(a, b)| u64::from(a.abs_diff(*b))).sum())
     }
 
     /// Checks a schedule and computes its states.
