@@ -27,11 +27,12 @@ KINDS = {
 }
 TIME_NAMES = ("time", "start", "timestamp", "datetime", "epoch")
 LONGEST_STEP = 4
+RESAMPLE = "Resample shorter intervals: take the mean of power (W, kW, MW) and of prices, but the sum of energy"
 
 
 @dataclass(frozen=True, eq=False)
 class Frame:
-    """A frame of pandas or polars, or a pandas series, with what its headings don't say.
+    """A frame of pandas, polars or Arrow, or a pandas series, with what its headings don't say.
 
     Args:
         unit: Wh, kWh, MWh, W, kW or MW, for columns whose name doesn't end in one.
@@ -51,18 +52,25 @@ class Frame:
 def is_frame(value: object) -> bool:
     """Whether a value is a table, or a series over time."""
     if isinstance(value, pd.Series):
-        return isinstance(value.index, pd.DatetimeIndex | pd.PeriodIndex | pd.MultiIndex)
+        return value.index.dtype.kind == "M" or isinstance(value.index, pd.PeriodIndex | pd.MultiIndex)
     is_polars = type(value).__module__.startswith("polars.") and hasattr(value, "lazy")
-    return is_polars or isinstance(value, Frame | pd.DataFrame)
+    return is_polars or _is_arrow(value) or isinstance(value, Frame | pd.DataFrame)
+
+
+def _is_arrow(value: object) -> bool:
+    return type(value).__module__.startswith("pyarrow.") and hasattr(value, "schema") and hasattr(value, "to_pandas")
 
 
 def to_pandas(data: Any) -> pd.DataFrame:
-    """Converts by columns, because polars' own conversion needs pyarrow."""
+    """Converts polars by columns, because its own conversion needs pyarrow."""
     if isinstance(data, pd.DataFrame | pd.Series):
         return pd.DataFrame(data)
+    if _is_arrow(data):
+        return pd.DataFrame(data.to_pandas())
     columns: dict[str, Any] = {}
     for column in data.lazy().collect().get_columns():
-        values, zone = column.to_numpy(), getattr(column.dtype, "time_zone", None)
+        values = pd.Series(column.to_list(), dtype=object) if column.dtype.is_nested() else column.to_numpy()
+        zone = getattr(column.dtype, "time_zone", None)
         columns[column.name] = pd.DatetimeIndex(values, tz="UTC") if zone else values
     return pd.DataFrame(columns)
 
@@ -79,10 +87,10 @@ def split_unit(heading: str) -> tuple[str, str | None]:
     return (found[1], found[2].lower()) if found else (heading, None)
 
 
-def misnamed(data: pd.DataFrame, *optional: str) -> str | None:
+def misnamed(headings: Sequence[str], *optional: str) -> str | None:
     """Returns a question if an optional column is absent and another, such as `grid_fee`, resembles it."""
     for name in optional:
-        for heading in () if name in data else data.columns:
+        for heading in () if name in headings else headings:
             if re.search(f"(?<![a-z]){name}s?(?![a-z])", str(heading).lower()):
                 return f"is `{heading}` the column `{name}`? Rename or remove it"
     return None
@@ -90,6 +98,35 @@ def misnamed(data: pd.DataFrame, *optional: str) -> str | None:
 
 def _is_kind(heading: str) -> bool:
     return any(split_unit(heading)[0].lower() in words for words in KINDS.values())
+
+
+def flatten(frame: Any) -> pd.DataFrame:
+    """Returns a frame with texts as headings, and with its named index levels and times as columns."""
+    data = to_pandas(frame)
+    if isinstance(data.index, pd.PeriodIndex):
+        data = data.to_timestamp()
+    if isinstance(data.columns, pd.MultiIndex):
+        data = data.set_axis(["_".join(sorted(map(str, names), key=_is_kind)) for names in data.columns], axis=1)
+    index = data.index
+    levels = [
+        level
+        for level, name in enumerate(index.names)
+        if name not in data.columns and (name is not None or index.get_level_values(level).dtype.kind == "M")
+    ]
+    return (data.reset_index(level=levels) if levels else data).reset_index(drop=True).rename(columns=str)
+
+
+def find_heading(headings: Sequence[str], names: Sequence[str]) -> str | None:
+    """Returns the heading with the first of these names, which may be followed by a unit."""
+    for name in names:
+        found = [heading for heading in headings if split_unit(heading)[0].lower() == name]
+        if f"{name}_wh" in found:
+            return f"{name}_wh"
+        if len(found) > 1:
+            raise ValueError(f"expected one column `{name}`; found {', '.join(found)}")
+        if found:
+            return found[0]
+    return None
 
 
 class Reader:
@@ -100,21 +137,11 @@ class Reader:
         self._label, self._zone, self._assumed = label, zone, assumed
         if not is_frame(self.options.data):
             kind = type(self.options.data).__name__
-            raise TypeError(f"{label} must be a DataFrame of pandas or polars, or a Series over time, not {kind}")
+            expected = "a DataFrame of pandas or polars, an Arrow Table, or a pandas Series with an index of timestamps"
+            raise TypeError(f"{label} must be {expected}; this {kind} is none of them")
         if self.options.stamp not in (None, "start", "end"):
             raise self.invalid('`stamp` must be "start" or "end"')
-        data = to_pandas(self.options.data)
-        if isinstance(data.index, pd.PeriodIndex):
-            data = data.to_timestamp()
-        if isinstance(data.columns, pd.MultiIndex):
-            data = data.set_axis(["_".join(sorted(map(str, names), key=_is_kind)) for names in data.columns], axis=1)
-        index = data.index
-        levels = [
-            level
-            for level, name in enumerate(index.names)
-            if name not in data.columns and (name is not None or index.get_level_values(level).dtype.kind == "M")
-        ]
-        self.data = (data.reset_index(level=levels) if levels else data).reset_index(drop=True).rename(columns=str)
+        self.data = flatten(self.options.data)
         if self.data.columns.has_duplicates:
             raise self.invalid(f"two columns are called `{self.data.columns[self.data.columns.duplicated()][0]}`")
         self._time = self.data.pop(self._time_column())
@@ -139,15 +166,10 @@ class Reader:
 
     def find(self, names: Sequence[str]) -> str | None:
         """Returns the column with the first of these names, which may be followed by a unit."""
-        for name in names:
-            found = [heading for heading in self.data.columns if split_unit(heading)[0].lower() == name]
-            if f"{name}_wh" in found:
-                return f"{name}_wh"
-            if len(found) > 1:
-                raise self.missing(f"`{name}`")
-            if found:
-                return found[0]
-        return None
+        try:
+            return find_heading(list(self.data.columns), names)
+        except ValueError as error:
+            raise self.invalid(str(error)) from None
 
     def _time_column(self) -> str:
         if name := self.find(TIME_NAMES):
@@ -199,7 +221,7 @@ class Reader:
         except ValueError:
             step = 0
         if step not in (1, 2, LONGEST_STEP):
-            raise self.invalid(f'`step` is {self.options.step!r}; expected "15min", "30min" or "1h"')
+            raise self.invalid(f'`step` is {self.options.step!r}; expected "15min", "30min" or "1h". {RESAMPLE}')
         return int(step)
 
     def epochs(self, keys: NDArray[Any] | None) -> NDArray[np.int64]:
@@ -207,7 +229,9 @@ class Reader:
         exact = self.times(keys).tz_convert(None).to_numpy()
         seconds = exact.astype("datetime64[s]")
         epochs, rest = np.divmod(seconds.astype(np.int64), EPOCH_SECONDS)
-        remedy = "expected the start of a quarter-hour. Add up shorter intervals"
+        remedy = f"expected the start of a quarter-hour. {RESAMPLE}"
+        if self.options.stamp == "end":
+            remedy += ', with closed="right" and label="right"'
         self.refuse(self._time, (rest != 0) | (seconds != exact), remedy)
         step = self.stated_step() or self._infer_step(epochs, is_sparse=keys is None)
         if "end" in self.data and self.data["end"].dtype == self._time.dtype and self._time.dtype.kind == "M":
@@ -266,19 +290,24 @@ class Reader:
         self.refuse(column, ~(np.abs(values) <= 1e12), "expected a number of at most 10^12")
         return values
 
-    def watt_hours(self, heading: str, epochs: NDArray[np.int64], keys: NDArray[Any]) -> NDArray[np.int64]:
-        """Returns a column's energy in each of `epochs`, flattened. Rounding keeps the running total of each key."""
+    def exact_watt_hours(self, heading: str, step: int) -> NDArray[np.float64]:
+        """Returns a column's energy in each of a row's `step` quarter-hours, flattened."""
         written, given = split_unit(heading)[1], self.options.unit and self.options.unit.lower()
         if written and given and written != given:
             raise self.invalid(f"the heading `{heading}` contradicts unit={self.options.unit!r}")
-        unit, step = written or given or "", epochs.shape[1]
+        unit = written or given or ""
         if unit not in UNITS:
             raise self.invalid(f'`{heading}` needs a unit; write gridseal.Frame(…, unit="kW"), or W, MW, Wh, kWh, MWh')
         values = self.numbers(heading, "fill it in, as with `.fillna(0)` where there was no energy")
         if unit == "wh" and not given:
             remedy = 'expected whole watt-hours. If these are not kWh, gridseal.Frame(…, unit="Wh") rounds them'
             self.refuse(self.data[heading], np.abs(values - np.rint(values)) > TOLERANCE, remedy)
-        exact = np.repeat(values * (UNITS[unit] / (step if unit.endswith("h") else 1)), step)
+        return np.repeat(values * (UNITS[unit] / (step if unit.endswith("h") else 1)), step)
+
+    def watt_hours(self, heading: str, epochs: NDArray[np.int64], keys: NDArray[Any]) -> NDArray[np.int64]:
+        """Returns a column's energy in each of `epochs`, flattened. Rounding keeps the running total of each key."""
+        step = epochs.shape[1]
+        exact = self.exact_watt_hours(heading, step)
         whole = np.floor(exact + TOLERANCE)
         if (fractional := np.flatnonzero(exact - whole > TOLERANCE)).size:
             rows = fractional[np.argsort(epochs.ravel()[fractional], kind="stable")]

@@ -6,7 +6,8 @@ from typing import Any, NamedTuple, TypeAlias
 
 import pandas as pd
 
-from ._frames import EPOCH_SECONDS, is_frame, misnamed, to_pandas
+from ._frames import EPOCH_SECONDS, is_frame
+from ._named_trades import TradeReader
 
 
 class Trade(NamedTuple):
@@ -50,19 +51,17 @@ class Quarter:
 Mechanism: TypeAlias = Callable[[Quarter], Any]
 
 
-def adapt(mechanism: Mechanism, zone: str | None) -> Callable[..., Any]:
-    """Returns the function that the extension calls."""
+def adapt(
+    mechanism: Mechanism, name: str, zone: str | None, warnings: list[str]
+) -> tuple[Callable[..., Any], Callable[..., Any]]:
+    """Returns the functions that the extension calls: for a quarter-hour's trades, and to read one by its names."""
+    reader = TradeReader(name, zone or "UTC", warnings)
 
-    def call(*fields: Any) -> Any:
-        trades = mechanism(Quarter(zone or "UTC", *fields))
+    def call(variant: str, epoch: int, *fields: Any) -> Any:
+        reader.variant, reader.epoch = variant, epoch
+        trades = mechanism(Quarter(zone or "UTC", variant, epoch, *fields))
         if trades is None:
             raise TypeError("it returned None; return [] if there are no trades")
-        if isinstance(trades, list) or not is_frame(trades):
-            return trades
-        frame = to_pandas(trades)
-        if question := misnamed(frame, "fee"):
-            raise ValueError(question)
-        frame = frame.filter(Trade._fields)
-        return frame.astype(object).where(frame.notna(), None).to_dict("records")
+        return trades if isinstance(trades, list) or not is_frame(trades) else reader.read(trades)
 
-    return call
+    return call, reader.read

@@ -15,6 +15,8 @@ _Source: TypeAlias = tuple[str, str, Path, _Meters | None]
 _SweepPoint: TypeAlias = tuple[str, str, list[tuple[str, str]]]
 # A name, with the lowest and the highest value.
 _Field: TypeAlias = tuple[str, float, float]
+# Returns a quarter-hour's trades; converts one of them to tuples.
+_Mechanism: TypeAlias = tuple[Callable[..., object], Callable[..., object]]
 
 VERSION: str
 
@@ -24,7 +26,7 @@ def read_meters(
     paths: Sequence[str], layout: str, time_zone: str | None
 ) -> tuple[list[_Column], list[str], list[str]]: ...
 def run(
-    source: _Source, files: list[Path], mechanisms: dict[str, Callable[..., object]], out: str | None
+    source: _Source, files: list[Path], mechanisms: dict[str, _Mechanism], out: str | None
 ) -> tuple[tuple[list[tuple[str, list[_Column]]], list[_SweepPoint]], list[str], list[str]]: ...
 
 @final

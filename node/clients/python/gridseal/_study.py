@@ -113,7 +113,7 @@ class Study:
 
     def _run(self, out: StrPath | None) -> tuple[Results, list[str]]:
         zone, assumed = self._supplied.zone, list(dict.fromkeys(self._supplied.assumed))
-        mechanisms = {name: adapt(function, zone) for name, function in self._supplied.mechanisms.items()}
+        mechanisms = {name: adapt(each, name, zone, assumed) for name, each in self._supplied.mechanisms.items()}
         with self._files() as files:
             target = None if out is None else os.fspath(out)
             (tables, points), notes, warnings = _native.run(self._source, files, mechanisms, target)
@@ -125,7 +125,7 @@ class Study:
                 rows = swept.index.get_indexer(pd.Index(frame["variant"]))
                 for path in swept.columns:
                     frame[path] = swept[path].array.take(rows)
-        return Results(notes=(*assumed, *notes), **frames), assumed + warnings
+        return Results(notes=(*assumed, *dict.fromkeys(self._supplied.notes), *notes), **frames), assumed + warnings
 
     @contextmanager
     def _files(self) -> Iterator[list[Path]]:

@@ -15,7 +15,8 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
-from ._frames import Reader, is_frame, misnamed, split_unit
+from ._frames import TOLERANCE, Reader, is_frame, misnamed, split_unit
+from ._labels import labels
 from ._mechanism import Mechanism
 
 # By kind of table: its columns besides time and energy, and what the energy may be called.
@@ -25,6 +26,7 @@ TABLES = {
     "schedule": (["member"], ["energy", "power"]),
     "forecast": (["member"], ["net"]),
 }
+OPTIONAL_IN_TRADES = ["fee", "variant", "made_for", "rounding_wh"]
 
 
 @dataclass(frozen=True)
@@ -43,10 +45,17 @@ class Supplied:
         self.files: dict[str, Converted] = {}
         self.mechanisms: dict[str, Mechanism] = {}
         self.assumed: list[str] = []
+        self.notes: list[str] = []
+        self._swept: list[str] = []
 
     def extract(self, value: Any, path: tuple[str, ...] = ()) -> Any:
         """Returns a part of a configuration, with names for its frames and functions."""
         if isinstance(value, Mapping):
+            if not path:
+                # Swept functions are named first and together, because their names label the variants.
+                functions = _functions(value.get("sweep"))
+                self._swept = labels(functions)
+                self.mechanisms.update(zip(self._swept, functions, strict=True))
             if path == ("series",) and is_frame(value.get("data", value.get("path"))):
                 value = self._series(dict(value))
             return {key: self.extract(inner, (*path, *str(key).split("."))) for key, inner in value.items()}
@@ -56,14 +65,14 @@ class Supplied:
             return self._name_file(value)
         match path:
             case (*_, "trades") if callable(value):
-                return {"mechanism": self._name_mechanism(value)}
+                return {"mechanism": self._name_mechanism(value, path)}
             case (*_, "trades", "mechanism") if callable(value):
-                return self._name_mechanism(value)
+                return self._name_mechanism(value, path)
             case (*_, "bids" | "forecast" | "trades" | "control" as key) if is_frame(value):
                 return self.extract({"schedule" if key == "control" else "file": value}, path)
             case (*_, "bids" | "forecast" | "trades" as kind, "file") | (*_, "schedule" as kind) if is_frame(value):
                 reader = Reader(value, f"the table `{kind}`", self.zone, self.assumed)
-                return self._name_file(Converted(kind, _to_csv(_rows(reader, kind))))
+                return self._name_file(Converted(kind, _to_csv(_rows(reader, kind, self.notes))))
         return value
 
     def restore(self, value: Any, key: str = "") -> Any:
@@ -98,10 +107,12 @@ class Supplied:
         self.files[name] = file
         return name
 
-    def _name_mechanism(self, function: Mechanism) -> str:
-        name = str(getattr(getattr(function, "func", function), "__name__", type(function).__name__))
+    def _name_mechanism(self, function: Mechanism, path: tuple[str, ...]) -> str:
+        if path[0] == "sweep":
+            return self._swept.pop(0)
+        name = labels([function])[0]
         if self.mechanisms.get(name, function) is not function:
-            name += f" {len(self.mechanisms) + 1}"
+            name += f" #{len(self.mechanisms) + 1}"
         self.mechanisms[name] = function
         return name
 
@@ -124,14 +135,28 @@ class Supplied:
         return block | {"path": file, "column": heading, "layout": layout}
 
 
-def _rows(reader: Reader, kind: str) -> pd.DataFrame:
+def _functions(value: Any) -> list[Mechanism]:
+    """Returns the functions in a part of a configuration, in the order in which `extract` meets them."""
+    if isinstance(value, Mapping | list | tuple):
+        parts = value.values() if isinstance(value, Mapping) else value
+        return [function for part in parts for function in _functions(part)]
+    return [value] if callable(value) else []
+
+
+def _rows(reader: Reader, kind: str, notes: list[str]) -> pd.DataFrame:
     """Returns a table with the columns of its file, and each row's number in the frame."""
     (columns, names), data = TABLES[kind], reader.data
     rows, is_dense = np.arange(len(data)), columns == ["member"]
 
     def spread(others: pd.DataFrame, heading: str, keys: Any) -> pd.DataFrame:
         epochs = reader.epochs(keys if is_dense else None)
-        energy = {f"{names[0]}_wh": reader.watt_hours(heading, epochs, keys)}
+        energy: dict[str, Any] = {f"{names[0]}_wh": reader.watt_hours(heading, epochs, keys)}
+        if kind == "trades":
+            if "epoch" in data and data["epoch"].tolist() != epochs[:, 0].tolist():
+                reader.assume("`epoch` contradicts the times, which are taken as right", '.drop(columns="epoch")')
+            rounding = energy["energy_wh"] - reader.exact_watt_hours(heading, epochs.shape[1])
+            if epochs.shape[1] > 1 or (np.abs(rounding) > TOLERANCE).any():
+                energy["rounding_wh"] = rounding.round(3)
         return others.assign(row=rows).take(np.repeat(rows, epochs.shape[1])).assign(epoch=epochs.ravel(), **energy)
 
     heading = reader.find(names)
@@ -143,9 +168,11 @@ def _rows(reader: Reader, kind: str) -> pd.DataFrame:
     for name in columns:
         if name not in data:
             raise reader.missing(f"`{name}`")
-    if kind == "trades" and (question := misnamed(data, "fee", "variant")):
+    if kind == "trades" and (question := misnamed(list(data.columns), "fee", "variant")):
         raise reader.invalid(question)
-    others = data.filter([*columns, "fee", "variant"] if kind == "trades" else columns)
+    others = data.filter(columns + OPTIONAL_IN_TRADES if kind == "trades" else columns)
+    if ignored := [f"`{name}`" for name in data.columns if name not in (*others.columns, heading, "epoch", "end")]:
+        notes.append(f"the table `{kind}`: ignored {', '.join(ignored)}")
     return spread(others, heading, pd.factorize(data["member"])[0] if is_dense else rows)
 
 

@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use pyo3::exceptions::PyException;
 use pyo3::prelude::*;
 use pyo3::pybacked::PyBackedStr;
-use pyo3::types::{PyDict, PyString};
+use pyo3::types::{PyDict, PyList, PyString, PyTuple};
 use study::{PreparedStudy, TradingRound};
 
 use crate::{StudyError, currency, raised};
 
-/// By name. Each takes the fields of a `gridseal.Quarter`, and returns an iterable of trades.
-pub(crate) type Mechanisms<'py> = BTreeMap<String, Bound<'py, PyAny>>;
+/// By name, two functions. The first takes the fields of a `gridseal.Quarter`, and returns an iterable of trades. The second converts
+/// an item in any other than the plain forms to a list of tuples.
+pub(crate) type Mechanisms<'py> = BTreeMap<String, [Bound<'py, PyAny>; 2]>;
 
 struct Failure(PyErr);
 
@@ -24,8 +25,9 @@ impl From<study::Error> for Failure {
 pub(crate) fn run(py: Python<'_>, study: &mut PreparedStudy, mechanisms: &Mechanisms) -> PyResult<()> {
     let members = study.variants()[0].community.member.iter();
     let names: Vec<_> = members.map(|member| PyString::new(py, &member.name)).collect();
+    let trade_type = py.import("gridseal._mechanism")?.getattr("Trade")?;
     let done = study.run_mechanisms(|round| {
-        let (reason, cause) = match call(&mechanisms[round.mechanism], &names, round) {
+        let (reason, cause) = match call(&mechanisms[round.mechanism], &trade_type, &names, round) {
             Ok(Ok(())) => return Ok(()),
             Ok(Err(reason)) => (reason, None),
             Err(error) if error.is_instance_of::<PyException>(py) => (error.to_string(), Some(error)),
@@ -40,7 +42,8 @@ pub(crate) fn run(py: Python<'_>, study: &mut PreparedStudy, mechanisms: &Mechan
 
 /// Returns the function's exception, or else what is wrong with one of its trades.
 fn call(
-    function: &Bound<PyAny>,
+    [function, read]: &[Bound<PyAny>; 2],
+    trade_type: &Bound<PyAny>,
     names: &[Bound<PyString>],
     round: &mut TradingRound,
 ) -> PyResult<Result<(), String>> {
@@ -55,17 +58,19 @@ fn call(
             by_member.set_item(name, currency(*price))?;
         }
     }
-    for trade in function
-        .call1((round.variant, round.epoch, needs, surpluses, buy, sell, fee))?
-        .try_iter()?
-    {
+    let arguments = (round.variant, round.epoch, needs, surpluses, buy, sell, fee);
+    for trade in function.call1(arguments)?.try_iter()? {
         let trade = trade?;
-        let added = match fields(&trade) {
-            Some((seller, buyer, energy, price, fee)) => round.trade(&seller, &buyer, energy, price, fee),
-            None => Err(
-                "expected (seller, buyer, energy_wh, price) and optionally a fee: two names, then numbers"
-                    .to_owned(),
-            ),
+        let is_plain = trade.is_exact_instance_of::<PyTuple>()
+            || trade.is_exact_instance_of::<PyList>()
+            || trade.is_exact_instance_of::<PyDict>()
+            || trade.is_exact_instance(trade_type);
+        let added = match is_plain.then(|| fields(&trade)).flatten() {
+            None => {
+                let rows: Vec<Bound<PyAny>> = read.call1((&trade,))?.extract()?;
+                rows.iter().try_for_each(|row| add(round, fields(row)))
+            }
+            fields => add(round, fields),
         };
         if let Err(reason) = added {
             return Ok(Err(format!("the trade {trade:?}: {reason}")));
@@ -74,7 +79,15 @@ fn call(
     Ok(Ok(()))
 }
 
-fn fields(trade: &Bound<PyAny>) -> Option<(PyBackedStr, PyBackedStr, f64, f64, Option<f64>)> {
+type Fields = (PyBackedStr, PyBackedStr, f64, f64, Option<f64>);
+
+fn add(round: &mut TradingRound, fields: Option<Fields>) -> Result<(), String> {
+    let expected = "expected (seller, buyer, energy_wh, price) and optionally a fee: two names, then numbers";
+    let (seller, buyer, energy, price, fee) = fields.ok_or(expected)?;
+    round.trade(&seller, &buyer, energy, price, fee)
+}
+
+fn fields(trade: &Bound<PyAny>) -> Option<Fields> {
     let length = trade.len().ok().filter(|length| (4..=5).contains(length))?;
     let has_keys = trade.is_instance_of::<PyDict>();
     let field = |index: usize, key: &str| {

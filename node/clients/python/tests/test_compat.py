@@ -265,6 +265,7 @@ def assert_unchanged(recorded, current, path):
 
 
 @pytest.mark.parametrize("program", PROGRAMS)
+@pytest.mark.filterwarnings("ignore:.*no meter backs")
 def test_a_program_gets_the_results_of_each_release(program, tmp_path):
     name, current = program.__name__, program(tmp_path)
     releases = {file.name: json.loads(file.read_text()) for file in Path(__file__).parent.glob("compat-*.json")}

@@ -1,6 +1,7 @@
 import numpy as np
 import pandas as pd
 import polars as pl
+import pyarrow as pa
 import pytest
 from pandas.testing import assert_frame_equal
 
@@ -32,6 +33,10 @@ def in_kw(day):
     [
         in_kw,
         pl.from_pandas,
+        pa.table,
+        lambda day: pa.RecordBatch.from_pandas(day.set_index("time")),
+        lambda day: pa.table(day.astype({"meter": "category"})).to_pandas(types_mapper=pd.ArrowDtype).set_index("time"),
+        lambda day: pl.from_pandas(day).with_columns(place=pl.struct(x=1, y=2), pair=pl.concat_arr("time", "time")),
         lambda day: pl.from_pandas(in_kw(day)).lazy(),
         lambda day: [day[:100], in_kw(day[100:])],
         lambda day: wide(day, ["used_wh", "produced_wh"]).swaplevel(axis=1),
@@ -69,6 +74,7 @@ def test_naive_times_and_longer_intervals_keep_the_running_total(day, step, unit
         (Frame(NET.add_suffix("_kwh"), unit="kW"), "contradicts"),
         (Frame(NET.rename_axis("start"), unit="kW", stamp="end"), "contradicts stamp"),
         (Frame(NET, unit="kW", step=60), "`step` is 60"),
+        (Frame(NET.resample("5min").ffill(), unit="kW"), "the mean of power"),
         (Frame(NET.rename_axis("interval_end"), unit="kW"), "ends of intervals"),
         (Frame(NET.tz_localize(None), unit="kW", time_zone="Mars"), "unknown time zone"),
         (Frame(NET.set_axis(pd.date_range("2026-03-29", periods=3, freq="h")), unit="kW"), "row 2.*skip or repeat"),
@@ -157,3 +163,39 @@ def test_a_schedule_in_real_numbers_is_adjusted_only_for_rounding(battery, effic
     assert np.abs(quarters["charged_wh"] - quarters["discharged_wh"] - plan).mean() < 1
     with pytest.raises(gridseal.StudyError, match="can deliver only"):
         run([0.99 * energy if energy > 0 else energy for energy in plan])
+
+
+def test_series_and_trades_may_have_arrow_types():
+    table = pd.DataFrame({"time": HOURS, "seller": "=A", "buyer": "B", "power_kw": 1, "price": 0.2, "km": 3})
+    table = pa.table(table.astype({"seller": "category"})).to_pandas(types_mapper=pd.ArrowDtype).set_index("time")
+    config = PAIR | {
+        "series": [{"name": "spot", "data": table["price"], "unit": "EUR/kWh"}],
+        "tariff": [{"name": "t", "buy": {"series": "spot"}}],
+        "trades": Frame(table, step="1h"),
+    }
+    results = gridseal.study(config, METERS)
+    assert results.variants["bill"].tolist() == [1.2, 0.6]
+    assert "the table `trades`: ignored `km`" in results.notes
+    with pytest.warns(gridseal.StudyWarning, match="`epoch` contradicts the times"):
+        gridseal.study(PAIR | {"trades": results.used_trades.assign(epoch=7)}, METERS)
+
+
+@pytest.mark.parametrize(("step", "decimals"), [("1h", 3), ("30min", 6), ("15min", 6)])
+def test_rounding_is_not_imbalance(step, decimals):
+    times = pd.date_range(HOURS[0], periods=24, freq=step, name="time")
+    used = pd.DataFrame(np.random.default_rng(1).random((24, 20)).round(decimals), times).add_prefix("B")
+    made = pd.DataFrame({"A": used.sum(axis=1) + 0.123})
+    trades = used.melt(var_name="buyer", value_name="energy_kwh", ignore_index=False).assign(seller="A", price=0.1)
+    config = PAIR | {"member": [{"name": name} for name in ["A", *used]]}
+
+    def run(trades, own_use=0.123):
+        frames = {"used": used.assign(A=own_use), "produced": made}
+        meters = {kind: Frame(frame, unit="kWh", step=step) for kind, frame in frames.items()}
+        return gridseal.study(config | {"trades": trades}, meters)
+
+    results = run(Frame(trades, step=step))
+    assert results.variants["imbalance_wh"][1] == 0
+    assert results.variants["trades_wh"][1] == (trades["energy_kwh"] * 1000 + 1e-6).round().sum()
+    assert_frame_equal(run(results.used_trades).variants, results.variants)
+    with pytest.warns(gridseal.StudyWarning, match="no meter backs.*for A"):
+        run(Frame(trades, step=step), own_use=0.135)

@@ -1,13 +1,32 @@
 import pickle
 import random
+from collections import namedtuple
+from dataclasses import dataclass, make_dataclass
+from functools import partial
 
 import numpy as np
 import pandas as pd
 import polars as pl
+import pyarrow as pa
 import pytest
 from pandas.testing import assert_frame_equal
 
 import gridseal
+
+TIMES = pd.date_range("2026-10-25 00:30Z", periods=4, freq="15min")  # the clocks go back
+METERS = {"net": gridseal.Frame(pd.DataFrame({"A": -1000, "B": 600}, TIMES), unit="Wh")}
+PAIR = {
+    "name": "pair",
+    "time_zone": "Europe/Berlin",
+    "member": [{"name": "A"}, {"name": "B"}],
+    "tariff": [{"name": "t", "buy": "30 ct"}],
+}
+ROW = {"buyer": "B", "price": 0.1, "seller": "A", "energy_wh": np.int64(500)}
+DEAL = pd.DataFrame([ROW])
+
+
+def bills(mechanism):
+    return gridseal.study(PAIR | {"trades": mechanism}, METERS).members["bill"].tolist()[2:]
 
 
 def first_come(quarter):
@@ -31,14 +50,106 @@ def test_a_mechanism_sees_what_the_auction_sees(config, battery, day):
     assert_frame_equal(gridseal.study(config | {"trades": own.used_trades}, day).members, own.members)
 
 
-def test_every_form_of_trades_gives_the_same(config, day):
-    row = {"seller": "House_02", "buyer": "House_09", "energy_wh": np.int64(5), "price": 0.1}
-    forms = [[row], [gridseal.Trade(**row)], [[*row.values()]], pd.DataFrame([row]), pl.DataFrame([row])]
-    config["sweep"] = {"trades": [lambda _, form=form: form for form in forms]}
-    variants = gridseal.study(config, day).variants[1:]
-    assert (variants["trades_wh"].tolist(), variants["bill"].nunique()) == ([96 * 5] * 5, 1)
+@pytest.mark.parametrize(
+    "mechanism",
+    [
+        lambda _: [ROW],
+        lambda _: [gridseal.Trade(**ROW)],
+        lambda _: [["A", "B", 500, 0.1]],
+        lambda _: DEAL[["seller", "buyer", "energy_wh", "price"]].to_numpy(),
+        lambda _: [make_dataclass("Deal", ROW, slots=True)(**ROW)],
+        lambda _: DEAL.itertuples(),
+        lambda _: DEAL.itertuples(index=False),
+        lambda _: DEAL.to_records(index=False),
+        lambda _: (row for _, row in DEAL.iterrows()),
+        lambda _: DEAL.assign(fee=np.nan).set_index(["seller", "buyer"]),
+        lambda _: DEAL.drop(columns="energy_wh").assign(energy_kwh=0.4996),
+        lambda _: gridseal.Frame(DEAL.drop(columns="energy_wh").assign(power=2), unit="kW"),
+        lambda _: [pd.DataFrame(), pl.DataFrame([ROW])],
+        lambda _: pa.table(DEAL),
+        lambda now: DEAL.assign(epoch=now.epoch, time=now.time, variant=now.variant),
+        lambda now: [ROW | {"start": now.time.tz_localize(None), "end": now.time + pd.Timedelta("15min")}],
+    ],
+)
+def test_every_form_of_trades_gives_the_same(mechanism):
+    assert bills(mechanism) == [-0.2, 0.32]
 
 
+@pytest.mark.parametrize(
+    ("trades", "words"),
+    [
+        (DEAL.assign(tax=1), "`tax` is ignored"),
+        ([namedtuple("Deal", "seller buyer energy_wh price km")("A", "B", 500, 0.1, 1)], "`km` is ignored"),
+        ([namedtuple("Deal", "seller buyer amount price")("A", "B", 500, 0.1)], "`amount` is taken as `energy_wh`"),
+    ],
+)
+def test_an_unknown_field_is_named_once(trades, words):
+    with pytest.warns(gridseal.StudyWarning, match=words) as warned:
+        assert bills(lambda _: trades) == [-0.2, 0.32]
+    assert len(warned) == 1
+
+
+def test_unbacked_trades_get_a_warning():
+    with pytest.warns(gridseal.StudyWarning, match="no meter backs.* 400 Wh .*for B at 25 October 2026 02:30"):
+        bills(lambda _: [("A", "B", 700, 0.1)])
+
+
+def sell(_quarter, k=1):
+    return [("A", "B", k, 0.1)]
+
+
+@dataclass
+class Seller:
+    k: int
+    same: int = 0
+
+    def __call__(self, quarter):
+        return sell(quarter, self.k)
+
+
+@pytest.mark.parametrize(
+    ("make", "name"),
+    [
+        (lambda k: partial(sell, k=k), "sell"),
+        (lambda k: lambda quarter: sell(quarter, k), "<lambda>"),
+        (lambda n: lambda quarter, k=n: sell(quarter, k), "<lambda>"),
+        (Seller, "Seller"),
+    ],
+)
+def test_swept_functions_are_labelled_by_their_arguments(make, name):
+    config = PAIR | {"trades": make(3), "sweep": {"trades": [make(k) for k in np.arange(2, 4)]}}
+    variants = gridseal.study(gridseal.Study(config).config, METERS).variants[1:]
+    assert variants.set_index("trades")["trades_wh"].to_dict() == {f"{name}(k=2)": 8, f"{name}(k=3)": 12}
+
+
+def test_a_repeated_function_runs_and_is_saved_each_time(tmp_path):
+    amounts = iter(range(100))
+    config = PAIR | {"sweep": {"trades": [lambda quarter: sell(quarter, next(amounts))] * 3}}
+    saved = gridseal.Study(config, METERS).save(tmp_path)
+    assert gridseal.study(saved).variants["trades_wh"].tolist()[1:] == [6, 22, 38]
+    with pytest.warns(gridseal.StudyWarning, match="trades are copied"):
+        gridseal.study(PAIR | {"trades": sell, "sweep": {"tariff.buy": ["30 ct"] * 2}}, METERS)
+
+
+def test_saved_trades_know_their_inputs(tmp_path):
+    config = gridseal.Study(gridseal.Study(PAIR | {"trades": sell}, METERS).save(tmp_path)).config
+    unseen = {"name": "other", "sharing": {"key": "dynamic", "price": "9 ct"}}
+    trades = gridseal.study(config | unseen, folder=tmp_path).used_trades
+    # Saved studies contain this, so it must stay the same.
+    assert set(trades["made_for"]) == {"xb630b87550ce"}
+    for change, meters in [
+        ({"member": [{"name": "A", "scale_production": "50 %"}, {"name": "B"}]}, None),
+        ({"tariff": [{"name": "t", "buy": "31 ct"}]}, None),
+        ({"ppa": [{"seller": "A", "buyer": "B", "price": "9 ct", "at_most": "1 Wh"}]}, None),
+        ({"trades": trades}, {"net": gridseal.Frame(METERS["net"].data[1:], unit="Wh")}),
+    ]:
+        with pytest.warns(gridseal.StudyWarning, match="made for other inputs"):
+            gridseal.study(config | change, meters, folder=tmp_path)
+    trades.drop(columns=["made_for", "time"]).to_parquet(tmp_path / "used_trades.parquet")
+    assert "don't record their inputs" in " ".join(gridseal.study(config, folder=tmp_path).notes)
+
+
+@pytest.mark.filterwarnings("ignore:.*no meter backs")
 def test_a_saved_study_runs_anywhere_without_the_function(config, day, command, tmp_path):
     prices = []
 
@@ -71,6 +182,14 @@ def test_a_mechanism_without_trades_is_saved_with_a_warning(config, day, tmp_pat
         (lambda: [("House_01", "Hut", 1, 0.1)], 'unknown member "Hut"'),
         (lambda: [("House_01", "House_02", 0.3, 0.1)], "whole watt-hours"),
         (lambda: [("House_01", "House_02", 1, np.nan)], "expected a price"),
+        (lambda: DEAL.assign(epoch=7), "`epoch` is 7.*own quarter-hour"),
+        (lambda: DEAL.set_axis(TIMES[:1]).itertuples(), "own quarter-hour"),
+        (lambda: [ROW | {"time": pd.NaT}], "own quarter-hour"),
+        (lambda: gridseal.Frame(DEAL, step="1h"), "own quarter-hour"),
+        (lambda: gridseal.Frame(DEAL, unit="kWh"), "needs one unit"),
+        (lambda: [ROW | {"variant": "other"}], "`variant` is 'other'"),
+        (lambda: [ROW | {"grid_fee": 0.1}], "is `grid_fee` the column `fee`"),
+        (lambda: [namedtuple("Deal", "buyer source energy_wh price")("B", "A", 1, 1)], "one field `seller`"),
     ],
 )
 def test_a_bad_trade_or_an_exception_names_the_quarter_hour(config, day, tmp_path, answer, words):

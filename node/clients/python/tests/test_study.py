@@ -84,6 +84,7 @@ def test_an_error_in_a_dictionary_has_no_line(config, day):
 
 @pytest.mark.parametrize("kind", ["csv", "parquet"])
 @pytest.mark.parametrize("unit", ["s", "us", "ns"])
+@pytest.mark.filterwarnings("ignore:.*no meter backs")
 def test_schedules_and_bids_are_read_as_pandas_writes_them(config, battery, day, tmp_path, kind, unit):
     times = day["time"].drop_duplicates().dt.as_unit(unit)
     schedule = pd.DataFrame({"time": times, "member": "House_01", "energy_wh": 20.0}).set_index("time")

@@ -188,7 +188,24 @@ impl Assessment<'_> {
         affected
             .iter()
             .map(|(warning, names)| format!("{}: {warning}", abbreviate(names, 3)))
+            .chain(self.unbacked_trades())
             .collect()
+    }
+
+    /// Returns one warning for all variants with trades that the meters don't back. It describes the worst.
+    fn unbacked_trades(&self) -> Option<String> {
+        let variants = self.study.variants.iter().zip(&self.details);
+        let affected = variants.filter_map(|((variant, _), details)| Some((variant, details.unbacked?)));
+        let names: Vec<&str> = affected.clone().map(|(one, _)| one.name.as_str()).collect();
+        let (worst, (energy, (epoch, member))) = affected.max_by_key(|(_, (energy, _))| *energy)?;
+        Some(format!(
+            "{}: purchases and sales that no meter backs are settled as imbalance: {energy} Wh in {:?}, first for {} at {}. \
+             If that is not intended, check who sells and who buys, the times and the unit",
+            abbreviate(&names, 3),
+            worst.name,
+            worst.community.member[member].name,
+            meters::Clock::of(worst.community.time_zone.as_deref()).moment(epoch)
+        ))
     }
 
     /// What a reader must know to interpret the figures, a sentence or two each.

@@ -16,6 +16,10 @@ pub(crate) struct Details {
     pub(crate) car_use: Vec<i64>,
     /// By member, if there are batteries: the watt-hours in its cars at the end, less those at the start.
     pub(crate) car_charge: Vec<i64>,
+    /// The checksum of what a mechanism sees.
+    pub(crate) mechanism_inputs: u64,
+    /// If own trades or orders leave imbalance: its watt-hours, and the first epoch and member with any.
+    pub(crate) unbacked: Option<(i64, (u64, usize))>,
     /// Further columns of `variants`, with one row.
     pub(crate) variant: Columns,
     /// Further columns of `members`, with a row for each member.

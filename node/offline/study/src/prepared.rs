@@ -100,6 +100,7 @@ impl TradingRound<'_> {
             Cell::Real(energy.unwrap_or(energy_wh)),
             Cell::Real(price),
             fee.map_or(Cell::Missing, Cell::Real),
+            Cell::Missing,
         ];
         let seller = self.members.member(Cell::Text(seller))?;
         if let Some(trade) = trade_files::parse(self.epoch, seller, cells, &self.members)? {
@@ -234,6 +235,14 @@ impl PreparedStudy {
                 .map_err(within)?;
             if let Some(note) = note.filter(|_| index < CHARTED) {
                 details.notes.push(format!("{}: {note}", variant.name));
+            }
+            trade::saved_trades::record_or_check(&mut variant.community, &mut details);
+            let block = variant.community.terms.trades.as_ref();
+            if block.is_some_and(|block| block.mechanism.is_some())
+                && variants.iter().any(|(other, _)| other.name == variant.name)
+            {
+                let warning = "the sweep repeats a value, so the mechanism's trades are copied; for independent runs, repeat the function in `trades`";
+                details.warnings.push(warning.to_owned());
             }
             variant.community.details = Some(Arc::new(details));
             variants.push((variant, outcome));

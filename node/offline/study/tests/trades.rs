@@ -68,6 +68,7 @@ fn bad_tables_are_refused_with_the_line() {
         ("", "\n@,roof,a,-1,0.1", "whole watt-hours from 0"),
         ("", "\n@,roof,a,1,NaN", "expected a price"),
         ("", ",fee\n@,roof,a,1,0.1,x", "`fee`"),
+        ("", ",rounding_wh\n@,roof,a,1,0.1,2", "expected -1 to 1"),
         ("", ",Fee (EUR/kWh)\n@,roof,a,1,0.1,0", "the column `fee`?"),
         ("", ",variant\n@,roof,a,1,0.1,x", "unknown variant"),
         (

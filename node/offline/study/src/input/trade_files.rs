@@ -13,7 +13,7 @@ use crate::input::rows::{self, Cell, Names, Row};
 use crate::input::timeline::Timeline;
 use crate::input::variant::Variant;
 
-/// Trades in all variants: 56 bytes each.
+/// Trades in all variants: 64 bytes each.
 const MAX_TRADES: usize = 20_000_000;
 /// The most watt-hours of a trade. All trades together stay far within 64 bits.
 const MAX_ENERGY: i64 = 10_000_000_000;
@@ -53,7 +53,7 @@ impl TradeCount {
 pub(crate) fn parse(
     epoch: u64,
     seller: u32,
-    [buyer, energy, price, fee]: [Cell; 4],
+    [buyer, energy, price, fee, rounding]: [Cell; 5],
     members: &Names,
 ) -> Result<Option<Trade>, String> {
     let trade = Trade {
@@ -62,6 +62,7 @@ pub(crate) fn parse(
         buyer: members.member(buyer)? as usize,
         energy: energy.watt_hours(0, MAX_ENERGY)?,
         price: price.price()?,
+        rounding: rounding.rounding()?,
         fee: match fee {
             Cell::Missing => None,
             fee => Some(fee.price().map_err(|reason| format!("`fee`: {reason}"))?),
@@ -124,14 +125,14 @@ pub(crate) fn read(
             .find(Cell::Text(&variant.name))
             .expect("it is among the names")
     };
-    let mut tables: BTreeMap<u32, Vec<Trade>> = variants
+    let mut tables: BTreeMap<u32, (Vec<Trade>, Option<String>)> = variants
         .iter()
         .filter(|variant| uses_file(variant))
-        .map(|variant| (number(variant), Vec::new()))
+        .map(|variant| (number(variant), (Vec::new(), None)))
         .collect();
     let mut rows_within = None;
-    let take = |row: Row<5>| {
-        let [variant, cells @ ..] = row.cells;
+    let take = |row: Row<7>| {
+        let [variant, checksum, cells @ ..] = row.cells;
         let trade = parse(row.epoch, row.member, cells, &members)?;
         let users = match (variant, names.find(variant)) {
             (Cell::Missing, _) => 0..=u32::MAX,
@@ -147,9 +148,18 @@ pub(crate) fn read(
         let is_within = timeline.epochs.contains(&row.epoch);
         *rows_within.get_or_insert(0) += usize::from(is_within);
         if let Some(trade) = trade.filter(|_| is_within) {
-            for (user, table) in tables.range_mut(users) {
+            for (user, (table, made_for)) in tables.range_mut(users) {
                 count.admit(&trade, &variants[*user as usize].community, timeline)?;
                 table.push(trade);
+                if let Cell::Text(checksum) = checksum
+                    && !checksum.is_empty()
+                {
+                    let known = made_for.get_or_insert_with(|| checksum.to_owned());
+                    if known != checksum {
+                        // Rows from several studies match no inputs.
+                        "mixed".clone_into(known);
+                    }
+                }
             }
         }
         Ok(())
@@ -158,15 +168,24 @@ pub(crate) fn read(
         path,
         variants[0].community.time_zone.as_deref(),
         ("seller", &members),
-        ["variant?", "buyer", "energy_wh", "price", "fee?"],
+        [
+            "variant?",
+            "made_for?",
+            "buyer",
+            "energy_wh",
+            "price",
+            "fee?",
+            "rounding_wh?",
+        ],
         take,
     )?;
-    for (user, mut table) in tables {
+    for (user, (mut table, made_for)) in tables {
         table.sort_by_key(|trade| trade.epoch);
         let table = Arc::new(table);
         let users = variants.iter_mut().filter(|variant| number(variant) == user);
         for block in users.flat_map(|variant| &mut variant.community.terms.trades) {
             block.rows = Arc::clone(&table);
+            block.made_for.clone_from(&made_for);
         }
     }
     Ok(rows_within)

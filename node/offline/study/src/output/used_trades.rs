@@ -31,6 +31,21 @@ pub(super) fn emit(study: &Study, sink: &mut Sink) -> Result<(), Error> {
     if !exists(study) {
         return Ok(());
     }
+    let communities = || study.variants.iter().map(|(variant, _)| &variant.community);
+    let has_checksums = communities().any(|community| made_for(community).is_some());
+    let has_rounding = communities().flat_map(rows).any(|trade| trade.rounding.is_some());
+    let part = |variant: &Variant, rows: &[Trade]| {
+        let mut columns = common_columns(variant, rows);
+        if has_checksums {
+            let checksum = made_for(&variant.community).unwrap_or_default();
+            columns.push(("made_for", Column::Same(checksum, rows.len())));
+        }
+        if has_rounding {
+            let roundings = rows.iter().map(|trade| Some(f64::from(trade.rounding?) / 1e3));
+            columns.push(("rounding_wh", Column::Real(roundings.collect())));
+        }
+        columns
+    };
     // A sweep that repeats a value repeats a variant.
     let mut names = std::collections::BTreeSet::new();
     let variants = study
@@ -46,7 +61,11 @@ pub(super) fn emit(study: &Study, sink: &mut Sink) -> Result<(), Error> {
     sink(USED_TABLE, &mut std::iter::once(first).chain(parts))
 }
 
-fn part(variant: &Variant, rows: &[Trade]) -> Columns {
+fn made_for(community: &Community) -> Option<String> {
+    community.terms.trades.as_ref()?.made_for.clone()
+}
+
+fn common_columns(variant: &Variant, rows: &[Trade]) -> Columns {
     let members = &variant.community.member;
     let names = |of: fn(&Trade) -> usize| {
         Column::Text(rows.iter().map(|trade| members[of(trade)].name.clone()).collect())

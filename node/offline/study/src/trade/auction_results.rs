@@ -1,5 +1,7 @@
 //! What the auctions of consecutive quarter-hours add up to.
 
+use std::num::Wrapping;
+
 use market::auction::Clearing;
 
 use crate::details::Details;
@@ -16,6 +18,10 @@ pub(crate) struct AuctionResults {
     is_table: bool,
     /// Watt-hours of deviations that were settled with the supplier, in both directions.
     pub(super) imbalance: i64,
+    /// The first epoch and member with imbalance from own trades or orders.
+    pub(super) first_unbacked: Option<(u64, usize)>,
+    /// The sum of the quarter-hours' checksums.
+    pub(super) mechanism_inputs: Wrapping<u64>,
 }
 
 impl AuctionResults {
@@ -47,12 +53,16 @@ impl AuctionResults {
         self.surplus += later.surplus;
         self.is_table |= later.is_table;
         self.imbalance += later.imbalance;
+        self.first_unbacked = self.first_unbacked.or(later.first_unbacked);
+        self.mechanism_inputs += later.mechanism_inputs;
     }
 
     pub(crate) fn report(self, details: &mut Details) {
         if self.volumes.is_empty() {
             return;
         }
+        details.mechanism_inputs = self.mechanism_inputs.0;
+        details.unbacked = self.first_unbacked.map(|first| (self.imbalance, first));
         let (volume, price) = match self.is_table {
             true => ("trades_wh", "trades_price"),
             false => ("auction_wh", "auction_price"),

@@ -19,6 +19,7 @@ pub(crate) mod outcome;
 mod pool;
 mod price_units;
 mod quarter;
+pub(crate) mod saved_trades;
 mod sharing;
 pub(crate) mod stepping;
 mod supplier;

@@ -18,6 +18,8 @@ pub(crate) struct TradesBlock {
     pub(crate) mechanism: Option<String>,
     /// Sorted by epoch. Empty until the file is read or the mechanism has run.
     pub(crate) rows: Arc<Vec<Trade>>,
+    /// The checksum of the inputs that a mechanism made the trades for, if known.
+    pub(crate) made_for: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -37,6 +39,7 @@ impl TryFrom<Written> for TradesBlock {
             file: Some(file),
             mechanism,
             rows: Arc::default(),
+            made_for: None,
         })
     }
 }
@@ -51,6 +54,8 @@ pub(crate) struct Trade {
     pub(crate) price: i64,
     /// Replaces `grid_community` of the buyer's tariff.
     pub(crate) fee: Option<i64>,
+    /// If `energy` is rounded, or a part of a longer interval: the milliwatt-hours that rounding added.
+    pub(crate) rounding: Option<i16>,
 }
 
 impl TradesBlock {

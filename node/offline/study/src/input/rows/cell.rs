@@ -47,6 +47,15 @@ impl Cell<'_> {
         })
     }
 
+    /// Reads a cell of the column `rounding_wh`, and returns milliwatt-hours.
+    pub(crate) fn rounding(self) -> Result<Option<i16>, String> {
+        match (self, self.real()) {
+            (Self::Missing, _) => Ok(None),
+            (_, Some(number @ -1.0..=1.0)) => Ok(Some((number * 1e3).round() as i16)),
+            _ => Err(format!("`rounding_wh` is {self}; expected -1 to 1")),
+        }
+    }
+
     /// Reads a cell of the column `epoch`.
     pub(super) fn epoch(self) -> Result<u64, String> {
         let epoch = self.whole().and_then(|number| u64::try_from(number).ok());

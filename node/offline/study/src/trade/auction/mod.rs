@@ -10,6 +10,7 @@ use std::ops::Range;
 use market::auction::{self, MAX_PRICE, Order, Pricing, Side};
 
 use super::quarter::Quarter;
+use super::saved_trades;
 use super::totals::Totals;
 use crate::CommunityError;
 use crate::input::community::Community;
@@ -19,6 +20,9 @@ use crate::input::meter_values::MeterValues;
 use crate::input::quantity::Price;
 use crate::input::tariff::{Curve, PriceTable, cost};
 use bidding::Bidding;
+
+/// Rounding a meter's use and production changes their difference by less than this many milliwatt-hours.
+const METER_ROUNDING: i64 = 2_000;
 
 /// A community's auction.
 #[derive(Clone)]
@@ -32,6 +36,8 @@ pub(super) struct Auction {
     fills: Vec<i64>,
     /// By member: the need beyond what was expected.
     deviations: Vec<i64>,
+    /// By member with rounded trades: the milliwatt-hours that rounding added to its fill.
+    roundings: Vec<Option<i64>>,
     /// The members whose orders are left out.
     pub(super) excluded: Vec<usize>,
 }
@@ -83,6 +89,7 @@ impl Auction {
             imbalance: imbalance.collect::<Result<_, CommunityError>>()?,
             fills: vec![0; count],
             deviations: vec![0; count],
+            roundings: vec![None; count],
             excluded: Vec::new(),
         }))
     }
@@ -138,19 +145,28 @@ impl Auction {
     /// Clears the quarter-hour's book, books the payments, and limits what each member brings to sharing.
     pub(super) fn clear(&mut self, quarter: &mut Quarter, row: &[(u32, u32)], totals: &mut Totals) {
         self.fills.fill(0);
-        let has_own_orders = match &mut self.mechanism {
+        match &mut self.mechanism {
             Mechanism::Orders(bidding, pricing) => {
                 bidding.place(quarter, row, &mut self.book, &mut self.deviations);
-                let (pricing, is_imported) = (*pricing, bidding.is_imported());
+                let pricing = *pricing;
                 self.clear_book(pricing, quarter.epoch, totals);
-                is_imported
             }
             Mechanism::Table(table) => {
-                pay_trades(table, quarter, &mut self.fills, totals);
-                true
+                if table.file.is_none() || table.made_for.is_some() {
+                    totals.auction.mechanism_inputs += saved_trades::checksum(quarter);
+                }
+                pay_trades(table, quarter, &mut self.fills, &mut self.roundings, totals);
             }
-        };
-        self.leave_to_sharing(quarter, has_own_orders);
+        }
+        self.leave_to_sharing(quarter);
+    }
+
+    /// Whether the fills follow from the user's orders or trades, and not from a forecast.
+    fn has_own_orders(&self) -> bool {
+        match &self.mechanism {
+            Mechanism::Orders(bidding, _) => bidding.is_imported(),
+            Mechanism::Table(_) => true,
+        }
     }
 
     fn clear_book(&mut self, pricing: Pricing, epoch: u64, totals: &mut Totals) {
@@ -175,16 +191,25 @@ impl Auction {
         totals.auction.record(&clearing);
     }
 
-    fn leave_to_sharing(&mut self, quarter: &mut Quarter, has_own_orders: bool) {
-        for ((member, fill), deviation) in quarter
+    fn leave_to_sharing(&mut self, quarter: &mut Quarter) {
+        let has_own_orders = self.has_own_orders();
+        for (((member, fill), deviation), rounding) in quarter
             .members
             .iter_mut()
             .zip(&self.fills)
             .zip(&mut self.deviations)
+            .zip(&mut self.roundings)
         {
             let actual = member.open();
             if has_own_orders {
                 *deviation = within(*fill, actual) - fill;
+                if let Some(rounding) = rounding.take() {
+                    let exact = fill.saturating_mul(1_000).saturating_sub(rounding);
+                    let unbacked = exact - within(exact, actual.saturating_mul(1_000));
+                    if unbacked.saturating_abs() < METER_ROUNDING {
+                        *deviation = 0;
+                    }
+                }
             }
             // Sharing gets what is both there and expected.
             let pooled = member.pool_need() - member.pool_offer();
@@ -217,6 +242,12 @@ impl Auction {
             let (from_grid, to_grid) = quarter.members[index].grid();
             let imbalance = within(*deviation, from_grid - to_grid);
             totals.auction.imbalance += imbalance.abs();
+            if imbalance != 0 && self.has_own_orders() {
+                totals
+                    .auction
+                    .first_unbacked
+                    .get_or_insert((quarter.epoch, index));
+            }
             let prices = quarter.prices(index);
             match &self.imbalance[quarter.table.tariff_of[index]] {
                 [Some(buy), _] if imbalance > 0 => {
@@ -233,8 +264,14 @@ impl Auction {
     }
 }
 
-/// Books the payments and fees of a quarter-hour's trades, and adds their energy to `fills`.
-fn pay_trades(table: &TradesBlock, quarter: &mut Quarter, fills: &mut [i64], totals: &mut Totals) {
+/// Books the payments and fees of a quarter-hour's trades, and adds their energy to `fills` and `roundings`.
+fn pay_trades(
+    table: &TradesBlock,
+    quarter: &mut Quarter,
+    fills: &mut [i64],
+    roundings: &mut [Option<i64>],
+    totals: &mut Totals,
+) {
     let (mut volume, mut paid) = (0, 0);
     for trade in table.at(quarter.epoch) {
         let value = cost(trade.energy, trade.price);
@@ -242,6 +279,10 @@ fn pay_trades(table: &TradesBlock, quarter: &mut Quarter, fills: &mut [i64], tot
         totals.outcome.accounts[trade.seller].receive(value);
         fills[trade.buyer] += trade.energy;
         fills[trade.seller] -= trade.energy;
+        if let Some(rounding) = trade.rounding {
+            *roundings[trade.buyer].get_or_insert(0) += i64::from(rounding);
+            *roundings[trade.seller].get_or_insert(0) -= i64::from(rounding);
+        }
         if let Some(fee) = trade.fee {
             quarter.members[trade.buyer].fee_paid += trade.energy;
             totals.charge(

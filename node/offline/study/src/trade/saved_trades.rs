@@ -1,0 +1,52 @@
+//! Ties a mechanism's trades to what it saw, by the checksum in the column `made_for`.
+//!
+//! The checksum detects edits, not forgery. It is a sum over quarter-hours, so threads compute it while they trade. Saved studies
+//! contain it, so it must not change.
+
+use super::quarter::Quarter;
+use crate::details::Details;
+use crate::digest::Hasher;
+use crate::input::community::Community;
+
+fn mix(state: u64, value: i64) -> u64 {
+    let product = (state ^ value.cast_unsigned()).wrapping_mul(0x9E37_79B9_7F4A_7C15);
+    product ^ (product >> 32)
+}
+
+/// Returns the checksum of the positions and prices that a [`crate::TradingRound`] shows.
+pub(super) fn checksum(quarter: &Quarter) -> u64 {
+    let members = quarter.members.iter().enumerate();
+    members.fold(quarter.epoch, |state, (index, member)| {
+        let own = quarter.prices(index);
+        let seen = [own.buy, own.sell, own.within, member.pooled(member.open())];
+        mix(state, seen.into_iter().fold(1, mix).cast_signed())
+    })
+}
+
+/// Records the inputs of a mechanism that has just run, or compares those of saved trades with the variant's.
+pub(crate) fn record_or_check(community: &mut Community, details: &mut Details) {
+    let Some(block) = &mut community.terms.trades else {
+        return;
+    };
+    let mut hasher = Hasher::default();
+    hasher.add(&details.mechanism_inputs.to_le_bytes());
+    for member in &community.member {
+        hasher.add(member.name.as_bytes());
+        hasher.add(&[0xff]);
+    }
+    // The letter keeps spreadsheets from reading it as a number.
+    let inputs = format!("x{:.12}", hasher.finish());
+    match &block.made_for {
+        _ if block.file.is_none() => block.made_for = Some(inputs),
+        Some(saved) if *saved != inputs => {
+            let warning = "the saved trades were made for other inputs: the period, members, needs, surpluses or prices have changed, \
+                           so these are not the mechanism's results. Run it again in Python, and save the study";
+            details.warnings.push(warning.to_owned());
+        }
+        None if block.mechanism.is_some() && !block.rows.is_empty() => {
+            let note = "The saved trades don't record their inputs; they are the mechanism's only if the study is unchanged";
+            details.notes.push(note.to_owned());
+        }
+        _ => {}
+    }
+}
