@@ -611,7 +611,15 @@ impl Parties {
             match self.log.rng.below(10) {
                 0..2 => self.step_of_rules_3(),
                 2..4 => {
-                    let values = self.log.values();
+                    let mut values = self.log.values();
+                    if let Action::Settle { settlements: all } | Action::SetTotals { totals: all } =
+                        &mut values
+                        && let Some(last) = all.last_mut()
+                        && self.log.rng.chance(40)
+                    {
+                        let ahead = self.log.rng.pick(&[1, 2, 31, 32, 62, 63]);
+                        last.epoch = epoch(self.log.cluster.now / self.epoch_ms + ahead);
+                    }
                     self.submit(values);
                 }
                 _ => self.step(),

@@ -12,6 +12,8 @@ use loggen::Log;
 use super::oracle::histories;
 use super::product::Product;
 
+const LIMITS: [&str; 3] = ["beyond_horizon", "over_budget", "budget_busy"];
+
 #[test]
 fn the_ledger_and_the_oracle_agree_on_authorization() {
     let (mut seen, mut codes) = (BTreeMap::<&str, u64>::new(), BTreeSet::new());
@@ -20,7 +22,12 @@ fn the_ledger_and_the_oracle_agree_on_authorization() {
         let (mut ledger, mut snapshots) = (Product::new(), Snapshots::new());
         for (index, payload) in &log.entries {
             let Payload::App(bytes) = payload else { continue };
-            ledger.apply(*index, bytes);
+            for result in ledger.apply(*index, bytes).answers {
+                // These use up no nonce, so they aren't among the first answers.
+                for code in LIMITS.into_iter().filter(|code| result.answer.contains(code)) {
+                    *seen.entry(code).or_default() += 1;
+                }
+            }
             if index % 50 == seed % 50 {
                 snapshots.insert(*index, vec![(*index, ledger.snapshot().into())]);
             }
@@ -58,7 +65,10 @@ fn the_ledger_and_the_oracle_agree_on_authorization() {
         "a contract served",
         "a billing run recorded",
         "billed terms changed",
-    ] {
+    ]
+    .into_iter()
+    .chain(LIMITS)
+    {
         assert!(seen.get(state) >= Some(&10), "few logs reach {state}: {seen:?}");
     }
     for code in [
@@ -79,9 +89,6 @@ fn the_ledger_and_the_oracle_agree_on_authorization() {
         "no_reading",
         "record_conflict",
         "run_unconfirmed",
-        "beyond_horizon",
-        "over_budget",
-        "budget_busy",
     ] {
         assert!(codes.contains(code), "no log has the refusal {code}: {codes:?}");
     }

@@ -28,6 +28,7 @@ pub(super) fn good(action: &str) -> Value {
         "access.setAdmins" => json!({ "admins": ["11".repeat(32)] }),
         "access.replaceKey" => json!({ "old": "11".repeat(32) }),
         "access.setLimits" => json!({ "memory_bytes": 9 }),
+        "access.limits" => json!({}),
         "access.setSealPolicy" => json!({ "auto": true, "grace_epochs": 1, "correction_epochs": 9 }),
         "access.withdraw" => json!({ "digest": "11".repeat(32) }),
         "access.list" | "access.pending" => json!({}),
