@@ -52,7 +52,7 @@ fn rules_are_adopted_once_all_voters_know_them_and_never_taken_back() {
         adopt(&mut cluster, 3).refusal(),
         Some(&Refusal::OutOfRange { figure })
     );
-    assert_eq!(code(&cluster.adopt(4)), "out_of_range");
+    assert_eq!(code(&cluster.adopt(99)), "out_of_range");
     assert_eq!(say(&mut cluster, "total load 1 5"), "done");
     assert_eq!(
         say(&mut cluster, "contract k pool->flat 100 shared share=1000001"),

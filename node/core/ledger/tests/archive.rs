@@ -494,6 +494,12 @@ fn an_archived_epoch_is_read_by_the_rules_that_it_was_sealed_by() {
 
 #[test]
 fn epochs_sealed_under_rules_2_keep_them_in_memory_in_the_archive_and_in_a_snapshot() {
+    for adoptions in [&[3][..], &[4], &[3, 4]] {
+        keeps_rules_2_through(adoptions);
+    }
+}
+
+fn keeps_rules_2_through(adoptions: &[u32]) {
     let mut cluster = Cluster::with_rules(2);
     for line in [
         "contract a ann->ben 5000 shared",
@@ -522,11 +528,47 @@ fn epochs_sealed_under_rules_2_keep_them_in_memory_in_the_archive_and_in_a_snaps
     act(&mut cluster, "total ben 3 7");
     certify(&mut cluster);
     let (archived, _) = evict(&mut cluster, 1, "one");
-    assert!(cluster.adopt(3).refusal().is_none());
+    for rules in adoptions {
+        assert!(cluster.adopt(*rules).refusal().is_none());
+        assert_eq!(sold_to_ben(&mut cluster, 5, 100), 100);
+    }
     assert!(cluster.ledger.load(&archived));
     for drawn in [200, 300] {
         let excess = [0, 1, 2, 3, 4, 5].map(|epoch| sold_to_ben(&mut cluster, epoch, drawn) - drawn);
         assert_eq!(excess, [0, 1000, 1000, 0, 1000, 0]);
         cluster.ledger = Ledger::restore(&cluster.ledger.snapshot()).expect("its own snapshot");
     }
+}
+
+#[test]
+fn budgets_do_not_depend_on_what_is_archived() {
+    let mut loaded = 0;
+    for seed in 0..12 {
+        let mut cluster = Cluster {
+            ledger: Ledger::new(),
+            ..Cluster::new()
+        };
+        let mut archiving = Archiving::default();
+        for entry in loggen::Log::parties(seed, 120).decoded() {
+            let (has_limits, before) = (cluster.ledger.has_limits(), archiving.loaded);
+            cluster.log.clear();
+            if cluster.apply_bytes(entry.encode()).block.is_some() {
+                certify(&mut cluster);
+            }
+            for (index, bytes) in &cluster.log {
+                archiving.apply(*index, bytes);
+            }
+            while archiving.evict() {}
+            loaded += usize::from(has_limits && archiving.loaded > before);
+            assert_eq!(archiving.ledger.state(), cluster.ledger.state(), "seed {seed}");
+            for key in cluster.ledger.budgeted_keys() {
+                assert_eq!(
+                    archiving.ledger.usage(key),
+                    cluster.ledger.usage(key),
+                    "seed {seed}"
+                );
+            }
+        }
+    }
+    assert!(loaded >= 10, "only {loaded} entries needed the archive");
 }

@@ -420,10 +420,10 @@ fn a_snapshot_says_what_is_wrong_with_it() {
     let good = Cluster::new().ledger.snapshot();
     assert!(Ledger::restore(&good).is_ok());
     let mut version = good.clone();
-    version[0] = 11;
+    version[0] = 99;
     assert_eq!(
         Ledger::restore(&version).err(),
-        Some(SnapshotError::Version { found: 11 })
+        Some(SnapshotError::Version { found: 99 })
     );
     let mut rotten = good.clone();
     rotten[40] ^= 1;
