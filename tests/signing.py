@@ -64,7 +64,7 @@ ACTIONS = {
     36: "allowances:allowance*",
     37: "action:raw",
     38: "asset:str record:record",
-    39: "key:key? reset:bool limits:limit*",
+    39: "key:raw? reset:bool limits:limit*",
 }
 
 
