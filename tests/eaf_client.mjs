@@ -47,6 +47,20 @@ test("an unanswered write names the key that repeats it", async (context) => {
   assert.deepEqual(await booked("lost"), [40]);
 });
 
+test("a limit is waited out, or thrown if waiting won't help in time", async (context) => {
+  const script = [[429, "rate_limited", 1], [200], [429, "rate_limited", 60], [507, "low_resources"], [504], [507, "low_resources"]];
+  const limited = await proxy(context, (response) => {
+    const [status, code, seconds = 0] = response.req.method === "POST" ? script.shift() : [200];
+    response.writeHead(status, { "content-type": "application/json", "retry-after": seconds }).end(JSON.stringify({ error: { code } }));
+  });
+  const began = performance.now();
+  await connect(limited).call("access.settings");
+  assert.ok(performance.now() - began >= 1000);
+  for (const type of ["rate_limited", "low_resources", "no_answer"]) {
+    await assert.rejects(connect(limited).call("access.settings"), { type });
+  }
+});
+
 test("two equal calls are two writes", async () => {
   await Promise.all([1, 2].map(() => direct.call("balancing.addSettlement", settlement("twice"))));
   assert.deepEqual(await booked("twice"), [40, 40]);

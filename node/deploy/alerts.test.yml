@@ -27,6 +27,12 @@ tests:
       - {series: 'gridseal_archive_damaged_files{job="gridseal",instance="bad"}', values: '1+0x15'}
       - {series: 'gridseal_disk_free_bytes{job="gridseal",instance="good"}', values: '3000000000+0x15'}
       - {series: 'gridseal_disk_free_bytes{job="gridseal",instance="bad"}', values: '1000000000+0x15'}
+      - {series: 'gridseal_low_resources{job="gridseal",instance="good"}', values: '0+0x15'}
+      - {series: 'gridseal_low_resources{job="gridseal",instance="bad"}', values: '1+0x15'}
+      - {series: 'gridseal_refusing_values{job="gridseal",instance="good"}', values: '0+0x15'}
+      - {series: 'gridseal_refusing_values{job="gridseal",instance="bad"}', values: '1+0x15'}
+      - {series: 'gridseal_key_refusals_total{job="gridseal",instance="good"}', values: '5+0x15'}
+      - {series: 'gridseal_key_refusals_total{job="gridseal",instance="bad"}', values: '0+1x15'}
       - {series: 'gridseal_certificate_expiry_timestamp_seconds{job="gridseal",instance="good"}', values: '1300000+0x15'}
       - {series: 'gridseal_certificate_expiry_timestamp_seconds{job="gridseal",instance="bad"}', values: '1200000+0x15'}
       - {series: 'gridseal_clock_skew_seconds{job="gridseal",instance="good"}', values: '1+0x15'}
@@ -55,6 +61,9 @@ tests:
           - {labels: '{alertname="GridSealEndorsementMissing",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealArchiveDamaged",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealDiskLow",instance="bad"}', value: 1}
+          - {labels: '{alertname="GridSealLowResources",instance="bad"}', value: 1}
+          - {labels: '{alertname="GridSealRefusingValues",instance="bad"}', value: 1}
+          - {labels: '{alertname="GridSealKeyRefused",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealCertificateExpiring",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealClockSkew",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealLedgerTime",instance="bad"}', value: 1}

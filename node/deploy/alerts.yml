@@ -72,6 +72,23 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Less than 2 GB are free. The node stops when the disk is full.
+      - alert: GridSealLowResources
+        expr: gridseal_low_resources > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The node has only its reserve of disk space or memory left.
+      - alert: GridSealRefusingValues
+        expr: gridseal_refusing_values > 0
+        labels: {severity: critical}
+        annotations:
+          summary: New values are refused for lack of disk space or memory. `gridseal status` names the nodes.
+      - alert: GridSealKeyRefused
+        expr: increase(gridseal_key_refusals_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The key in the label `key` keeps exceeding its limits or rights.
       - alert: GridSealCertificateExpiring
         expr: gridseal_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}

@@ -170,3 +170,20 @@ fn the_billing_experiment_checks_its_run_and_says_that_the_loop_is_sampled() {
     assert!((1..size(&billing["loop"])).contains(&size(billing)), "{billing}");
     assert!(billing["shared_wh"].as_u64() > Some(0), "{billing}");
 }
+
+#[test]
+#[ignore = "slow: run by `.ci/release sim`"]
+fn the_hostile_key_is_refused_while_another_key_is_served() {
+    let (code, out, error) = gridseal(&["bench", "--hostile-key", "--seconds", "1", "--json"]);
+    assert_eq!(code, 0, "{error}");
+    let report: Value = serde_json::from_str(&out).expect("JSON");
+    let found = &report["experiments"]["hostile_key"];
+    assert!(
+        found["other_writes"].as_u64() > Some(0) && found["peak_rss_bytes"][2].is_u64(),
+        "{found}"
+    );
+    assert!(
+        keys(&found["responses"]["forbidden batches"]).contains("missing_role"),
+        "{found}"
+    );
+}

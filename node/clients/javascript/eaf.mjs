@@ -4,6 +4,8 @@ const LOCAL_NODES = [3000, 3001, 3002].map((port) => `127.0.0.1:${port}`);
 /** Nodes remember an idempotency key for 15 minutes. A later retry could book twice. */
 const MAX_TIMEOUT_MS = 600_000;
 const PROBE_MS = 500;
+/** Temporary refusals that every node would make. */
+const CLUSTER_LIMITS = ["rate_limited", "budget_busy", "low_resources"];
 const ENVIRONMENT = /** @type {{process?: {env: Record<string, string | undefined>}}} */ (globalThis).process?.env ?? {};
 /** The address of the simulator's clock, if this process is one of a scenario's programs. */
 const SIMULATOR = ENVIRONMENT.GRIDSEAL_NODES && ENVIRONMENT.GRIDSEAL_SIM;
@@ -51,6 +53,8 @@ export function connect(nodes = SIMULATED_NODES ?? LOCAL_NODES, { token, timeout
       const deadline = (await monotonic()) + timeout;
       /** @type {Map<string, string>} */
       const failures = new Map();
+      let mayHaveEffect = false;
+      let waitMs = 0;
 
       for (let attempt = 0, index = preferred; (await monotonic()) < deadline; attempt++, index = (index + 1) % urls.length) {
         if (attempt >= urls.length) await pause(Math.min(25 * attempt, 500));
@@ -59,7 +63,7 @@ export function connect(nodes = SIMULATED_NODES ?? LOCAL_NODES, { token, timeout
         // The simulator allows no concurrent probes. A timeout that grows with each round replaces them.
         const patience = urls.length > 1 ? 2 * PROBE_MS * 2 ** Math.floor(attempt / urls.length) : timeout;
         const sent = SIMULATOR ? sendSimulated(url, request, deadline, patience) : send(url, request, deadline, isStuck);
-        const { status, body, failure } = await sent;
+        const { status, body, failure, retryAfterMs = 0 } = await sent;
         isNeverReached &&= failure === "ECONNREFUSED";
         if (isNeverReached && attempt + 1 === urls.length) {
           const hosts = urls.map(({ host }) => host).join(", ");
@@ -67,7 +71,17 @@ export function connect(nodes = SIMULATED_NODES ?? LOCAL_NODES, { token, timeout
         }
         if (failure) {
           failures.set(urls[index].host, failure);
-          continue;
+          const isLimit = CLUSTER_LIMITS.includes(body?.error?.code);
+          mayHaveEffect ||= !isLimit && status !== 429 && failure !== "ECONNREFUSED";
+          waitMs = Math.max(waitMs, retryAfterMs);
+          // The other nodes are tried before waiting for a busy one.
+          if (!isLimit && (waitMs === 0 || (attempt + 1) % urls.length !== 0)) continue;
+          if (status !== 507 && (await monotonic()) + waitMs < deadline) {
+            await pause(waitMs);
+            waitMs = 0;
+            continue;
+          }
+          if (mayHaveEffect || !isLimit) break;
         }
         preferred = index;
         if (status === 200) return body;
@@ -138,7 +152,7 @@ async function sendSimulated(url, request, deadline, patience) {
 /**
  * @param {URL} url
  * @param {RequestInit} request
- * @returns {Promise<{status: number, body?: any, failure?: string}>}
+ * @returns {Promise<{status: number, body?: any, failure?: string, retryAfterMs?: number}>}
  */
 async function exchange(url, request) {
   try {
@@ -149,7 +163,8 @@ async function exchange(url, request) {
     const isJson = status === 200 || response.headers.get("content-type")?.includes("json");
     const body = text && isJson ? JSON.parse(text) : undefined;
     const isTransient = status === 408 || status === 429 || status >= 500;
-    return { status, body, failure: isTransient ? (body?.error?.message ?? `HTTP ${status}`) : undefined };
+    const retryAfterMs = status === 429 ? 1000 * Number(response.headers.get("retry-after")) || 0 : 0;
+    return { status, body, retryAfterMs, failure: isTransient ? (body?.error?.message ?? `HTTP ${status}`) : undefined };
   } catch (error) {
     const { cause } = /** @type {{cause?: {code?: string}}} */ (error);
     return { status: 0, failure: cause?.code === "ECONNREFUSED" ? cause.code : String(cause ?? error) };

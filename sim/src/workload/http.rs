@@ -67,7 +67,7 @@ pub(super) fn rejection(answer: &Response) -> Option<Outcome> {
     let code = answer.body["error"]["code"].as_str()?;
     matches!(
         (answer.status, code),
-        (429, "busy" | "archive_busy")
+        (429, "busy" | "archive_busy" | "rate_limited")
             | (503, "no_leader" | "stopping" | "member_version_unknown")
             | (409, "rules_too_old" | "rules_unknown_to")
     )

@@ -22,6 +22,7 @@ mod compat;
 pub mod fault_injection;
 pub mod gateway;
 pub mod keys;
+mod limits;
 pub mod metrics;
 pub mod runtime;
 mod signing;

@@ -1,7 +1,7 @@
 //! Prometheus metrics. Each node has its own registry, so many nodes can share a process.
 //!
 //! Requests are counted on completion; everything else is read from the node at scrape time, so it can't drift. Labels come from
-//! fixed lists (actions, statuses, members), so a client can't create a series.
+//! fixed lists (actions, statuses, members) or a bounded list of keys, so clients can't create series without limit.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;

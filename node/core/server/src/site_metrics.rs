@@ -1,4 +1,4 @@
-//! Metrics of a node's site: its links to the other members, its disk and its certificate.
+//! Metrics of a node's site: its links to the other members, its resources, its certificate and the keys that it refuses.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -19,6 +19,10 @@ pub(crate) struct SiteMetrics {
     elections: Real,
     unendorsed: Real,
     disk_free: Real,
+    memory_free: Real,
+    low_resources: Real,
+    refusing_values: Real,
+    key_refusals: Family<[(&'static str, String); 2], Counter>,
     certificate_expiry: Real,
     dropped_log_lines: Counter,
 }
@@ -41,7 +45,27 @@ impl SiteMetrics {
             "Log lines dropped because standard error was blocked",
             site.dropped_log_lines.clone(),
         );
+        registry.register(
+            "key_refusals",
+            "Requests refused for a key's rate, budget or rights, by key and error code",
+            site.key_refusals.clone(),
+        );
         for (name, help, gauge) in [
+            (
+                "memory_free_bytes",
+                "Memory that the node can still get",
+                &site.memory_free,
+            ),
+            (
+                "low_resources",
+                "1 if the node has only its reserve of disk space or memory left",
+                &site.low_resources,
+            ),
+            (
+                "refusing_values",
+                "1 if new values are refused for lack of disk space or memory",
+                &site.refusing_values,
+            ),
             (
                 "recent_elections",
                 "Elections in the last ten minutes",
@@ -88,6 +112,14 @@ impl SiteMetrics {
         self.elections.set(health.recent_elections as f64);
         self.unendorsed.set(health.unendorsed as f64);
         self.disk_free.set(real(host.disk_free_bytes));
+        self.memory_free.set(real(host.memory_free_bytes));
+        self.low_resources.set(host.low_on.is_some().into());
+        self.refusing_values.set(health.refusing_values.is_some().into());
+        self.key_refusals.clear();
+        for (key, code, count) in &health.refused_keys {
+            let labels = [("key", key.clone()), ("code", (*code).to_owned())];
+            self.key_refusals.get_or_create(&labels).inc_by(*count);
+        }
         self.certificate_expiry
             .set(real(host.certificate_expires) / 1000.0);
         self.dropped_log_lines

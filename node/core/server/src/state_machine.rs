@@ -21,6 +21,7 @@ use crate::backend::Receipt;
 use crate::backend::waiters::{Completion, Waiters};
 use crate::byzantine::{self, ByzantineConfig, Misbehaviour};
 use crate::keys::peer_keys::PeerKeys;
+use crate::limits::rate::RateLimiter;
 use crate::runtime::alarm::Alarms;
 use crate::runtime::events::Events;
 use crate::runtime::feed::{ApplyEvent, Backlog, RestorePoint};
@@ -49,6 +50,7 @@ pub(crate) struct Machine {
     /// The node's event stream.
     pub(crate) events: Events,
     pub(crate) waiters: Arc<Waiters>,
+    pub(crate) rates: Arc<RateLimiter>,
     pub(crate) actors: mpsc::UnboundedSender<ApplyEvent>,
     pub(crate) backlog: Arc<Backlog>,
     pub(crate) alarms: Alarms,
@@ -119,6 +121,7 @@ impl Machine {
             | Body::Jump {} => &[],
         };
         for ((position, answer), envelope) in (0..).zip(&applied.answers).zip(envelopes) {
+            self.rates.applied(ledger, envelope, &answer.outcome);
             let completion = Completion {
                 envelope: &answer.envelope,
                 signature: Some(&envelope.signature),
@@ -448,6 +451,7 @@ mod tests {
             status_cell: StatusCell::new(),
             events: Events::default(),
             waiters: Waiters::new(9),
+            rates: Arc::default(),
             actors,
             backlog,
             alarms: Alarms::default(),

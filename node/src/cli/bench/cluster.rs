@@ -35,6 +35,8 @@ pub(super) struct Layout {
     pub(super) rules: u32,
     /// Tables to append to the cluster file.
     pub(super) options: String,
+    /// Whether it keeps its whole log, as a jointly founded cluster does.
+    pub(super) keeps_log: bool,
 }
 
 /// Where clusters run, and which build.
@@ -96,6 +98,7 @@ impl Cluster {
     /// Starts one and waits until every node is ready.
     pub(super) async fn start(setup: &Setup) -> Result<Self, Failure> {
         let layout = Layout {
+            keeps_log: false,
             nodes: NODES,
             rules: setup.rules,
             options: String::new(),
@@ -122,11 +125,11 @@ impl Cluster {
         std::fs::write(&file, cluster_file(900_000, true, &nodes) + tls + &layout.options).map_err(broken)?;
         let cluster = File::read(&file)?;
         let data = temp.0.join("data");
-        identity::init_with_rules(
+        identity::init_shaped(
             &data,
             &cluster,
             SystemClock.now(),
-            Some(layout.rules),
+            |genesis| genesis.with_rules(layout.rules).keeping_log(layout.keeps_log),
             &mut os_entropy,
         )?;
         let apis: Vec<String> = cluster.nodes.iter().map(|node| node.api.clone()).collect();
@@ -209,9 +212,13 @@ impl Cluster {
 
     /// The most memory that the largest node ever had.
     pub(super) fn peak_rss(&self) -> Result<u64, Failure> {
+        Ok(self.peak_rss_by_node()?.into_iter().max().unwrap_or(0))
+    }
+
+    pub(super) fn peak_rss_by_node(&self) -> Result<Vec<u64>, Failure> {
         (0..self.running.len())
             .map(|node| platform::peak_rss(self.pid(node)?).map_err(unreadable))
-            .try_fold(0, |most, one| Ok(most.max(one?)))
+            .collect()
     }
 
     /// Makes [`Cluster::peak_rss`] count from now on. Where the kernel can't, it stays an upper bound.
@@ -236,11 +243,15 @@ impl Cluster {
 
     /// Bytes that the largest node's directory takes on the disk.
     pub(super) fn stored(&self) -> Result<u64, Failure> {
+        Ok(self.stored_by_node()?.into_iter().max().unwrap_or(0))
+    }
+
+    pub(super) fn stored_by_node(&self) -> Result<Vec<u64>, Failure> {
         let data = self.temp.0.join("data");
         let nodes = self.specs.iter().map(|spec| identity::node_dir(&data, spec.id));
         nodes
             .map(|node| size(&node).map_err(|error| Failure::Broken(format!("{}: {error}", node.display()))))
-            .try_fold(0, |most, one| Ok(most.max(one?)))
+            .collect()
     }
 
     /// The path of a file that is removed with the cluster.

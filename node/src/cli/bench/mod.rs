@@ -125,7 +125,7 @@ impl Bench {
             eprintln!("{}", row.note());
             rows.push(row);
         }
-        let found = self.experiments.run(&setup).await?;
+        let found = self.experiments.run(&setup, self.seconds).await?;
         if self.json {
             let workloads: Vec<Value> = rows.iter().map(report::Row::json).collect();
             let mut all =

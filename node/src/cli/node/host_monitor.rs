@@ -9,14 +9,14 @@ use tokio::signal::unix::Signal;
 use tokio::time::timeout;
 
 use super::log_queue::LogQueue;
+use super::resources;
 use crate::cli::support::cluster_file;
 use server::base::config::HttpsFiles;
 use server::base::seams::{Clock as _, SystemClock};
 use server::gateway::Gateway;
 use server::keys::https::HttpsIdentity;
-use server::runtime::host::HostStatus;
 
-const EVERY: Duration = Duration::from_secs(5);
+const EVERY: Duration = Duration::from_secs(1);
 
 pub(super) struct HostMonitor {
     pub(super) directory: PathBuf,
@@ -28,14 +28,12 @@ pub(super) struct HostMonitor {
 
 impl HostMonitor {
     pub(super) async fn run(mut self, gateway: &Gateway) -> Infallible {
+        let mut low_on = None;
         loop {
             let directory = self.directory.clone();
-            let space = tokio::task::spawn_blocking(move || rustix::fs::statvfs(directory)).await;
-            let mut host = HostStatus::default();
-            host.disk_free_bytes = space
-                .ok()
-                .and_then(Result::ok)
-                .map(|space| space.f_bavail.saturating_mul(space.f_frsize));
+            let measured = tokio::task::spawn_blocking(move || resources::measure(&directory, low_on)).await;
+            let mut host = measured.unwrap_or_default();
+            low_on = host.low_on;
             host.certificate_expires = self
                 .https
                 .as_ref()

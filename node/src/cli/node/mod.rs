@@ -6,6 +6,7 @@ mod fd_reserve;
 mod host_monitor;
 mod log_filter;
 mod log_queue;
+mod resources;
 
 use std::path::Path;
 use std::sync::Arc;

@@ -26,7 +26,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// Show each node's status: leader, log position, certified blocks, alarms, free disk and round trips.
 ///
 /// Exit codes: 0 healthy; 1 an alarm, a key that isn't the registered one, [seal] settings that differ, or a wrong clock or ledger
-/// time; 3 a node did not respond, can't reach a voter, is stuck behind, or was removed.
+/// time; 3 a node did not respond, can't reach a voter, is stuck behind, refuses new values, or was removed.
 #[derive(Debug, Args)]
 pub(super) struct Status {
     /// Nodes to contact, as host:port or https://host:port; by default those of the cluster file.
@@ -170,6 +170,8 @@ fn notes(statuses: &[&Value]) -> Vec<String> {
     let mut notes: Vec<String> = notices.filter_map(Value::as_str).map(str::to_owned).collect();
     let mut seen = std::collections::BTreeSet::new();
     notes.retain(|note| seen.insert(note.clone()));
+    // This one is listed as a problem.
+    notes.retain(|note| statuses.iter().all(|status| status["refusing_values"] != **note));
     notes.extend(links::notes(statuses));
     if statuses
         .iter()

@@ -53,6 +53,7 @@ pub(super) fn find(statuses: &[&Value], listed: &[u64], stuck: &[u64]) -> Vec<Pr
         problems.extend(reference.and_then(|reference| key(status, reference)));
         problems.extend(skew(status));
     }
+    problems.extend(members.iter().copied().find_map(refusing_values));
     // The sealing policy may come from a log entry that a lagging node lacks.
     let mut current = members.clone();
     current.retain(|status| status["applied"] != 0 && !stuck.contains(&id(status)));
@@ -118,6 +119,16 @@ fn reference<'a>(statuses: &[&'a Value]) -> Option<&'a Value> {
     let knows = |status: &&Value| status["members"].is_array() && items(&status["missing"]).next().is_none();
     let informed = statuses.iter().copied().filter(knows);
     informed.max_by_key(|status| (status["applied"].as_u64(), status["leader"] == status["node"]))
+}
+
+fn refusing_values(status: &Value) -> Option<Problem> {
+    let why = status["refusing_values"].as_str()?;
+    Some(Problem::new(
+        id(status),
+        Failure::Unavailable,
+        "refuses new values",
+        why,
+    ))
 }
 
 fn key(status: &Value, reference: &Value) -> Option<Problem> {

@@ -17,8 +17,17 @@ use portable as system;
 
 pub use system::{
     allocate, cpu_seconds, describe_machine, is_in_memory, is_port_used_by, is_stopped,
-    lower_thread_priority, peak_rss, reset_peak_rss, rss, shut_down_file_system, thread_cpu_seconds,
+    lower_thread_priority, memory, peak_rss, reset_peak_rss, rss, shut_down_file_system, thread_cpu_seconds,
 };
+
+/// The size of a disk or of memory.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Capacity {
+    /// The bytes that are still available.
+    pub free: u64,
+    /// All bytes.
+    pub total: u64,
+}
 
 /// The hardware and its current load. What the system doesn't tell is `None`.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -48,7 +57,7 @@ mod tests {
         }
         same_signatures!(
             allocate cpu_seconds describe_machine is_in_memory is_port_used_by is_stopped lower_thread_priority
-            peak_rss reset_peak_rss rss shut_down_file_system thread_cpu_seconds
+            memory peak_rss reset_peak_rss rss shut_down_file_system thread_cpu_seconds
         );
         let error = portable::cpu_seconds(std::process::id()).expect_err("no made-up measurement");
         assert_eq!(error.kind(), std::io::ErrorKind::Unsupported);

@@ -9,7 +9,7 @@ use std::fs::File;
 use std::io;
 use std::path::Path;
 
-use crate::Machine;
+use crate::{Capacity, Machine};
 
 fn needs_linux<T>(what: &str) -> io::Result<T> {
     Err(io::Error::new(
@@ -36,6 +36,12 @@ pub fn is_stopped(_pid: u32) -> bool {
 /// Always false: the kind of file system is unknown.
 pub fn is_in_memory(dir: &Path) -> io::Result<bool> {
     dir.metadata().map(|_| false)
+}
+
+/// Always unknown.
+#[must_use]
+pub fn memory() -> Option<Capacity> {
+    None
 }
 
 /// Describes nothing.

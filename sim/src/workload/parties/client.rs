@@ -197,6 +197,10 @@ impl Client {
             let node = members[position % members.len()];
             let result = self.call(node, SUBMIT, &body).await;
             record_attempt(&name, node, SUBMIT, began_ms, &result);
+            let retry_after = result
+                .as_ref()
+                .ok()
+                .and_then(|response| response.body["error"]["retry_after"].as_u64());
             response = result.ok().filter(is_definite);
             if let Some(first) = &response {
                 if first.status == 200 && self.chance(5) {
@@ -205,7 +209,8 @@ impl Client {
                 break;
             }
             in_doubt = true;
-            self.pause(20..=200).await;
+            let wait_ms = 1000 * retry_after.unwrap_or(0);
+            self.pause(wait_ms + 20..=wait_ms + 200).await;
         }
         let mut operation = Operation {
             key: name,
@@ -220,7 +225,7 @@ impl Client {
                 .as_ref()
                 .map(|response| write_response::parse(SUBMIT, &Value::Null, &response.body)),
         };
-        // An unknown key is refused outside the log, so an earlier attempt can still be accepted once it has a grant.
+        // A key without the right is refused outside the log, so an earlier attempt can still be accepted once it has a grant.
         if in_doubt && operation.outcome != Outcome::Done {
             operation.outcome = Outcome::Unknown;
         }

@@ -190,6 +190,11 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
          full of late values; the request had no effect; retry when they finish or the late values are corrected; see Retry-After",
     ),
     (
+        429,
+        "rate_limited",
+        "the signer has exceeded its rate; the request had no effect; see Retry-After",
+    ),
+    (
         503,
         "no_leader",
         "no leader is known, or this node was removed; the request had no effect; see Retry-After",
@@ -214,5 +219,10 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
         504,
         "outcome_unknown",
         "the request may still take effect; retry with the same Idempotency-Key to find out",
+    ),
+    (
+        507,
+        "low_resources",
+        "the nodes are low on disk space or memory, and take no new values, assets or contracts; the request had no effect",
     ),
 ];

@@ -3,8 +3,13 @@
 //!
 //! These checks apply only where [`Backend::is_private`]. Other clusters ignore the `Authorization` header.
 
+use std::time::Duration;
+
+use axum::body::Body;
 use axum::http::HeaderMap;
 use axum::http::header::AUTHORIZATION;
+use axum::response::Response;
+use http_body_util::BodyExt as _;
 use ledger::base::canonical::Canonical as _;
 use ledger::{
     Action, AssetId, Envelope, Epoch, Ledger, Outcome, PublicKey, ROOT, Refusal, Role, Scope, Timestamp,
@@ -17,6 +22,7 @@ use crate::api::http::{ApiError, ApiRequest, Route, parse};
 use crate::api::reader::{self, Part, Reader};
 use crate::backend::{Backend, Receipt, RequestError};
 use crate::keys::reader_token::{self, TokenError};
+use crate::limits::reads::OpenRead;
 
 /// The lifetime of a node's own token, in milliseconds. It is long because the receiver's ledger time may be well ahead.
 const NODE_TOKEN_MS: u64 = 60 * 60 * 1000;
@@ -102,6 +108,22 @@ pub(crate) fn authorize(request: &ApiRequest, scope: ReadScope, token: &Token) -
     let reader = session.reader(&ledger)?;
     check_scope(&ledger, reader, scope, &request.params)?;
     Ok(reader)
+}
+
+/// Refuses a read of a key that has too many open on this node.
+pub(crate) fn too_many_reads(backend: &dyn Backend, key: PublicKey) -> ApiError {
+    backend.count_refusal(key, "busy");
+    let retry_after = Duration::from_secs(1);
+    RequestError::Busy { retry_after }.into()
+}
+
+/// Keeps a read open for as long as its response's body exists.
+pub(crate) fn hold_until_sent(response: Response, read: OpenRead) -> Response {
+    let owner = move |error| {
+        let _held = &read;
+        error
+    };
+    response.map(|body| Body::new(body.map_err(owner)))
 }
 
 /// Checks the reader's rights by id, so a refusal doesn't reveal whether the asset or contract exists.

@@ -43,13 +43,15 @@ pub use crate::backend;
 use crate::backend::Backend;
 use crate::base::config::Cluster;
 use crate::fault_injection::lost_response;
+use crate::limits::reads::ReadLimiter;
 use crate::metrics::Metrics;
 use crate::runtime::http_server::DropConnection;
 use http::error::Denial;
 use http::memory_budget::MemoryBudget;
 use http::spec::Access;
 use http::state::{ClusterNodes, Limits};
-use http::{ApiError, ApiRequest, ApiResponse, AppState, Route, csrf, ids};
+use http::{ApiError, ApiRequest, AppState, Route, csrf, ids};
+use reader::Reader;
 use routes::{events, fault_injection, health, stream, web_page};
 
 pub use crate::base::id_text::quoted_id;
@@ -91,6 +93,8 @@ pub fn router<B: Backend>(backend: Arc<B>, cluster: &Cluster) -> Router {
         backend,
         limits,
         budget: MemoryBudget::new(cluster.limits.memory_bytes),
+        frame_budget: MemoryBudget::new(cluster.limits.memory_bytes / 4),
+        reads: ReadLimiter::default(),
         metrics: Arc::new(Metrics::new()),
         cluster_nodes: Arc::new(ClusterNodes::new(cluster)),
     };
@@ -180,12 +184,6 @@ fn find(path: &str, method: &Method) -> Result<&'static Route, ApiError> {
 }
 
 async fn respond(state: &AppState, route: &'static Route, request: Request) -> Result<Response, ApiError> {
-    let response = perform(state, route, request).await?;
-    let done = route.access == Access::Write;
-    response.respond(&state.budget, done, || state.now()).await
-}
-
-async fn perform(state: &AppState, route: &'static Route, request: Request) -> Result<ApiResponse, ApiError> {
     if route.access == Access::Write {
         csrf::may_write(request.headers())?;
         if let Some(hosts) = &state.cluster_nodes.development_hosts {
@@ -197,10 +195,20 @@ async fn perform(state: &AppState, route: &'static Route, request: Request) -> R
     request.await_consistency(route.access, consistency).await?;
     let (params, batch) = (&mut request.input.params, &mut request.input.batch);
     ids::normalize_params(&*state.backend, params, batch, route.access).await?;
+    let mut open_read = None;
     // After the read barrier, so that a grant or a revocation counts once it is acknowledged.
     if let Some(token) = token {
         request.reader = guard::authorize(&request, route.scope, &token)?;
+        if let Reader::Key(key) = request.reader {
+            let admitted = state.reads.read(key).await;
+            open_read = Some(admitted.ok_or_else(|| guard::too_many_reads(&*state.backend, key))?);
+        }
         guard::check_epoch(&request, route).await?;
     }
-    (route.handler)(request).await
+    let (response, done) = ((route.handler)(request).await?, route.access == Access::Write);
+    let response = response.respond(&state.budget, done, || state.now()).await?;
+    Ok(match open_read {
+        Some(read) => guard::hold_until_sent(response, read),
+        None => response,
+    })
 }

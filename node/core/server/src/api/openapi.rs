@@ -311,6 +311,8 @@ fn may_return(route: &Route, code: &str) -> bool {
         }
         "too_many_archived" => matches!(route.body, Body::Batch | Body::Bytes),
         "archive_busy" => writes && (names("epoch") || route.body == Body::Bytes),
+        "rate_limited" => route.body == Body::Bytes && writes,
+        "low_resources" => writes,
         "alarm" => writes || route.access == Access::ReadSealed,
         "no_leader" | "stopping" => writes || reads,
         "archive_damaged" => reads,

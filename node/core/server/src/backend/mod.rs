@@ -47,6 +47,10 @@ pub trait Backend: Send + Sync + 'static {
     /// Submits a client's signed envelope and waits until it is applied on this node.
     fn submit_envelope(&self, envelope: Envelope) -> BoxFuture<'_, Result<Receipt, RequestError>>;
 
+    /// Notes for the log and the metrics that a known key's request was refused with this code.
+    #[doc(hidden)]
+    fn count_refusal(&self, _key: PublicKey, _code: &'static str) {}
+
     /// Waits until the local ledger reflects every write acknowledged by any node before the call.
     fn barrier(&self) -> BoxFuture<'_, Result<(), RequestError>>;
 
@@ -209,6 +213,20 @@ pub enum RequestError {
         /// The time to wait before retrying.
         retry_after: Duration,
     },
+    /// The signer has exceeded a rate limit. The request had no effect.
+    #[error("{why}")]
+    RateLimited {
+        /// The limit and the remedy.
+        why: String,
+        /// The time to wait before retrying.
+        retry_after: Duration,
+    },
+    /// The cluster takes no new data, because its nodes are low on disk space or memory. The request had no effect.
+    #[error("{why}")]
+    LowResources {
+        /// The nodes, what they lack, and the remedy.
+        why: String,
+    },
     /// The request may take effect, now or later. A retry with the same nonce returns the outcome.
     #[error("the outcome is unknown: it may still take effect")]
     Unknown,
@@ -339,6 +357,10 @@ pub struct Health {
     pub recent_elections: usize,
     /// The `[timing]` settings that this node runs with.
     pub timing: Timing,
+    /// Why the cluster takes no new values, if so.
+    pub refusing_values: Option<String>,
+    /// The number of refusals by key and error code.
+    pub(crate) refused_keys: Vec<(String, &'static str, u64)>,
     /// The status of the node's host.
     pub host: HostStatus,
     /// The number of voter or admin sets that lack an endorsement.

@@ -31,7 +31,7 @@
 //! `done` names the statements `index.first` to `index.(first + count − 1)`, one per settlement, in order; a total yields as many
 //! as its adjustment needs, often none. For other actions `first` and `count` are 0. The result of an `autoseal` is not reported;
 //! use `balancing.isSealed`. `failed` has HTTP's status and code (see `/api/openapi.json`). `now` is the ledger's time in
-//! milliseconds.
+//! milliseconds. With status 429, the message ends with `; retry after N s`.
 //!
 //! A response is sent after the entry is applied on the receiving node. If the connection ends, unanswered requests have an
 //! unknown outcome, as after a 504. A malformed frame is answered under its number (0 if it has none) and closes the connection;
@@ -42,6 +42,7 @@
 //! connection.
 
 use std::io;
+use std::time::Duration;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use ledger::base::canonical::Canonical;
@@ -54,6 +55,9 @@ pub use crate::compat::stream_protocol_names::*;
 pub const PROTOCOL: &str = "gridseal-stream/1";
 /// The stream endpoint's path.
 pub const PATH: &str = "/api/stream";
+
+/// Precedes the seconds to wait, in the message of a 429.
+pub(crate) const RETRY_AFTER: &str = "; retry after ";
 
 /// The size of a frame's length prefix, in bytes.
 const LENGTH: usize = 4;
@@ -97,10 +101,9 @@ pub enum FrameError {
 /// # Errors
 /// [`FrameError`], as soon as the length prefix has arrived.
 pub fn take(inbox: &mut BytesMut, limit: usize) -> Result<Option<Frame>, FrameError> {
-    let Some(length) = inbox.first_chunk::<LENGTH>() else {
+    let Some(length) = next_length(inbox) else {
         return Ok(None);
     };
-    let length = u32::from_be_bytes(*length) as usize;
     if length < HEAD {
         return Err(FrameError::TooShort(length));
     }
@@ -117,6 +120,11 @@ pub fn take(inbox: &mut BytesMut, limit: usize) -> Result<Option<Frame>, FrameEr
         number: content.get_u64(),
         content,
     }))
+}
+
+/// The announced length of the first frame in `inbox`.
+pub(crate) fn next_length(inbox: &[u8]) -> Option<usize> {
+    Some(u32::from_be_bytes(*inbox.first_chunk::<LENGTH>()?) as usize)
 }
 
 /// Appends a frame whose content `fill` appends.
@@ -224,6 +232,23 @@ pub enum StreamResponse {
 }
 
 impl StreamResponse {
+    /// How long to wait before retrying after a 429.
+    pub fn retry_after(&self) -> Option<Duration> {
+        let StreamResponse::Failed {
+            status: 429, message, ..
+        } = self
+        else {
+            return None;
+        };
+        let seconds: u32 = message
+            .rsplit_once(RETRY_AFTER)?
+            .1
+            .strip_suffix(" s")?
+            .parse()
+            .ok()?;
+        Some(Duration::from_secs(seconds.max(1).into()))
+    }
+
     /// Appends the frame.
     pub fn put(&self, number: u64, out: &mut BytesMut) {
         match self {

@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
 use super::connector::{CONNECT, Connector};
-use super::response::RawResponse;
+use super::response::{ApiResponse, RawResponse};
 use super::simulator::Simulator;
 use super::{Error, environment};
 use crate::base::config::{api_url, split_scheme};
@@ -51,6 +51,8 @@ pub(super) struct Endpoint {
     silent_at: Mutex<Option<Instant>>,
     /// The number of consecutive simulated requests without a response.
     unanswered: AtomicU32,
+    /// The `Retry-After` of the last 429, in seconds.
+    retry_after: AtomicU32,
 }
 
 impl Endpoint {
@@ -62,6 +64,7 @@ impl Endpoint {
             limit: None,
             silent_at: Mutex::new(None),
             unanswered: AtomicU32::new(0),
+            retry_after: AtomicU32::new(0),
         }
     }
 
@@ -76,6 +79,18 @@ impl Endpoint {
 
     pub(super) fn address(&self) -> &str {
         &self.address
+    }
+
+    /// The wait that a 429 of this node asks for. Proxies and older nodes send only the header, which a response doesn't keep.
+    pub(super) fn retry_after(&self, response: &ApiResponse) -> Duration {
+        let seconds = response.body["error"]["retry_after"]
+            .as_u64()
+            .and_then(|seconds| seconds.try_into().ok());
+        Duration::from_secs(
+            seconds
+                .unwrap_or_else(|| self.retry_after.load(Ordering::Relaxed))
+                .into(),
+        )
     }
 
     /// Sends a request through the simulator, which allows no concurrent health checks. If the caller has an alternative, a short
@@ -123,6 +138,11 @@ impl Endpoint {
         let response = response.map_err(silent)?.map_err(|error| describe(&error))?;
         *self.silent_at.lock() = None;
         let status = response.status().as_u16();
+        if status == 429 {
+            let header = response.headers().get(hyper::header::RETRY_AFTER);
+            let seconds = header.and_then(|seconds| seconds.to_str().ok()?.parse().ok());
+            self.retry_after.store(seconds.unwrap_or(0), Ordering::Relaxed);
+        }
         let now = response
             .headers()
             .get("gridseal-now")

@@ -22,6 +22,8 @@
 //! at once. It leaves a silent node within a second, and asks it last for the next minute. [`Client::send`]
 //! makes one attempt and doesn't parse the body. [`stream::StreamClient`] pipelines requests without HTTP's overhead.
 //!
+//! After a 429, a call waits for `Retry-After`. If a key's limit would outlast the client's patience, the 429 is returned at once.
+//!
 //! A client made [`with_key`](Client::with_key) signs every write itself and sends a reader token with every request. A write may
 //! then be *pending*, waiting for others' signatures: [`ApiResponse::done`] treats that as an error, and [`ApiResponse::ok`] doesn't.
 //!
@@ -68,6 +70,8 @@ pub use crate::compat::client_names::*;
 const ATTEMPT: Duration = Duration::from_secs(15);
 /// The pause after every node was tried without an answer.
 const PAUSE: Duration = Duration::from_millis(50);
+/// The longest time that a call waits for a key's limits. It must end before the call's signature expires.
+const LONGEST_WAIT: Duration = Duration::from_secs(300);
 /// A call that takes longer reports its progress.
 const LONG: Duration = Duration::from_secs(5);
 
@@ -161,6 +165,7 @@ impl Client {
         let mut order: Vec<usize> = (0..self.len()).map(|step| (first + step) % self.len()).collect();
         order.sort_by_cached_key(|node| self.nodes[*node].was_silent());
         let (mut give_ups, mut is_unknown) = (0, false);
+        let (mut pause, mut was_unanswered) = (PAUSE, false);
         loop {
             let node = order[tried % order.len()];
             let result = tokio::select! {
@@ -172,6 +177,22 @@ impl Client {
                 }
             };
             let last = match result {
+                Ok(answer) if answer.is_cluster_limit() => {
+                    if self
+                        .wait_for_limit(node, &answer, environment::instant() - started)
+                        .await?
+                    {
+                        continue;
+                    }
+                    if !is_unknown && !was_unanswered {
+                        return Ok(answer);
+                    }
+                    let why = answer.body["error"]["message"].as_str().unwrap_or_default();
+                    return Err(Error::NoAnswer(format!(
+                        "{}: {why}; an earlier attempt got no answer, and may have taken effect",
+                        request.action
+                    )));
+                }
                 Ok(answer) => {
                     let is_lost = is_outcome_unknown(answer.status, answer.now);
                     is_unknown |= is_lost;
@@ -180,9 +201,15 @@ impl Client {
                     if !is_open && !matches!(answer.status, 429 | 503) {
                         return Ok(answer);
                     }
+                    if answer.status == 429 {
+                        pause = pause.max(self.nodes[node].retry_after(&answer));
+                    }
                     format!("{} answered {} {}", answer.node, answer.status, answer.code())
                 }
-                Err(silence) => silence,
+                Err(silence) => {
+                    was_unanswered = true;
+                    silence
+                }
             };
             tried += 1;
             let elapsed = environment::instant() - started;
@@ -201,9 +228,29 @@ impl Client {
                 )));
             }
             if tried.is_multiple_of(self.nodes.len()) {
-                environment::sleep(PAUSE).await?;
+                environment::sleep(pause.min(self.patience - elapsed).max(PAUSE)).await?;
+                pause = PAUSE;
             }
         }
+    }
+
+    /// Waits as long as a refusal asks for. Returns `false` at once if it names no time, or one that the call doesn't have.
+    async fn wait_for_limit(
+        &self,
+        node: usize,
+        answer: &ApiResponse,
+        elapsed: Duration,
+    ) -> Result<bool, Error> {
+        let wait = self.nodes[node].retry_after(answer).max(PAUSE);
+        if answer.status != 429 || elapsed + wait > self.patience.min(LONGEST_WAIT) {
+            return Ok(false);
+        }
+        if let Some(Progress(progress)) = &self.progress
+            && elapsed + wait > LONG
+        {
+            progress(&format!("{} answered 429 {}", answer.node, answer.code()));
+        }
+        environment::sleep(wait).await.map(|()| true)
     }
 
     /// Like [`Client::request`], and reports a slow node.

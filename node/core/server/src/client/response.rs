@@ -60,6 +60,11 @@ impl ApiResponse {
         (200..300).contains(&self.status)
     }
 
+    /// Whether this is a temporary refusal that every node would make.
+    pub(super) fn is_cluster_limit(&self) -> bool {
+        matches!(self.code(), "rate_limited" | "budget_busy" | "low_resources")
+    }
+
     pub(super) fn is_proxy_error(&self) -> bool {
         !self.is_ok() && self.now.is_none() && matches!(self.code(), "" | "not_json")
     }

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use ledger::base::canonical::Canonical;
@@ -24,6 +25,8 @@ const QUEUE: usize = 4_096;
 const MAX_RESPONSE: usize = 256 << 10;
 /// The maximum size of the initial HTTP response's head, in bytes.
 const HEAD: usize = 16 << 10;
+/// The longest time that an envelope waits for its signer's limits.
+const PATIENCE: Duration = Duration::from_secs(60);
 
 /// A stream connection. Clones share it, and it closes when the last one is dropped.
 #[derive(Clone, Debug)]
@@ -93,13 +96,20 @@ impl StreamClient {
             .await
     }
 
-    /// Submits a signed envelope.
+    /// Submits a signed envelope. After a 429 it waits as told and retries, for up to a minute.
     ///
     /// # Errors
     /// The connection ended: the outcome is unknown.
     pub async fn submit(&self, envelope: &Envelope) -> io::Result<StreamResponse> {
-        self.request(StreamRequest::Envelope(Bytes::from(envelope.to_bytes())))
-            .await
+        let (bytes, mut left) = (Bytes::from(envelope.to_bytes()), PATIENCE);
+        loop {
+            let response = self.request(StreamRequest::Envelope(bytes.clone())).await?;
+            let Some(wait) = response.retry_after().filter(|wait| *wait <= left) else {
+                return Ok(response);
+            };
+            left -= wait;
+            tokio::time::sleep(wait).await;
+        }
     }
 
     /// Sends a request and waits for its response.

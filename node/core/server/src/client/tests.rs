@@ -73,6 +73,33 @@ async fn a_node_that_does_not_know_what_became_of_a_write_has_not_answered_it() 
 }
 
 #[tokio::test]
+async fn a_rate_limit_is_waited_out_or_returned_but_hides_no_unknown_outcome() {
+    let limited = |seconds: u32| {
+        reply(
+            &format!("429 Wait\r\nretry-after: {seconds}"),
+            r#"{"error":{"code":"rate_limited"}}"#,
+        )
+    };
+    let answers = vec![
+        limited(1),
+        reply("200 OK", "{}"),
+        limited(61),
+        reply("504 Timeout", "{}"),
+        limited(61),
+    ];
+    let client = Client::new([scripted(answers).await.0], Duration::from_secs(60));
+    let (request, began) = (
+        ApiRequest::once("a.b", &json!({}), "k"),
+        tokio::time::Instant::now(),
+    );
+    let status = async || client.call(0, &request).await.map(|answer| answer.status);
+    assert_eq!(status().await, Ok(200));
+    assert!(began.elapsed() >= Duration::from_secs(1));
+    assert_eq!(status().await, Ok(429));
+    assert!(matches!(status().await, Err(Error::NoAnswer(why)) if why.ends_with("may have taken effect")));
+}
+
+#[tokio::test]
 async fn silence_everywhere_is_unavailable_and_says_that_a_write_may_have_taken_effect() {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let address = listener.local_addr().expect("bound").to_string();

@@ -61,7 +61,7 @@ impl Gateway {
         until: Deadlines,
     ) -> Result<Option<SemaphorePermit<'_>>, RequestError> {
         let busy = RequestError::ArchiveBusy {
-            retry_after: Duration::from_secs(5),
+            retry_after: Duration::from_secs(1),
         };
         let share = {
             let ledger = self.read_ledger().await;

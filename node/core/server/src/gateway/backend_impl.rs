@@ -29,19 +29,6 @@ const SIGNATURE_PATIENCE: Duration = Duration::from_secs(1);
 const CERTIFICATE_PATIENCE: Duration = Duration::from_secs(5);
 
 impl Gateway {
-    /// The refusal for an envelope that this node's ledger would not admit.
-    async fn precheck(&self, envelope: &Envelope) -> Option<Receipt> {
-        let ledger = self.read_ledger().await;
-        let refusal = ledger.check_envelope(envelope).err()?;
-        Some(Receipt {
-            index: ledger.applied().unwrap_or(0),
-            position: 0,
-            outcome: refusal.into(),
-            duplicate: false,
-            now: ledger.now(),
-        })
-    }
-
     /// Replaces an `expired` refusal with the original outcome, if a time jump expired the envelope but its nonce is still stored.
     async fn recall_expired(&self, envelope: &Envelope, receipt: Receipt) -> Receipt {
         if !matches!(receipt.outcome.refusal(), Some(Refusal::Expired { .. })) {
@@ -86,22 +73,13 @@ impl Backend for Gateway {
 
     fn submit_envelope(&self, envelope: Envelope) -> BoxFuture<'_, Result<Receipt, RequestError>> {
         Box::pin(async move {
-            // What can't be let in never reaches the log. Applying it will check the same again.
-            if let Some(refused) = self.precheck(&envelope).await {
-                // No time and no other signer makes a bad signature good. Else this node may be behind: the signer may have
-                // been named since, the time be later, and the envelope be a retry of what was done.
-                if refused.outcome.refusal() == Some(&Refusal::BadSignature {}) {
-                    return Ok(refused);
-                }
-                self.barrier().await?;
-                if let Some(refused) = self.precheck(&envelope).await {
-                    return Ok(self.recall_expired(&envelope, refused).await);
-                }
-            }
-            let (_place, until) = self.begin()?;
-            let receipt = self.deliver(&envelope, until).await.inspect(note_commit)?;
+            let receipt = self.admit_and_deliver(&envelope).await.inspect(note_commit)?;
             Ok(self.recall_expired(&envelope, receipt).await)
         })
+    }
+
+    fn count_refusal(&self, key: PublicKey, code: &'static str) {
+        self.inner.refusal_counts.add(key, code);
     }
 
     fn readable(&self, epoch: Epoch) -> BoxFuture<'_, Result<(), RequestError>> {
@@ -191,6 +169,8 @@ impl Backend for Gateway {
         Health {
             changing: status.voters.len() > 1 || status.membership_at > status.committed,
             timing: self.inner.timing,
+            refusing_values: self.why_values_are_refused(),
+            refused_keys: self.inner.refusal_counts.list(),
             host: *self.inner.host.lock(),
             unendorsed: self.inner.unendorsed.count(&self.inner.ledger),
             ..self.prober().health()

@@ -85,6 +85,15 @@ impl Gateway {
         self.deliver_own(action, nonce, until).await.1
     }
 
+    pub(super) fn check_alarms(&self) -> Result<(), RequestError> {
+        if !self.alarms().raised() {
+            return Ok(());
+        }
+        let first = self.alarms().list().into_iter().next();
+        let reason = first.map(|alarm| alarm.message).unwrap_or_default();
+        Err(RequestError::Alarmed { reason })
+    }
+
     /// Offers an envelope until it is applied here or nobody waits for it any more.
     pub(super) async fn deliver(
         &self,
@@ -92,15 +101,8 @@ impl Gateway {
         until: Deadlines,
     ) -> Result<Receipt, RequestError> {
         let inner = &*self.inner;
-        if inner.alarms.raised() {
-            let reason = inner
-                .alarms
-                .list()
-                .first()
-                .map(|alarm| alarm.message.clone())
-                .unwrap_or_default();
-            return Err(RequestError::Alarmed { reason });
-        }
+        self.check_alarms()?;
+        self.check_resources(envelope).await?;
         if inner.backlog.messages() > BACKLOG_LIMIT {
             return Err(RequestError::Busy {
                 retry_after: Duration::from_secs(1),

@@ -10,6 +10,7 @@
 //! make that safe. Any [`RequestError`] but `Unknown` guarantees that the request had no effect and never will.
 
 mod admin_commands;
+mod admission;
 mod archive_budget;
 mod backend_impl;
 mod batcher;
@@ -28,6 +29,7 @@ pub(crate) mod peer_protocol;
 mod peer_service;
 mod read_barrier;
 mod resealer;
+mod resource_guard;
 mod seal_pacing;
 mod timestamp;
 mod visible_index;
@@ -65,6 +67,8 @@ use crate::base::config::Timing;
 use crate::base::seams::Entropy;
 use crate::fault_injection::ParentChannel;
 use crate::keys::last_signed::SignedRange;
+use crate::limits::rate::RateLimiter;
+use crate::limits::refusal_counts::RefusalCounts;
 use crate::runtime::alarm::Alarms;
 use crate::runtime::events::Events;
 use crate::runtime::feed::Backlog;
@@ -132,6 +136,8 @@ pub(crate) struct Inner {
     pub(crate) majority: MajorityMonitor,
     pub(crate) supervisor: Supervisor,
     pub(crate) waiters: Arc<Waiters>,
+    pub(crate) rates: Arc<RateLimiter>,
+    pub(crate) refusal_counts: RefusalCounts,
     pub(crate) coalescer: Coalescer,
     pub(crate) offers: mpsc::Sender<Offer>,
     pub(crate) readers: mpsc::Sender<read_barrier::Reader>,
@@ -176,6 +182,7 @@ impl Gateway {
         notices.set("disk space", host.disk_notice(node));
         notices.set("certificate", host.certificate_notice(node, now));
         *self.inner.host.lock() = host;
+        self.report_shortage(host.low_on);
     }
 
     pub(crate) async fn read_ledger(&self) -> RwLockReadGuard<'_, Ledger> {

@@ -384,6 +384,25 @@ impl PeerProber {
         self.policy(self.status_cell.get().now).serves()
     }
 
+    /// The other members whose builds are known to understand [`Request::Shortage`].
+    pub(super) fn members_with_limits(&self) -> Vec<NodeId> {
+        let is_new = |answer: &Answer| {
+            answer
+                .report
+                .is_some_and(|report| report.entry_version > SAFEGUARDS_VERSION)
+        };
+        let state = self.state.lock();
+        state
+            .answers
+            .iter()
+            .filter_map(|(node, answer)| is_new(answer).then_some(*node))
+            .collect()
+    }
+
+    pub(super) fn is_unreachable(&self, node: NodeId) -> bool {
+        self.state.lock().unreachable.contains_key(&node)
+    }
+
     pub(super) fn is_removed(&self) -> bool {
         self.state.lock().removed
     }

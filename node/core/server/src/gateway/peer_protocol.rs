@@ -31,6 +31,8 @@ pub(crate) enum Request {
     ConfirmBillWith(Query, Caveats),
     /// Asks any voter to compute this billing run and sign its header.
     ConfirmRun(crate::community::Query),
+    /// Tells any member what the sender is low on, if anything. It is answered like a probe, and not sent to older builds.
+    Shortage(Option<crate::runtime::host::Resource>),
 }
 
 impl Request {

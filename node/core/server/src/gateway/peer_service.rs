@@ -17,6 +17,7 @@ use super::inbound_monitor::Callers;
 use super::offer::{NotProposed, Offer};
 use super::peer_prober::PeerProber;
 use super::peer_protocol::{self, Request, Response};
+use super::resource_guard::Shortages;
 use super::{Gateway, Inner, archive_budget, membership_check};
 use crate::bill::{Caveats, Query};
 use crate::runtime::read_view::ReadView;
@@ -38,6 +39,7 @@ pub(crate) struct PeerService {
     /// Limits the bills that are assembled for clients at once. With a shared limit, two nodes could wait for each other.
     pub(super) billing: Semaphore,
     pub(super) runs: Runs,
+    pub(super) shortages: Shortages,
 }
 
 /// The leader's handling of an envelope from a peer.
@@ -69,6 +71,7 @@ impl PeerService {
             confirming: Semaphore::new(2),
             billing: Semaphore::new(2),
             runs: Runs::default(),
+            shortages: Shortages::default(),
         }
     }
 
@@ -224,6 +227,10 @@ impl Service for PeerService {
                         .map_or(Response::Busy, Response::BillConfirmed),
                     None => Response::Busy,
                 },
+                Some(Request::Shortage(low)) => {
+                    self.shortages.set(from, low);
+                    Response::Report(self.prober.report(from))
+                }
                 Some(Request::Progress) => {
                     let inner = self.gateway.get().and_then(Weak::upgrade);
                     let progress = inner.and_then(|inner| Gateway { inner }.progress());

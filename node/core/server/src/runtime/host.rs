@@ -1,12 +1,33 @@
-//! The status known only to a node's process: free disk space, its certificate, and its log output.
+//! The status known only to a node's process: free disk space and memory, its certificate, and its log output.
 
 use ledger::Timestamp;
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// The free disk space in bytes that counts as low. The log alone may grow by this much between two snapshots.
 const LOW_DISK_BYTES: u64 = 500_000_000;
 const RENEW_WITHIN_MS: u64 = 14 * 86_400_000;
+
+/// Something that a node can run out of.
+// Nodes send this to each other: add variants at the end only.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[schemars(inline)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "self-explanatory variants")]
+pub enum Resource {
+    Disk,
+    Memory,
+}
+
+impl Resource {
+    pub(crate) fn shortage_of(self, node: u64) -> String {
+        match self {
+            Resource::Disk => format!("node {node} is low on disk space: free some, or enlarge its disk"),
+            Resource::Memory => format!("node {node} is low on memory: seal open epochs, or give it more"),
+        }
+    }
+}
 
 /// The state of a node's machine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
@@ -15,6 +36,10 @@ const RENEW_WITHIN_MS: u64 = 14 * 86_400_000;
 pub struct HostStatus {
     /// The disk space available to the node in its data directory, in bytes.
     pub disk_free_bytes: Option<u64>,
+    /// The memory available to the node on its machine and in its control group, in bytes.
+    pub memory_free_bytes: Option<u64>,
+    /// The resource of which the node has only its reserve left, if any.
+    pub low_on: Option<Resource>,
     /// The expiry time of the node's HTTPS certificate, in Unix milliseconds.
     pub certificate_expires: Option<u64>,
     /// The number of log lines that were dropped because standard error was blocked.
@@ -49,7 +74,7 @@ mod tests {
         let host = |free| HostStatus {
             disk_free_bytes: Some(free),
             certificate_expires: Some(RENEW_WITHIN_MS),
-            dropped_log_lines: 0,
+            ..HostStatus::default()
         };
         assert_eq!(host(LOW_DISK_BYTES).disk_notice(1), None);
         assert!(host(LOW_DISK_BYTES - 1).disk_notice(1).is_some());

@@ -40,6 +40,8 @@ use crate::gateway::{self, Backend as _, Batcher, Gateway, Inner, PeerProber, Pe
 use crate::keys::https::HttpsIdentity;
 use crate::keys::last_signed::LastSigned;
 use crate::keys::peer_keys::PeerKeys;
+use crate::limits::rate::RateLimiter;
+use crate::limits::refusal_counts::RefusalCounts;
 use crate::runtime::alarm::Alarms;
 use crate::runtime::events::Events;
 use crate::runtime::feed::Backlog;
@@ -173,6 +175,7 @@ pub fn start_encrypted(
         let status_cell = StatusCell::new();
         let alarms = Alarms::new(genesis.is_joint());
         let waiters = Waiters::new(cluster.limits.pending);
+        let rates = Arc::new(RateLimiter::default());
         let backlog = Backlog::new(cluster.limits.body_bytes);
         let events = Events::default();
         if copy.is_some() {
@@ -202,6 +205,7 @@ pub fn start_encrypted(
             decoded: VecDeque::new(),
             sealing_work: 0,
             waiters: Arc::clone(&waiters),
+            rates: Arc::clone(&rates),
             actors: fed,
             backlog: Arc::clone(&backlog),
             alarms: alarms.clone(),
@@ -321,6 +325,7 @@ pub fn start_encrypted(
                 kept_log,
                 alarms,
                 waiters,
+                rates,
                 backlog,
                 offers,
                 peers,
@@ -367,6 +372,7 @@ struct Starting {
     kept_log: Option<Arc<KeptLog>>,
     alarms: Alarms,
     waiters: Arc<Waiters>,
+    rates: Arc<RateLimiter>,
     backlog: Arc<Backlog>,
     offers: mpsc::Sender<gateway::Offer>,
     peers: Arc<PeerService>,
@@ -401,6 +407,7 @@ async fn finish(
         kept_log,
         alarms,
         waiters,
+        rates,
         backlog,
         offers,
         peers,
@@ -471,6 +478,7 @@ async fn finish(
         is_private: genesis.is_joint(),
         freshness: gateway::Freshness::default(),
         waiters,
+        rates,
         coalescer: gateway::Coalescer::default(),
         offers,
         readers: gateway::start_barrier(
@@ -494,6 +502,7 @@ async fn finish(
         backlog: Arc::clone(&backlog),
         ready_at,
         seen_commands: gateway::SeenCommands::default(),
+        refusal_counts: RefusalCounts::default(),
         patience,
     });
     let probing = Arc::clone(&prober).run(

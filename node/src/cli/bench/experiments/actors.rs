@@ -34,6 +34,7 @@ pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
     let (mut rows, mut words) = (Vec::new(), Vec::new());
     for (rules, actors) in [(1, 1), (1, 2), (2, 1), (2, 2)] {
         let layout = Layout {
+            keeps_log: false,
             nodes: 1,
             rules,
             options: format!("[actors]\nbalancing = {actors}\n"),

@@ -5,10 +5,13 @@ mod billing;
 mod catch_up;
 mod failover;
 mod history;
+mod hostile_key;
 mod import;
 mod memory;
 mod sealing;
 mod study;
+
+use std::time::Duration;
 
 use clap::Args;
 use serde_json::{Map, Value};
@@ -38,6 +41,9 @@ pub(super) struct Experiments {
     /// Measure a node's memory per settlement of an open epoch.
     #[arg(long)]
     memory: bool,
+    /// Let a key with roles do its worst for five minutes, or --seconds; measure the nodes' memory and disks, and another key's latency.
+    #[arg(long)]
+    hostile_key: bool,
     #[command(flatten)]
     study: study::StudyOptions,
     /// Settle, seal and archive this many settlements; measure memory, disk use, restart time, latency, and reads of old epochs.
@@ -65,6 +71,7 @@ impl Experiments {
             || self.seal_cost
             || self.actors
             || self.memory
+            || self.hostile_key
             || self.history.is_some()
             || self.import.is_some()
             || self.billing.members.is_some()
@@ -75,7 +82,11 @@ impl Experiments {
     ///
     /// # Errors
     /// If the cluster can't be started, refuses, or loses anything.
-    pub(super) async fn run(&self, setup: &Setup) -> Result<Map<String, Value>, Failure> {
+    pub(super) async fn run(
+        &self,
+        setup: &Setup,
+        seconds: Option<Duration>,
+    ) -> Result<Map<String, Value>, Failure> {
         let mut found = Map::new();
         let mut take = |name: &str, outcome: Result<Finding, Failure>| {
             let finding = outcome.map_err(|failure| in_workload(name, failure))?;
@@ -103,6 +114,9 @@ impl Experiments {
         }
         if self.memory {
             take("memory", memory::run(setup).await)?;
+        }
+        if self.hostile_key {
+            take("hostile_key", hostile_key::run(setup, seconds).await)?;
         }
         if let Some(settlements) = self.history {
             take("history", history::run(setup, settlements).await)?;

@@ -54,6 +54,7 @@ pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
 /// The median time to seal an epoch of so many assets, in a fresh cluster.
 async fn median(setup: &Setup, size: usize) -> Result<Duration, Failure> {
     let layout = Layout {
+        keeps_log: false,
         nodes: 1,
         rules: setup.rules,
         options: String::new(),

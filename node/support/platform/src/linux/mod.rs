@@ -2,11 +2,13 @@
 
 mod file_system;
 mod machine;
+mod memory;
 mod process;
 mod sockets;
 
 pub use file_system::{allocate, is_in_memory, shut_down_file_system};
 pub use machine::describe_machine;
+pub use memory::memory;
 pub use process::{
     cpu_seconds, is_stopped, lower_thread_priority, peak_rss, reset_peak_rss, rss, thread_cpu_seconds,
 };

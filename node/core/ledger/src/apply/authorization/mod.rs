@@ -12,6 +12,7 @@ mod notice;
 mod ranking;
 mod reach;
 mod roles;
+mod screening;
 
 pub use ranking::Disclosure;
 

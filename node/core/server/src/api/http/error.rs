@@ -283,6 +283,8 @@ impl ApiError {
                 RequestError::UnsignedRefused => (StatusCode::FORBIDDEN, "unsigned_refused"),
                 RequestError::TooLarge => (StatusCode::PAYLOAD_TOO_LARGE, "action_too_large"),
                 RequestError::Busy { .. } => (StatusCode::TOO_MANY_REQUESTS, "busy"),
+                RequestError::RateLimited { .. } => (StatusCode::TOO_MANY_REQUESTS, "rate_limited"),
+                RequestError::LowResources { .. } => (StatusCode::INSUFFICIENT_STORAGE, "low_resources"),
                 RequestError::TooManyArchived { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "too_many_archived"),
                 RequestError::ArchiveBusy { .. } => (StatusCode::TOO_MANY_REQUESTS, "archive_busy"),
                 RequestError::NoLeader | RequestError::Removed => {
@@ -362,6 +364,10 @@ impl ApiError {
 
     pub(crate) fn detail(&self) -> ErrorDetail {
         let mut data = self.data();
+        data.extend(
+            self.retry_after()
+                .map(|seconds| ("retry_after".to_owned(), seconds.into())),
+        );
         ErrorDetail {
             code: self.status().1,
             message: self.to_string(),
@@ -378,21 +384,30 @@ impl ApiError {
         }
     }
 
-    pub(crate) fn headers(&self) -> Vec<(HeaderName, HeaderValue)> {
-        let retry = |after: Duration| {
-            let seconds = after.as_secs() + u64::from(after.subsec_nanos() > 0);
-            (RETRY_AFTER, HeaderValue::from(seconds.max(RETRY_AFTER_SECONDS)))
+    /// The seconds to wait after a 429.
+    pub(crate) fn retry_after(&self) -> Option<u64> {
+        let seconds = match self {
+            ApiError::Request(
+                RequestError::Busy { retry_after }
+                | RequestError::ArchiveBusy { retry_after }
+                | RequestError::RateLimited { retry_after, .. },
+            ) => retry_after.as_secs() + u64::from(retry_after.subsec_nanos() > 0),
+            ApiError::Refused { refusal, .. } => refusal.retry_after_seconds()?,
+            ApiError::RefusedRow { refused, .. } => refused.retry_after()?,
+            _ => return None,
         };
+        Some(seconds.max(RETRY_AFTER_SECONDS))
+    }
+
+    pub(crate) fn headers(&self) -> Vec<(HeaderName, HeaderValue)> {
+        if let Some(seconds) = self.retry_after() {
+            return vec![(RETRY_AFTER, seconds.into())];
+        }
         match self {
             ApiError::Method { allowed, .. } => HeaderValue::try_from(names(allowed).join(", "))
                 .map(|value| vec![(ALLOW, value)])
                 .unwrap_or_default(),
             ApiError::ContentCoding(_) => vec![(ACCEPT_ENCODING, HeaderValue::from_static("gzip"))],
-            ApiError::Request(
-                RequestError::Busy { retry_after } | RequestError::ArchiveBusy { retry_after },
-            ) => {
-                vec![retry(*retry_after)]
-            }
             ApiError::NoUpgrade => vec![
                 (CONNECTION, HeaderValue::from_static("upgrade")),
                 (UPGRADE, HeaderValue::from_static(PROTOCOL)),
@@ -403,7 +418,7 @@ impl ApiError {
                 vec![(WWW_AUTHENTICATE, challenge)]
             }
             _ if self.status().0 == StatusCode::SERVICE_UNAVAILABLE => {
-                vec![retry(Duration::from_secs(RETRY_AFTER_SECONDS))]
+                vec![(RETRY_AFTER, RETRY_AFTER_SECONDS.into())]
             }
             _ => Vec::new(),
         }

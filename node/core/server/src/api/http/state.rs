@@ -15,6 +15,7 @@ use super::memory_budget::MemoryBudget;
 use crate::backend::Backend;
 use crate::base::config::{Cluster, split_scheme};
 use crate::client::Client;
+use crate::limits::reads::ReadLimiter;
 use crate::metrics::Metrics;
 
 /// Limits for one request.
@@ -32,6 +33,9 @@ pub(crate) struct AppState {
     pub(crate) backend: Arc<dyn Backend>,
     pub(crate) limits: Limits,
     pub(crate) budget: MemoryBudget,
+    /// The budget for large frames of binary streams. It is separate, so that stalled streams hold up no HTTP request.
+    pub(crate) frame_budget: MemoryBudget,
+    pub(crate) reads: ReadLimiter,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) cluster_nodes: Arc<ClusterNodes>,
 }

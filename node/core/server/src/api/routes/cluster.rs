@@ -148,6 +148,8 @@ pub(super) struct Status<'a> {
     /// The number of elections that this node saw in the last ten minutes, including transfers of leadership.
     recent_elections: usize,
     timing: TimingSettings,
+    /// Why new values are refused for lack of disk space or memory; null if they aren't.
+    refusing_values: Option<String>,
     host: HostStatus,
     /// The number of voter or admin sets that lack an endorsement; `cluster.unlinked` lists them.
     unendorsed: usize,
@@ -318,6 +320,7 @@ pub(crate) fn status_json(backend: &dyn Backend) -> Value {
             election_min_ms: health.timing.election_min_ms,
             election_max_ms: health.timing.election_max_ms,
         },
+        refusing_values: health.refusing_values.clone(),
         host: health.host,
         unendorsed: health.unendorsed,
         time: TimeStatus {

@@ -168,7 +168,12 @@ async fn open(state: &AppState, request: Request) -> Result<Response, ApiError> 
         Err(_) if backend.barrier().await.is_ok() => authorize(backend, &token, &filter)?,
         Err(error) => return Err(error),
     };
-    Ok(listen(state, filter, Some(session), after))
+    let admitted = state.reads.stream(session.key);
+    let read = admitted.ok_or_else(|| guard::too_many_reads(backend, session.key))?;
+    Ok(guard::hold_until_sent(
+        listen(state, filter, Some(session), after),
+        read,
+    ))
 }
 
 fn authorize(backend: &dyn Backend, token: &Token, filter: &EventFilter) -> Result<Session, ApiError> {

@@ -2,7 +2,7 @@
 //!
 //! One task serves one connection: it reads what has arrived, submits each frame, and writes all finished responses at once. A client
 //! that sends faster than the node responds, or reads too slowly, gets backpressure from the socket. Open requests, their bytes,
-//! unread responses and the idle time before the next request are all limited.
+//! unread responses and the idle time before the next request are all limited. Large frames of all connections share a memory budget.
 
 use std::io;
 use std::pin::{Pin, pin};
@@ -14,7 +14,7 @@ use axum::http::{HeaderMap, HeaderValue, Method, StatusCode};
 use axum::response::Response;
 use bytes::{Buf, BytesMut};
 use futures::StreamExt;
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, MaybeDone, maybe_done};
 use futures::stream::FuturesUnordered;
 use hyper_util::rt::TokioIo;
 use ledger::base::canonical::Canonical;
@@ -23,6 +23,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio::time::{Instant, Sleep, sleep};
 
 use crate::api::guard;
+use crate::api::http::memory_budget::Permit;
 use crate::api::http::request::{accepted, admit};
 use crate::api::http::response::NOW;
 use crate::api::http::{ApiError, AppState, batch_errors, ids};
@@ -75,6 +76,8 @@ struct Connection<S> {
     state: AppState,
     io: S,
     inbox: BytesMut,
+    /// The memory for the large frame that is arriving.
+    reserved: Option<MaybeDone<BoxFuture<'static, Permit>>>,
     outbox: BytesMut,
     open: FuturesUnordered<BoxFuture<'static, Completed>>,
     open_bytes: usize,
@@ -92,6 +95,7 @@ pub(crate) async fn serve<S: AsyncRead + AsyncWrite + Unpin>(state: AppState, io
         state,
         io,
         inbox: BytesMut::new(),
+        reserved: None,
         outbox: BytesMut::new(),
         open: FuturesUnordered::new(),
         open_bytes: 0,
@@ -136,6 +140,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         while !self.last && self.has_capacity() {
             match stream_protocol::take(&mut self.inbox, self.state.limits.body_bytes) {
                 Ok(Some(frame)) => self.dispatch(frame),
+                Ok(None) if self.poll_memory(cx).is_pending() => return Ok(true),
                 Ok(None) => {
                     self.inbox.reserve(READ);
                     match pin!(self.io.read_buf(&mut self.inbox)).poll(cx)? {
@@ -154,6 +159,18 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         Ok(self.last)
     }
 
+    /// Waits until there is memory for the frame that has begun to arrive, if it is large.
+    fn poll_memory(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        let Some(bytes) = stream_protocol::next_length(&self.inbox).filter(|bytes| *bytes > READ) else {
+            return Poll::Ready(());
+        };
+        let reserved = self.reserved.get_or_insert_with(|| {
+            let budget = self.state.frame_budget.clone();
+            maybe_done(Box::pin(async move { budget.acquire(bytes).await }))
+        });
+        Pin::new(reserved).poll(cx)
+    }
+
     /// Collects all finished responses, even if the client isn't reading: an unpolled request would keep its slot in the node, and
     /// there are at most [`WINDOW`].
     fn poll_responses(&mut self, cx: &mut Context<'_>) {
@@ -165,6 +182,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
 
     fn dispatch(&mut self, frame: Frame) {
         let (number, bytes) = (frame.number, frame.content.len());
+        let reserved = self.reserved.take();
+        if reserved.is_some() {
+            // Lets the large buffer go with its frame.
+            self.inbox = BytesMut::from(&self.inbox[..]);
+        }
         let Some(request) = StreamRequest::read(frame) else {
             let error = ApiError::Frame("the frame contains neither settlements nor an envelope".to_owned());
             failed(&self.state, &error).put(number, &mut self.outbox);
@@ -186,6 +208,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 Err(error) => (error.status().0, failed(&state, &error)),
             };
             state.metrics.answered(name, status.as_u16(), started.elapsed());
+            drop(reserved);
             (number, bytes, response)
         }));
     }
@@ -296,6 +319,9 @@ fn failed(state: &AppState, error: &ApiError) -> StreamResponse {
         status: status.as_u16(),
         now: error.now().unwrap_or_else(|| state.now()),
         code: code.to_owned(),
-        message: error.to_string(),
+        message: match error.retry_after() {
+            Some(seconds) => format!("{error}{}{seconds} s", stream_protocol::RETRY_AFTER),
+            None => error.to_string(),
+        },
     }
 }

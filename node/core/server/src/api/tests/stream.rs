@@ -68,6 +68,8 @@ fn open_within(solo: &Arc<Solo>, limits: Limits) -> DuplexStream {
     let (near, far) = tokio::io::duplex(1 << 10);
     let edge = AppState {
         budget: MemoryBudget::new(1 << 20),
+        frame_budget: MemoryBudget::new(1 << 20),
+        reads: Default::default(),
         backend: Arc::clone(solo) as Arc<dyn Backend>,
         limits,
         metrics: Arc::new(Metrics::new()),
@@ -421,4 +423,39 @@ async fn the_client_and_the_node_understand_one_another_over_a_socket() {
         stream.settle(vec![settlement("a", 1)], None),
     );
     assert!(reply.await.expect("an end").is_err());
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_client_waits_out_a_rate_limit_and_large_frames_return_their_memory() {
+    let solo = Solo::new();
+    let (why, retry_after) = ("too fast".to_owned(), Duration::from_secs(7));
+    let limited = RequestError::RateLimited { why, retry_after };
+    solo.state.lock().faults.extend(vec![limited; 5]);
+    let limits = Limits {
+        body_bytes: 1 << 20,
+        ..LIMITS
+    };
+    let mut node = open_within(&solo, limits);
+    let (near, mut far) = tokio::io::duplex(1 << 16);
+    tokio::spawn(async move {
+        let _head = far.read(&mut [0; 1024]).await?;
+        far.write_all(b"HTTP/1.1 101 Switching Protocols\r\n\r\n").await?;
+        tokio::io::copy_bidirectional(&mut far, &mut node).await
+    });
+    let client = StreamClient::over(near, "node").await.expect("a stream");
+    let (ledger, settlements) = (solo.glance(), vec![settlement(&"m".repeat(100), 1); 2_000]);
+    let envelope = crate::gateway::sign_envelope(
+        &key(3),
+        ledger.cluster,
+        [1; 16],
+        ledger.now.plus(60_000),
+        Action::Settle { settlements },
+    );
+    let began = Instant::now();
+    let response = client.submit(&envelope).await.expect("a response");
+    assert!(
+        matches!(response, StreamResponse::Done { count: 2_000, .. }),
+        "{response:?}"
+    );
+    assert_eq!(began.elapsed().as_secs(), 35);
 }

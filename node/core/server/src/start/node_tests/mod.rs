@@ -1,5 +1,6 @@
 //! Whole nodes: signing, behaviour without a leader or a known time, and node failures.
 
+mod admission;
 mod batches;
 mod billing_runs;
 mod members;

@@ -76,3 +76,26 @@ fn a_grant_that_is_revoked_no_longer_shows_its_statements() {
         "{rest}"
     );
 }
+
+#[test]
+fn a_key_that_holds_many_responses_open_blocks_only_itself() {
+    let client = Client::joint();
+    let [reader, other] = [Reader, Operator].map(|holder| client.bearer(&holder.key(), 60_000));
+    let get = async |path: &str, bearer: &str| {
+        let request = Request::get(path).header("authorization", bearer);
+        let request = request.body(axum::body::Body::empty()).expect("a request");
+        client.router.clone().oneshot(request).await.expect("infallible")
+    };
+    paused_runtime().block_on(async {
+        for (path, most) in [("/api/events", 256), ("/api/asset/find", 16)] {
+            let mut open = Vec::new();
+            for _ in 0..most {
+                open.push(get(path, &reader).await);
+            }
+            assert_eq!(get(path, &reader).await.status(), 429);
+            assert_eq!(get(path, &other).await.status(), 200);
+            assert_eq!(open.pop().expect("a response").status(), 200);
+            assert_eq!(get(path, &reader).await.status(), 200);
+        }
+    });
+}

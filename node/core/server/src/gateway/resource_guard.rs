@@ -1,0 +1,129 @@
+//! Refuses new data while the cluster depends on a node that is low on disk space or memory.
+//!
+//! Such a node tells the other members with each measurement. While the remaining voters form a responding majority, writes
+//! continue, and that node alone stops if it runs out.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use ledger::model::record::Record;
+use ledger::{Action, Envelope, NodeId};
+use parking_lot::Mutex;
+use tokio::time::Instant;
+
+use super::Gateway;
+use super::peer_protocol::{self, Request};
+use crate::backend::{Backend as _, RequestError};
+use crate::runtime::host::Resource;
+
+/// How long a report counts. A node that restarts with enough resources sends none.
+const VALID: Duration = Duration::from_secs(10);
+
+/// The members that are low on a resource, and when they last said so.
+#[derive(Debug, Default)]
+pub(super) struct Shortages(Mutex<BTreeMap<NodeId, (Resource, Instant)>>);
+
+impl Shortages {
+    /// Records a member's report. Returns whether it had a shortage before.
+    pub(super) fn set(&self, node: NodeId, low: Option<Resource>) -> bool {
+        let mut nodes = self.0.lock();
+        match low {
+            Some(resource) => nodes.insert(node, (resource, Instant::now())).is_some(),
+            None => nodes.remove(&node).is_some(),
+        }
+    }
+
+    fn current(&self) -> BTreeMap<NodeId, Resource> {
+        let mut nodes = self.0.lock();
+        nodes.retain(|_, (_, reported)| reported.elapsed() < VALID);
+        nodes
+            .iter()
+            .map(|(node, (resource, _))| (*node, *resource))
+            .collect()
+    }
+}
+
+impl Gateway {
+    /// Records what this node is low on, and tells the other members.
+    pub(super) fn report_shortage(&self, low: Option<Resource>) {
+        let (node, notices) = (self.replica().status().id, &self.inner.notices);
+        let was_low = self.inner.peers.shortages.set(node, low);
+        notices.set("shortage", low.map(|resource| resource.shortage_of(node)));
+        notices.set("refusing values", self.why_values_are_refused());
+        if was_low || low.is_some() {
+            for peer in self.prober().members_with_limits() {
+                let (replica, report) = (
+                    self.replica().clone(),
+                    peer_protocol::encode(&Request::Shortage(low)),
+                );
+                // A lost report is followed by the next one, or the last one expires.
+                tokio::spawn(async move { replica.call(peer, report, VALID).await });
+            }
+        }
+    }
+
+    /// The reason and the remedy, if the cluster takes no new values.
+    pub(super) fn why_values_are_refused(&self) -> Option<String> {
+        let low = self.inner.peers.shortages.current();
+        if low.is_empty() {
+            return None;
+        }
+        let is_healthy = |node: &&NodeId| !low.contains_key(node) && !self.prober().is_unreachable(**node);
+        let lacks_majority =
+            |voters: &BTreeSet<NodeId>| 2 * voters.iter().filter(is_healthy).count() <= voters.len();
+        let needed: BTreeSet<NodeId> = self
+            .replica()
+            .status()
+            .voters
+            .into_iter()
+            .filter(lacks_majority)
+            .flatten()
+            .collect();
+        let reasons: Vec<String> = needed
+            .iter()
+            .filter_map(|node| Some(low.get(node)?.shortage_of(*node)))
+            .collect();
+        (!reasons.is_empty()).then(|| {
+            format!(
+                "the cluster takes no new values, assets or contracts until a majority has room for them; {}",
+                reasons.join("; ")
+            )
+        })
+    }
+
+    /// Refuses an envelope that adds data during a shortage, unless it is the retry of one that was applied.
+    pub(super) async fn check_resources(&self, envelope: &Envelope) -> Result<(), RequestError> {
+        let Some(why) = self
+            .why_values_are_refused()
+            .filter(|_| adds_data(&envelope.action))
+        else {
+            return Ok(());
+        };
+        self.barrier().await?;
+        match self.read_ledger().await.remembered(&envelope.id()) {
+            Some(_) => Ok(()),
+            None => Err(RequestError::LowResources { why }),
+        }
+    }
+}
+
+/// Whether an action adds data that sealing, billing, ending a contract and administration can do without.
+fn adds_data(action: &Action) -> bool {
+    action.has_values()
+        || matches!(
+            action,
+            Action::UpsertAsset { .. }
+                | Action::UpsertAssetFrom { .. }
+                | Action::UpsertAssets { .. }
+                | Action::AddContract { .. }
+                | Action::AddContracts { .. }
+                | Action::ProposeContract { .. }
+                | Action::SetMeritOrder { .. }
+                | Action::SetMeritOrderFrom { .. }
+                | Action::AddRoster { .. }
+                | Action::Record {
+                    record: Record::Document { .. },
+                    ..
+                }
+        )
+}

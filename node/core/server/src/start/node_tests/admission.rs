@@ -1,0 +1,176 @@
+//! What stays out of the log: writes without the right or beyond the rate, and new data during a shortage.
+
+use ledger::{Action, Digest, Envelope, Grant, Limit, Role};
+
+use super::three_nodes::{
+    Three, act, asked, edge, epoch, key, on_local_set, reached, settle, stop, upsert, within,
+};
+use crate::gateway::{Backend as _, RequestError, sign_envelope};
+use crate::keys::identity::{key_x, public};
+use crate::runtime::host::{HostStatus, Resource};
+use crate::start::Node;
+
+const READER: u8 = 50;
+const METERING: u8 = 51;
+const OPERATOR: u8 = 52;
+const ADMIN: u8 = 101;
+
+fn grant(holder: u8, role: Role) -> Grant {
+    let (key, scope) = (public(&key(holder)), "flat".parse().expect("a scope"));
+    Grant { key, role, scope }
+}
+
+async fn start(rules: u32) -> (Three, [Node; 3]) {
+    let mut three = Three::new("");
+    three.genesis = three.genesis.clone().with_rules(rules);
+    let nodes = [
+        three.start(1, None).await,
+        three.start(2, None).await,
+        three.start(3, None).await,
+    ];
+    for node in &nodes {
+        reached("probes", || node.gateway().health().round_trips.len() == 2).await;
+    }
+    for grant in [
+        grant(READER, Role::Reader),
+        grant(METERING, Role::Metering),
+        grant(OPERATOR, Role::Operator),
+    ] {
+        act(&nodes[0], Action::Grant { grant }).await;
+    }
+    (three, nodes)
+}
+
+fn sign(node: &Node, signer: u8, nonce: u8, action: Action) -> Envelope {
+    let ledger = node.gateway().glance();
+    sign_envelope(
+        &key(signer),
+        ledger.cluster,
+        [nonce; 16],
+        ledger.now.plus(600_000),
+        action,
+    )
+}
+
+/// The response's code, and whether the ledger knows the nonce afterwards.
+async fn send(node: &Node, envelope: &Envelope) -> (&'static str, bool) {
+    let code = match within("a response", node.gateway().submit_envelope(envelope.clone())).await {
+        Ok(receipt) => receipt.outcome.refusal().map_or("ok", |refusal| refusal.code()),
+        Err(RequestError::RateLimited { .. }) => "rate_limited",
+        Err(RequestError::LowResources { .. }) => "low_resources",
+        Err(error) => panic!("{error}"),
+    };
+    (code, node.gateway().query().remembered(&envelope.id()).is_some())
+}
+
+#[tokio::test]
+async fn a_reader_gets_nothing_into_the_log_and_a_stale_node_refuses_nothing_wrongly() {
+    on_local_set(async {
+        let (three, [one, two, last]) = start(3).await;
+        for (action, code) in [
+            (upsert("flat", None, None), "missing_role"),
+            (settle("flat", 7, 5), "missing_role"),
+            (Action::Settle { settlements: vec![] }, "missing_role"),
+            (Action::UpsertAssets { assets: vec![] }, "missing_role"),
+            (Action::AdoptRules { rules: 3 }, "not_admin"),
+            (Action::KnowRules { node: 9, rules: 3 }, "unknown_node"),
+            (Action::Withdraw { action: Digest::ZERO }, "unknown_pending"),
+            (Action::Cosign { action: Digest::ZERO }, "unknown_pending"),
+        ] {
+            assert_eq!(send(&last, &sign(&one, READER, 1, action)).await, (code, false));
+        }
+
+        stop([last]).await;
+        let grant = grant(READER, Role::Metering);
+        act(&one, Action::Grant { grant: grant.clone() }).await;
+        let write = sign(&one, READER, 1, settle("flat", 7, 5));
+        three.hide(3);
+        let last = three.start(3, None).await;
+        let (sent, ()) = futures::join!(send(&last, &write), async { three.show(3) });
+        assert_eq!(sent, ("ok", true));
+
+        act(&one, Action::Revoke { grant }).await;
+        assert_eq!(send(&one, &write).await, ("ok", true), "a retry without the role");
+        let other = sign(&one, READER, 1, settle("flat", 7, 6));
+        assert_eq!(send(&one, &other).await.0, "nonce_reused");
+        stop([one, two, last]).await;
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_rate_holds_on_all_nodes_for_one_key_until_the_admins_raise_it() {
+    on_local_set(async {
+        let (_three, nodes) = start(4).await;
+        let [one, two, _] = &nodes;
+        let set_rate = |bytes| Action::SetLimits {
+            key: None,
+            reset: false,
+            limits: [(Limit::BytesPerSecond, bytes)].into(),
+        };
+        act(one, set_rate(1)).await;
+        let [first, second] = [1, 2].map(|nonce| sign(one, METERING, nonce, settle("flat", 7, 5)));
+        assert_eq!(send(one, &first).await, ("ok", true));
+        two.gateway().barrier().await.expect("a leader");
+        assert_eq!(send(two, &second).await, ("rate_limited", false));
+        assert_eq!(send(two, &first).await, ("ok", true), "a retry");
+        let of_other = sign(one, OPERATOR, 1, upsert("flat", None, None));
+        assert_eq!(send(two, &of_other).await, ("ok", true));
+        let line = format!(
+            "key_refusals_total{{key=\"{}\",code=\"rate_limited\"}} 1\n",
+            key_x(&first.signer)
+        );
+        assert!(asked(&edge(two), "/metrics").await.1.contains(&line));
+        act(one, set_rate(1 << 20)).await;
+        assert_eq!(send(two, &second).await, ("ok", true));
+        stop(nodes).await;
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn values_are_refused_only_while_no_majority_has_room() {
+    on_local_set(async {
+        let (_three, [one, two, last]) = start(3).await;
+        let report = |node: &Node, low_on| {
+            let host = HostStatus {
+                low_on,
+                ..HostStatus::default()
+            };
+            node.gateway().report_host(host, node.gateway().glance().now);
+            one.gateway().health().refusing_values
+        };
+        let [first, second] = [1, 2].map(|nonce| sign(&one, METERING, nonce, settle("flat", 7, 5)));
+        report(&two, Some(Resource::Disk));
+        assert_eq!(send(&two, &first).await, ("ok", true));
+
+        let both = || report(&two, Some(Resource::Disk)).and(report(&last, Some(Resource::Memory)));
+        reached("the reports", || both().is_some()).await;
+        let why = both().expect("a reason");
+        assert!(
+            why.contains("node 2 is low on disk") && why.contains("node 3 is low on memory"),
+            "{why}"
+        );
+        assert_eq!(send(&one, &second).await, ("low_resources", false));
+        assert_eq!(send(&one, &first).await, ("ok", true), "a retry");
+        let unsigned = one.gateway().submit(settle("flat", 7, 5), None).await;
+        assert_eq!(unsigned, Err(RequestError::LowResources { why }));
+        let (epoch, under, grant) = (epoch(7), None, grant(READER, Role::Auditor));
+        act(&one, Action::SealEpoch { epoch, under }).await;
+        assert_eq!(
+            send(&one, &sign(&one, ADMIN, 1, Action::Grant { grant })).await.0,
+            "ok"
+        );
+        assert_eq!(asked(&edge(&one), "/api/asset/get?assetId=flat").await.0, 200);
+
+        reached("room", || report(&last, None).is_none()).await;
+        assert_eq!(send(&one, &second).await, ("ok", true));
+        stop([last]).await;
+        reached("dependence on node 2", || {
+            report(&two, Some(Resource::Disk)).is_some()
+        })
+        .await;
+        stop([one, two]).await;
+    })
+    .await;
+}
