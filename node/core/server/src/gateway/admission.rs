@@ -4,7 +4,7 @@
 //! barrier, because this node may lack a grant, a raised limit, or the envelope's own first attempt.
 
 use ledger::base::canonical::Canonical as _;
-use ledger::{Envelope, Ledger, Outcome, Refusal};
+use ledger::{Envelope, Ledger, Outcome, PublicKey, Refusal};
 
 use super::Gateway;
 use crate::backend::{Backend as _, Receipt, RequestError};
@@ -31,7 +31,7 @@ impl Gateway {
                 verdict = self.judge(&*self.read_ledger().await, envelope);
             }
         }
-        let (receipt, is_logged) = match verdict {
+        let (mut receipt, is_logged) = match verdict {
             Verdict::Invalid(receipt) => return Ok(receipt),
             Verdict::Wait(Exceeded { why, retry_after }) => {
                 self.count_refusal(envelope.signer, "rate_limited");
@@ -46,6 +46,11 @@ impl Gateway {
                 (self.deliver(envelope, until).await?, true)
             }
         };
+        if let Some(&Refusal::OverBudget { used, needed, budget }) = receipt.outcome.refusal()
+            && self.fits_after_sealing(&envelope.signer, needed, budget).await
+        {
+            receipt.outcome = Refusal::AwaitingSeals { used, needed, budget }.into();
+        }
         if let Some(refusal) = receipt
             .outcome
             .refusal()
@@ -54,6 +59,20 @@ impl Gateway {
             self.count_refusal(envelope.signer, refusal.code());
         }
         Ok(receipt)
+    }
+
+    /// Whether sealing by the cluster file's settings, which the ledger doesn't know, will make room in a key's budget.
+    async fn fits_after_sealing(&self, key: &PublicKey, needed: u64, budget: u64) -> bool {
+        let (ledger, sealing) = (self.read_ledger().await, self.inner.sealing);
+        if !sealing.auto || self.inner.gateway_key.is_none() || ledger.access().policy().is_some() {
+            return false;
+        }
+        let due_before = ledger.epoch_now().get().saturating_sub(sealing.grace_epochs);
+        let remaining: u64 = ledger
+            .unsealed_shares(key)
+            .filter_map(|(epoch, bytes)| (epoch.get() >= due_before).then_some(bytes))
+            .sum();
+        ledger.usage(key).stored + remaining + needed <= budget
     }
 
     fn judge(&self, ledger: &Ledger, envelope: &Envelope) -> Verdict<'_> {
@@ -88,6 +107,12 @@ impl Gateway {
         }
         match permitted.and_then(|()| ledger.check_budget(key, action)) {
             Ok(()) => admit().unwrap_or_else(Verdict::Wait),
+            // The key has waited as told, but only a new entry advances an idle ledger's time.
+            Err(Refusal::TooManyOutcomes { seconds })
+                if self.inner.rates.lag(key, ledger.now()).as_secs() >= seconds =>
+            {
+                admit().unwrap_or_else(Verdict::Wait)
+            }
             Err(refusal) => Verdict::Answer(receipt(refusal.into(), false)),
         }
     }

@@ -63,7 +63,7 @@ pub(crate) use read_barrier::start_barrier;
 
 use crate::archive::Archive;
 use crate::backend::waiters::{Slot, Waiters};
-use crate::base::config::Timing;
+use crate::base::config::{Sealing, Timing};
 use crate::base::seams::Entropy;
 use crate::fault_injection::ParentChannel;
 use crate::keys::last_signed::SignedRange;
@@ -126,6 +126,8 @@ pub(crate) struct Inner {
     pub(crate) node_key: SigningKey,
     /// The key that signs the scheduler's actions and unsigned requests; `None` if the cluster doesn't know this gateway.
     pub(crate) gateway_key: Option<SigningKey>,
+    /// The settings that apply while the log has no sealing policy.
+    pub(crate) sealing: Sealing,
     /// Whether this node signs unsigned client requests.
     pub(crate) signs_for_all: bool,
     /// Whether reads need a token.

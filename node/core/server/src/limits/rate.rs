@@ -192,6 +192,13 @@ impl RateLimiter {
         })
     }
 
+    /// How far the ledger's time `now` has fallen behind this node's timer since the key's last entry; zero if that is unknown.
+    pub(crate) fn lag(&self, key: &PublicKey, now: Timestamp) -> Duration {
+        self.0.lock().by_key.get(key).map_or(Duration::ZERO, |account| {
+            account.applied.elapsed().saturating_sub(account.since_stamp(now))
+        })
+    }
+
     /// Charges its signer for an envelope of the entry that was just applied.
     pub(crate) fn applied(&self, ledger: &Ledger, envelope: &Envelope, outcome: &Outcome) {
         let (Some(rate), refusal) = (Rate::of(ledger, envelope), outcome.refusal()) else {

@@ -474,6 +474,7 @@ async fn finish(
         peers,
         node_key: node_key.clone(),
         gateway_key,
+        sealing: cluster.seal,
         signs_for_all: genesis.development,
         is_private: genesis.is_joint(),
         freshness: gateway::Freshness::default(),

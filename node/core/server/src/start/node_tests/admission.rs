@@ -1,5 +1,7 @@
 //! What stays out of the log: writes without the right or beyond the rate, and new data during a shortage.
 
+use std::time::Duration;
+
 use ledger::{Action, Digest, Envelope, Grant, Limit, Role};
 
 use super::three_nodes::{
@@ -21,7 +23,11 @@ fn grant(holder: u8, role: Role) -> Grant {
 }
 
 async fn start(rules: u32) -> (Three, [Node; 3]) {
-    let mut three = Three::new("");
+    start_with(rules, "").await
+}
+
+async fn start_with(rules: u32, settings: &str) -> (Three, [Node; 3]) {
+    let mut three = Three::new(settings);
     three.genesis = three.genesis.clone().with_rules(rules);
     let nodes = [
         three.start(1, None).await,
@@ -39,6 +45,14 @@ async fn start(rules: u32) -> (Three, [Node; 3]) {
         act(&nodes[0], Action::Grant { grant }).await;
     }
     (three, nodes)
+}
+
+fn set_limit(limit: Limit, value: u64) -> Action {
+    Action::SetLimits {
+        key: None,
+        reset: false,
+        limits: [(limit, value)].into(),
+    }
 }
 
 fn sign(node: &Node, signer: u8, nonce: u8, action: Action) -> Envelope {
@@ -103,11 +117,7 @@ async fn a_rate_holds_on_all_nodes_for_one_key_until_the_admins_raise_it() {
     on_local_set(async {
         let (_three, nodes) = start(4).await;
         let [one, two, _] = &nodes;
-        let set_rate = |bytes| Action::SetLimits {
-            key: None,
-            reset: false,
-            limits: [(Limit::BytesPerSecond, bytes)].into(),
-        };
+        let set_rate = |bytes| set_limit(Limit::BytesPerSecond, bytes);
         act(one, set_rate(1)).await;
         let [first, second] = [1, 2].map(|nonce| sign(one, METERING, nonce, settle("flat", 7, 5)));
         assert_eq!(send(one, &first).await, ("ok", true));
@@ -123,6 +133,43 @@ async fn a_rate_holds_on_all_nodes_for_one_key_until_the_admins_raise_it() {
         assert!(asked(&edge(two), "/metrics").await.1.contains(&line));
         act(one, set_rate(1 << 20)).await;
         assert_eq!(send(two, &second).await, ("ok", true));
+        stop(nodes).await;
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_full_budget_is_temporary_if_the_cluster_file_turns_on_sealing() {
+    on_local_set(async {
+        let (_three, nodes) = start_with(4, "[seal]\nauto = true\n").await;
+        let one = &nodes[0];
+        // Room for one open epoch.
+        act(one, set_limit(Limit::MemoryBytes, 5_000)).await;
+        let [first, second, third] = [1u8, 2, 3].map(|n| sign(one, METERING, n, settle("flat", n.into(), 5)));
+        assert_eq!(send(one, &first).await.0, "ok");
+        // The scheduler may have been faster.
+        assert!(matches!(send(one, &second).await.0, "budget_busy" | "ok"));
+        reached("a seal", || !one.gateway().query().has_unsealed(epoch(1))).await;
+        assert_eq!(send(one, &second).await.0, "ok");
+        act(one, set_limit(Limit::MemoryBytes, 3_000)).await;
+        assert_eq!(send(one, &third).await.0, "over_budget");
+        stop(nodes).await;
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn the_budget_for_outcomes_drains_while_the_log_is_idle() {
+    on_local_set(async {
+        let (_three, nodes) = start(4).await;
+        let one = &nodes[0];
+        // Two outcomes fill it for a second.
+        act(one, set_limit(Limit::OutcomeBytes, 1024)).await;
+        for (nonce, wait) in [(1, 0), (2, 0), (3, 2)] {
+            tokio::time::sleep(Duration::from_secs(wait)).await;
+            let write = sign(one, METERING, nonce, settle("flat", 7, 5));
+            assert_eq!(send(one, &write).await.0, "ok");
+        }
         stop(nodes).await;
     })
     .await;
