@@ -105,7 +105,7 @@ pub(crate) fn read_corrupt(
 /// Reads and parses a case file.
 pub fn load(path: &Path) -> Result<Case, CaseError> {
     let file = path.display().to_string();
-    match std::fs::read_to_string(path) {
+    match study::toml_file::read(path) {
         Ok(text) => parse(&file, &text),
         Err(e) => Err(CaseError {
             file,

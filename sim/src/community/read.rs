@@ -83,7 +83,7 @@ fn error_at<T>(value: &Spanned<T>, what: impl ToString) -> Located {
 
 /// Whether a file is a scenario with a community.
 pub fn is_scenario(path: &Path) -> bool {
-    let text = std::fs::read_to_string(path).unwrap_or_default();
+    let text = study::toml_file::read(path).unwrap_or_default();
     text.parse::<toml::Table>()
         .is_ok_and(|table| table.contains_key("community"))
 }
@@ -100,7 +100,7 @@ pub(super) fn load_each(path: &Path, settings: &[Overrides]) -> Result<Vec<Scena
         line,
         what,
     };
-    let text = std::fs::read_to_string(path).map_err(|e| error(0, format!("can't read the file: {e}")))?;
+    let text = study::toml_file::read(path).map_err(|e| error(0, format!("can't read the file: {e}")))?;
     let read = || {
         let file: File = toml::from_str(&text)
             .map_err(|e| (e.span().map_or(0, |span| span.start), e.message().to_owned()))?;

@@ -129,7 +129,7 @@ fn seed_of(file: &str) -> io::Result<u64> {
         #[serde(default)]
         seed: u64,
     }
-    match toml::from_str(&std::fs::read_to_string(file)?) {
+    match toml::from_str(&study::toml_file::read(file)?) {
         Ok(Seeded { seed }) => Ok(seed),
         Err(error) => Err(io::Error::other(format!("{file}: {error}"))),
     }

@@ -34,6 +34,8 @@ pub use assessment::{Assessment, Indicators};
 pub use certify::{Certification, Comparison, Group, ManifestEntry, SealFigures, Seals};
 #[doc(hidden)]
 pub use compat::*;
+#[doc(hidden)]
+pub use gridseal_table::toml_file;
 pub use input::community::{
     Agreement, Community, Delivery, Member, MeterFiles, RandomAgreements, Sharing, SharingKey, SharingPrice,
     Tariff, TimeOfUse,

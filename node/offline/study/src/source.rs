@@ -26,11 +26,10 @@ pub struct Source {
 impl Source {
     /// Reads a community file.
     pub fn read(file: &Path) -> Result<Self, Error> {
-        let text =
-            std::fs::read_to_string(file).map_err(|error| Error::File(file.to_owned(), error.into()))?;
+        let text = gridseal_table::toml_file::read(file)
+            .map_err(|error| Error::File(file.to_owned(), error.into()))?;
         Ok(Self {
-            // Editors on Windows write a byte order mark.
-            text: text.strip_prefix('\u{feff}').unwrap_or(&text).to_owned(),
+            text,
             file: file.to_owned(),
             folder: file.parent().unwrap_or(Path::new("")).to_owned(),
             meters: None,

@@ -94,7 +94,7 @@ impl Layout {
         if let Some(path) = &self.layout {
             let wrong =
                 |error: &dyn std::fmt::Display| Failure::Usage(format!("{}: {error}", path.display()));
-            let text = std::fs::read_to_string(path).map_err(|error| wrong(&error))?;
+            let text = study::toml_file::read(path).map_err(|error| wrong(&error))?;
             layout = meters::Layout::from_toml(&text).map_err(|error| wrong(&error))?;
         }
         layout.options = said.or(layout.options);

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
-use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -100,12 +99,7 @@ pub(super) fn run(files: &[PathBuf], given: Layout, target: &Path) -> Result<(),
 }
 
 fn is_saved_layout(path: &Path) -> bool {
-    let mut start = [0; Layout::FIRST_LINE.len()];
-    path.is_file()
-        && std::fs::File::open(path)
-            .and_then(|mut file| file.read_exact(&mut start))
-            .is_ok()
-        && start == Layout::FIRST_LINE.as_bytes()
+    path.is_file() && study::toml_file::read(path).is_ok_and(|text| text.starts_with(Layout::FIRST_LINE))
 }
 
 /// The digest covers the energy, in any order.

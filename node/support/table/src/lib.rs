@@ -1,9 +1,10 @@
-//! Writes and reads Parquet tables with columns of integers, floats, text and bytes.
+//! Writes and reads Parquet tables with columns of integers, floats, text and bytes. [`toml_file`] reads the text of TOML files.
 //!
 //! The output depends only on the values. Nodes compare digests of their archive files, so the writer's settings must not change.
 
 mod concat;
 mod file;
+pub mod toml_file;
 
 use std::io::{self, Write};
 use std::sync::Arc;

@@ -196,3 +196,7 @@ pub(crate) fn write(folder: &Path, name: &str, text: &str) -> Result<(), Error> 
 pub(crate) fn read(folder: &Path, name: &str) -> io::Result<String> {
     io::read_to_string(digest::open(&folder.join(name))?)
 }
+
+pub(crate) fn read_toml(folder: &Path, name: &str) -> io::Result<String> {
+    gridseal_table::toml_file::read_from(&mut digest::open(&folder.join(name))?)
+}

@@ -171,8 +171,8 @@ impl Results {
             && let Some(name) = &terms.path
         {
             found.listed += 1;
-            let text = manifest::read(base, name);
-            let digest = text.map(|text| digest::of_bytes(text.trim_start_matches('\u{feff}').as_bytes()));
+            let text = manifest::read_toml(base, name);
+            let digest = text.map(|text| digest::of_bytes(text.as_bytes()));
             match (digest, folder) {
                 (Ok(digest), _) if digest == terms.sha256 => found.compared += 1,
                 (_, None) => return Ok(found),

@@ -123,7 +123,7 @@ pub(super) fn check(
 
 fn read_terms(folder: &Path, certified: &Certified, format: u32) -> Result<Vec<Variant>, String> {
     let failed = |error: &dyn std::fmt::Display| format!("{}: {error}", manifest::TERMS);
-    let text = manifest::read(folder, manifest::TERMS).map_err(|error| failed(&error))?;
+    let text = manifest::read_toml(folder, manifest::TERMS).map_err(|error| failed(&error))?;
     let mut variants = variant::read_certified(&text).map_err(|error| failed(&error))?;
     let (sellers, members) = (&certified.sellers, variants[0].community.member.len());
     if !sellers.is_sorted_by(|a, b| a < b) || sellers.last().is_some_and(|last| *last >= members) {

@@ -151,7 +151,7 @@ impl Tls {
 }
 
 fn read_text(path: &Path) -> Result<String, ConfigError> {
-    std::fs::read_to_string(path).map_err(|error| ConfigError {
+    gridseal_table::toml_file::read(path).map_err(|error| ConfigError {
         file: path.display().to_string(),
         line: 0,
         field: String::new(),

@@ -64,7 +64,7 @@ impl Community {
         let mut layout = match own.or_else(|| entries().find(|(entry, _)| entry.path == files.path)) {
             Some((_, Some(file))) => {
                 let path = folder.join(file);
-                let text = std::fs::read_to_string(&path)
+                let text = gridseal_table::toml_file::read(&path)
                     .map_err(|error| Error::File(path.clone(), error.into()))?;
                 Layout::from_toml(&text)
                     .map_err(|error| Error::File(path, meters::Error::Unreadable(error.to_string())))?
