@@ -53,6 +53,15 @@ fn a_dry_run_says_what_a_file_means_and_asks_where_it_could_mean_two_things() {
     );
     let (code, values, _) = gridseal(&["import", "--dry-run", "--json", "--skip-bad", &bad]);
     assert_eq!((code, values.lines().count()), (0, 2));
+    assert!(said.contains("--skip-bad"), "{said}");
+
+    let row = DAY.lines().last().expect("a row").replace("0,25", "0,75") + "\n";
+    let many = file("many.csv", &format!("{DAY}{}", row.repeat(6)));
+    let (code, _, said) = gridseal(&["import", "--dry-run", &many]);
+    assert!(
+        code == 2 && said.contains("5 more") && !said.contains("--skip-bad"),
+        "{said}"
+    );
 }
 
 #[test]

@@ -80,12 +80,17 @@ pub enum RegisterKind {
 
 /// What a column is.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-#[serde(untagged)]
+#[serde(untagged, deny_unknown_fields)]
 pub enum Column {
     /// `"ignore"`, `"start"`, `"end"`, `"date"`, `"meter"`, …
     Role(Role),
     /// Values.
     Values(Values),
+    /// Quality flags: `{ estimated = ["S", "7"] }`.
+    Quality {
+        /// The flags of estimates. All others are those of measured values.
+        estimated: Vec<String>,
+    },
 }
 
 /// What stands in a column that has no values.

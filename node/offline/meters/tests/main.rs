@@ -4,6 +4,8 @@ mod accounted;
 mod assumed;
 mod cases;
 mod companions;
+mod days;
+mod every_column;
 mod formats;
 mod fuzz;
 mod houses;

@@ -77,9 +77,10 @@ impl Settings {
                     rows => format!(" (and {} more)", rows - 1),
                 };
                 return Err(Failure::Usage(format!(
-                    "{}: {}{others}; nothing was booked. --skip-bad takes the other rows",
+                    "{}: {}{others}; nothing was booked. {}",
                     path.display(),
-                    summary.problems[0]
+                    summary.problems[0],
+                    remedy(&summary)
                 )));
             }
             review.take(path, &summary);
@@ -119,6 +120,15 @@ pub(super) fn no_values(paths: &[PathBuf]) -> Failure {
     Failure::Usage(format!(
         "{files} no values of electric energy: nothing was booked"
     ))
+}
+
+/// What to do about invalid rows. Skipping them is advised only if little would be lost.
+fn remedy(summary: &Report) -> &'static str {
+    let is_few = summary.bad_rows == 1 || summary.bad_rows <= 5 && summary.bad_rows * 20 <= summary.values;
+    match is_few && summary.values > 0 {
+        true => "--skip-bad takes the other rows",
+        false => "Correct these rows, or the options that the file is read with",
+    }
 }
 
 /// Prints a file's summary, notes and invalid rows.

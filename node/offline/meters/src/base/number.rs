@@ -39,6 +39,15 @@ impl DecimalMark {
         }
     }
 
+    /// The mark of a number that is taken to have no thousands separator.
+    pub(crate) fn in_cell(cell: &str) -> Self {
+        if cell.contains(',') {
+            Self::Comma
+        } else {
+            Self::Point
+        }
+    }
+
     /// Whether this character groups thousands beside this mark.
     fn groups(self, c: char) -> bool {
         matches!(c, ' ' | '\'' | '\u{2019}' | '\u{a0}' | '\u{202f}') || c == char::from(self.other().byte())

@@ -19,6 +19,17 @@ pub enum Unit {
     MW,
 }
 
+impl Unit {
+    /// The watt-hours or watts in it.
+    pub(crate) fn scale(self) -> f64 {
+        match self {
+            Self::Wh | Self::W => 1.0,
+            Self::KWh | Self::KW => 1e3,
+            Self::MWh | Self::MW => 1e6,
+        }
+    }
+}
+
 impl std::fmt::Display for Unit {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {

@@ -10,13 +10,14 @@ use crate::heading::quantity::Quantity;
 use crate::heading::rank::{Form, Measure};
 
 pub(crate) mod exclusions;
+pub(crate) mod flag;
 pub(crate) mod obis;
 pub(crate) mod quantity;
 pub(crate) mod rank;
 mod vocabulary;
 use vocabulary::{
-    AMOUNT, CALENDAR, COUNTER, END, ENERGY, HOUR, IDENTIFIER, KIND, METER, PEAK, PLANNED, POWER, PRICE,
-    QUALITY, REGISTER, RESOLUTION, START, UNIT, WHOSE,
+    AMOUNT, CALENDAR, COUNTER, DEVICE, END, ENERGY, HOUR, IDENTIFIER, KIND, METER, METER_ID, PEAK, PERIOD,
+    PLANNED, POWER, PRICE, QUALITY, REGISTER, RESOLUTION, START, UNIT, WHOSE,
 };
 
 /// What a heading says in plain words: `+A` and `P+` are drawn, `A-` is fed in, and `energiaVertida` is two words.
@@ -276,7 +277,11 @@ impl Heading {
 
     /// Whether its numbers identify a row, a device or a part of the calendar.
     pub(crate) fn is_identifier(&self) -> bool {
-        self.has(IDENTIFIER) || self.has(CALENDAR)
+        self.has(IDENTIFIER) || self.is_calendar()
+    }
+
+    pub(crate) fn is_calendar(&self) -> bool {
+        self.has(CALENDAR)
     }
 
     pub(crate) fn is_resolution(&self) -> bool {
@@ -390,6 +395,43 @@ impl Heading {
         matches!(&self.words[..], [word] if WHOSE.contains(&word.as_str()))
     }
 
+    /// Whether it names the id of a meter, which is used only in a table of several.
+    pub(crate) fn is_meter_id(&self) -> bool {
+        (self.has(METER_ID) || METER_ID.contains(&self.words.concat().as_str()))
+            && !self.has(&["suffix", "checksum", "status"])
+            && !self.may_be_energy()
+    }
+
+    /// Whether it may identify a customer, a place or a device.
+    pub(crate) fn may_name_meter(&self) -> bool {
+        let is_owner = |word: &String| WHOSE.contains(&word.as_str()) || DEVICE.contains(&word.as_str());
+        self.words.iter().any(is_owner)
+            && self
+                .words
+                .iter()
+                .all(|word| is_owner(word) || IDENTIFIER.contains(&word.as_str()))
+    }
+
+    /// Whether it has only words for energy and intervals, so that a number in it is no house's.
+    pub(crate) fn is_interval_value(&self) -> bool {
+        let lists = [PERIOD, HOUR, ENERGY, AMOUNT, &["p", "active"]];
+        let fits = |word: &String| {
+            unit(word).is_some()
+                || Quantity::of_word(word).is_some()
+                || lists.iter().any(|list| list.contains(&word.as_str()))
+        };
+        !self.words.is_empty() && self.words.iter().all(fits)
+    }
+
+    /// Whether it may number the intervals of a day.
+    pub(crate) fn is_period(&self) -> bool {
+        self.has(PERIOD)
+    }
+
+    pub(crate) fn is_tariff(&self) -> bool {
+        self.words.iter().any(|word| quantity::is_tariff(word))
+    }
+
     pub(crate) fn is_register(&self) -> bool {
         self.has(REGISTER)
     }
@@ -440,27 +482,6 @@ impl Heading {
 /// `t1`, `l3`, `f2`: a tariff or a phase.
 fn is_numbered_part(word: &str) -> bool {
     matches!(word.as_bytes(), [b't' | b'l' | b'f', b'1'..=b'4'])
-}
-
-/// Whether a note beside a value says that it was not measured.
-pub(crate) fn is_estimate(note: &str) -> bool {
-    const ESTIMATED: &[&str] = &[
-        "e",
-        "est",
-        "estimated",
-        "estime",
-        "estimado",
-        "estimada",
-        "geschat",
-        "geschatzt",
-        "ersatzwert",
-        "l2",
-        "l3",
-        "interpolated",
-        "substituted",
-        "prognose",
-    ];
-    words(note).iter().any(|word| ESTIMATED.contains(&word.as_str()))
 }
 
 #[cfg(test)]

@@ -15,8 +15,8 @@ pub(super) const COUNTER: &[&str] = &[
     "mittarilukema",
 ];
 pub(super) const START: &[&str] = &[
-    "from", "start", "von", "beginn", "anfang", "begin", "van", "desde", "inicio", "debut", "od", "fra",
-    "fran", "alkuaika", "poczatek", "kezdete",
+    "from", "start", "von", "beginn", "anfang", "begin", "van", "vanaf", "desde", "inicio", "debut", "od",
+    "fra", "fran", "alkuaika", "poczatek", "kezdete",
 ];
 pub(super) const END: &[&str] = &[
     "until",
@@ -64,6 +64,14 @@ pub(super) const METER: &[&str] = &[
     "dataid",
     "mittauspisteen",
 ];
+/// Further ids of meters. A file with only one of them is named after the file, which users' ledgers depend on.
+pub(super) const METER_ID: &[&str] = &[
+    "mpr", "mpxn", "nmi", "icp", "malo", "maloid", "melo", "meloid", "gsrn", "pdl", "ppe", "mpid",
+];
+/// Words for a numbered interval of a day.
+pub(super) const PERIOD: &[&str] = &[
+    "period", "periode", "periodo", "interval", "quarter", "kwartier", "hh", "sp", "tp", "mtu", "isp", "ptu",
+];
 /// A whole heading that tells the rows of several meters apart.
 pub(super) const WHOSE: &[&str] = &[
     "id",
@@ -84,6 +92,16 @@ pub(super) const WHOSE: &[&str] = &[
     "kunde",
     "mitglied",
     "zahler",
+];
+/// Further words for what a row may belong to.
+pub(super) const DEVICE: &[&str] = &[
+    "serial",
+    "device",
+    "account",
+    "location",
+    "installation",
+    "anlage",
+    "zahlernummer",
 ];
 pub(super) const REGISTER: &[&str] = &[
     "register",

@@ -98,7 +98,7 @@ impl<'a> Candidate<'a> {
     pub(super) fn listed(&self, column: usize) -> Option<&'a Values> {
         match self.role(column)? {
             Column::Values(values) => Some(values),
-            Column::Role(_) => None,
+            Column::Role(_) | Column::Quality { .. } => None,
         }
     }
 
@@ -109,8 +109,11 @@ impl<'a> Candidate<'a> {
 
     /// The columns that have a role in the layout, or no role and `is`.
     pub(super) fn all_where(&self, role: Role, is: impl Fn(usize) -> bool) -> Vec<usize> {
-        let has_role =
-            |column: &usize| matches!(self.role(*column), Some(Column::Role(said)) if *said == role);
+        let has_role = |column: &usize| match self.role(*column) {
+            Some(Column::Role(said)) => *said == role,
+            Some(Column::Quality { .. }) => role == Role::Quality,
+            _ => false,
+        };
         let said: Vec<usize> = (0..self.names.len()).filter(has_role).collect();
         if !said.is_empty() {
             return said;
@@ -156,20 +159,41 @@ impl<'a> Candidate<'a> {
 
     /// A column's number in each sampled row, for comparisons. Where the decimal mark is in doubt, both marks are decimal.
     pub(super) fn numbers(&self, column: usize) -> Vec<Option<f64>> {
-        let mark = self.options.decimal.or_else(|| {
-            self.cells(column)
-                .find_map(|cell| DecimalMark::proved_by(cell).filter(|_| is_number(cell)))
-        });
+        let mark = self.proved_mark(column);
         let number = |row: &Vec<String>| {
             let (text, _) = split_unit(row.get(column)?);
-            let guess = if text.contains(',') {
-                DecimalMark::Comma
-            } else {
-                DecimalMark::Point
-            };
+            let guess = DecimalMark::in_cell(text);
             Decimal::parse(text, mark.unwrap_or(guess)).map(Decimal::lossy)
         };
         self.sample.rows.iter().map(number).collect()
+    }
+
+    pub(super) fn proved_mark(&self, column: usize) -> Option<DecimalMark> {
+        let proof = |cell| DecimalMark::proved_by(cell).filter(|_| is_number(cell));
+        self.options
+            .decimal
+            .or_else(|| self.cells(column).find_map(proof))
+    }
+
+    /// The value of the last digit of a column's numbers; 0 if all are zero.
+    pub(super) fn resolution(&self, column: usize) -> f64 {
+        let last_digit = |cell: &str| {
+            let (_, fraction) = cell.rsplit_once([',', '.']).unwrap_or_default();
+            fraction
+                .bytes()
+                .take_while(u8::is_ascii_digit)
+                .fold(1.0, |digit, _| digit / 10.0)
+        };
+        match self.is_zero(column) {
+            true => 0.0,
+            false => self.cells(column).map(last_digit).fold(1.0, f64::min),
+        }
+    }
+
+    /// Whether a column has different texts.
+    pub(super) fn varies(&self, column: usize) -> bool {
+        let mut cells = self.cells(column).map(str::trim);
+        cells.next().is_some_and(|first| cells.any(|cell| cell != first))
     }
 
     pub(super) fn has_fractions(&self, column: usize) -> bool {

@@ -2,6 +2,7 @@
 
 use super::Notes;
 use super::candidate::Candidate;
+use super::containment::{Containment, Relation};
 use super::duplicate::agree;
 use super::series::Series;
 use crate::heading::exclusions::NOT_METERED;
@@ -36,7 +37,7 @@ pub(super) fn remove(table: &Candidate<'_>, series: &mut Vec<Series>, notes: &mu
         let reason = series
             .iter()
             .filter(is_peer)
-            .find_map(|other| reason(table, one, other));
+            .find_map(|other| reason(table, one, other, notes));
         if let Some(reason) = reason {
             series.retain(|other| other.column != one.column);
             notes.skip(table.name(one.column), reason);
@@ -45,7 +46,7 @@ pub(super) fn remove(table: &Candidate<'_>, series: &mut Vec<Series>, notes: &mu
 }
 
 /// Why `one` adds nothing to `of`, which has the same meter, quantity and unit.
-fn reason(table: &Candidate<'_>, one: &Series, of: &Series) -> Option<String> {
+fn reason(table: &Candidate<'_>, one: &Series, of: &Series, notes: &mut Notes) -> Option<String> {
     let (heading, other) = (&table.headings[one.column], &table.headings[of.column]);
     let (own, theirs) = (table.numbers(one.column), table.numbers(of.column));
     let both = own
@@ -68,19 +69,27 @@ fn reason(table: &Candidate<'_>, one: &Series, of: &Series) -> Option<String> {
         .iter()
         .filter(|any| any.is_part() && any.quantity() == one.quantity);
     let is_lone_tariff = heading.is_part() && !other.is_part() && tariffs.count() == 1;
-    let is_repeated = is_lone_tariff && heading.subject() == other.subject() && agree(filled.into_iter());
+    let is_repeated =
+        is_lone_tariff && heading.subject() == other.subject() && agree(filled.into_iter(), 0.0);
+    if is_repeated {
+        notes
+            .checks
+            .push(Containment::new(table, &[one], Relation::Equal, &[of]));
+    }
+    let slack = table.resolution(one.column).max(table.resolution(of.column));
     let head = table.sample.head;
-    let is_running =
-        !one.is_power() && table.options.counter.is_none() && accumulates(&own[..head], &theirs[..head]);
+    let is_running = !one.is_power()
+        && table.options.counter.is_none()
+        && accumulates(&own[..head], &theirs[..head], slack);
     (is_repeated || is_running).then(|| format!("counted in {}", table.name(of.column)))
 }
 
 /// Whether `totals` grows by `amounts`, before or after each row. It may restart, as a day's total does.
-fn accumulates(totals: &[Option<f64>], amounts: &[Option<f64>]) -> bool {
+fn accumulates(totals: &[Option<f64>], amounts: &[Option<f64>], slack: f64) -> bool {
     [0, 1].into_iter().any(|offset| {
         let steps = totals.windows(2).zip(amounts.iter().skip(offset));
         let steps = steps.filter_map(|(pair, amount)| Some((pair[1]? - pair[0]?, (*amount)?)));
-        steps.clone().filter(|(step, _)| *step > 0.0).count() >= FEWEST_ROWS && agree(steps)
+        steps.clone().filter(|(step, _)| *step > 0.0).count() >= FEWEST_ROWS && agree(steps, slack)
     })
 }
 

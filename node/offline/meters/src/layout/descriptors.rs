@@ -17,6 +17,8 @@ pub(crate) struct Descriptors {
     pub(crate) kinds: Vec<usize>,
     pub(super) units: Vec<usize>,
     pub(super) qualities: Vec<usize>,
+    /// In a table with a row a day and a flag for each value: the flag's column, by that of the value.
+    pub(crate) day_flags: BTreeMap<usize, usize>,
 }
 
 impl Descriptors {
@@ -39,11 +41,18 @@ impl Descriptors {
         };
         let whose = || table.all_where(Role::Meter, |column| is_whose(table, column, when));
         let meters = named(Role::Meter, Heading::is_meter);
+        let other = || {
+            let whose = whose().first().copied();
+            let known = whose.map_or(1, |column| table.texts(column).len().max(1));
+            let mut ids = named(Role::Meter, Heading::is_meter_id).into_iter();
+            ids.find(|column| table.texts(*column).len() > known).or(whose)
+        };
         let mut descriptors = Self {
-            meter: meters.first().copied().or_else(|| whose().first().copied()),
+            meter: meters.first().copied().or_else(other),
             register: named(Role::Register, Heading::is_register).first().copied(),
             kinds: Vec::new(),
             step: None,
+            day_flags: BTreeMap::new(),
             units: named(Role::Unit, Heading::is_unit),
             qualities: named(Role::Quality, Heading::is_quality),
         };
@@ -149,7 +158,7 @@ fn is_kind(table: &Candidate<'_>, column: usize) -> bool {
     }
     let texts = table.texts(column);
     if texts.len() > 24 {
-        return false;
+        return table.is_series;
     }
     let kinds: Vec<Heading> = texts.iter().map(|text| Heading::read(text)).collect();
     let is_named = table.headings[column].is_kind();

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::candidate::Candidate;
+use super::containment::{self, Containment, Relation};
 use super::series::{Series, is_name};
 use super::{Notes, suggest};
 use crate::base::energy::Flow;
@@ -59,8 +60,8 @@ pub(super) fn remove(
             result: &mut result,
         };
         if (2..=MOST_COMPARED).contains(&meter.series.len()) {
-            meter.counters();
-            meter.power();
+            meter.counters(all)?;
+            meter.power(all)?;
             meter.obis();
             meter.subtotals();
             meter.parts();
@@ -83,7 +84,19 @@ fn remove_grand_totals(table: &Candidate<'_>, series: &mut Vec<Series>, notes: &
             || others().all(|one| one.meter.is_some())
                 && others().any(|one| others().next().is_some_and(|first| first.meter != one.meter)))
     {
-        for total in series.extract_if(.., |one| is_total(one)) {
+        let totals: Vec<Series> = series.extract_if(.., |one| is_total(one)).collect();
+        for total in totals {
+            if series.iter().all(|one| one.is_power() == total.is_power())
+                && !table.trend(total.column, |_| true).is_clearly_a_counter()
+            {
+                let members = Vec::from_iter(&*series);
+                notes.checks.push(Containment::new(
+                    table,
+                    &[&total],
+                    Relation::WithinIfComplete,
+                    &members,
+                ));
+            }
             notes.skip(table.name(total.column), "sum of other columns");
         }
     }
@@ -102,12 +115,18 @@ fn may_be_other_energy(table: &Candidate<'_>, power: &Series, drawn: &Series) ->
         && (is_named || table.is_diurnal(power.column) && !table.is_diurnal(drawn.column))
 }
 
-/// Whether most pairs of numbers agree, allowing for rounding, and not only in zeros.
-pub(super) fn agree(pairs: impl Iterator<Item = (f64, f64)>) -> bool {
+/// Whether most pairs of numbers agree, and not only in zeros. Rounding explains a difference of `slack`.
+pub(super) fn agree(pairs: impl Iterator<Item = (f64, f64)>, slack: f64) -> bool {
     let pairs: Vec<_> = pairs.filter(|(a, b)| *a != 0.0 || *b != 0.0).collect();
-    let largest = pairs.iter().map(|(a, _)| a.abs()).fold(0.0, f64::max);
-    let is_close = |(a, b): &&(f64, f64)| (a - b).abs() <= a.abs() / 50.0 + largest / 200.0;
-    !pairs.is_empty() && pairs.iter().filter(is_close).count() * 10 >= pairs.len() * 9
+    let mut sizes: Vec<f64> = pairs.iter().map(|(a, b)| a.abs().min(b.abs())).collect();
+    sizes.sort_unstable_by(f64::total_cmp);
+    // Unlike the maximum, the median is not moved by a row of sums or a wrong reading.
+    let Some(median) = sizes.get(sizes.len().saturating_sub(1) / 2) else {
+        return false;
+    };
+    let is_close =
+        |(a, b): &&(f64, f64)| (a - b).abs() <= (a.abs() + median) / 50.0 + slack.min(median / 2.0);
+    pairs.iter().filter(is_close).count() * 10 >= pairs.len() * 9
 }
 
 impl Comparison<'_, '_> {
@@ -149,7 +168,7 @@ impl Comparison<'_, '_> {
     }
 
     /// Counter readings beside the amounts that they grow by.
-    fn counters(&mut self) {
+    fn counters(&mut self, all: &[Series]) -> Result<(), Error> {
         let table = self.table;
         let is_counter = |one: &Series| {
             let heading = &table.headings[one.column];
@@ -170,20 +189,20 @@ impl Comparison<'_, '_> {
                 let is_unused_tariff = table.is_zero(other.column) && table.headings[other.column].is_part();
                 !(is_counter(other) || is_like_it || other.is_power() || is_unused_tariff)
             };
-            if let Some(of) = self
-                .peers(&one)
-                .into_iter()
-                .find(is_amount)
-                .map(|other| other.column)
-            {
+            let amounts: Vec<&Series> = self.peers(&one).into_iter().filter(is_amount).collect();
+            if let Some(of) = amounts.first().map(|other| other.column) {
+                if containment::outgrows(table, &one, &amounts, self.step) {
+                    return Err(containment::has_more(table, one.column, of, all));
+                }
                 self.remove(one.column, of, None);
                 self.result.had_counter = true;
             }
         }
+        Ok(())
     }
 
     /// Power beside energy. Without a unit, the numbers tell: 1.648 kW beside 0.412 kWh in a quarter-hour.
-    fn power(&mut self) {
+    fn power(&mut self, all: &[Series]) -> Result<(), Error> {
         let table = self.table;
         let powers = self
             .series
@@ -193,12 +212,13 @@ impl Comparison<'_, '_> {
         for one in self.series.clone() {
             let heading = &table.headings[one.column];
             let is_proportional = |other: &Series| {
+                let digit = table.resolution(other.column);
                 let (own, other) = (table.numbers(one.column), table.numbers(other.column));
                 let pairs = || own.iter().zip(&other).filter_map(|(own, other)| own.zip(*other));
                 let factor = 3_600.0 / self.step as f64;
                 [factor, factor * 1e3, factor / 1e3]
                     .iter()
-                    .any(|factor| agree(pairs().map(|(own, other)| (own, other * factor))))
+                    .any(|factor| agree(pairs().map(|(own, other)| (own, other * factor)), digit * factor))
             };
             let is_energy_of_it = |other: &&Series| {
                 let other_heading = &table.headings[other.column];
@@ -237,6 +257,23 @@ impl Comparison<'_, '_> {
                 self.notes.skip(table.name(one.column), "peak power");
                 continue;
             }
+            let is_idle = |other: &&Series| other.is_power() || table.is_zero(other.column);
+            let is_contradicted = || {
+                let mut pairs = table
+                    .numbers(one.column)
+                    .into_iter()
+                    .zip(table.numbers(of.column));
+                // Less than this many watts may be rounded to no energy.
+                pairs.any(|(power, energy)| {
+                    energy.is_some()
+                        && power
+                            .zip(one.unit)
+                            .is_some_and(|(power, unit)| power * unit.scale() > 200.0)
+                })
+            };
+            if self.peers(&one).iter().all(is_idle) && is_contradicted() {
+                return Err(containment::has_more(table, one.column, of.column, all));
+            }
             let is_only = powers
                 .iter()
                 .filter(|quantity| **quantity == one.quantity)
@@ -253,6 +290,7 @@ impl Comparison<'_, '_> {
                 Some(rank).filter(|_| one.is_power() && is_only && is_whole),
             );
         }
+        Ok(())
     }
 
     /// OBIS codes say it: tariff 0 is the total of tariffs 1 to 9, and `x.9.0` is the same energy as `x.29.0`.
@@ -296,6 +334,7 @@ impl Comparison<'_, '_> {
         let count = |column: usize| table.cells(column).count();
         for one in self.series.clone() {
             let is_summed = |other: &&Series| {
+                let slack = 2.0 * table.resolution(one.column);
                 let (sums, parts) = (head(one.column), head(other.column));
                 let rows: Vec<usize> = (0..sums.len()).filter(|row| sums[*row].is_some()).collect();
                 let is_sparse = rows.windows(2).all(|pair| pair[1] - pair[0] > 1);
@@ -313,8 +352,8 @@ impl Comparison<'_, '_> {
                     table.is_zero(one.column) && table.is_zero(other.column) && one.label == other.label;
                 is_sparse
                     && (are_zero
-                        || agree((0..rows.len()).map(following))
-                        || agree((0..rows.len()).map(preceding)))
+                        || agree((0..rows.len()).map(following), slack)
+                        || agree((0..rows.len()).map(preceding), slack))
             };
             let denser = self
                 .series
@@ -354,7 +393,8 @@ impl Comparison<'_, '_> {
             let numbers: Vec<_> = parts.iter().map(|part| table.numbers(*part)).collect();
             let sum = |row: usize| numbers.iter().filter_map(|part| part[row]).sum::<f64>();
             let totals = table.numbers(total.column).into_iter().enumerate();
-            let adds_up = agree(totals.filter_map(|(row, total)| Some((total?, sum(row)))));
+            let pairs = totals.filter_map(|(row, total)| Some((total?, sum(row))));
+            let adds_up = agree(pairs, table.resolution(total.column));
             // Counters of tariffs need not start at the same time as their total.
             let is_counter = table.trend(total.column, |_| true).falls == 0;
             if adds_up || are_marked && parts.len() > 1 && !total.is_listed && is_counter {
@@ -368,6 +408,16 @@ impl Comparison<'_, '_> {
                     is_part: true,
                     ..Rank::default()
                 };
+                if !adds_up {
+                    let parts: Vec<&Series> = self
+                        .series
+                        .iter()
+                        .filter(|one| parts.contains(&one.column))
+                        .collect();
+                    self.notes
+                        .checks
+                        .push(Containment::new(table, &parts, Relation::Within, &[&total]));
+                }
                 for part in parts {
                     self.remove(part, total.column, adds_up.then_some(rank));
                 }

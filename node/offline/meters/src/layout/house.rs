@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Notes;
 use super::candidate::Candidate;
+use super::containment::{Containment, Relation};
 use super::series::Series;
 use crate::base::number::is_number;
 use crate::base::timestamp::ParsedTime;
@@ -139,6 +140,23 @@ fn once(
                 table.name(part.column),
                 format!("counted in {}", table.name(total.column)),
             );
+        }
+        let is_comparable = |one: &&Series| {
+            one.column != total.column && one.is_power() == total.is_power() && !heading(one).is_counter()
+        };
+        let (tariffs, others): (Vec<_>, Vec<_>) = same
+            .iter()
+            .filter(is_comparable)
+            .partition(|one| heading(one).is_tariff());
+        // Tariffs add up. Other parts may overlap.
+        for parts in others
+            .chunks(1)
+            .chain([&tariffs[..]])
+            .filter(|parts| !parts.is_empty())
+        {
+            notes
+                .checks
+                .push(Containment::new(table, parts, Relation::Within, &[total]));
         }
         return Some(vec![total.clone()]);
     }

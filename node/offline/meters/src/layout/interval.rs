@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::tz::TimeZone;
 
 use super::candidate::Candidate;
-use super::{Notes, TimeCell, TimeColumns, locale};
+use super::{Notes, TimeCell, TimeColumns, locale, periods};
 use crate::base::error::Error;
 use crate::base::step::{STEPS, stated_step};
 use crate::base::timestamp::{DateOrder, IntervalLabel, Moment, ParsedTime};
@@ -93,10 +93,15 @@ impl Stamps {
             },
         };
         let rows = &table.sample.rows;
+        // An unknown length is a question later.
+        let period = match when {
+            TimeColumns::Hour { hour, .. } => periods::step(table, *hour).unwrap_or(900),
+            _ => 0,
+        };
         let read = |row: &Vec<String>| {
             let (shown, exact, written) = seconds(row, at, order)?;
             let hour = match when {
-                TimeColumns::Hour { hour, .. } => number_of_hour(row.get(*hour)?)?.clamp(0, 25) * 3_600,
+                TimeColumns::Hour { hour, .. } => number_of_hour(row.get(*hour)?)?.clamp(0, 1_500) * period,
                 _ => 0,
             };
             Some((shown + hour, exact + hour, written))
@@ -116,7 +121,7 @@ impl Stamps {
         let distinct: BTreeSet<i64> = times.iter().copied().collect();
         let steps = count(distinct.iter().zip(distinct.iter().skip(1)).map(|(a, b)| b - a));
         let step = match (when, table.options.step_minutes) {
-            (TimeColumns::Hour { .. }, _) => 3_600,
+            (TimeColumns::Hour { .. }, _) => period,
             (TimeColumns::Day { times, .. }, _) => times.step,
             (_, Some(minutes)) => i64::from(minutes.max(1)) * 60,
             (TimeColumns::Between(_, end), None) => {

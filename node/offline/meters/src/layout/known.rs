@@ -43,6 +43,7 @@ static KNOWN: LazyLock<Vec<KnownLayout>> = LazyLock::new(|| {
 
 static PRICES: LazyLock<Vec<KnownLayout>> = LazyLock::new(|| {
     let files = layouts![
+        "prices/aemo",
         "prices/energy-charts",
         "prices/entso-e",
         "prices/nord-pool",

@@ -14,6 +14,7 @@ use crate::base::number::{DecimalMark, is_number};
 use crate::base::timestamp::{DateOrder, ParsedTime};
 use crate::base::zone;
 use crate::heading::Heading;
+use crate::output::report::Assumption;
 
 /// Whether the headings are in a language of continental Europe.
 pub(super) fn is_european(table: &Candidate<'_>) -> bool {
@@ -193,7 +194,7 @@ pub(super) fn zone(
     let of_words = || Heading::read(&table.names.join(" ")).zone();
     match (of_meter, &table.options.usual_zone) {
         (Some(zone), _) => assume(zone),
-        (None, Some(zone)) => Ok(zone.clone()),
+        (None, Some(zone)) => assume(&format!("{zone}{}", Assumption::USUAL_ZONE)).map(|_| zone.clone()),
         (None, None) => match of_words().or(title.zone.as_deref()) {
             Some(zone) => assume(zone),
             None if is_local => Err(Error::ask(

@@ -5,6 +5,7 @@
 mod candidate;
 mod columns;
 mod companion;
+mod containment;
 pub(crate) mod counter;
 mod descriptors;
 mod duplicate;
@@ -14,7 +15,9 @@ mod interval;
 pub(crate) mod known;
 mod locale;
 mod patterns;
+mod quality;
 mod registers;
+mod row_keys;
 mod row_types;
 mod series;
 pub(crate) mod shape;
@@ -26,6 +29,7 @@ mod unknown_columns;
 
 use std::borrow::Cow;
 use std::cell::OnceCell;
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use jiff::civil::Date;
@@ -38,15 +42,17 @@ use crate::base::timestamp::{DateOrder, IntervalLabel, LocalTime, ParsedTime};
 use crate::input::csv::Row;
 use crate::saved::{self, SavedTable};
 use candidate::Candidate;
+use containment::Containment;
 use counter::{Counters, Evidence};
 pub(crate) use descriptors::Descriptors;
 pub(crate) use fill_down::Fill;
 use interval::Stamps;
 pub(crate) use interval::number_of_hour;
+pub(crate) use quality::Flags;
 use registers::Registers;
 pub(crate) use registers::{RowMeaning, RowType};
 pub(crate) use series::Series;
-use time::{day_rows, stated_zone, time_columns};
+use time::{day_rows, periods, stated_zone, time_columns};
 pub(crate) use time_columns::{TimeCell, TimeColumns};
 pub(crate) use title::Title;
 
@@ -108,6 +114,8 @@ pub(crate) struct Notes {
     pub(crate) skipped: Vec<(String, String)>,
     /// What, and the option that overrides it.
     pub(crate) assumed: Vec<(String, String)>,
+    /// What every row must confirm about the skipped columns.
+    pub(crate) checks: Vec<Containment>,
 }
 
 impl Notes {
@@ -128,6 +136,10 @@ pub(crate) struct Layout {
     pub(crate) fill: Fill,
     pub(crate) registers: Registers,
     pub(crate) counters: Counters,
+    /// How each column of quality flags marks an estimate.
+    pub(crate) flags: BTreeMap<usize, Flags>,
+    /// What to ask if two rows have different values for the same time.
+    pub(crate) conflict_question: Option<Error>,
     /// Columns that were empty as far as the table was surveyed.
     pub(crate) dormant: Vec<usize>,
     /// Columns with the part of the consumption that a community covered.
@@ -247,6 +259,7 @@ impl Layout {
         }
         table.times.clone_from(&stamps.shown);
         let mut descriptors = Descriptors::find(&table, &when.columns());
+        quality::find(&table, &when, &mut descriptors);
         if matches!(when, TimeColumns::One(..)) {
             descriptors.step = interval::step_column(&table);
         }
@@ -282,10 +295,10 @@ impl Layout {
             _ => free.partition(|column| series::has_values(table, *column)),
         };
         let dormant = unknown_columns::list_others(table, &rest, &mut notes);
-        let (columns, pair) = match when {
-            TimeColumns::Day { .. } => (
+        let (columns, pair) = match &when {
+            TimeColumns::Day { times, .. } => (
                 duplicate::Distinct {
-                    series: vec![Series::day(title, &descriptors, options)],
+                    series: vec![Series::day(table, times, title, &descriptors)?],
                     ..Default::default()
                 },
                 "",
@@ -313,6 +326,15 @@ impl Layout {
         }
         let is_day = matches!(when, TimeColumns::Day { .. });
         let registers = row_types::registers(table, &descriptors, &series, is_day, &mut notes)?;
+        if is_day && !has_day_columns(&table.names) {
+            notes.assume(
+                format!(
+                    "columns like {} are the intervals of a day",
+                    table.name(series[0].column)
+                ),
+                "a table with a time in each row",
+            );
+        }
         if is_day && descriptors.register.is_none() && series[0].flow.is_none() {
             let question = format!("line {}: the values could be drawn or fed in", table.line);
             return Err(Error::ask(question, "--flow drawn or --flow fed-in"));
@@ -361,6 +383,21 @@ impl Layout {
                 None => series.push(spare),
             }
         }
+        // Counters need not start together.
+        notes.checks.retain(|check| {
+            !(check.is_power && stamps.step < 900)
+                && check
+                    .columns()
+                    .all(|column| counters.of_column(column) != Some(true))
+        });
+        notes
+            .checks
+            .iter_mut()
+            .for_each(|check| check.suggest(table, &series));
+        let unread = row_keys::unread(table, &when, &descriptors, &series);
+        row_keys::ask_about_ids(table, &unread, &descriptors, &series, title)?;
+        let conflict_question = row_keys::conflict_question(table, &unread, &when, &descriptors, &registers);
+        let flags = quality::flags(table, &descriptors.qualities, &mut notes)?;
         let zone = locale::zone(
             table,
             (&when, stamps.local),
@@ -381,6 +418,11 @@ impl Layout {
             }
             TimeColumns::One(at, names) if !counters.are_all() => {
                 *names = stamps.names(table, *at, &mut notes)?
+            }
+            TimeColumns::Hour { hour, names, .. }
+                if stamps.step < 3_600 || !table.headings[*hour].is_hour() =>
+            {
+                *names = periods::label(table, *hour, &mut notes)?;
             }
             TimeColumns::Hour { date, hour, names } => {
                 *names = interval::hours(table, *date, *hour)?;
@@ -434,6 +476,8 @@ impl Layout {
             descriptors,
             registers,
             counters,
+            flags,
+            conflict_question,
             dormant,
             shares: numeric.iter().filter(is_share).copied().collect(),
             order,

@@ -2,18 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use super::Notes;
 use super::candidate::Candidate;
 use super::descriptors::{Descriptors, describing};
 use super::title::Title;
+use super::{Notes, day_rows};
 use crate::base::energy::{Flow, Unit};
+use crate::base::error::Error;
 use crate::base::number::{DecimalMark, is_number, split_unit};
 use crate::base::timestamp::ParsedTime;
 use crate::heading::Heading;
 use crate::heading::exclusions::PRICE;
 use crate::heading::quantity::Quantity;
 use crate::heading::rank::Rank;
-use crate::options::{Column, Options, Values};
+use crate::options::{Column, Values};
 
 /// A column of values.
 #[derive(Clone, Debug, Default)]
@@ -43,17 +44,61 @@ pub(crate) struct Series {
 
 impl Series {
     /// The only series of a table with a row a day.
-    pub(super) fn day(title: &Title, descriptors: &Descriptors, options: &Options) -> Self {
-        let (label, flow) = title.label.clone().unwrap_or_else(|| ("energy".to_owned(), None));
-        Self {
+    pub(super) fn day(
+        table: &Candidate<'_>,
+        times: &day_rows::Times,
+        title: &Title,
+        descriptors: &Descriptors,
+    ) -> Result<Self, Error> {
+        let (options, column) = (
+            table.options,
+            times.columns.keys().next().copied().unwrap_or_default(),
+        );
+        let pattern = |column: usize| {
+            toml::Value::from(day_rows::split_number(&table.names[column]).unwrap_or_default().0)
+        };
+        if let Some(rival) = times.rival {
+            return Err(Error::ask(
+                format!(
+                    "line {}: each day has the columns {} and {}. Read the file once for each, ignoring the other",
+                    table.line,
+                    pattern(column),
+                    pattern(rival)
+                ),
+                format!(
+                    "--layout FILE with columns = {{ {} = \"ignore\" }}",
+                    pattern(rival)
+                ),
+            ));
+        }
+        let heading = &table.headings[column];
+        let own = heading.flow().map(|flow| {
+            (
+                heading
+                    .label
+                    .replace(|c: char| c.is_ascii_digit() || c == '_', " ")
+                    .trim()
+                    .to_owned(),
+                Some(flow),
+            )
+        });
+        let (label, flow) = own
+            .or(title.label.clone())
+            .unwrap_or_else(|| ("energy".to_owned(), None));
+        Ok(Self {
+            column,
             label,
-            unit: options.unit.or(title.unit),
+            unit: table
+                .own_unit(column)
+                .or(heading.unit())
+                .or(options.unit)
+                .or(title.unit),
             flow: flow.or(options.flow),
             is_flow_stated: options.flow.is_some(),
             unit_column: descriptors.units.first().copied(),
             quality_column: descriptors.qualities.first().copied(),
             ..Self::default()
-        }
+        })
     }
 
     pub(super) fn is_power(&self) -> bool {
@@ -108,6 +153,7 @@ pub(super) fn series(
             table.role(column),
             other(table, column, numbers, descriptors, title),
         ) {
+            (Some(Column::Quality { .. }), _) => {}
             (Some(Column::Role(_)), _) if table.user.column(&table.names[column]).is_some() => {}
             (Some(Column::Role(_)), None) if !is_replaced(column) => columns.push(column),
             (Some(Column::Role(_)), reason) => notes.skip(

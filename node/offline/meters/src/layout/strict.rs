@@ -71,6 +71,7 @@ pub(super) fn record(table: &Candidate<'_>, layout: &Layout, title: &Title) -> S
             }
             // A text that says nothing today may tell rows of gas or feed-in apart tomorrow.
             _ if !columns.iter().any(|column| table.is_numeric(*column)) => continue,
+            _ if table.headings[columns[0]].is_meter_id() => continue,
             _ => Column::Role(Role::Ignore),
         };
         saved.read.columns.insert(name.clone(), role);

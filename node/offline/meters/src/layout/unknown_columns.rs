@@ -1,6 +1,7 @@
 //! Unexplained numeric columns: listed as skipped, unless they may be metered electricity.
 
 use super::candidate::Candidate;
+use super::containment::{Containment, Relation};
 use super::series::Series;
 use super::{Notes, Title, suggest};
 use crate::base::energy::{Flow, Unit};
@@ -10,6 +11,8 @@ use crate::heading::exclusions::{NOT_ENERGY, PRICE};
 use crate::heading::quantity::Quantity;
 
 const MOST_COMPARED: usize = 32;
+const ZEROS: &str = "only zeros";
+const PART: &str = "a part or the balance of the columns that were taken";
 
 /// Lists the `others` as skipped, except those that may be energy that the `taken` columns do not have. Returns these.
 pub(super) fn account(
@@ -35,7 +38,18 @@ pub(super) fn account(
             .take(MOST_COMPARED)
             .cloned()
             .collect();
-        match reason(table, one, &near) {
+        let reason = reason(table, one, &near);
+        let containing = match reason {
+            Some(PART) if table.known.is_none() => Some(Vec::from_iter(&near)),
+            Some(ZEROS) if !table.sample.is_complete && table.headings[one.column].may_be_energy() => {
+                Some(Vec::new())
+            }
+            _ => None,
+        };
+        notes.checks.extend(
+            containing.map(|taken| Containment::new(table, &[one], Relation::WithinIfComplete, &taken)),
+        );
+        match reason {
             Some(reason) => notes.skip(table.name(one.column), reason),
             None => doubtful.push(one.clone()),
         }
@@ -77,7 +91,7 @@ fn is_split_number(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> boo
 fn reason(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> Option<&'static str> {
     let heading = &table.headings[one.column];
     if table.is_zero(one.column) {
-        return Some("only zeros");
+        return Some(ZEROS);
     } else if heading.has_other_unit || heading.is_peak() {
         return Some(NOT_ENERGY);
     } else if heading.is_only_price() && heading.flow().is_none() {
@@ -101,7 +115,7 @@ fn reason(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> Option<&'sta
         };
         return match () {
             () if table.known.is_some() && heading.flow().is_some() => None,
-            () if is_explained => Some("a part or the balance of the columns that were taken"),
+            () if is_explained => Some(PART),
             () if one.is_power() != taken.iter().all(Series::is_power) => {
                 Some("the columns that were taken have both directions")
             }
@@ -153,11 +167,7 @@ fn reason(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> Option<&'sta
 
 /// Whether a column is often more than all energy columns together, and so cannot be a part of them.
 fn exceeds(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> bool {
-    let scale = |one: &Series| match one.unit {
-        Some(Unit::KWh | Unit::KW) => 1e3,
-        Some(Unit::MWh | Unit::MW) => 1e6,
-        _ => 1.0,
-    };
+    let scale = |one: &Series| one.unit.map_or(1.0, Unit::scale);
     let mut sums = vec![0.0; table.sample.rows.len()];
     for other in taken {
         for (sum, number) in sums.iter_mut().zip(table.numbers(other.column)) {
@@ -195,6 +205,11 @@ pub(super) fn list_others(table: &Candidate<'_>, columns: &[usize], notes: &mut 
             notes.skip(
                 table.name(column),
                 heading.foreign.unwrap_or("no values of energy"),
+            );
+        } else if table.varies(column) && table.written(column).is_none() && !heading.is_time_zone() {
+            notes.skip(
+                table.name(column),
+                heading.foreign.unwrap_or("text that is not understood"),
             );
         }
     }

@@ -52,6 +52,15 @@ pub struct Assumption {
     pub option: String,
 }
 
+impl Assumption {
+    pub(crate) const USUAL_ZONE: &str = ", the community's time zone";
+
+    /// Whether it is that times are in the options' `usual_zone`. Strict reading accepts that.
+    pub fn is_usual_zone(&self) -> bool {
+        self.what.ends_with(Self::USUAL_ZONE)
+    }
+}
+
 impl Report {
     /// Limit on the lists of skipped data and of assumptions.
     const MOST_NOTES: usize = 1_000;

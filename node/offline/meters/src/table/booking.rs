@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use crate::base::energy::{EPOCH_SECONDS, Energy, Flow, epoch_of};
 use crate::base::error::Error;
 use crate::base::limits;
-use crate::heading::rank::Rank;
+use crate::heading::rank::{Form, Rank};
 use crate::output::collector::{Collector, Conflict};
 use crate::output::coverage::Epochs;
 use crate::output::report::Report;
@@ -29,6 +29,9 @@ pub(crate) struct Source {
     pub(crate) table: usize,
     /// It is a tariff, or listed by the user: it adds to others of its kind in other tables.
     pub(crate) adds: bool,
+    /// Whether it is checked against its total or parts. Counters advance at different moments, and a layout's fallbacks are the
+    /// user's choice.
+    pub(crate) is_compared: bool,
 }
 
 /// An amount, and when it flowed.
@@ -81,8 +84,10 @@ pub(crate) struct Booking<'a, 'b> {
     has_intervals: bool,
     /// Quarter-hours from readings longer than an hour.
     spread: u64,
-    /// The first limit that was exceeded.
-    exceeded: Option<Error>,
+    /// The first exceeded limit or open question.
+    error: Option<Error>,
+    /// What to ask if two rows have different values for the same time.
+    pub(crate) conflict_question: Option<Error>,
 }
 
 impl<'a, 'b> Booking<'a, 'b> {
@@ -97,7 +102,8 @@ impl<'a, 'b> Booking<'a, 'b> {
             held: Vec::new(),
             has_intervals: false,
             spread: 0,
-            exceeded: None,
+            error: None,
+            conflict_question: None,
         }
     }
 
@@ -129,9 +135,9 @@ impl<'a, 'b> Booking<'a, 'b> {
         self.entries.len() - 1
     }
 
-    /// Fails if a reading so far was beyond the limits.
-    pub(crate) fn check_limits(&mut self) -> Result<(), Error> {
-        self.exceeded.take().map_or(Ok(()), Err)
+    /// Fails if a reading so far was beyond the limits, or raised a question.
+    pub(crate) fn check(&mut self) -> Result<(), Error> {
+        self.error.take().map_or(Ok(()), Err)
     }
 
     #[inline]
@@ -140,7 +146,7 @@ impl<'a, 'b> Booking<'a, 'b> {
         if seconds > 3_600 {
             self.spread += (seconds / EPOCH_SECONDS).unsigned_abs();
             if let Err(error) = limits::check_reading(seconds).and(limits::SPREAD.check(self.spread)) {
-                self.exceeded.get_or_insert(error);
+                self.error.get_or_insert(error);
                 return;
             }
         }
@@ -200,7 +206,11 @@ impl<'a, 'b> Booking<'a, 'b> {
             let what = format!("longer intervals of {}", entry.source.name);
             report.skip(what, "sums of shorter intervals that were taken");
         } else {
+            let before = report.bad_rows;
             report.problem_at(Some(span), twice.problem(line));
+            if report.bad_rows > before {
+                self.error = self.error.take().or(self.conflict_question.take());
+            }
         }
     }
 
@@ -217,12 +227,16 @@ impl<'a, 'b> Booking<'a, 'b> {
         for (level, readings) in levels.values().enumerate() {
             // Each level stops before the better ones do, so that it sees all that they cover.
             let end = held.len() - keep * (level + 1) / levels.len();
+            let mut parts = Vec::new();
             for at in readings {
                 let (source, amount) = &held[*at];
                 if *at >= end {
                     kept.push(*at);
                 } else if let Some(better) = self.better(*source, amount) {
                     self.entries[*source].yielded_to = Some(better);
+                    if self.is_part_of(*source, better) && amount.energy != Energy(0) {
+                        parts.push((better, *source, amount));
+                    }
                 } else if self.is_stray_total(*source) {
                     report.skip(
                         self.entries[*source].source.name.clone(),
@@ -232,6 +246,7 @@ impl<'a, 'b> Booking<'a, 'b> {
                     self.book(*source, amount, report);
                 }
             }
+            self.check_parts(parts);
         }
         kept.sort_unstable();
         for (to, from) in kept.iter().enumerate() {
@@ -239,6 +254,52 @@ impl<'a, 'b> Booking<'a, 'b> {
         }
         held.truncate(kept.len());
         self.held = held;
+    }
+
+    /// Whether one source is a tariff or phase of another, and must not exceed it.
+    fn is_part_of(&self, part: usize, total: usize) -> bool {
+        let (part, total) = (&self.entries[part].source, &self.entries[total].source);
+        Rank {
+            is_part: false,
+            ..part.rank
+        } == total.rank
+            && part.is_compared
+            && total.is_compared
+    }
+
+    /// Asks if the parts that were dropped for a total exceed it in any interval. Each is the total, the source and its amount.
+    fn check_parts(&mut self, mut parts: Vec<(usize, usize, &Amount)>) {
+        let key = |(total, _, amount): &(usize, usize, &Amount)| (*total, amount.span);
+        parts.sort_by_key(|part| (key(part), part.1));
+        parts.dedup_by_key(|part| (key(part), part.1));
+        // The file rounds each value to this many watt-hours.
+        let divides_all = |digit: &i64| {
+            parts
+                .iter()
+                .all(|part| part.2.energy.0 % Energy::watt_hours(*digit).0 == 0)
+        };
+        let digit = [1_000, 100, 10].into_iter().find(divides_all).unwrap_or(1) as f64;
+        for same in parts.chunk_by(|a, b| key(a) == key(b)) {
+            let (total, part, amount) = same[0];
+            let (total, part) = (&self.entries[total], &self.entries[part].source);
+            let sum = same.iter().map(|part| part.2.energy.lossy()).sum::<f64>().abs();
+            let slack = sum / 50.0 + digit * same.len() as f64 / 2.0;
+            let is_momentary = part.rank.form == Form::Power && amount.span.1 - amount.span.0 < EPOCH_SECONDS;
+            if !is_momentary
+                && self
+                    .into
+                    .count(total.series, amount.span)
+                    .is_some_and(|(_, whole)| sum > whole.abs() + slack)
+            {
+                let question = format!(
+                    "line {}: {} is less than its parts, such as {}. If it is right, ignore its parts in a layout; if they are right",
+                    amount.line, total.source.name, part.name
+                );
+                self.error
+                    .get_or_insert(Error::ask(question, ignoring(&total.source)));
+                return;
+            }
+        }
     }
 
     /// A source of a better rank that has the same energy.
@@ -276,8 +337,9 @@ impl<'a, 'b> Booking<'a, 'b> {
 
     /// Books what is still held, lists what was dropped, and asks if two tables may have counted the same energy.
     pub(crate) fn finish(mut self, report: &mut Report) -> Result<(), Error> {
-        self.check_limits()?;
+        self.check()?;
         self.settle(0, report);
+        self.check()?;
         report.problems.sort_by_key(|problem| problem.line);
         // Sources of the same table and rank add up.
         let kind = |entry: &usize| {
@@ -316,17 +378,23 @@ impl<'a, 'b> Booking<'a, 'b> {
     }
 }
 
-fn ask(one: &Source, other: &Source) -> Error {
-    let quoted = |text: &str| toml::Value::from(text).to_string();
-    let answer = match other.name == other.heading {
-        true => format!("columns = {{ {} = \"ignore\" }}", quoted(&other.heading)),
-        false => format!("registers = {{ {} = \"ignore\" }}", quoted(&other.name)),
+/// The option that leaves a source out.
+fn ignoring(source: &Source) -> String {
+    let key = if source.name == source.heading {
+        "columns"
+    } else {
+        "registers"
     };
+    let name = toml::Value::from(source.name.as_str());
+    format!("--layout FILE with {key} = {{ {name} = \"ignore\" }}")
+}
+
+fn ask(one: &Source, other: &Source) -> Error {
     Error::ask(
         format!(
             "{} and {} both have values of meter {} for the same times, and may count the same energy (if they add up, list both in `columns`)",
             one.name, other.name, one.meter
         ),
-        format!("--layout FILE with {answer}"),
+        ignoring(other),
     )
 }

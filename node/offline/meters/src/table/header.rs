@@ -59,16 +59,30 @@ pub(super) fn substitute(row: &Row, next: &Row, options: &Options) -> Option<Res
     let stamp = columns()
         .filter(has_date)
         .min_by_key(|column| is_number(cell(row, *column)))?;
-    let numbers = columns()
-        .filter(|column| {
-            *column != stamp && (is_number(cell(row, *column)) || is_number(cell(next, *column)))
-        })
-        .count();
+    let numeric = columns().filter(|column| {
+        *column != stamp && (is_number(cell(row, *column)) || is_number(cell(next, *column)))
+    });
+    let numbers = numeric.clone().count();
     let mut cells: Vec<String> = columns().map(|column| format!("column {}", column + 1)).collect();
     let is_listed = options.lists_values() && options.fits(&cells);
     if numbers == 0 {
         return None;
     } else if !is_listed && (numbers > 1 || options.unit.is_none() || options.flow.is_none()) {
+        // Ids are long, flags are short, and neither changes often.
+        let likeliest = numeric.clone().rev().max_by_key(|column| {
+            let (own, below) = (cell(row, *column), cell(next, *column));
+            let has_fraction = own.contains([',', '.']);
+            (
+                has_fraction || own.len() < 8,
+                own.len().max(below.len()) > 1,
+                own != below,
+                has_fraction,
+            )
+        })?;
+        let examples: Vec<String> = numeric
+            .take(8)
+            .map(|column| format!("{} has {}", cells[column], cell(row, column)))
+            .collect();
         let flags = if numbers == 1 {
             "--unit kWh and --flow drawn or the like, or "
         } else {
@@ -76,12 +90,13 @@ pub(super) fn substitute(row: &Row, next: &Row, options: &Options) -> Option<Res
         };
         return Some(Err(Error::ask(
             format!(
-                "line {}: the table has no heading, so its columns are called \"column 1\" and so on",
-                row.line
+                "line {}: the table has no heading, so its columns are called \"column 1\" and so on ({})",
+                row.line,
+                examples.join(", ")
             ),
             format!(
                 "{flags}--layout FILE with columns = {{ \"column {}\" = {{ unit = \"?\", flow = \"?\" }} }}",
-                cells.len()
+                likeliest + 1
             ),
         )));
     }

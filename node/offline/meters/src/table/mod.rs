@@ -349,7 +349,10 @@ impl Reader<'_, '_, '_> {
                 "totals of days or longer",
             );
         }
-        for (columns, layout, heading, title) in layouts {
+        for (columns, mut layout, heading, title) in layouts {
+            if let Some(question) = layout.conflict_question.take() {
+                self.booking.conflict_question = Some(question);
+            }
             if !(layout.is_daily && self.has_intervals) {
                 describe(self.report, &layout, self.has_intervals);
                 self.booking.into.use_zone(layout.clock.zone().clone());
@@ -444,6 +447,7 @@ impl Reader<'_, '_, '_> {
             .assumed
             .iter()
             .skip(self.checked_from.unwrap_or(usize::MAX))
+            .filter(|one| !one.is_usual_zone())
             .filter(|one| !self.has_known_layout || one.option.starts_with("--step-minutes"));
         if let Some(guess) = assumed.find(|one| !self.given.accepted.contains(&one.what)) {
             return Err(Error::Unreadable(format!(

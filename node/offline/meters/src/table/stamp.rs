@@ -114,6 +114,8 @@ pub(super) fn length(start: i64, from: Moment, until: Moment, layout: &Layout) -
     };
     let (exact, by_clock) = (whole(exact), whole(by_clock));
     Some(match (exact, by_clock) {
+        // A day has 23 or 25 hours when clocks change.
+        (1.., 3_601..) if layout.step > 3_600 => exact,
         _ if exact == layout.step || by_clock == layout.step => layout.step,
         // The step has changed since the first rows.
         (_, 1..=3_600) => by_clock,
@@ -125,4 +127,16 @@ pub(super) fn length(start: i64, from: Moment, until: Moment, layout: &Layout) -
         }
         _ => layout.step,
     })
+}
+
+/// The day of 23 to 25 hours that starts or ends at a local time.
+pub(super) fn calendar_day(local: DateTime, label: IntervalLabel, layout: &Layout) -> Option<(i64, i64)> {
+    let (start, end) = match label {
+        IntervalLabel::Start => (local, local.tomorrow().ok()?),
+        IntervalLabel::End => (local.yesterday().ok()?, local),
+    };
+    layout
+        .clock
+        .seconds(start, false)
+        .zip(layout.clock.seconds(end, false))
 }

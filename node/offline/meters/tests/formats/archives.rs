@@ -125,3 +125,16 @@ fn a_later_document_corrects_an_earlier_one() {
     assert_eq!(both.flows(), [(TEN, 250), (TEN + 1, 300)]);
     both.assert_note("issued later");
 }
+
+#[test]
+fn a_copy_in_another_format_does_not_count_twice() {
+    let feed = file("gb-flat.xml");
+    let all = read(
+        zip(&[("data.xml", &feed), ("data_formatted.html", b"<html></html>")]),
+        "",
+    );
+    assert_eq!(all.sum(), read(feed, "").sum());
+    assert!(all.summary.ignored.contains(&"data_formatted.html".to_owned()));
+    let values = table("Verbrauch", &[("00:00", "0,8"), ("01:00", "0,4")]);
+    assert_refused(zip(&[("a.csv", &values), ("b.txt", &values)]), "count twice");
+}

@@ -170,7 +170,11 @@ impl ParsedTime {
                     if !matches!(third_length, 2 | 4) {
                         return None;
                     }
-                    let year = if third_length == 2 { 2_000 + third } else { third };
+                    let year = match (third_length, third) {
+                        (2, ..70) => 2_000 + third,
+                        (2, _) => 1_900 + third,
+                        _ => third,
+                    };
                     let is_plain = mark != '.' && named.is_none();
                     written.either_way = is_plain && first <= 12 && second <= 12 && first != second;
                     let month_first = match order.filter(|_| named.is_none()) {

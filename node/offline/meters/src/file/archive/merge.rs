@@ -28,6 +28,10 @@ fn number(count: impl TryInto<u32>) -> u32 {
     count.try_into().unwrap_or(u32::MAX)
 }
 
+pub(super) fn extension(path: &str) -> String {
+    path.rsplit_once('.').unwrap_or_default().1.to_ascii_lowercase()
+}
+
 impl<'a> Merge<'a> {
     /// The source of the values from all files in standard formats.
     pub(super) const STANDARD: u32 = 0;
@@ -107,6 +111,37 @@ impl<'a> Merge<'a> {
         self.error.take().map_or(Ok(()), Err)
     }
 
+    /// Refuses two meters with the same amounts from files of different formats: they are one download, named in two ways.
+    fn check_copies(&self) -> Result<(), Error> {
+        /// Fewer amounts may be equal by chance.
+        const FEWEST: u64 = 8;
+        // Count, sum and sum of squares, which don't depend on the time zone.
+        let mut moments = vec![(0_u64, 0_i64, 0_i64); self.meters.len()];
+        for ((meter, ..), (_, drawn)) in self.values.iter().filter(|(_, (_, drawn))| *drawn != 0) {
+            let (count, sum, squares) = &mut moments[*meter as usize];
+            (*count, *sum, *squares) = (
+                *count + 1,
+                sum.wrapping_add(*drawn),
+                squares.wrapping_add(drawn.wrapping_mul(*drawn)),
+            );
+        }
+        let mut first = BTreeMap::new();
+        for (name, (meter, source)) in &self.meters {
+            let moments = moments[*meter as usize];
+            let Some(source) = source.filter(|_| moments.0 >= FEWEST) else {
+                continue;
+            };
+            let path = &self.sources[source as usize];
+            let (other, other_path) = *first.entry(moments).or_insert((name, path));
+            if extension(other_path) != extension(path) {
+                return Err(Error::Unreadable(format!(
+                    "{other} in {other_path} and {name} in {path} have the same values, which would count twice: unpack the archive and import one of them"
+                )));
+            }
+        }
+        Ok(())
+    }
+
     /// Corrects the figures that each file's reader has counted on its own.
     pub(super) fn finish(&mut self, report: &mut Report) -> Result<(), Error> {
         report.values -= self.repeated;
@@ -118,6 +153,7 @@ impl<'a> Merge<'a> {
         if self.repeated > 0 {
             report.skip("values that are in two files", "counted once");
         }
-        self.check()
+        self.check()?;
+        self.check_copies()
     }
 }

@@ -3,6 +3,7 @@
 mod merge;
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::io::Read;
 use std::path::Path;
 
@@ -31,6 +32,8 @@ struct Reader<'a, 'b> {
     /// The archive's name without its extension.
     stem: String,
     has_meter_file: bool,
+    /// The paths of the files in standard formats, by [`without_format`].
+    feeds: BTreeMap<Vec<String>, String>,
     /// Totals over nested archives and workbooks.
     members: usize,
     unpacked: u64,
@@ -52,6 +55,7 @@ pub(crate) fn read(
         merge: &merge,
         stem: crate::base::text::stem(name),
         has_meter_file: false,
+        feeds: BTreeMap::new(),
         members: 0,
         unpacked: 0,
     };
@@ -81,7 +85,8 @@ impl Reader<'_, '_> {
         }
         limits::MEMBERS.check(self.members)?;
         limits::UNPACKED.check(self.unpacked)?;
-        paths.sort_unstable();
+        // A page is compared with the feeds, so it comes after them.
+        paths.sort_by_cached_key(|(path, _)| (is_page(path), path.clone()));
         for (path, index) in &paths {
             let extension = Path::new(path)
                 .extension()
@@ -89,6 +94,12 @@ impl Reader<'_, '_> {
                 .to_ascii_lowercase();
             if DOCUMENTS.iter().any(|known| extension == *known) {
                 self.channels.report.skip(path, "not a meter file");
+                continue;
+            }
+            if let Some(feed) = self.feeds.get(&without_format(path)).filter(|_| is_page(path)) {
+                self.channels
+                    .report
+                    .skip(path, format!("a printable copy of {feed}"));
                 continue;
             }
             if paths.len() > 1 {
@@ -134,6 +145,7 @@ impl Reader<'_, '_> {
                     self.channels.report.skip(path, "a feed without readings");
                     return Ok(());
                 }
+                self.feeds.insert(without_format(path), path.to_owned());
             }
         }
         self.has_meter_file = true;
@@ -161,4 +173,15 @@ fn is_note(name: &str) -> bool {
     ]
     .iter()
     .any(|word| name.contains(word))
+}
+
+fn is_page(path: &str) -> bool {
+    matches!(merge::extension(path).as_str(), "html" | "htm")
+}
+
+/// The words of a path that a file has in common with its printable copy.
+fn without_format(path: &str) -> Vec<String> {
+    let mut words = crate::base::text::words(&Path::new(path).with_extension("").to_string_lossy());
+    words.retain(|word| !["formatted", "print", "printable", "view", "readable"].contains(&word.as_str()));
+    words
 }

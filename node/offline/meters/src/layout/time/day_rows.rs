@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::base::text::words;
 use crate::base::timestamp::ParsedTime;
+use crate::heading::Heading;
 
 const DAY: i64 = 86_400;
 /// Fewer columns than this are no day.
@@ -18,6 +19,8 @@ pub(crate) struct Times {
     pub(crate) step: i64,
     /// They are counted from midnight, also where the clock was changed since.
     pub(crate) is_counted: bool,
+    /// The first column of another such run that may be energy too.
+    pub(crate) rival: Option<usize>,
 }
 
 pub(in crate::layout) fn times(names: &[String]) -> Option<Times> {
@@ -54,6 +57,7 @@ fn by_clock(names: &[String]) -> Option<Times> {
         columns,
         step,
         is_counted,
+        rival: None,
     })
 }
 
@@ -72,6 +76,45 @@ fn by_number(names: &[String]) -> Option<Times> {
             Some((column, digits.parse().ok().filter(|_| is_hour)?))
         })
         .collect();
+    counted(numbers)
+}
+
+/// Numbers with a unit, a direction or a word for an interval: `kWh_1` to `kWh_48`, `HH01`, `Period 1 (kWh)`.
+pub(super) fn named(names: &[String], is_ignored: impl Fn(usize) -> bool) -> Option<Times> {
+    let mut runs = BTreeMap::<_, Vec<_>>::new();
+    for (column, name) in names
+        .iter()
+        .enumerate()
+        .filter(|(column, _)| !is_ignored(*column))
+    {
+        if let Some((pattern, number)) = split_number(name) {
+            runs.entry(pattern).or_default().push((column, number));
+        }
+    }
+    let mut found = runs.into_iter().filter_map(|(pattern, numbers)| {
+        let times = counted(numbers)?;
+        let heading = Heading::read(&pattern.replace('*', " "));
+        heading.is_interval_value().then_some(times)
+    });
+    let times = found.next()?;
+    Some(Times {
+        rival: found.next().and_then(|other| other.columns.into_keys().next()),
+        ..times
+    })
+}
+
+/// `kWh_*` and 7 for `kWh_7`.
+pub(in crate::layout) fn split_number(name: &str) -> Option<(String, i64)> {
+    let (head, tail) = name.split_at(name.rfind(|c: char| c.is_ascii_digit())? + 1);
+    let stem = head.trim_end_matches(|c: char| c.is_ascii_digit());
+    Some((
+        format!("{stem}*{tail}"),
+        head[stem.len()..].parse::<u16>().ok()?.into(),
+    ))
+}
+
+/// The times of columns whose numbers count the intervals of a day.
+fn counted(numbers: Vec<(usize, i64)>) -> Option<Times> {
     let first = numbers.first()?.1;
     let is_count = numbers
         .iter()
@@ -91,6 +134,7 @@ fn by_number(names: &[String]) -> Option<Times> {
         columns: columns.collect(),
         step,
         is_counted,
+        rival: None,
     })
 }
 

@@ -1,5 +1,6 @@
 //! Detects how a table tells time.
 
 pub(super) mod day_rows;
+pub(super) mod periods;
 pub(super) mod stated_zone;
 pub(super) mod time_columns;

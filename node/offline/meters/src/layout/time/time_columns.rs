@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::base::timestamp::{DateOrder, IntervalLabel, ParsedTime};
 use crate::layout::candidate::Candidate;
-use crate::layout::day_rows;
+use crate::layout::{day_rows, periods};
 use crate::options::{Column, Role};
 
 /// The columns of one timestamp.
@@ -51,7 +51,7 @@ pub(crate) enum TimeColumns {
     Between(TimeCell, TimeCell),
     /// One end, or the moment of a counter's reading.
     One(TimeCell, IntervalLabel),
-    /// The day, and the number of the hour in it: from 0 if it names where the hour starts, else from 1.
+    /// The day, and the number of an hour or a shorter interval in it: from 0 if it names the start, else from 1.
     Hour {
         date: usize,
         hour: usize,
@@ -133,9 +133,32 @@ pub(in crate::layout) fn when(table: &Candidate<'_>) -> Option<TimeColumns> {
     if times.iter().any(|(column, _)| varies(column)) && dates.is_empty() {
         dates.extend(both.extract_if(.., |(column, _)| table.cells(*column).all(is_midnight)));
     }
-    if let Some(times) = day_rows::times(&table.names) {
-        let date = dates.first().or(both.first())?.0;
-        return Some(TimeColumns::Day { date, times });
+    let has_only_days = times.is_empty()
+        && both
+            .iter()
+            .all(|(column, _)| table.cells(*column).all(is_midnight));
+    let day = dates.first().or(both.first()).map(|(column, _)| *column);
+    let is_ignored = |column| matches!(table.role(column), Some(Column::Role(Role::Ignore)));
+    // Beside times of day, `Load 1` to `Load 24` are houses.
+    let named = || has_only_days.then(|| day_rows::named(&table.names, is_ignored))?;
+    if let Some(times) = day_rows::times(&table.names).or_else(named) {
+        return Some(TimeColumns::Day { date: day?, times });
+    }
+    let is_period = |column: &usize| {
+        table.role(*column).is_none()
+            && table.headings[*column].is_period()
+            && !table.headings[*column].may_be_energy()
+            && periods::highest(table, *column) >= 23
+    };
+    if let Some(date) =
+        day.filter(|date| has_only_days && table.texts(*date).len() * 4 < table.sample.rows.len())
+        && let Some(hour) = (0..table.names.len()).find(is_period)
+    {
+        return Some(TimeColumns::Hour {
+            date,
+            hour,
+            names: IntervalLabel::End,
+        });
     }
     let at = |date: usize, time: Option<usize>| TimeCell {
         date,

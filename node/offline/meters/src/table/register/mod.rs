@@ -15,7 +15,7 @@ use crate::layout::shape::{Daily, Trend};
 use crate::layout::{Layout, SHORTEST_DAY};
 use crate::output::report::Report;
 use crate::table::booking::{Amount, Booking};
-use crate::table::stamp::{Stamp, aligned, length, seconds_of};
+use crate::table::stamp::{Stamp, aligned, calendar_day, length, seconds_of};
 
 /// A value as its row gives it.
 #[derive(Clone, Copy, Debug)]
@@ -87,6 +87,7 @@ pub(crate) struct Register {
 
 /// Longest step of a meter that gives power: what is longer are rows that are missing.
 const LONGEST_STEP: i64 = 3_600;
+const DAY: i64 = 86_400;
 /// A counter that has shown 0 this often has restarted.
 const MOST_ZEROS: usize = 3_000;
 const NEVER: &str =
@@ -204,6 +205,14 @@ impl Register {
         }
         let span = match reading.stamp {
             Stamp::From(start) => (start, start + layout.step),
+            Stamp::One(Moment::Local(local), label)
+                if reading.step == DAY
+                    && self
+                        .to_neighbour(reading, next, layout)
+                        .is_none_or(|seconds| seconds % DAY == 0) =>
+            {
+                calendar_day(local, label, layout).ok_or(NEVER)?
+            }
             Stamp::Between(from, until) => {
                 let start = self
                     .seconds(from, &layout.clock, layout.descending)
@@ -338,6 +347,11 @@ impl Register {
     #[inline]
     fn jittered(&self, reading: &Reading, next: Option<&Reading>, layout: &Layout) -> Option<i64> {
         let seconds = self.to_neighbour(reading, next, layout)?;
+        if reading.step == DAY {
+            // The offset from UTC has changed.
+            let is_exact = matches!(reading.stamp, Stamp::One(Moment::Exact(_), _));
+            return (is_exact && seconds.abs_diff(DAY) == 3_600).then_some(seconds);
+        }
         // An amount stays the same if it ends early; power would lose energy.
         let matters = seconds < reading.step || reading.unit.is_power();
         let is_near = reading.step < LONGEST_STEP && (seconds - reading.step).abs() <= reading.step / 10;

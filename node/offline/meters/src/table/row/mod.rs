@@ -11,8 +11,8 @@ use crate::base::energy::Unit;
 use crate::base::error::{Error, Problem};
 use crate::base::number::{Decimal, DecimalMark, is_filled, is_number, is_present, split_unit};
 use crate::base::timestamp::{IntervalLabel, Moment, at};
+use crate::heading::Heading;
 use crate::heading::rank::Measure;
-use crate::heading::{Heading, is_estimate};
 use crate::input::csv::Row;
 use crate::layout::{Fill, Layout, Series, TimeColumns, Title, stated_step};
 use crate::options::Options;
@@ -50,8 +50,8 @@ pub(crate) struct RowReader {
     layout: Layout,
     fill: Fill,
     cells: Cells,
-    /// A row with a number whose time can't be read. It is a bad row if values follow, and else a footer.
-    doubtful: Option<Problem>,
+    /// Rows with a number whose time can't be read. They are bad rows if values follow, and else a footer.
+    doubtful: Vec<Problem>,
     /// `None` if the layout has no fast path for runs of rows.
     runs: Option<Runs>,
 }
@@ -64,11 +64,14 @@ struct Cells {
     /// What the user says that the numbers are.
     unit: Option<Unit>,
     units: Cache<Option<Unit>>,
-    estimates: Cache<bool>,
+    /// By the column of the flags.
+    estimates: BTreeMap<usize, Cache<bool>>,
     /// Whether a community has covered a part of any row.
     has_shared: bool,
     /// The last valid time.
     stamp: Option<Stamp>,
+    /// Set by a row that contradicts the layout.
+    question: Option<Error>,
 }
 
 impl RowReader {
@@ -88,14 +91,15 @@ impl RowReader {
                 places: Places::new(table, options.meter.as_deref().or(title.meter.as_deref()), name),
                 unit: options.unit,
                 units: Cache::default(),
-                estimates: Cache::default(),
+                estimates: BTreeMap::new(),
                 has_shared: false,
                 stamp: None,
+                question: None,
             },
             fill: layout.fill.clone(),
             runs: Runs::new(&layout),
             layout,
-            doubtful: None,
+            doubtful: Vec::new(),
         }
     }
 
@@ -110,7 +114,7 @@ impl RowReader {
         let Some(cells) = self.fill.complete(cells) else {
             return Ok(false);
         };
-        if let Some(problem) = self.doubtful.take() {
+        for problem in std::mem::take(&mut self.doubtful) {
             report.problem_at(self.last_span(), problem);
         }
         if let Some(column) = self
@@ -136,7 +140,10 @@ impl RowReader {
         if let Err(reason) = self.cells.row(line, &cells, &mut out) {
             report.problem_at(self.last_span(), Problem { line, reason });
         }
-        booking.check_limits()?;
+        if let Some(question) = self.cells.question.take() {
+            return Err(question);
+        }
+        booking.check()?;
         Ok(true)
     }
 
@@ -176,8 +183,9 @@ impl RowReader {
             return report.skip("rows of totals", "no time");
         }
         if text.contains(|c: char| c.is_ascii_digit()) {
-            let reason = format!("{text:?} is not a valid time");
-            self.doubtful.get_or_insert(Problem { line, reason });
+            let start: String = text.chars().take(60).collect();
+            let reason = format!("{start:?} is not a valid time");
+            self.doubtful.push(Problem { line, reason });
         }
         report.skip(format!("line {line}"), "no time");
     }
@@ -249,6 +257,14 @@ impl Cells {
         let stamp = self.times.stamp(layout, cells)?;
         self.stamp = Some(stamp);
         let time = (stamp, stamp.usual_span(layout).filter(|_| step == layout.step));
+        if let Some(check) = layout
+            .notes
+            .checks
+            .iter()
+            .find(|check| !check.holds(|column| cell(cells, column)))
+        {
+            self.question = Some(check.question(line));
+        }
         let is_shared = || {
             layout
                 .shares
@@ -288,18 +304,15 @@ impl Cells {
         let Some((amount, unit)) = read else {
             return Ok(());
         };
-        let heading = cell(&self.headings, column);
         let amount = match layout.peak {
             Some(peak) => amount.by(peak).ok_or("too many digits")?,
             None => amount,
         };
         out.report.unit = out.report.unit.or(Some(unit));
-        let quality = series
+        let estimated = series
             .quality_column
-            .map(|column| cell(row.cells, column))
-            .unwrap_or_default();
-        let estimated = !quality.is_empty()
-            && (self.estimates.of(quality, is_estimate) || !heading.is_empty() && quality.contains(heading));
+            .is_some_and(|flags| self.is_estimated(layout, row, column, flags));
+        let heading = cell(&self.headings, column);
         let reading = Reading {
             line: row.line,
             step: row.step,
@@ -318,6 +331,22 @@ impl Cells {
             .register((row.kind, number), unit, heading, out)
             .push(&reading, row.line_before, out);
         Ok(())
+    }
+
+    /// Whether a row's flag marks the value in `column` as an estimate.
+    fn is_estimated(&mut self, layout: &Layout, row: &Line<'_>, column: usize, flags: usize) -> bool {
+        let flags = layout
+            .descriptors
+            .day_flags
+            .get(&column)
+            .copied()
+            .unwrap_or(flags);
+        let (flag, heading) = (cell(row.cells, flags), cell(&self.headings, column));
+        let read = |flag: &str| layout.flags[&flags].is_estimate(flag) == Some(true);
+        // Some list the headings of the estimated columns.
+        let is_listed =
+            || !heading.is_empty() && layout.descriptors.day_flags.is_empty() && flag.contains(heading);
+        !flag.is_empty() && (self.estimates.entry(flags).or_default().of(flag, read) || is_listed())
     }
 
     /// Reads any cell; `None` if it has no value, or none of active energy.

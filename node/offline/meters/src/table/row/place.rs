@@ -248,6 +248,11 @@ impl Places {
                 .series
                 .iter()
                 .any(|other| other.flow != series.flow && other.meter == series.meter);
+        let is_counter = !unit.is_power()
+            && out
+                .layout
+                .counters
+                .has(series.spare_for.unwrap_or(series.column), &row.register);
         let source = out.booking.source(Source {
             meter: meter.clone(),
             label: match (label, series.label.as_str()) {
@@ -266,13 +271,9 @@ impl Places {
             flow,
             rank,
             table: self.table,
+            is_compared: !(is_counter || series.is_listed && series.spare_for.is_some()),
             adds: series.is_listed || Heading::read(name).is_part() || Heading::read(&series.label).is_part(),
         });
-        let is_counter = !unit.is_power()
-            && out
-                .layout
-                .counters
-                .has(series.spare_for.unwrap_or(series.column), &row.register);
         Place {
             register: Register::new(RegisterSettings {
                 source,

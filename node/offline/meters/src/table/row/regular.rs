@@ -76,6 +76,7 @@ impl Parser<'_> {
             && !may_change_step
             && self.idle.iter().all(|column| is_gap(row, *column))
             && self.layout.dormant.iter().all(is_still_dormant)
+            && self.confirms_layout(row)
             && self.numbers(row, numbers);
         if !is_regular {
             return None;
@@ -84,6 +85,17 @@ impl Parser<'_> {
         self.fill.complete(self.time_cells);
         (*self.times, self.epoch, self.line) = (times, time.epoch, line);
         Some(time)
+    }
+
+    fn confirms_layout(&self, row: RawRow<'_>) -> bool {
+        let is_ascii = std::cell::Cell::new(true);
+        let text = |column| {
+            row.text(column).unwrap_or_else(|| {
+                is_ascii.set(false);
+                ""
+            })
+        };
+        self.layout.notes.checks.iter().all(|check| check.holds(text)) && is_ascii.get()
     }
 
     #[inline(never)]

@@ -89,6 +89,36 @@ impl Times {
         .moment(None)
     }
 
+    /// The n-th interval since midnight.
+    fn period(
+        &mut self,
+        layout: &Layout,
+        (day, midnight): (Date, i64),
+        text: &str,
+        names: IntervalLabel,
+    ) -> Result<Stamp, String> {
+        let end = at(day, 86_400).and_then(|end| layout.clock.seconds(end, false));
+        let count = end.map_or(0, |end| (end - midnight) / layout.step);
+        let first = i64::from(names == IntervalLabel::End);
+        let last = first + count - 1;
+        let number = text
+            .trim()
+            .parse()
+            .ok()
+            .filter(|number| (first..=last).contains(number));
+        let number = number
+            .ok_or_else(|| format!("{text:?} is not among the intervals of {day}, {first} to {last}"))?;
+        if let Some((before, 23..=25)) = self.hour.replace((day, number))
+            && before < day
+            && number == first
+        {
+            return Err(format!(
+                "{before} seems to have hours, unlike other days: split the file where that changes"
+            ));
+        }
+        Ok(Stamp::From(midnight + (number - first) * layout.step))
+    }
+
     /// The n-th hour of a day, which has 23 or 25 when clocks change. Some write 0 for the last.
     fn hour(
         &mut self,
@@ -98,6 +128,9 @@ impl Times {
         names: IntervalLabel,
     ) -> Result<Stamp, String> {
         let (day, midnight) = midnight(layout, date)?;
+        if layout.step < 3_600 {
+            return self.period(layout, (day, midnight), hour, names);
+        }
         let number = number_of_hour(hour).filter(|number| (0..=25).contains(number));
         let number = number.ok_or_else(|| format!("{hour:?} is not an hour of a day"))?;
         if names == IntervalLabel::Start {

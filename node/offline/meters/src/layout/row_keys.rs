@@ -1,0 +1,146 @@
+//! Unread columns that tell rows apart, such as a meter's id or a price area under an unknown heading.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::candidate::Candidate;
+use super::registers::{Registers, RowMeaning, RowType};
+use super::suggest::quoted;
+use super::{Descriptors, Series, TimeColumns, Title, clean};
+use crate::base::error::Error;
+
+/// Columns that are examined at most.
+const MOST: usize = 32;
+
+/// The columns of names or codes that vary, and that nothing explains.
+pub(super) fn unread(
+    table: &Candidate<'_>,
+    when: &TimeColumns,
+    descriptors: &Descriptors,
+    series: &[Series],
+) -> Vec<usize> {
+    let mut read = when.columns();
+    match when {
+        TimeColumns::Day { times, .. } => read.extend(times.columns.keys()),
+        _ => read.extend(series.iter().map(|one| one.column)),
+    }
+    let is_unread = |column: &usize| {
+        let heading = &table.headings[*column];
+        let is_figure = || {
+            table.is_numeric(*column)
+                && (heading.may_be_energy()
+                    || heading.is_derived()
+                    || heading.is_counter()
+                    || table.has_fractions(*column))
+        };
+        // A layout may have left several areas of a price file.
+        let is_free = !descriptors.has(*column) || table.is_series && descriptors.kinds.contains(column);
+        !read.contains(column)
+            && is_free
+            && table.role(*column).is_none()
+            && table.varies(*column)
+            && !is_figure()
+            && table.written(*column).is_none()
+    };
+    (0..table.names.len()).filter(is_unread).take(MOST).collect()
+}
+
+/// Asks if the rows would be booked as one meter, although a column seems to name several.
+pub(super) fn ask_about_ids(
+    table: &Candidate<'_>,
+    unread: &[usize],
+    descriptors: &Descriptors,
+    series: &[Series],
+    title: &Title,
+) -> Result<(), Error> {
+    let is_named = descriptors.meter.is_some()
+        || table.options.meter.is_some()
+        || title.meter.is_some()
+        || series.iter().all(|one| one.meter.is_some());
+    if is_named || table.is_series || table.known.is_some() {
+        return Ok(());
+    }
+    let is_id = |text: &&str| !text.contains(':') && text.bytes().filter(u8::is_ascii_digit).count() >= 6;
+    for column in unread {
+        let (texts, heading) = (table.texts(*column), &table.headings[*column]);
+        let is_repeated = texts.len() * 2 <= table.cells(*column).count();
+        if is_repeated && !heading.is_calendar() && (heading.may_name_meter() || texts.iter().all(is_id)) {
+            return Err(question(table, *column, &texts));
+        }
+    }
+    Ok(())
+}
+
+/// If sampled rows have the same time and type, the question about the column in which they all differ.
+pub(super) fn conflict_question(
+    table: &Candidate<'_>,
+    unread: &[usize],
+    when: &TimeColumns,
+    descriptors: &Descriptors,
+    registers: &Registers,
+) -> Option<Error> {
+    unread.first()?;
+    let mut key = when.columns();
+    key.extend((0..table.names.len()).filter(|column| {
+        descriptors.has(*column) && !descriptors.qualities.contains(column) && !unread.contains(column)
+    }));
+    let mut is_taken = BTreeMap::new();
+    let mut groups = BTreeMap::<Vec<_>, Vec<&Vec<String>>>::new();
+    for row in &table.sample.rows {
+        let counts = |kind: &RowType| matches!(registers.counts(kind), Ok(RowMeaning::Energy { .. }));
+        if *is_taken
+            .entry(RowType::of(descriptors, row))
+            .or_insert_with_key(counts)
+        {
+            groups
+                .entry(key.iter().map(|column| row.get(*column)).collect())
+                .or_default()
+                .push(row);
+        }
+    }
+    groups.retain(|_, rows| rows.len() > 1);
+    groups.first_key_value()?;
+    let separates = |column: &&usize| {
+        table.texts(**column).len() * 2 <= table.sample.rows.len()
+            && groups
+                .values()
+                .all(|rows| rows.iter().any(|row| row.get(**column) != rows[0].get(**column)))
+    };
+    let column = *unread
+        .iter()
+        .filter(separates)
+        .min_by_key(|column| table.texts(**column).len())?;
+    Some(question(table, column, &table.texts(column)))
+}
+
+fn question(table: &Candidate<'_>, column: usize, texts: &BTreeSet<&str>) -> Error {
+    let texts: Vec<String> = texts.iter().take(100).map(|text| quoted(&clean(text))).collect();
+    let found = format!(
+        "line {}: {} has different entries, such as {}",
+        table.line,
+        table.name(column),
+        texts[..2].join(" and ")
+    );
+    let columns = format!("columns = {{ {} = \"meter\" }}", quoted(&table.names[column]));
+    if !table.is_series {
+        return Error::ask(
+            format!("{found}, which may be different meters"),
+            format!(
+                "--layout FILE with {columns} # or \"register\" if they add up to one meter, or \"ignore\""
+            ),
+        );
+    }
+    // Only a column of text is found by its entries.
+    let columns = if table.is_numeric(column) {
+        columns + ", "
+    } else {
+        String::new()
+    };
+    let ignored: Vec<String> = texts.iter().map(|text| format!("{text} = \"ignore\"")).collect();
+    Error::ask(
+        format!("{found}, but a series has one value at a time"),
+        format!(
+            "--layout FILE with {columns}registers = {{ {} }} # remove the one that you want to read",
+            ignored.join(", ")
+        ),
+    )
+}
