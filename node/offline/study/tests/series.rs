@@ -353,3 +353,89 @@ fn a_currency_at_the_end_of_a_word_counts() {
     let error = billed("EUR", ("SpotPriceDKK", "EUR/MWh"), &file).expect_err("crowns");
     assert!(error.contains("from DKK to EUR"), "{error}");
 }
+
+#[test]
+fn local_signs_and_any_code_name_a_currency() {
+    for (sign, code) in [
+        ("TL", "TRY"),
+        ("TRY", "TRY"),
+        ("Kč", "CZK"),
+        ("zł", "PLN"),
+        ("lei", "RON"),
+        ("kr", "SEK"),
+        ("R$", "BRL"),
+        ("zar", "ZAR"),
+    ] {
+        let column = format!("PTF ({sign}/MWh)");
+        let file = export(&format!("start,{column}"), "2026-06-01T<:00Z,#");
+        assert_eq!(billed(code, (&column, &format!("{code}/MWh")), &file), Ok(84));
+        let error = billed("EUR", (&column, "EUR/MWh"), &file).expect_err(sign);
+        assert!(error.contains(code) && error.contains("convert"), "{error}");
+        assert!(
+            billed(code, (&column, "ct/MWh"), &file)
+                .expect_err(sign)
+                .contains("contradicts")
+        );
+    }
+    for column in ["FR", "Price (LV)", "all hours"] {
+        let file = export(&format!("start,{column}"), "2026-06-01T<:00Z,#");
+        assert_eq!(billed("EUR", (column, "EUR/MWh"), &file), Ok(84));
+    }
+}
+
+#[test]
+fn aemo_names_ends_in_its_market_time() {
+    let file = export("REGION,SETTLEMENTDATE,RRP", "VIC1,2026/06/01 >:00:00,#");
+    assert_eq!(billed("AUD", ("RRP", "AUD/MWh"), &file), Ok(4 * (20 + 21)));
+}
+
+#[test]
+fn one_of_several_areas_must_be_chosen() {
+    let file = export(
+        "start,Area,price",
+        "2026-06-01T<:00Z,A1,1\n2026-06-01T<:00Z,B2,#\n2026-06-01T<:00Z,C3,2",
+    );
+    for layout in ["", "layout.registers = { A1 = 'ignore' }"] {
+        let error = cents(layout, &file).expect_err("a question");
+        assert!(
+            error.contains("Area") && error.contains("\"C3\" = \"ignore\""),
+            "{error}"
+        );
+    }
+    assert_eq!(
+        cents("layout.registers = { A1 = 'ignore', C3 = 'ignore' }", &file),
+        Ok(840)
+    );
+}
+
+#[test]
+fn a_column_that_is_not_found_is_explained() {
+    for (file, cause) in [
+        (&*HOURLY.replace("price", "Price"), "column = \"Price\""),
+        (&HOURLY.replace("price", "spot"), "\"spot\", \"co2\""),
+        (&HOURLY.replace("Z,", "Z,$"), "\"$100.01\""),
+        (";1;2;3\nprice;7,5;8,5;9,5\n", "across a row"),
+        ("time,price\n", "no values"),
+        ("", "is empty"),
+    ] {
+        let error = cents("", file).expect_err(cause);
+        assert!(error.contains(cause), "{error}");
+    }
+}
+
+#[test]
+fn a_mark_that_may_separate_thousands_is_refused_in_terms() {
+    for (rest, remedy) in [
+        ("[[ppa]]\nat_most = '1,500 Wh'", "\"1500 Wh\" or \"1.50 Wh\""),
+        ("[[ppa]]\nat_most = '1.234 Wh'", "\"1234 Wh\" or \"1.2340 Wh\""),
+        ("[sweep]\n'ppa.at_most' = ['2.500 kWh']", "\"2500 kWh\""),
+        ("[sharing]\nprice = '1,200 EUR/MWh'", "\"1200 EUR/MWh\""),
+    ] {
+        let error = cents(rest, HOURLY).expect_err(rest);
+        assert!(error.contains(remedy) && error.contains("line 15"), "{error}");
+    }
+    for price in ["24,125 ct", "241.25 EUR/MWh", "0,24125 EUR"] {
+        let study = run(&format!("buy = '{price}'"), "ct/kWh", "", HOURLY).expect(price);
+        assert_eq!(study.variants[0].1.accounts[0].bill, 8 * 241_250);
+    }
+}

@@ -1,7 +1,7 @@
 //! Rewrites the `gridseal import` options in the meter reader's messages to `layout` syntax: `--stamp end` becomes `stamp =
 //! "end"`.
 
-use meters::Report;
+use meters::{Assumption, Report};
 
 /// A reader's error, with its options in the syntax of a layout.
 pub(crate) fn error(error: &meters::Error) -> String {
@@ -25,12 +25,9 @@ pub(crate) fn notes(summary: &Report) -> Vec<String> {
 }
 
 /// What the reader assumed about a file, a sentence each.
-pub(crate) fn assumptions(file: &str, summary: &Report) -> Vec<String> {
+pub(crate) fn assumptions<'a>(file: &str, all: impl Iterator<Item = &'a Assumption>) -> Vec<String> {
     // Nearly every file leaves unsaid that it has no counter readings, and its numbers show that.
-    let all = summary
-        .assumed
-        .iter()
-        .filter(|one| options(&one.option) != "counter = true");
+    let all = all.filter(|one| options(&one.option) != "counter = true");
     all.map(|one| {
         format!(
             "{file}: assumed that {}; `layout` with {} changes that",

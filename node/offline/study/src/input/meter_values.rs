@@ -266,7 +266,9 @@ impl MeterValues {
         covered.join(&summary.covered);
         let mut lines = vec![format!("{name}: {summary}")];
         lines.extend(layout_syntax::notes(&summary));
-        self.assumed.extend(layout_syntax::assumptions(name, &summary));
+        // The members' meters are in the community's zone, so that needs a note but no warning.
+        let guesses = summary.assumed.iter().filter(|one| !one.is_usual_zone());
+        self.assumed.extend(layout_syntax::assumptions(name, guesses));
         self.missing
             .extend(summary.incomplete().map(|gaps| format!("{name}: {gaps}")));
         if summary.began_anew > 0 {

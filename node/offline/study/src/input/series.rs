@@ -12,7 +12,8 @@ use meters::{Clock, IntervalLabel, Layout, Problem, Report};
 
 use crate::input::community::Community;
 use crate::input::community::terms::{Measure, SeriesBlock};
-use crate::input::{layout_syntax, series_unit, sources};
+use crate::input::series_unit::Currency;
+use crate::input::{layout_syntax, series_column, series_unit, sources};
 use crate::{CommunityError, Error};
 
 /// A value for each epoch of a study: millionths of the currency per kWh, or grams per kWh. Cheap to clone.
@@ -167,21 +168,22 @@ impl<'a> SeriesFiles<'a> {
             layout.options.stamp = Some(IntervalLabel::Start);
             read = Rows::read(&path, &layout, epochs);
         }
+        let about_column = |what: String| {
+            Error::from(CommunityError::about(
+                &block.column,
+                format!("{}{what}", path.display()),
+            ))
+        };
+        let not_found = || about_column(format!(" {}", series_column::explain(&path, &block.column)));
         let (rows, mut report) = read.map_err(|error| match error {
-            meters::Error::NoTable | meters::Error::NoColumn(_) => {
-                let message = format!(
-                    "{} has no table with times and a column {:?}: copy the heading's full text from the file",
-                    path.display(),
-                    block.column
-                );
-                CommunityError::about(&block.column, message).into()
-            }
+            meters::Error::NoTable => not_found(),
+            meters::Error::NoColumn(name) if name == block.column => not_found(),
             meters::Error::Ask { question, .. } if question.contains("has no heading") => {
-CommunityError::about(&block.column, format!("{}: {question}; write such a name as `column`", path.display())).into()
-}
-error => Error::File(path.clone(), error),
+                about_column(format!(": {question}; write such a name as `column`"))
+            }
+            error => Error::File(path.clone(), error),
         })?;
-        series_unit::check(block, &report.captions, &community.currency)?;
+        let guess = series_unit::check(block, &report.captions, &community.currency)?;
         // Whole days of another time zone look like ends of intervals.
         if report.assumed.iter().any(|one| one.option == "--stamp start") && !has_hour_24(&path) {
             let message = format!(
@@ -241,9 +243,21 @@ error => Error::File(path.clone(), error),
                     .to_owned(),
             );
         }
-        self.assumed.extend(layout_syntax::assumptions(&name, &report));
+        let currency = &community.currency;
+        if let Currency::Shared(sign) = &guess {
+            note.push(format!(
+                "assumed that {sign:?} means {currency}; otherwise convert the prices"
+            ));
+        }
+        self.assumed
+            .extend(layout_syntax::assumptions(&name, report.assumed.iter()));
         self.assumed
             .extend(note[1..].iter().map(|what| format!("{name}: {what}")));
+        if guess == Currency::Unstated && measure == Measure::Price {
+            note.push(format!(
+                "assumed: prices are in {currency} (the file names no currency)"
+            ));
+        }
         // The other columns are not meant to be read.
         report.skipped.retain(|one| {
             ["outside the period", "ignored by the layout", "the file says"]

@@ -4,19 +4,113 @@ use crate::CommunityError;
 use crate::input::community::terms::{Measure, SeriesBlock};
 use crate::input::currency;
 
-/// Currencies of power exchanges, besides those that prices can be written in.
-const CODES: [&str; 13] = [
-    "AUD", "BGN", "CAD", "CZK", "DKK", "HUF", "INR", "JPY", "NOK", "NZD", "PLN", "RON", "SEK",
+/// Currencies of power exchanges. Unlike other codes, which may be words or areas, they count anywhere in a heading.
+const CODES: &str = "AUD BGN BRL CAD CHF CZK DKK EUR GBP HUF INR JPY NOK NZD PLN RON RSD SEK UAH USD";
+/// Local signs in lower case, and the currencies that each may stand for.
+const SIGNS: &[(&str, &str)] = &[
+    ("€ euro euros", "EUR"),
+    ("£ p pound pounds", "GBP"),
+    ("rp fr sfr franken", "CHF"),
+    ("$ dollar dollars", "$"),
+    ("us$", "USD"),
+    ("a$ au$", "AUD"),
+    ("c$ ca$", "CAD"),
+    ("nz$", "NZD"),
+    ("s$", "SGD"),
+    ("r$", "BRL"),
+    ("kr kroner kronor øre öre ore", "DKK NOK SEK ISK"),
+    ("tl ₺", "TRY"),
+    ("kč kc kè", "CZK"),
+    ("zł zl z³", "PLN"),
+    ("lei leu", "RON MDL"),
+    ("ft", "HUF"),
+    ("лв lv", "BGN"),
+    ("din дин", "RSD"),
+    ("грн ₴", "UAH"),
+    ("руб ₽", "RUB"),
+    ("rs ₹", "INR PKR LKR NPR"),
+    ("¥ 円 yen 元", "JPY CNY"),
+    ("₩ 원", "KRW"),
+    ("₪", "ILS"),
+    ("₱", "PHP"),
+    ("r", "ZAR"),
 ];
+const SYMBOLS: &str = "€£$₺₴₽₹¥₩₪₱³";
+
+/// What a file shows of its currency, if it doesn't contradict the community's.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Currency {
+    Stated,
+    /// A sign that several currencies have.
+    Shared(String),
+    Unstated,
+}
+
+fn has(list: &str, word: &str) -> bool {
+    list.split(' ').any(|known| known == word)
+}
+
+fn words(text: &str) -> Vec<&str> {
+    let words = text.split(|c: char| !c.is_alphabetic() && !SYMBOLS.contains(c));
+    words
+        .filter(|word| !["", "per", "pro", "je"].contains(word))
+        .collect()
+}
+
+/// The words of a caption that name money, each with the currencies that it may stand for.
+fn currencies(caption: &str) -> Vec<(String, &'static str)> {
+    let text = caption.to_lowercase().replace("pence", "p").replace("c€", "€");
+    let words = words(&text);
+    let named = words.iter().enumerate().filter_map(|(at, word)| {
+        let is_per_energy = words.get(at + 1).is_some_and(|next| has("kwh mwh", next));
+        let is_enclosed = text.contains(&format!("({word})")) || text.contains(&format!("[{word}]"));
+        let is_sign = match *word {
+            // Countries and abbreviations.
+            "fr" | "lv" | "rs" | "p" | "r" | "ore" => {
+                text.contains(&format!("{word}/kwh"))
+                    || text.contains(&format!("{word}/mwh")) && *word != "fr"
+            }
+            _ => {
+                is_per_energy
+                    || is_enclosed
+                    || word.len() > 3
+                    || !word.bytes().all(|byte| byte.is_ascii_alphabetic())
+            }
+        };
+        let sign = SIGNS
+            .iter()
+            .find(|(signs, _)| is_sign && has(signs, word))
+            .map(|(_, codes)| *codes);
+        let is_code = |code: &&str| {
+            is_per_energy
+                || has(CODES, code)
+                || caption.contains(code)
+                    && (is_enclosed || words.len() == 1 || text.contains("pric"))
+                    && !has("ALL TOP", code)
+        };
+        Some((
+            (*word).to_owned(),
+            sign.or(billing::currency::code(word).filter(is_code))?,
+        ))
+    });
+    // `SpotPriceDKK`
+    let capitals = caption.split(|c: char| !c.is_ascii_uppercase());
+    let joined = capitals
+        .filter_map(billing::currency::code)
+        .filter(|code| has(CODES, code) || caption.contains(&format!("rice{code}")));
+    named
+        .chain(joined.map(|code| (code.to_lowercase(), code)))
+        .collect()
+}
 
 /// Refuses a unit or a currency that contradicts the first of the `captions` that states one.
 pub(super) fn check(
     block: &SeriesBlock,
     captions: &[String],
     own_currency: &str,
-) -> Result<(), CommunityError> {
+) -> Result<Currency, CommunityError> {
     let Some(own) = block.measure(own_currency) else {
-        return Ok(());
+        return Ok(Currency::Unstated);
     };
     let refuse = |caption: &str, remedy: String| {
         let message = format!(
@@ -27,6 +121,7 @@ pub(super) fn check(
         );
         Err(CommunityError::about(&block.unit, message))
     };
+    let mut found = Currency::Unstated;
     for (place, caption) in captions.iter().enumerate() {
         let mut text = caption.to_lowercase().replace('₂', "2");
         for (word, meaning) in [
@@ -35,39 +130,44 @@ pub(super) fn check(
             ("co2", ""),
             ("øre", "ct"),
             ("öre", "ct"),
+            ("ore/", "ct/"),
             ("pence", "p"),
             ("c€", "ct"),
             ("¢", "ct"),
         ] {
             text = text.replace(word, meaning);
         }
-        let words = text.split(|c: char| !c.is_alphabetic() && !"€£$".contains(c));
-        let words: Vec<&str> = words
-            .filter(|word| !["", "per", "pro", "je"].contains(word))
-            .collect();
-        let code = |word: &str| match word {
-            // France, and any abbreviation.
-            "fr" | "p" if !text.contains(&format!("{word}/kwh")) => None,
-            _ => currency::code(word).or(CODES.into_iter().find(|code| code.eq_ignore_ascii_case(word))),
+        let words = words(&text);
+        let named = currencies(caption);
+        let is_own = |code: &str| {
+            currency::is_same(code, own_currency)
+                || currencies(&format!("({own_currency})"))
+                    .iter()
+                    .any(|(_, own)| has(own, code))
         };
-        // `SpotPriceDKK`
-        let capitals = caption
-            .split(|c: char| !c.is_ascii_uppercase())
-            .filter(|word| word.len() == 3);
-        let capitals: Vec<String> = capitals.map(str::to_lowercase).collect();
-        let all = words.iter().copied().chain(capitals.iter().map(String::as_str));
-        let codes: Vec<&str> = all.filter_map(code).collect();
-        if let Some(other) = codes.first()
-            && own.0 == Measure::Price
-            && !codes.iter().any(|code| currency::is_same(code, own_currency))
-        {
-            return refuse(
-                caption,
-                format!("convert the prices from {other} to {own_currency}, the community's currency"),
-            );
+        let mut matching = named.iter().filter(|(_, codes)| codes.split(' ').any(is_own));
+        let is_shared = |codes: &str| codes == "$" || codes.contains(' ');
+        // `NOK` beside `kr` settles it.
+        let exact = named.iter().find(|(_, codes)| !is_shared(codes));
+        let matching = matching.find(|(_, codes)| exact.is_none() || !is_shared(codes));
+        match (matching, exact.or(named.first())) {
+            _ if own.0 != Measure::Price => {}
+            (Some((sign, codes)), _) if is_shared(codes) && found != Currency::Stated => {
+                found = Currency::Shared(sign.clone())
+            }
+            (Some(_), _) => found = Currency::Stated,
+            (None, Some((_, codes))) => {
+                let other = codes.replace(' ', " or ");
+                return refuse(
+                    caption,
+                    format!("convert the prices from {other} to {own_currency}, the community's currency"),
+                );
+            }
+            (None, None) => {}
         }
         let unit = |pair: &[&str]| {
-            let amount = if ["currency", "kr"].contains(&pair[0]) {
+            let is_sign = named.iter().any(|(word, _)| word == pair[0]) && !has("p rp ore", pair[0]);
+            let amount = if pair[0] == "currency" || is_sign {
                 own_currency
             } else {
                 pair[0]
@@ -94,5 +194,5 @@ pub(super) fn check(
             );
         }
     }
-    Ok(())
+    Ok(found)
 }

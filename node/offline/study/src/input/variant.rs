@@ -48,6 +48,7 @@ const REMOVABLE: [&str; 7] = [
 
 /// Reads a community's file: the baseline, the community as described, and its variants.
 pub(crate) fn read(text: &str) -> Result<Vec<Variant>, Error> {
+    super::thousands::check(text)?;
     let variants = expand(text, no_empty_blocks)?;
     for variant in &variants {
         variant.community.check_time_zone()?;

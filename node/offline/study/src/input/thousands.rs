@@ -1,0 +1,58 @@
+//! Refuses quantities like `"1,500 Wh"`, whose mark may separate thousands or decimals.
+
+use toml::{Table, Value};
+
+use crate::CommunityError;
+
+/// Keys whose values are names, which may look like quantities.
+const NAMES: [&str; 6] = ["name", "seller", "buyer", "member", "meters", "column"];
+
+/// Checks a community file with its variants and sweeps. Invalid TOML is left to the caller.
+pub(super) fn check(text: &str) -> Result<(), CommunityError> {
+    check_value("", &Value::Table(text.parse::<Table>().unwrap_or_default()))
+}
+
+fn check_value(key: &str, value: &Value) -> Result<(), CommunityError> {
+    match value {
+        Value::Array(list) => list.iter().try_for_each(|value| check_value(key, value)),
+        Value::Table(table) => table.iter().try_for_each(|(key, value)| check_value(key, value)),
+        Value::String(text) if !NAMES.contains(&key) => {
+            readings(key, text).map_or(Ok(()), |[large, small]| {
+                let message =
+                    format!("{text:?} could be thousands or a fraction: write {large:?} or {small:?}");
+                Err(CommunityError::about(text, message))
+            })
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Both readings in an unambiguous spelling, if both are plausible.
+fn readings(key: &str, text: &str) -> Option<[String; 2]> {
+    let (whole, rest) = text.trim().split_once(['.', ','])?;
+    let (digits, unit) = rest.split_at(rest.bytes().take_while(u8::is_ascii_digit).count());
+    if digits.len() != 3 || !(1..1_000).contains(&whole.parse::<i16>().ok()?.unsigned_abs()) {
+        return None;
+    }
+    let plain = unit.to_lowercase().replace(' ', "");
+    let (amount, per) = plain.split_once('/').unwrap_or((&plain, ""));
+    // `1.125 kWh` is how TOML and programs write a fraction, but they add no zeros to it.
+    let may_group = text.contains(',') || digits.ends_with('0') && billing::currency::decimals(amount) < 3;
+    let is_ambiguous = match amount {
+        "wh" | "w" => true,
+        "kwh" | "mwh" | "kw" | "mw" | "g" | "kg" => may_group,
+        // No kilowatt-hour costs a thousand of these.
+        "ct" | "c" | "cent" | "cents" | "p" | "rp" | "€" | "eur" | "euro" | "chf" | "£" | "gbp" | "$"
+        | "usd" => may_group && (per == "mwh" || key.contains("monthly")),
+        _ => may_group && billing::currency::code(amount).is_some(),
+    };
+    let fraction = digits
+        .strip_suffix('0')
+        .map_or(format!("{digits}0"), str::to_owned);
+    is_ambiguous.then(|| {
+        [
+            format!("{whole}{digits}{unit}"),
+            format!("{whole}.{fraction}{unit}"),
+        ]
+    })
+}
