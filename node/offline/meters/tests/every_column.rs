@@ -199,3 +199,15 @@ fn the_communitys_zone_is_an_assumption_that_strict_reading_accepts() {
     read.expect("accepted")
         .assert_notes("assumed: times are those of Asia/Tokyo");
 }
+
+#[test]
+fn a_remark_is_no_heading_and_a_first_row_without_a_time_is_listed() {
+    let file = format!(
+        "# Exported: today\nMPAN;Start;Wh\n17;<b>;4\n17;{};5\n17;{};3\n",
+        clock(1),
+        clock(2)
+    );
+    let read = read("a.csv", file.as_bytes(), UTC);
+    assert_eq!(read.totals(), (8, 0));
+    read.assert_notes("line 3 (no time)");
+}

@@ -279,7 +279,10 @@ impl Header<'_> {
         };
         let line = heading.line;
         let above = self.above.iter().rev().filter(|row| row.line < line).take(2);
-        let mut above = above.filter(|row| self.is_part(row));
+        // `Exported: 1 June` names no direction.
+        let is_remark =
+            |row: &Row| said(row) == 1 && (cell(row, 0).starts_with('#') || cell(row, 0).contains(": "));
+        let mut above = above.filter(|row| self.is_part(row) && !is_remark(row));
         if has_flow(&heading) {
             // The times may be named a row further up.
             let mut heading = heading;

@@ -335,6 +335,9 @@ impl Reader<'_, '_, '_> {
         self.end_tables()?;
         self.list_long_strays();
         self.stamp = Some(stamp);
+        if heading.line < last.line && last.cells.iter().any(|cell| is_number(cell)) {
+            self.report.skip(format!("line {}", last.line), "no time");
+        }
         self.missing
             .retain(|name| !heading.cells.iter().any(|cell| cell.trim() == name.as_str()));
         if let Some(reason) = skipped {
