@@ -170,6 +170,14 @@ impl Recent {
     }
 
     fn count(&self, (start, end): (i64, i64)) -> Option<(usize, f64)> {
+        // In a complete day, a reading's time gives its index.
+        let wanted = entry((start, end), Energy(0));
+        let index = (wanted.offset / wanted.seconds.max(1)).unsigned_abs() as usize;
+        if let Some(found) = self.block(start.div_euclid(BLOCK)).get(index)
+            && (found.offset, found.seconds) == (wanted.offset, wanted.seconds)
+        {
+            return Some((1, found.watt_hours));
+        }
         let (mut count, mut seconds, mut sum) = (0, 0, 0.0);
         for block in start.div_euclid(BLOCK)..=end.div_euclid(BLOCK) {
             let is_within =
