@@ -8,7 +8,7 @@
 
 use std::time::Duration;
 
-use ed25519_dalek::{Signer as _, SigningKey};
+use ed25519_dalek::SigningKey;
 use ledger::base::canonical::Canonical;
 use ledger::crypto::jws::thumbprint;
 use ledger::log::block::{Attestation, Header};
@@ -125,8 +125,7 @@ impl Signer {
     fn sign(&self, header: &Header) -> Attestation {
         let public = self.public();
         let input = header.signing_input(&public);
-        let signature = Signature(self.key.sign(input.as_bytes()).to_bytes());
-        public.has_signed(input.as_bytes(), &signature);
+        let signature = Signature::create(&self.key, input.as_bytes());
         Attestation {
             node: self.node,
             index: header.index,

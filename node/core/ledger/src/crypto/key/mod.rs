@@ -1,9 +1,10 @@
-//! Ed25519 public keys and signatures. This crate verifies and never signs.
+//! Ed25519 public keys and signatures.
 
 mod verified;
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::crypto::digest::write_hex;
+use ed25519_dalek::{Signer as _, SigningKey};
 use std::fmt;
 
 /// An Ed25519 public key as its 32 bytes. It need not be a valid point; such a key verifies nothing.
@@ -13,6 +14,20 @@ pub struct PublicKey(pub [u8; 32]);
 /// An Ed25519 signature as its 64 bytes.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Signature(pub [u8; 64]);
+
+impl Signature {
+    /// Signs `message`, and caches the signature as valid, so that this process need not verify it.
+    pub fn create(key: &SigningKey, message: &[u8]) -> Signature {
+        let signature = Signature(key.sign(message).to_bytes());
+        verified::or_else(
+            &PublicKey(key.verifying_key().to_bytes()),
+            message,
+            &signature,
+            || true,
+        );
+        signature
+    }
+}
 
 impl PublicKey {
     /// Verifies `signature` over `message` by the strict rules (no small-order keys, no malleable signatures), so that all
@@ -26,9 +41,9 @@ impl PublicKey {
         })
     }
 
-    /// Caches a signature that this process has just made as valid, to skip verifying it locally.
+    /// Verifies a signature ahead of time, so that [`PublicKey::verify`] finds it in the cache if it is valid.
     pub fn has_signed(&self, message: &[u8], signature: &Signature) {
-        verified::or_else(self, message, signature, || true);
+        self.verify(message, signature);
     }
 
     /// Reads 64 hexadecimal digits.
@@ -88,13 +103,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_this_process_has_signed_is_not_verified_and_nothing_else_passes_with_it() {
-        // No signature at all, so that it shows whether it is verified.
-        let (key, made_up) = (PublicKey([3; 32]), Signature([7; 64]));
+    fn only_a_real_signature_is_cached_as_valid() {
+        let secret = SigningKey::from_bytes(&[3; 32]);
+        let (key, made_up) = (PublicKey(secret.verifying_key().to_bytes()), Signature([7; 64]));
         key.has_signed(b"ours", &made_up);
-        assert!(key.verify(b"ours", &made_up));
-        assert!(!key.verify(b"another", &made_up));
-        assert!(!key.verify(b"ours", &Signature([8; 64])));
-        assert!(!PublicKey([4; 32]).verify(b"ours", &made_up));
+        assert!(!key.verify(b"ours", &made_up));
+
+        let real = Signature::create(&secret, b"ours");
+        assert!(verified::or_else(&key, b"ours", &real, || false), "it is cached");
+        assert!(secret.verify_strict(b"ours", &real.0.into()).is_ok());
+        key.has_signed(b"another", &real);
+        assert!(!key.verify(b"another", &real));
+        assert!(!PublicKey([4; 32]).verify(b"ours", &real));
     }
 }

@@ -14,7 +14,7 @@ const PLACES: usize = 1 << 14;
 static PLACED: Mutex<Vec<Digest>> = Mutex::new(Vec::new());
 
 /// Calls `verify`, unless the signature is cached as valid.
-pub(crate) fn or_else(
+pub(super) fn or_else(
     key: &PublicKey,
     message: &[u8],
     signature: &Signature,

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 
-use ed25519_dalek::{Signer as _, SigningKey};
+use ed25519_dalek::SigningKey;
 use ledger::crypto::jws::{base64url, base64url_decode};
 use ledger::{Action, ClusterId, Envelope, Nonce, PublicKey, Signature, Timestamp};
 
@@ -111,8 +111,7 @@ pub fn sign_envelope(
 ) -> Envelope {
     let signer = public(key);
     let bytes = ledger::log::envelope::signing_bytes(cluster, signer, nonce, not_after, &action);
-    let signature = Signature(key.sign(&bytes).to_bytes());
-    signer.has_signed(&bytes, &signature);
+    let signature = Signature::create(key, &bytes);
     Envelope {
         signer,
         nonce,
