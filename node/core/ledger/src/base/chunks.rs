@@ -5,6 +5,15 @@ use std::sync::Arc;
 /// The number of elements per chunk.
 const PIECE: usize = 1024;
 
+/// Like [`Vec::push`], but the first allocation is for one element instead of four. Many lists of a sparse epoch never get a second.
+#[inline]
+pub(crate) fn push_sparingly<T>(list: &mut Vec<T>, element: T) {
+    if list.capacity() == 0 {
+        list.reserve_exact(1);
+    }
+    list.push(element);
+}
+
 /// An append-only list, stored in copy-on-write chunks that its clones share.
 #[derive(Clone, Debug)]
 pub struct Chunks<T> {
@@ -36,8 +45,8 @@ impl<T: Clone> Chunks<T> {
     pub fn push(&mut self, element: T) {
         if self.len.is_multiple_of(PIECE) {
             // The first piece grows as it must, for most lists are short.
-            let room = if self.len == 0 { 0 } else { PIECE };
-            self.pieces.push(Arc::new(Vec::with_capacity(room)));
+            let room = if self.len == 0 { 1 } else { PIECE };
+            push_sparingly(&mut self.pieces, Arc::new(Vec::with_capacity(room)));
         }
         if let Some(last) = self.pieces.last_mut() {
             Arc::make_mut(last).push(element);

@@ -1,14 +1,28 @@
 //! A map from handles (densely assigned integers) to small values, iterated in key order.
 //!
-//! It is a radix tree of fixed depth: a lookup is three loads with no comparison, neighbouring keys are adjacent in memory,
-//! and a sparse map costs a few kilobytes.
+//! It is a radix tree of fixed depth: a lookup is three loads with no comparison, and neighbouring keys are adjacent in memory.
+//! A tree costs kilobytes even for one value, and every epoch has several maps, so a small map is a sorted list instead.
+
+use crate::base::chunks::push_sparingly;
 
 /// The fan-out of one level: its number of values, inner nodes or bits.
 const FAN: usize = 64;
+/// The maximum number of values in a list.
+const FEW: usize = 16;
 
 /// A map keyed by handle.
 #[derive(Clone, Debug)]
-pub struct RadixMap<T> {
+pub struct RadixMap<T>(Layout<T>);
+
+#[derive(Clone, Debug)]
+enum Layout<T> {
+    /// Sorted by handle.
+    List(Vec<(u32, T)>),
+    Tree(Tree<T>),
+}
+
+#[derive(Clone, Debug, Default)]
+struct Tree<T> {
     top: Vec<Option<Box<Middle<T>>>>,
     len: usize,
 }
@@ -41,29 +55,14 @@ impl<T: Default> Page<T> {
     }
 }
 
-impl<T> Default for RadixMap<T> {
-    fn default() -> Self {
-        RadixMap {
-            top: Vec::new(),
-            len: 0,
+impl<T: Default> Tree<T> {
+    #[cold]
+    fn from_list(list: Vec<(u32, T)>) -> Tree<T> {
+        let mut tree = Tree::default();
+        for (handle, value) in list {
+            *tree.entry(handle) = value;
         }
-    }
-}
-
-impl<T: Default> RadixMap<T> {
-    /// The number of values.
-    pub fn len(&self) -> usize {
-        self.len
-    }
-
-    /// Whether the map is empty.
-    pub fn is_empty(&self) -> bool {
-        self.len == 0
-    }
-
-    fn page(&self, handle: u32) -> Option<&Page<T>> {
-        let (top, middle, _) = places(handle);
-        self.top.get(top)?.as_ref()?[middle].as_deref()
+        tree
     }
 
     fn page_mut(&mut self, handle: u32) -> Option<&mut Page<T>> {
@@ -71,26 +70,18 @@ impl<T: Default> RadixMap<T> {
         self.top.get_mut(top)?.as_mut()?[middle].as_deref_mut()
     }
 
-    /// Whether `handle` has a value.
-    pub fn contains(&self, handle: u32) -> bool {
-        self.page(handle)
-            .is_some_and(|page| page.present >> places(handle).2 & 1 == 1)
-    }
-
-    /// The value of `handle`.
-    pub fn get(&self, handle: u32) -> Option<&T> {
-        let (page, place) = (self.page(handle)?, places(handle).2);
+    fn get(&self, handle: u32) -> Option<&T> {
+        let (top, middle, place) = places(handle);
+        let page = self.top.get(top)?.as_ref()?[middle].as_deref()?;
         (page.present >> place & 1 == 1).then(|| &page.values[place])
     }
 
-    /// A mutable reference to the value of `handle`.
-    pub fn get_mut(&mut self, handle: u32) -> Option<&mut T> {
+    fn get_mut(&mut self, handle: u32) -> Option<&mut T> {
         let (page, place) = (self.page_mut(handle)?, places(handle).2);
         (page.present >> place & 1 == 1).then(|| &mut page.values[place])
     }
 
-    /// Returns the value of `handle`, inserting the default if it is missing.
-    pub fn entry(&mut self, handle: u32) -> &mut T {
+    fn entry(&mut self, handle: u32) -> &mut T {
         let (top, middle, place) = places(handle);
         if self.top.len() <= top {
             self.top.resize_with(top + 1, || None);
@@ -103,8 +94,7 @@ impl<T: Default> RadixMap<T> {
         &mut page.values[place]
     }
 
-    /// Removes and returns the value of `handle`.
-    pub fn remove(&mut self, handle: u32) -> Option<T> {
+    fn remove(&mut self, handle: u32) -> Option<T> {
         let (page, place) = (self.page_mut(handle)?, places(handle).2);
         if page.present >> place & 1 == 0 {
             return None;
@@ -114,23 +104,106 @@ impl<T: Default> RadixMap<T> {
         self.len -= 1;
         Some(value)
     }
+}
+
+/// A handle's position in a list, or where it would be inserted. Not inlined, so that lookups in a tree still are.
+#[inline(never)]
+fn search<T>(list: &[(u32, T)], handle: u32) -> Result<usize, usize> {
+    list.binary_search_by_key(&handle, |(known, _)| *known)
+}
+
+#[inline(never)]
+fn list_entry<T: Default>(list: &mut Vec<(u32, T)>, handle: u32) -> &mut T {
+    let position = search(list, handle).unwrap_or_else(|position| {
+        push_sparingly(list, (handle, T::default()));
+        list[position..].rotate_right(1);
+        position
+    });
+    &mut list[position].1
+}
+
+impl<T> Default for RadixMap<T> {
+    fn default() -> Self {
+        RadixMap(Layout::List(Vec::new()))
+    }
+}
+
+impl<T: Default> RadixMap<T> {
+    /// The number of values.
+    pub fn len(&self) -> usize {
+        match &self.0 {
+            Layout::List(list) => list.len(),
+            Layout::Tree(tree) => tree.len,
+        }
+    }
+
+    /// Whether the map is empty.
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
+    /// Whether `handle` has a value.
+    pub fn contains(&self, handle: u32) -> bool {
+        self.get(handle).is_some()
+    }
+
+    /// The value of `handle`.
+    pub fn get(&self, handle: u32) -> Option<&T> {
+        match &self.0 {
+            Layout::List(list) => search(list, handle).ok().map(|position| &list[position].1),
+            Layout::Tree(tree) => tree.get(handle),
+        }
+    }
+
+    /// A mutable reference to the value of `handle`.
+    pub fn get_mut(&mut self, handle: u32) -> Option<&mut T> {
+        match &mut self.0 {
+            Layout::List(list) => search(list, handle).ok().map(|position| &mut list[position].1),
+            Layout::Tree(tree) => tree.get_mut(handle),
+        }
+    }
+
+    /// Returns the value of `handle`, inserting the default if it is missing.
+    pub fn entry(&mut self, handle: u32) -> &mut T {
+        if let Layout::List(list) = &mut self.0
+            && list.len() == FEW
+        {
+            self.0 = Layout::Tree(Tree::from_list(std::mem::take(list)));
+        }
+        match &mut self.0 {
+            Layout::List(list) => list_entry(list, handle),
+            Layout::Tree(tree) => tree.entry(handle),
+        }
+    }
+
+    /// Removes and returns the value of `handle`.
+    pub fn remove(&mut self, handle: u32) -> Option<T> {
+        match &mut self.0 {
+            Layout::List(list) => search(list, handle).ok().map(|position| list.remove(position).1),
+            Layout::Tree(tree) => tree.remove(handle),
+        }
+    }
 
     /// All values, by ascending handle.
     pub fn iter(&self) -> impl Iterator<Item = (u32, &T)> {
-        let middles = (0u32..).zip(&self.top);
-        let pages = middles.flat_map(|(top, middle)| {
+        let (list, top): (&[_], &[_]) = match &self.0 {
+            Layout::List(list) => (list, &[]),
+            Layout::Tree(tree) => (&[], &tree.top),
+        };
+        let pages = (0u32..).zip(top).flat_map(|(top, middle)| {
             let pages = middle.as_deref().map_or(&[] as &[_], |pages| pages.as_slice());
             (top * 64..)
                 .zip(pages)
                 .filter_map(|(number, page)| Some((number, page.as_deref()?)))
         });
-        pages.flat_map(|(number, page)| {
+        let in_tree = pages.flat_map(|(number, page)| {
             (number * 64..)
                 .zip(&page.values)
                 .zip(0..)
                 .filter(|(_, place)| page.present >> place & 1 == 1)
                 .map(|(value, _)| value)
-        })
+        });
+        list.iter().map(|(handle, value)| (*handle, value)).chain(in_tree)
     }
 
     /// All handles that have a value, ascending.
@@ -147,9 +220,10 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_is_a_map(steps in prop::collection::vec((prop::bool::weighted(0.7), 0u32..20_000, any::<u16>()), 0..300)) {
+        fn it_is_a_map(handles in prop::sample::select(&[12, 24, 20_000][..]), steps in prop::collection::vec((prop::bool::weighted(0.7), 0u32..20_000, any::<u16>()), 0..300)) {
             let (mut paged, mut map) = (RadixMap::default(), BTreeMap::new());
             for (put, handle, value) in steps {
+                let handle = handle % handles;
                 if put {
                     *paged.entry(handle) = value;
                     map.insert(handle, value);
@@ -157,6 +231,7 @@ mod tests {
                     prop_assert_eq!(paged.remove(handle), map.remove(&handle));
                 }
                 prop_assert_eq!(paged.get(handle), map.get(&handle));
+                prop_assert_eq!(paged.get_mut(handle), map.get_mut(&handle));
                 prop_assert_eq!(paged.contains(handle), map.contains_key(&handle));
                 prop_assert_eq!(paged.len(), map.len());
             }

@@ -2,7 +2,7 @@
 //!
 //! The log index is stored once per run of statements from the same entry.
 
-use crate::base::chunks::Chunks;
+use crate::base::chunks::{Chunks, push_sparingly};
 use crate::model::asset::Handle;
 use crate::model::balance::Balance;
 use crate::model::statement::{MeterSide, StatementId};
@@ -159,7 +159,7 @@ impl Statements {
             .last()
             .is_none_or(|(_, index)| *index != stored.id.index)
         {
-            self.entries.push((number, stored.id.index));
+            push_sparingly(&mut self.entries, (number, stored.id.index));
         }
         number
     }

@@ -1,6 +1,6 @@
 //! Maps the numbers in stored statements back to the names of assets, contracts and labels.
 
-use crate::base::chunks::Chunks;
+use crate::base::chunks::{Chunks, push_sparingly};
 use crate::base::units::{Epoch, GramsCo2, MAX_FIGURE, MicroCurrency, Wh};
 use crate::crypto::digest::Digest;
 use crate::model::asset::{self, AssetId, Handle};
@@ -13,28 +13,30 @@ use std::collections::BTreeMap;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Labels {
     labels: Vec<Label>,
+    /// The numbers of all labels but the first. Most epochs have only one, and then allocate no map.
     by_label: BTreeMap<Label, u32>,
 }
 
 impl Labels {
     pub(crate) fn number(&mut self, label: &Label) -> u32 {
-        // Mostly there is one.
-        if self.labels.first() == Some(label) {
-            return 0;
-        }
-        if let Some(number) = self.by_label.get(label) {
-            return *number;
+        if let Some(number) = self.known(label) {
+            return number;
         }
         // Labels of 2^32 kinds would not fit into memory.
         let number = u32::try_from(self.labels.len()).expect("less than 2^32 labels");
-        self.labels.push(label.clone());
-        self.by_label.insert(label.clone(), number);
+        push_sparingly(&mut self.labels, label.clone());
+        if number > 0 {
+            self.by_label.insert(label.clone(), number);
+        }
         number
     }
 
     /// The number of a label, if it is in the table.
     pub(crate) fn known(&self, label: &Label) -> Option<u32> {
-        self.by_label.get(label).copied()
+        match self.labels.first() == Some(label) {
+            true => Some(0),
+            false => self.by_label.get(label).copied(),
+        }
     }
 
     /// All labels, ordered by number.

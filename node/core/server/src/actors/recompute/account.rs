@@ -74,9 +74,9 @@ pub(crate) struct Open {
     pub(crate) traded: Traded,
 }
 
-/// The accounts of an epoch; the root has none.
+/// The accounts of an epoch; the root has none. They are boxed, because a page of 64 would take 25 kB even if only one is used.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Accounts(RadixMap<Account>);
+pub(crate) struct Accounts(RadixMap<Option<Box<Account>>>);
 
 impl Accounts {
     /// Adds a statement to both sides' accounts, and to their open parts where `open` is set.
@@ -87,28 +87,30 @@ impl Accounts {
             .zip(open)
             .filter(|(asset, _)| *asset != ROOT_NUM)
         {
-            self.0.entry(asset).add(asset, change, open);
+            self.entry(asset).add(asset, change, open);
         }
     }
 
     /// An asset's account.
     pub(crate) fn get(&self, asset: AssetNum) -> Option<&Account> {
-        self.0.get(asset)
+        self.0.get(asset)?.as_deref()
     }
 
     /// An asset's account, created if it has none.
     pub(super) fn entry(&mut self, asset: AssetNum) -> &mut Account {
-        self.0.entry(asset)
+        self.0.entry(asset).get_or_insert_default()
     }
 
     /// Marks everything past an asset's watermark as sealed.
     pub(crate) fn seal(&mut self, asset: AssetNum) {
-        self.0.entry(asset).open = Open::default();
+        self.entry(asset).open = Open::default();
     }
 
     /// All accounts with their assets.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (AssetNum, &Account)> {
-        self.0.iter()
+        self.0
+            .iter()
+            .filter_map(|(asset, account)| Some((asset, account.as_deref()?)))
     }
 }
 

@@ -120,6 +120,8 @@ impl ShadowLedger {
                 // The ledger has no book of an empty epoch, so it would never be archived and forgotten.
                 if self.books.get(epoch).is_some_and(|book| book.is_empty()) {
                     self.books.remove(epoch);
+                } else if let Some(book) = self.books.get_mut(epoch) {
+                    book.trim();
                 }
             }
             _ => {}

@@ -110,10 +110,14 @@ impl Journal {
     }
 }
 
+/// An unsealed epoch with at most this many statements keeps no accounts between actions.
+const WITHOUT_ACCOUNTS: usize = 3;
+
 /// The recomputed state of one epoch.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct EpochBook {
     pub(crate) statements: Statements,
+    /// The numbers of all labels but the first. Most epochs have only one, and then allocate no map.
     label_numbers: BTreeMap<Label, u32>,
     journals: MultiMap<Journal>,
     /// The number of journals with an open part.
@@ -133,13 +137,19 @@ pub(crate) struct EpochBook {
 impl EpochBook {
     /// The number of a label.
     pub(crate) fn label(&mut self, label: &Label) -> u32 {
+        let count = self.statements.labels.len();
+        if count > 0 && self.label_of(0) == label {
+            return 0;
+        }
         if let Some(known) = self.label_numbers.get(label) {
             return *known;
         }
         // Labels of 2^30 statements at most.
-        let number = u32::try_from(self.label_numbers.len()).unwrap_or(u32::MAX);
+        let number = u32::try_from(count).unwrap_or(u32::MAX);
         self.statements.labels.push(label.clone());
-        self.label_numbers.insert(label.clone(), number);
+        if number > 0 {
+            self.label_numbers.insert(label.clone(), number);
+        }
         number
     }
 
@@ -228,6 +238,13 @@ impl EpochBook {
     /// The number of assets with a seal, if none has an open part.
     pub(crate) fn completely_sealed(&self) -> Option<usize> {
         (self.open == 0).then_some(self.sealed)
+    }
+
+    /// Drops the accounts of a tiny unsealed epoch. They are larger than the rest of it, and quickly rebuilt from its statements.
+    pub(super) fn trim(&mut self) {
+        if self.rules.is_none() && self.statements.numbers().len() <= WITHOUT_ACCOUNTS {
+            self.accounts = None;
+        }
     }
 
     /// Whether nothing was ever booked or approved.

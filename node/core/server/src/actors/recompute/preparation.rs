@@ -29,16 +29,17 @@ impl ShadowLedger {
             return false;
         };
         self.open_accounts(epoch);
-        let mut counts = self
-            .books
-            .range(epoch..)
-            .map(|(_, book)| book.statements.numbers().len());
-        let (own, following) = (counts.next().unwrap_or(0), counts.next().unwrap_or(0));
+        let [own, following] = [0, 1].map(|nth| {
+            let book = self.books.range(epoch..).nth(nth);
+            book.map_or(0, |(_, book)| book.statements.numbers().len())
+        });
         let accounts = self.books.get(&epoch).and_then(|book| book.accounts.as_ref());
         // Sealing meets the same error, and reports it.
-        self.allocations
+        let is_selected = self
+            .allocations
             .select(epoch, self.in_force, &self.terms, accounts)
-            .is_ok()
-            && following * NEXT_EPOCH_SHARE >= own
+            .is_ok();
+        self.book_of(epoch).trim();
+        is_selected && following * NEXT_EPOCH_SHARE >= own
     }
 }

@@ -69,6 +69,7 @@ impl ShadowLedger {
         for made in made {
             self.book_checked(cursor, made)?;
         }
+        self.book_of(epoch).trim();
         Ok(())
     }
 
