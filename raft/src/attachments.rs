@@ -36,6 +36,12 @@ const NAME_BYTES: usize = 128;
 /// Bytes per write and sync, limited so that the log's syncs aren't delayed for long.
 const PIECE: usize = 1 << 20;
 
+/// Whether this is the name of an unfinished attachment or snapshot: a counter and [`DRAFT`].
+pub(crate) fn is_draft(name: &str) -> bool {
+    name.strip_suffix(DRAFT)
+        .is_some_and(|stem| stem.parse::<u64>().is_ok_and(|number| number.to_string() == stem))
+}
+
 /// A file that a snapshot refers to.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Attachment {
@@ -80,6 +86,8 @@ pub struct Attachments(Arc<Inner>);
 
 struct Inner {
     disk: Arc<dyn Disk>,
+    /// Whether the state machine gives its files such a name.
+    is_own: fn(&str) -> bool,
     drafts: AtomicU64,
     /// Corrupt or missing files, by name.
     damaged: Mutex<BTreeMap<String, Damage>>,
@@ -164,8 +172,14 @@ impl Drop for AttachmentGuard {
 impl Attachments {
     /// Creates the attachment store on `disk`. No I/O happens until the replica starts.
     pub fn new(disk: Arc<dyn Disk>) -> Attachments {
+        Attachments::with_names(disk, |_| true)
+    }
+
+    /// Like [`Attachments::new`], but an unreferenced file is deleted only if `is_own` accepts its name.
+    pub fn with_names(disk: Arc<dyn Disk>, is_own: fn(&str) -> bool) -> Attachments {
         Attachments(Arc::new(Inner {
             disk,
+            is_own,
             drafts: AtomicU64::new(0),
             damaged: Mutex::default(),
             changed: watch::Sender::new(()),
@@ -186,7 +200,7 @@ impl Attachments {
         disk.create_dir(DIR).await?;
         let mut names = BTreeSet::new();
         for name in disk.list(DIR).await? {
-            if name.ends_with(DRAFT) {
+            if is_draft(&name) {
                 disk.remove(&format!("{DIR}/{name}")).await?;
             } else {
                 names.insert(name);
@@ -481,7 +495,8 @@ impl Attachments {
             .lock()
             .retain(|name, _| held.contains(name) || kept.contains(name));
         for name in names {
-            if !name.ends_with(DRAFT) && !held.contains(&name) && !kept.contains(&name) {
+            let is_used = name.ends_with(DRAFT) || held.contains(&name) || kept.contains(&name);
+            if !is_used && (self.0.is_own)(&name) {
                 self.0.disk.remove(&format!("{DIR}/{name}")).await?;
             }
         }

@@ -27,7 +27,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use bytes::{BufMut, Bytes, BytesMut};
 use crc32c::{crc32c, crc32c_append};
 
-use crate::attachments::{Attachment, Attachments};
+use crate::attachments::{Attachment, Attachments, is_draft};
 use crate::codec::{self, Reader};
 use crate::disk::{Disk, DiskFile};
 use crate::threads::ChunkStream;
@@ -178,7 +178,8 @@ impl SnapshotStore {
         for name in store.disk.list(DIR).await? {
             match covered(&name) {
                 Some(index) => newest = newest.max(Some(index)),
-                None => store.disk.remove(&format!("{DIR}/{name}")).await?,
+                None if is_draft(&name) => store.disk.remove(&format!("{DIR}/{name}")).await?,
+                None => {}
             }
         }
         // A process that ended between a rename and the sync of its directory leaves a name that a power cut can
@@ -381,7 +382,7 @@ fn path(index: Option<u64>) -> String {
 }
 
 /// Parses the last covered index from a snapshot's file name. Returns `None` for other names.
-fn covered(name: &str) -> Option<Option<u64>> {
+pub(crate) fn covered(name: &str) -> Option<Option<u64>> {
     let stem = name.strip_suffix(".snap")?;
     if stem == "empty" {
         return Some(None);

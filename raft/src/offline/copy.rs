@@ -45,7 +45,7 @@ async fn attempt(from: &dyn Disk, to: &Arc<dyn Disk>) -> io::Result<Image> {
     }
     // An open file stays readable when the replica removes it.
     let mut segments = Vec::new();
-    for path in super::files(from, wal::DIR, ".wal").await? {
+    for path in super::files(from, wal::DIR).await? {
         segments.push((from.open(&path, false).await?, path));
     }
     for (segment, path) in segments {
@@ -60,7 +60,7 @@ async fn attempt(from: &dyn Disk, to: &Arc<dyn Disk>) -> io::Result<Image> {
         );
         write_file(&**to, &path, bytes).await?;
     }
-    let snapshots = super::files(from, snapshot::DIR, ".snap").await?;
+    let snapshots = super::files(from, snapshot::DIR).await?;
     if let Some(path) = snapshots.iter().rfind(|path| !path.ends_with("empty.snap")) {
         let (source, target) = (from.open(path, false).await?, to.open(path, true).await?);
         for offset in (0..source.size().await?).step_by(PIECE) {

@@ -41,8 +41,8 @@ impl Owner {
     /// A disk error, or `InvalidData` if the header is truncated.
     pub async fn of(disk: Arc<dyn Disk>) -> io::Result<Option<Owner>> {
         let disk = ReadOnly(disk);
-        for (dir, suffix) in [(wal::DIR, ".wal"), (snapshot::DIR, ".snap")] {
-            let Some(path) = files(&disk, dir, suffix).await?.pop() else {
+        for dir in [wal::DIR, snapshot::DIR] {
+            let Some(path) = files(&disk, dir).await?.pop() else {
                 continue;
             };
             // Segments and snapshots both start with a magic number, the group and the node.
@@ -218,13 +218,12 @@ pub async fn data_loss(disk: Arc<dyn Disk>) -> io::Result<Option<String>> {
         .or(wal::lost_end(&disk).await?))
 }
 
-/// The paths of the files in `dir` whose names end with `suffix`, sorted.
-async fn files(disk: &dyn Disk, dir: &str, suffix: &str) -> io::Result<Vec<String>> {
-    let names = disk
-        .list(dir)
-        .await?
-        .into_iter()
-        .filter(|name| name.ends_with(suffix));
+/// The paths of the segments or snapshots in `dir`, sorted. Other files are ignored.
+async fn files(disk: &dyn Disk, dir: &str) -> io::Result<Vec<String>> {
+    let names = disk.list(dir).await?.into_iter().filter(|name| match dir {
+        wal::DIR => wal::id_of(name).is_some(),
+        _ => snapshot::covered(name).is_some(),
+    });
     Ok(names.map(|name| format!("{dir}/{name}")).collect())
 }
 

@@ -63,7 +63,7 @@ mod writer;
 pub(crate) use extent::lost_end;
 pub(crate) use frame::read_entry;
 pub(crate) use recovery::{Purpose, Recovered, recover};
-pub(crate) use segment::{FrameLocation, Identity, hex};
+pub(crate) use segment::{FrameLocation, Identity, hex, id_of};
 pub(crate) use writer::{Op, Writer, WriterHandle};
 
 /// The directory of the segments.

@@ -58,7 +58,8 @@ pub(crate) async fn recover(
     for name in disk.list(DIR).await? {
         match segment::id_of(&name) {
             Some(id) => ids.push(id),
-            None => disk.remove(&format!("{DIR}/{name}")).await?,
+            None if segment::is_spare(&name) => disk.remove(&format!("{DIR}/{name}")).await?,
+            None => {}
         }
     }
     ids.sort_unstable();

@@ -63,7 +63,15 @@ pub(crate) fn path(id: u64) -> String {
 
 /// Parses the segment number from a file name. Returns `None` for other names.
 pub(crate) fn id_of(name: &str) -> Option<u64> {
-    let digits = name.strip_suffix(".wal")?;
+    parse_id(name.strip_suffix(".wal")?)
+}
+
+/// Whether this is the name of a segment that was prepared but not used yet.
+pub(crate) fn is_spare(name: &str) -> bool {
+    name.strip_suffix(".spare").and_then(parse_id).is_some()
+}
+
+fn parse_id(digits: &str) -> Option<u64> {
     (digits.len() == 16)
         .then(|| u64::from_str_radix(digits, 16).ok())
         .flatten()

@@ -13,6 +13,7 @@
 
 mod archiver;
 mod dry_run;
+mod file_names;
 mod format;
 mod group;
 mod history;
@@ -31,6 +32,7 @@ use parking_lot::{Mutex, RwLock};
 use raft::{Attachment, AttachmentError, AttachmentGuard, AttachmentReader, Attachments, BoxFuture};
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 
+pub(crate) use self::file_names::is_own_file;
 use self::source::Source;
 pub(crate) use self::source::attachment;
 use crate::base::config::Archiving;

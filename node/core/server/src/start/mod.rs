@@ -186,7 +186,7 @@ pub fn start_encrypted(
         let (foreign, foreign_seen) = watch::channel(None);
         let archive = Arc::new(Archive::new(
             view.clone(),
-            Attachments::new(Arc::clone(&seams.disk)),
+            Attachments::with_names(Arc::clone(&seams.disk), crate::archive::is_own_file),
             cluster.archive,
             cluster_id,
             fed.downgrade(),
