@@ -7,6 +7,7 @@ use ledger::{Ledger, NodeId, PublicKey};
 
 use super::Recover;
 use crate::cli::Failure;
+use crate::cli::support::local_nodes::is_loopback;
 use server::base::config::Cluster;
 use server::keys::identity;
 
@@ -162,11 +163,4 @@ pub(super) fn first(
                 )
             }),
     }
-}
-
-fn is_loopback(address: &str) -> bool {
-    let ip = address
-        .parse::<std::net::SocketAddr>()
-        .map(|address| address.ip());
-    address.starts_with("localhost:") || ip.is_ok_and(|ip| ip.is_loopback())
 }

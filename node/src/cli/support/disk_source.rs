@@ -74,6 +74,12 @@ fn check_complete(backup: &Path, image: &Image) -> Result<(), Failure> {
     }
     let text = std::fs::read(&path).map_err(at(&path))?;
     let manifest: Value = serde_json::from_slice(&text).map_err(at(&path))?;
+    if manifest["may_be_stale"] == true {
+        errln!(
+            "Warning: {} was written with --allow-stale, and may lack writes that were acknowledged before it.",
+            backup.display()
+        );
+    }
     let found = (image.committed(), image.last().map(|(_, index)| index));
     match (manifest["index"].as_u64(), manifest["last_index"].as_u64()) == found {
         true => Ok(()),

@@ -48,3 +48,11 @@ pub(in crate::cli) fn is_working(status: &Value) -> bool {
 pub(in crate::cli) fn at<E: std::fmt::Display>(path: &Path) -> impl Fn(E) -> Failure {
     move |error| Failure::Usage(format!("{}: {error}", path.display()))
 }
+
+/// Whether only this machine can reach a `host:port` address.
+pub(in crate::cli) fn is_loopback(address: &str) -> bool {
+    let ip = address
+        .parse::<std::net::SocketAddr>()
+        .map(|address| address.ip());
+    address.starts_with("localhost:") || ip.is_ok_and(|ip| ip.is_loopback())
+}

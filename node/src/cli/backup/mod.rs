@@ -1,9 +1,11 @@
 //! `gridseal backup`: a consistent copy of a node's data, without stopping the node.
 
+mod acknowledged;
+mod staging;
+
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
-use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,6 +17,8 @@ use raft::offline::{self, Image};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
+use self::acknowledged::Acknowledged;
+use self::staging::Staging;
 use super::support::local_nodes::{self, at};
 use super::support::program_name::{as_called, quoted};
 use super::support::{client, cluster_file, disk_source};
@@ -31,8 +35,9 @@ const PAUSE: Duration = Duration::from_millis(150);
 
 /// Write a consistent copy of a node's ledger into a new directory. Run it on the node's machine; the node can keep running.
 ///
-/// The backup has everything that the cluster had acknowledged when the command began. It has no secret keys: keep copies of
-/// admin.key, gateway.key, peers.key and each node.key somewhere safe. `gridseal recover --from DIR` restores it.
+/// The backup has everything that the cluster had acknowledged when the command began; if that can't be confirmed, the command
+/// fails. It has no secret keys: keep copies of admin.key, gateway.key, peers.key and each node.key somewhere safe.
+/// `gridseal recover --from DIR` restores it.
 #[derive(Debug, Args)]
 pub(super) struct Backup {
     /// Where to write it. The directory must not exist, or be empty.
@@ -43,6 +48,9 @@ pub(super) struct Backup {
     /// Which node's data to copy; by default the most up-to-date one in the data directory.
     #[arg(long, value_name = "ID")]
     id: Option<NodeId>,
+    /// Write the backup even if it may lack acknowledged writes, as when the node is cut off or behind.
+    #[arg(long)]
+    allow_stale: bool,
     /// Print the backup's manifest as JSON.
     #[arg(long)]
     json: bool,
@@ -53,37 +61,32 @@ impl Backup {
         let (cluster, _) = cluster_file::find(self.place.cluster.as_deref())?;
         let genesis = identity::load_genesis(&self.place.data)?;
         let lineage = identity::load_lineage(&self.place.data, &genesis)?;
-        let partial = self.partial()?;
+        staging::check_target(&self.to)?;
         let running = local_nodes::running(&cluster, &genesis).await?;
         let (node, disk) = self
             .choose(&running, recovery::group_id(&genesis, &lineage))
             .await?;
-        let working = running.values().filter(|status| local_nodes::is_working(status));
-        let committed = working.filter_map(|status| status["committed"].as_u64()).max();
-
-        fs::create_dir_all(partial.parent().unwrap_or(Path::new("."))).map_err(at(&partial))?;
-        fs::DirBuilder::new()
-            .mode(0o700)
-            .create(&partial)
-            .map_err(at(&partial))?;
-        let written = async {
-            let image = copy(node, &disk, &partial, committed).await?;
-            let manifest = manifest(&genesis, lineage.number(), &image);
-            self.finish(&partial, &manifest).map_err(at(&self.to))?;
-            Ok(manifest)
-        };
-        let manifest = written
-            .await
-            .inspect_err(|_: &Failure| drop(fs::remove_dir_all(&partial)))?;
-        if committed.is_none() {
-            if let Some(warning) = disk_source::loss_warning(&disk).await? {
-                errln!("{warning}");
-            }
-            errln!(
-                "No node of {} has a leader, so other nodes may have newer entries than node {node}.",
-                cluster.source
-            );
+        let goal = Acknowledged::find(&cluster, &self.place.data, &genesis, &lineage, &running).await;
+        if let Err(why) = &goal {
+            self.accept_stale(&format!("{why}, so node {node} may lack acknowledged writes"))?;
         }
+        let goal = goal.ok();
+
+        let staging = Staging::create(&self.to)?;
+        let image = copy(&disk, &staging.path, goal).await?;
+        let missing = goal.and_then(|goal| goal.missing_from(&image));
+        if let Some(missing) = &missing {
+            self.accept_stale(&format!("node {node} is behind: {missing}"))?;
+        }
+        if image.committed().is_none() {
+            return Err(at(&disk)("holds no ledger: the cluster has not started yet"));
+        }
+        let may_be_stale = goal.is_none() || missing.is_some();
+        if may_be_stale && let Some(warning) = disk_source::loss_warning(&disk).await? {
+            errln!("{warning}");
+        }
+        let manifest = manifest(&genesis, lineage.number(), &image, may_be_stale);
+        self.finish(staging, &manifest).map_err(at(&self.to))?;
         if self.json {
             return client::print(&manifest, false);
         }
@@ -99,21 +102,15 @@ impl Backup {
         Ok(())
     }
 
-    /// The directory in which the backup is written until it is complete.
-    fn partial(&self) -> Result<PathBuf, Failure> {
-        let is_free = match fs::read_dir(&self.to) {
-            Ok(mut entries) => entries.next().is_none(),
-            Err(error) => error.kind() == io::ErrorKind::NotFound,
-        };
-        match self.to.file_name().filter(|_| is_free) {
-            Some(name) => {
-                let name = format!("{}.partial-{}", name.to_string_lossy(), std::process::id());
-                Ok(self.to.with_file_name(name))
-            }
-            None => Err(at(&self.to)(
-                "already exists; a backup never overwrites, so name a new directory",
-            )),
+    /// Fails with this reason, or only warns if a stale backup was asked for.
+    fn accept_stale(&self, why: &str) -> Result<(), Failure> {
+        if !self.allow_stale {
+            return Err(Failure::Unavailable(format!(
+                "{why}. No backup was written: start or reconnect the node, back up another one, or pass --allow-stale"
+            )));
         }
+        errln!("Warning: {why}.");
+        Ok(())
     }
 
     /// The node to copy, and its disk.
@@ -136,9 +133,18 @@ impl Backup {
                 Some(status) if status["alarms"] != json!([]) => {
                     Err(format!("has raised an alarm: {}", status["alarms"]))
                 }
-                Some(status) => Ok((local_nodes::is_working(status), status["committed"].as_u64())),
+                Some(status) => Ok((
+                    local_nodes::is_working(status),
+                    None,
+                    status["committed"].as_u64(),
+                )),
                 None => match Image::open(files).await {
-                    Ok(image) => Ok((false, image.committed())),
+                    // Where the logs end is comparable only if all nodes are stopped.
+                    Ok(image) => Ok((
+                        false,
+                        image.last().filter(|_| running.is_empty()),
+                        image.committed(),
+                    )),
                     Err(error) => Err(format!("can't be read: {error}")),
                 },
             };
@@ -157,46 +163,37 @@ impl Backup {
     }
 
     /// Adds the genesis and the manifest, and gives the backup its name.
-    fn finish(&self, partial: &Path, manifest: &Value) -> io::Result<()> {
+    fn finish(&self, staging: Staging<'_>, manifest: &Value) -> io::Result<()> {
         let (genesis, manifest_path) = (
-            identity::genesis_path(partial),
-            identity::backup_manifest_path(partial),
+            identity::genesis_path(&staging.path),
+            identity::backup_manifest_path(&staging.path),
         );
         fs::copy(identity::genesis_path(&self.place.data), &genesis)?;
         fs::write(&manifest_path, format!("{manifest:#}\n"))?;
-        for path in [&genesis, &manifest_path, partial] {
+        for path in [&genesis, &manifest_path] {
             File::open(path)?.sync_all()?;
         }
-        fs::rename(partial, &self.to)?;
-        File::open(self.to.join(".."))?.sync_all()
+        staging.publish()
     }
 }
 
-/// Copies the disk until the copy has the entry at `committed` as a committed one.
-async fn copy(node: NodeId, disk: &Path, to: &Path, committed: Option<u64>) -> Result<Image, Failure> {
+/// Copies the disk until the copy has all that was acknowledged, or the node has had its time to catch up.
+async fn copy(disk: &Path, to: &Path, goal: Option<Acknowledged>) -> Result<Image, Failure> {
     let mut deadline = None;
     loop {
         let copied = offline::copy(Arc::new(FileDisk::read_only(disk)), Arc::new(FileDisk::new(to))).await;
         let image =
             copied.map_err(|error| Failure::Usage(format!("can't copy {}: {error}", disk.display())))?;
-        if image.committed().is_none() && committed.is_none() {
-            return Err(at(disk)("holds no ledger: the cluster has not started yet"));
-        }
-        if image.committed() >= committed {
+        let may_catch_up =
+            matches!(goal, Some(goal @ Acknowledged::Committed(_)) if goal.missing_from(&image).is_some());
+        if !may_catch_up || Instant::now() >= *deadline.get_or_insert(Instant::now() + CATCH_UP) {
             return Ok(image);
-        }
-        if Instant::now() >= *deadline.get_or_insert(Instant::now() + CATCH_UP) {
-            return Err(Failure::Unavailable(format!(
-                "node {node} is behind: it has {} of the cluster's {} log entries. Start it or let it catch up, or back up another node",
-                image.committed().unwrap_or(0),
-                committed.unwrap_or(0)
-            )));
         }
         sleep(PAUSE).await;
     }
 }
 
-fn manifest(genesis: &Genesis, generation: u32, image: &Image) -> Value {
+fn manifest(genesis: &Genesis, generation: u32, image: &Image, may_be_stale: bool) -> Value {
     json!({
         "format": "gridseal-backup-v1",
         "cluster": genesis.cluster(),
@@ -204,6 +201,7 @@ fn manifest(genesis: &Genesis, generation: u32, image: &Image) -> Value {
         "node": image.owner().node,
         "index": image.committed(),
         "last_index": image.last().map(|(_, index)| index),
+        "may_be_stale": may_be_stale,
         "created": SystemClock.now(),
     })
 }
