@@ -71,3 +71,17 @@ fn exactly_the_falsified_node_falls_out_and_two_go_on_certifying() {
     let newest = cluster.certified(&honest, 31).pop().expect("a block");
     assert_eq!(newest["signatures"], 2, "{newest}");
 }
+
+#[test]
+fn a_production_node_refuses_to_falsify_its_ledger() {
+    let mut cluster = Plan::nodes(1)
+        .in_production()
+        .env(1, "GRIDSEAL_TEST_CORRUPT", "0")
+        .prepare();
+    cluster.spawn(1);
+    assert_eq!(cluster.wait_exit(1).code(), Some(2));
+    assert!(cluster.log(1).contains("GRIDSEAL_TEST_CORRUPT falsifies"));
+    let (code, _, error) = cluster.cli(&["node", "--id", "1", "--wrong", "--data", &cluster.data()]);
+    assert!(code == 2 && error.contains("--wrong falsifies"), "{error}");
+    assert!(!cluster.path("data/node-1/disk").exists());
+}

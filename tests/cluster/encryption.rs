@@ -182,10 +182,17 @@ fn a_jointly_founded_cluster_checks_node_keys_whatever_its_files_say() {
 
 /// Writes `NAME.pem` and `NAME.key`, self-signed for this host.
 fn certificate(cluster: &Cluster, name: &str, host: &str) {
-    let made = rcgen::generate_simple_self_signed([host.to_owned()]).expect("a certificate");
+    certificate_for_years(cluster, name, host, [1975, 4096]);
+}
+
+fn certificate_for_years(cluster: &Cluster, name: &str, host: &str, years: [i32; 2]) {
+    let mut params = rcgen::CertificateParams::new([host.to_owned()]).expect("a host");
+    [params.not_before, params.not_after] = years.map(|year| rcgen::date_time_ymd(year, 1, 1));
+    let secret = rcgen::KeyPair::generate().expect("a key");
+    let made = params.self_signed(&secret).expect("a certificate");
     let key = cluster.path(&format!("{name}.key"));
-    fs::write(cluster.path(&format!("{name}.pem")), made.cert.pem()).expect("a file");
-    fs::write(&key, made.signing_key.serialize_pem()).expect("a file");
+    fs::write(cluster.path(&format!("{name}.pem")), made.pem()).expect("a file");
+    fs::write(&key, secret.serialize_pem()).expect("a file");
     fs::set_permissions(key, Permissions::from_mode(0o600)).expect("its mode");
 }
 
@@ -315,7 +322,7 @@ fn sighup_reloads_the_certificate_unless_the_new_one_is_unusable() {
     let expires = eventually("the expiry is known", SOON, || {
         status()?["host"]["certificate_expires"].as_u64()
     });
-    assert_eq!(expires, 67_090_118_400_000, "rcgen's default, the start of 4096");
+    assert_eq!(expires, 67_090_118_400_000, "the start of 4096");
     let hang_up = |line: &str| {
         rustix::process::kill_process(cluster.pid(1), rustix::process::Signal::HUP).expect("it runs");
         eventually(line, SOON, || cluster.log(1).contains(line).then_some(()));
@@ -323,6 +330,21 @@ fn sighup_reloads_the_certificate_unless_the_new_one_is_unusable() {
 
     fs::write(cluster.path("api.key"), "").expect("a file");
     hang_up("the previous one stays in use");
+    let trusted = fs::read_to_string(cluster.path("api.pem")).expect("a file");
+    for (host, years, why) in [
+        ("127.0.0.1", [2000, 2001], "expired at 2001-01-01"),
+        ("127.0.0.1", [3000, 3001], "not valid before 3000-01-01"),
+        ("example.org", [2000, 3000], "doesn't name the host"),
+    ] {
+        certificate_for_years(&cluster, "api", host, years);
+        hang_up(why);
+    }
+    certificate_for_years(&cluster, "issuer", "issuer", [2000, 2002]);
+    certificate(&cluster, "api", "127.0.0.1");
+    let chain = ["api.pem", "issuer.pem"].map(|name| fs::read_to_string(cluster.path(name)).expect("a file"));
+    fs::write(cluster.path("api.pem"), chain.concat()).expect("a file");
+    hang_up("issuer's certificate expired at 2002-01-01");
+    fs::write(cluster.path("api.pem"), trusted).expect("a file");
     assert!(status().is_some());
     certificate(&cluster, "api", "127.0.0.1");
     assert!(status().is_none(), "the client trusts only the new certificate");

@@ -1,6 +1,8 @@
 //! Lost disks, restored copies, backups and recovery must never fork the history. Tested with real processes.
 
+mod backups;
 mod copies;
+mod data_directory;
 mod generations;
 mod lost_disks;
 mod rolling_backup;

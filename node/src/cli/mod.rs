@@ -219,7 +219,15 @@ async fn run(cli: Cli) -> Result<(), Failure> {
     if let Some(ca) = &cli.ca {
         server::client::trust_ca_file(ca).map_err(|why| Failure::Usage(format!("--ca {why}")))?;
     }
-    dispatch(cli.command.unwrap_or(Command::Up(cli.up))).await
+    let command = cli.command.unwrap_or(Command::Up(cli.up));
+    let written = match &command {
+        Command::Up(up) => vec![up.place.data.clone()],
+        Command::Node(node) => vec![node.directory()],
+        Command::Keys(keys) => keys.written_paths(),
+        Command::Recover(recover) => vec![recover.place.data.clone()],
+        _ => Vec::new(),
+    };
+    support::ownership::preserving(written, dispatch(command)).await
 }
 
 /// Boxes each command's future. Unboxed, all of them would be inlined into one function, which every code generation unit that

@@ -36,7 +36,7 @@ pub(super) struct MakeCard {
     rules: u32,
     /// The directory for your secret keys.
     #[arg(long, value_name = "DIR", default_value = "data")]
-    data: PathBuf,
+    pub(super) data: PathBuf,
 }
 
 #[derive(Debug, Args)]
@@ -51,7 +51,7 @@ pub(super) struct MakeGenesis {
     #[arg(long)]
     no_log: bool,
     #[command(flatten)]
-    place: ClusterPaths,
+    pub(super) place: ClusterPaths,
 }
 
 /// Where the node's key waits until the genesis gives the node its id.
@@ -101,6 +101,13 @@ impl MakeCard {
 }
 
 impl MakeGenesis {
+    pub(super) fn cluster_file(&self) -> PathBuf {
+        self.place
+            .cluster
+            .clone()
+            .unwrap_or_else(|| "cluster.toml".into())
+    }
+
     pub(super) fn run(self) -> Result<(), Failure> {
         let (cards, named): (Vec<Card>, Vec<u32>) = self
             .cards
@@ -118,11 +125,7 @@ impl MakeGenesis {
         let founders = Founders::new(cards).map_err(Failure::Usage)?;
         let (data, epoch_ms) = (&self.place.data, self.epoch_minutes * 60_000);
         let genesis = founders.genesis(epoch_ms, rules).keeping_log(!self.no_log);
-        let file = self
-            .place
-            .cluster
-            .clone()
-            .unwrap_or_else(|| "cluster.toml".into());
+        let file = self.cluster_file();
         let text = founders.cluster_file(epoch_ms);
         let cluster = Cluster::parse("the cards", &text)?;
 

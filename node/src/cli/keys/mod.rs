@@ -127,6 +127,28 @@ struct New {
 }
 
 impl Keys {
+    /// The data directory and other files of a node that the command may write.
+    pub(super) fn written_paths(&self) -> Vec<PathBuf> {
+        match &self.action {
+            Action::Init(init) => vec![init.place.data.clone()],
+            Action::Card(card) => vec![card.data.clone()],
+            Action::Genesis(genesis) => vec![genesis.place.data.clone(), genesis.cluster_file()],
+            // A key outside a data directory stays with the user who made it.
+            Action::New(NewKey { file: Some(file), .. }) => {
+                let is_in_data = file
+                    .ancestors()
+                    .skip(1)
+                    .take(2)
+                    .any(|directory| identity::genesis_path(directory).exists());
+                // A joining party makes this one before it has the genesis.
+                let is_in_data = is_in_data || file.ends_with("data/admin.key");
+                Vec::from_iter(is_in_data.then(|| file.clone()))
+            }
+            Action::New(NewKey { data, .. }) | Action::Renew(New { data, .. }) => vec![data.clone()],
+            Action::Show(_) | Action::Voters(_) => Vec::new(),
+        }
+    }
+
     pub(super) async fn run(self) -> Result<(), Failure> {
         match self.action {
             Action::Init(init) => {

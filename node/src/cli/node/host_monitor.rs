@@ -22,6 +22,8 @@ pub(super) struct HostMonitor {
     pub(super) directory: PathBuf,
     pub(super) cluster_file: Option<PathBuf>,
     pub(super) https: Option<(HttpsIdentity, HttpsFiles)>,
+    /// The address at which clients reach the node.
+    pub(super) api: Option<String>,
     pub(super) log: Arc<LogQueue>,
     pub(super) hangup: Signal,
 }
@@ -47,7 +49,11 @@ impl HostMonitor {
     }
 
     fn reload(&self) {
-        match self.https.as_ref().map(|(https, files)| https.reload(files)) {
+        match self
+            .https
+            .as_ref()
+            .map(|(https, files)| https.reload_for(files, self.api.as_deref()))
+        {
             Some(Ok(())) => tracing::info!("reloaded the HTTPS certificate"),
             Some(Err(why)) => tracing::error!(
                 why,

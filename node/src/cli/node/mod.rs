@@ -8,7 +8,7 @@ mod log_filter;
 mod log_queue;
 mod resources;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -23,8 +23,8 @@ use self::encryption::EncryptionFlags;
 use self::fd_reserve::ReservingNetwork;
 use self::host_monitor::HostMonitor;
 use self::log_queue::LogQueue;
-use super::support::cluster_file;
 use super::support::program_name::quoted;
+use super::support::{cluster_file, ownership};
 use super::{ClusterPaths, Failure};
 use server::base::config::Actors;
 use server::base::seams::{Seams, SystemClock, SystemEntropy};
@@ -34,7 +34,7 @@ use server::fault_injection::{CutNetwork, ParentChannel, SlowDisk};
 use server::keys::identity::{Identity, load_lineage, node_dir};
 use server::start::{Home, NodeConfig, StartError, start_encrypted};
 
-/// For demonstrations: falsifies this node's ledger from that log index on, so that it must fall out.
+/// In a development cluster: falsifies this node's ledger from that log index on, so that it must fall out.
 const CORRUPT: &str = "GRIDSEAL_TEST_CORRUPT";
 
 /// How long an exiting node waits for a blocked standard error.
@@ -61,12 +61,17 @@ pub(super) struct Node {
     /// Let the parent process inject faults through standard input.
     #[arg(long, hide = true)]
     breakable: bool,
-    /// Compute seals wrongly.
+    /// Compute seals wrongly; only in a development cluster.
     #[arg(long, hide = true)]
     wrong: bool,
 }
 
 impl Node {
+    /// The only directory that the node writes to.
+    pub(super) fn directory(&self) -> PathBuf {
+        node_dir(&self.place.data, self.id)
+    }
+
     pub(super) async fn run(self) -> Result<(), Failure> {
         let log = LogQueue::start(std::io::stderr())
             .map_err(|error| Failure::Broken(format!("can't set up logging: {error}")))?;
@@ -128,11 +133,18 @@ impl Node {
             }),
             Err(_) => None,
         };
-        let directory = node_dir(&self.place.data, self.id).join("disk");
+        if falsify.is_some() && !identity.genesis.development {
+            let switch = if self.wrong { "--wrong" } else { CORRUPT };
+            return Err(Failure::Usage(format!(
+                "{switch} falsifies this node's ledger, which only a development cluster allows; start the node without it"
+            )));
+        }
+        let directory = self.directory().join("disk");
         let home = Home {
             lineage: load_lineage(&self.place.data, &identity.genesis)?,
-            directory: Some(Arc::new(FileDisk::new(node_dir(&self.place.data, self.id)))),
+            directory: Some(Arc::new(FileDisk::new(self.directory()))),
         };
+        ownership::warn_if_root(&self.directory());
         raise_descriptors();
         let clients = cluster.node(self.id).map(|node| node.bind_api.clone());
         let peers = cluster
@@ -196,6 +208,7 @@ impl Node {
             directory: directory.clone(),
             cluster_file: file,
             https: encryption.https.clone().zip(https_files),
+            api: config.cluster.node(self.id).map(|node| node.api.clone()),
             log,
             hangup: listen(SignalKind::hangup())?,
         };

@@ -49,7 +49,7 @@ pub(super) struct Recover {
     #[arg(long, value_name = "DIR")]
     from: Option<PathBuf>,
     #[command(flatten)]
-    place: ClusterPaths,
+    pub(super) place: ClusterPaths,
     /// The voters of the new generation, as in 1,2,3; by default the old voters that the cluster file lists.
     #[arg(long, value_name = "IDS", value_delimiter = ',')]
     nodes: Vec<NodeId>,

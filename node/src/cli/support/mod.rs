@@ -6,6 +6,7 @@ pub(super) mod cluster_file;
 pub(super) mod disk_source;
 pub(super) mod input_limit;
 pub(super) mod local_nodes;
+pub(super) mod ownership;
 pub(super) mod period;
 pub(super) mod program_name;
 pub(super) mod sealing;

@@ -8,17 +8,18 @@ use std::{fmt, fs};
 
 use ledger::Timestamp;
 use parking_lot::Mutex;
-use rustls::client::verify_server_cert_signed_by_trust_anchor;
+use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
 use rustls::pki_types::pem::{self, PemObject as _};
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::{CertificateError, Error, RootCertStore, ServerConfig};
 
-use crate::base::config::HttpsFiles;
+use crate::base::config::{HttpsFiles, split_scheme};
 use crate::base::https::{certificates, provider};
+use crate::base::seams::{Clock as _, SystemClock};
 
 /// A certificate with its key, checked to belong together. Clones share it.
 #[derive(Clone)]
-pub struct HttpsIdentity(Arc<Mutex<(Arc<ServerConfig>, Option<Timestamp>)>>);
+pub struct HttpsIdentity(Arc<Mutex<(Arc<ServerConfig>, Vec<CertificateDer<'static>>)>>);
 
 impl fmt::Debug for HttpsIdentity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -27,8 +28,8 @@ impl fmt::Debug for HttpsIdentity {
 }
 
 impl HttpsIdentity {
-    pub(crate) fn new(config: ServerConfig, expires: Option<Timestamp>) -> Self {
-        HttpsIdentity(Arc::new(Mutex::new((Arc::new(config), expires))))
+    pub(crate) fn new(config: ServerConfig, chain: Vec<CertificateDer<'static>>) -> Self {
+        HttpsIdentity(Arc::new(Mutex::new((Arc::new(config), chain))))
     }
 
     pub(crate) fn config(&self) -> Arc<ServerConfig> {
@@ -38,16 +39,52 @@ impl HttpsIdentity {
     /// When the certificate expires, if that can be read.
     #[must_use]
     pub fn expires(&self) -> Option<Timestamp> {
-        self.0.lock().1
+        self.0.lock().1.first().and_then(expiry)
     }
 
     /// Reads both files again, for new connections.
     ///
     /// # Errors
-    /// As [`HttpsIdentity::load`]; the previous certificate then stays in use.
+    /// As [`HttpsIdentity::load`], or the new certificate is not valid now. The previous one then stays in use.
     pub fn reload(&self, files: &HttpsFiles) -> Result<(), String> {
-        let new = Self::load(files)?;
-        *self.0.lock() = (new.config(), new.expires());
+        self.reload_for(files, None)
+    }
+
+    /// Like [`HttpsIdentity::reload`], for a node that clients reach at `address`.
+    ///
+    /// # Errors
+    /// Also if the previous certificate names that host and the new one doesn't.
+    pub fn reload_for(&self, files: &HttpsFiles, address: Option<&str>) -> Result<(), String> {
+        let (config, chain) = Self::load(files)?.0.lock().clone();
+        let (file, now) = (
+            files.cert.display(),
+            Duration::from_millis(SystemClock.now().get()),
+        );
+        // Clients may not need the rest of the chain, such as an expired cross-signature.
+        for (certificate, which) in chain.iter().zip(["the certificate", "its issuer's certificate"]) {
+            let (problem, at) = match error_at(certificate, now) {
+                Some(CertificateError::ExpiredContext { not_after, .. }) => ("expired at", not_after),
+                Some(CertificateError::NotValidYetContext { not_before, .. }) => {
+                    ("is not valid before", not_before)
+                }
+                Some(CertificateError::Expired) => {
+                    return Err(format!("{file}: {which} expires before it becomes valid"));
+                }
+                _ => continue,
+            };
+            let at = jiff::Timestamp::from_second(at.as_secs().cast_signed()).unwrap_or(jiff::Timestamp::MAX);
+            return Err(format!("{file}: {which} {problem} {at}"));
+        }
+        let mut current = self.0.lock();
+        if let Some(address) = address
+            && names_host(&current.1, address)
+            && !names_host(&chain, address)
+        {
+            return Err(format!(
+                "{file}: the certificate doesn't name the host of {address}"
+            ));
+        }
+        *current = (config, chain);
         Ok(())
     }
 
@@ -58,14 +95,17 @@ impl HttpsIdentity {
     pub fn load(files: &HttpsFiles) -> Result<Self, String> {
         let (chain, private) = (certificates(&files.cert)?, private_key(&files.key)?);
         let (cert, key) = (files.cert.display(), files.key.display());
-        let expires = chain.first().and_then(expiry);
         let config = ServerConfig::builder_with_provider(provider())
             .with_protocol_versions(&[&rustls::version::TLS13])
-            .and_then(|builder| builder.with_no_client_auth().with_single_cert(chain, private));
+            .and_then(|builder| {
+                builder
+                    .with_no_client_auth()
+                    .with_single_cert(chain.clone(), private)
+            });
         match config {
             Ok(mut config) => {
                 config.alpn_protocols = vec![b"http/1.1".to_vec()];
-                Ok(HttpsIdentity::new(config, expires))
+                Ok(HttpsIdentity::new(config, chain))
             }
             Err(Error::InconsistentKeys(_)) => Err(format!(
                 "{key}: this is not the key of the first certificate in {cert}"
@@ -78,18 +118,33 @@ impl HttpsIdentity {
     }
 }
 
-/// The certificate's expiry time. rustls reveals it only in the error from verifying the certificate at a later time.
+/// The first error from verifying a certificate at a Unix time without any trusted root. rustls reveals its validity period only there.
+fn error_at(certificate: &CertificateDer<'_>, time: Duration) -> Option<CertificateError> {
+    let (parsed, time) = (certificate.try_into().ok()?, UnixTime::since_unix_epoch(time));
+    match verify_server_cert_signed_by_trust_anchor(&parsed, &RootCertStore::empty(), &[], time, &[]) {
+        Err(Error::InvalidCertificate(error)) => Some(error),
+        _ => None,
+    }
+}
+
 fn expiry(certificate: &CertificateDer<'_>) -> Option<Timestamp> {
-    let (parsed, never) = (
-        certificate.try_into().ok()?,
-        UnixTime::since_unix_epoch(Duration::MAX),
-    );
-    match verify_server_cert_signed_by_trust_anchor(&parsed, &RootCertStore::empty(), &[], never, &[]) {
-        Err(Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. })) => {
+    match error_at(certificate, Duration::MAX)? {
+        CertificateError::ExpiredContext { not_after, .. } => {
             Some(Timestamp::ZERO.plus(not_after.as_secs().saturating_mul(1000)))
         }
         _ => None,
     }
+}
+
+/// Whether a chain's first certificate is for the host of an API address.
+fn names_host(chain: &[CertificateDer<'_>], address: &str) -> bool {
+    let (_, authority) = split_scheme(address);
+    let host = authority.rsplit_once(':').map_or(authority, |(host, _)| host);
+    let name = ServerName::try_from(host.trim_matches(['[', ']'])).ok();
+    let parsed = chain.first().and_then(|certificate| certificate.try_into().ok());
+    parsed
+        .zip(name)
+        .is_some_and(|(parsed, name)| verify_server_name(&parsed, &name).is_ok())
 }
 
 /// Reads the private key. The file's group may read it, as certificate tools often arrange.

@@ -259,7 +259,7 @@ mod tests {
             .with_safe_default_protocol_versions()
             .expect("TLS 1.3")
             .with_no_client_auth();
-        let identity = HttpsIdentity::new(config.with_cert_resolver(certificates), None);
+        let identity = HttpsIdentity::new(config.with_cert_resolver(certificates), Vec::new());
         for begun in [&b""[..], b"\x16\x03\x01\x02\x00\x01"] {
             let (mut client, _stop) = connect_to(Some(identity.clone())).await;
             client.write_all(begun).await.expect("it reads");

@@ -1,0 +1,84 @@
+//! A backup is complete or says that it isn't, and fits into an existing directory.
+
+use std::fs;
+use std::os::unix::fs::MetadataExt as _;
+
+use super::*;
+use crate::common::Plan;
+
+fn backup(cluster: &Cluster, name: &str, more: &[&str]) -> (i32, String) {
+    let path = cluster.path(name).display().to_string();
+    run(cluster, &[&["backup", &path, "--json"], more].concat())
+}
+
+const COMPLETE: &str = r#""may_be_stale": false"#;
+const STALE: &str = r#""may_be_stale": true"#;
+
+#[test]
+fn a_node_that_was_just_cut_off_gives_no_backup() {
+    let mut cluster = Plan::nodes(3).proxied().start();
+    cluster.cut_off(&[3]);
+    seal(&cluster, &[1, 2], 1, 7);
+    cluster.kill9(1);
+    cluster.kill9(2);
+    assert_says(
+        backup(&cluster, "backup", &["--id", "3"]),
+        3,
+        &["no majority", "--allow-stale"],
+    );
+    assert!(!cluster.path("backup").exists());
+}
+
+#[test]
+fn a_stopped_cluster_gives_a_complete_backup_only_with_all_its_disks() {
+    let mut cluster = Plan::nodes(3).start();
+    seal(&cluster, &[1, 2, 3], 1, 7);
+    assert!(cluster.terminate(3).success());
+    seal(&cluster, &[1, 2], 2, 7);
+    cluster.kill9(1);
+    cluster.kill9(2);
+    assert_says(backup(&cluster, "complete", &[]), 0, &[COMPLETE]);
+    fs::create_dir(cluster.path("behind")).expect("a directory");
+    assert_says(
+        backup(&cluster, "behind", &["--id", "3"]),
+        3,
+        &["node 3 is behind"],
+    );
+    assert_says(
+        backup(&cluster, "behind", &["--id", "3", "--allow-stale"]),
+        0,
+        &[STALE],
+    );
+
+    remove(&cluster, "data/node-1/disk");
+    assert_says(
+        backup(&cluster, "unsure", &[]),
+        3,
+        &["may lack acknowledged writes"],
+    );
+    assert_says(backup(&cluster, "unsure", &["--allow-stale"]), 0, &[STALE]);
+    let from = cluster.path("unsure").display().to_string();
+    assert_says(
+        run(&cluster, &["recover", "--from", &from]),
+        2,
+        &["written with --allow-stale"],
+    );
+}
+
+#[test]
+fn an_existing_directory_is_filled_and_not_replaced() {
+    let mut cluster = Plan::nodes(1).start();
+    let before = seal(&cluster, &[1], 1, 7);
+    let volume = cluster.path("volume");
+    fs::create_dir_all(volume.join("lost+found")).expect("a directory");
+    let inode = || volume.metadata().expect("it exists").ino();
+    let first = inode();
+    assert_says(backup(&cluster, "volume", &[]), 0, &[COMPLETE]);
+    assert_eq!(inode(), first);
+
+    cluster.kill9(1);
+    let from = volume.display().to_string();
+    assert_says(run(&cluster, &["recover", "--from", &from, "--yes"]), 0, &[]);
+    cluster.restart(1);
+    assert_eq!(proof(&cluster, 1, 1), before);
+}
