@@ -71,12 +71,17 @@ impl Pace {
 /// Epochs in the archive of the node that has the fewest; `None` if no node says so.
 async fn archived(client: &Client) -> Result<Option<u64>, Failure> {
     let mut least = None;
-    for node in 0..client.len() {
-        // A node that is down has no memory to fill.
-        let Ok(reply) = client.send(node, &ApiRequest::get("/metrics")).await? else {
+    // A node that is down or cut off gets no entries to fill its memory with.
+    for reply in client
+        .request_all(&ApiRequest::get("/metrics"))
+        .await?
+        .iter()
+        .flatten()
+    {
+        let text = reply.body.as_str().unwrap_or_default();
+        if text.lines().any(|line| line == "gridseal_majority 0") {
             continue;
-        };
-        let text = String::from_utf8_lossy(&reply.body);
+        }
         let number = text
             .lines()
             .find_map(|line| line.strip_prefix("gridseal_archived_epochs "));

@@ -20,7 +20,7 @@ use super::simulator::Simulator;
 use super::{Error, environment};
 use crate::base::config::{api_url, split_scheme};
 
-/// How long an unresponsive node is tried last.
+/// How long an unresponsive or unready node is tried last.
 const AVOID: Duration = Duration::from_secs(60);
 /// The first timeout at a simulated node, if there are others to try.
 const SIMULATED_TIMEOUT: Duration = Duration::from_secs(1);
@@ -49,6 +49,8 @@ pub(super) struct Endpoint {
     pub(super) limit: Option<usize>,
     /// The time at which the node was found unresponsive; `None` if it has responded since.
     silent_at: Mutex<Option<Instant>>,
+    /// The time at which the node was found unready. Responses don't clear it, because a cut-off node still answers some requests.
+    unready_at: Mutex<Option<Instant>>,
     /// The number of consecutive simulated requests without a response.
     unanswered: AtomicU32,
     /// The `Retry-After` of the last 429, in seconds.
@@ -63,6 +65,7 @@ impl Endpoint {
             pool,
             limit: None,
             silent_at: Mutex::new(None),
+            unready_at: Mutex::new(None),
             unanswered: AtomicU32::new(0),
             retry_after: AtomicU32::new(0),
         }
@@ -75,6 +78,16 @@ impl Endpoint {
     pub(super) fn was_silent(&self) -> bool {
         let silent_at = *self.silent_at.lock();
         silent_at.is_some_and(|at| environment::instant() - at < AVOID)
+    }
+
+    pub(super) fn mark_unready(&self) {
+        *self.unready_at.lock() = Some(environment::instant());
+    }
+
+    /// When the node was last found silent or unready, if that was recently. Nodes are tried in the order of this value.
+    pub(super) fn avoided_since(&self) -> Option<Instant> {
+        let at = (*self.silent_at.lock()).max(*self.unready_at.lock());
+        at.filter(|at| environment::instant() - *at < AVOID)
     }
 
     pub(super) fn address(&self) -> &str {

@@ -1,4 +1,4 @@
-//! Tells a silent node from a slow request or a distant node, so that a caller waits less than a second for it.
+//! Tells a silent or cut-off node from a slow request or a distant node, so that a caller waits less than a second for it.
 
 use std::time::Duration;
 
@@ -20,9 +20,9 @@ const SUSPECT: Duration = Duration::from_millis(50);
 const ROUND_TRIPS: u32 = 6;
 
 impl Client {
-    /// Returns once the node fails to answer a health check while another one is ready. Each earlier `give_up` in a call extends
+    /// Returns the reason once the node is silent or unready while another one is ready. Each earlier `give_up` in a call extends
     /// the wait, in case only a distant node can serve it.
-    pub(super) async fn until_silent(&self, node: usize, give_ups: u32) {
+    pub(super) async fn until_unavailable(&self, node: usize, give_ups: u32) -> &'static str {
         if self.len() == 1 {
             return std::future::pending().await;
         }
@@ -32,14 +32,33 @@ impl Client {
                 self.until_another_is_ready(node).await;
                 sleep(GRACE * (give_ups + 1)).await;
             };
-            let check = ApiRequest::get("/healthz");
+            let stays_unready = async {
+                if !self.is_unready(node).await {
+                    return false;
+                }
+                self.until_another_is_ready(node).await;
+                sleep(GRACE * give_ups).await;
+                // After an election, all nodes become ready at about the same time.
+                self.is_unready(node).await
+            };
             tokio::select! {
                 biased;
-                // A node that refuses new connections may still finish its requests.
-                _ = self.transmit(node, &check, None) => {}
-                () = alternative => return self.nodes[node].mark_silent(),
+                unready = stays_unready => if unready {
+                    self.nodes[node].mark_unready();
+                    return "it isn't ready";
+                },
+                () = alternative => {
+                    self.nodes[node].mark_silent();
+                    return "it doesn't respond";
+                }
             }
         }
+    }
+
+    /// Whether the node says so itself. One that refuses new connections, even behind a proxy, may still finish its requests.
+    async fn is_unready(&self, node: usize) -> bool {
+        let reply = self.transmit(node, &ApiRequest::get("/readyz"), None).await;
+        matches!(reply, Ok(Ok(reply)) if reply.status == 503 && reply.now.is_some())
     }
 
     async fn until_another_is_ready(&self, node: usize) {

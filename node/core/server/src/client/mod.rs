@@ -19,7 +19,7 @@
 //!
 //! A write made with [`ApiRequest::once`] carries the same `Idempotency-Key` to every node, so a retry never applies it twice.
 //! [`Client::call`] retries only network failures, timeouts, 429, 503, 504 and a proxy's errors, such as 502; a refusal is returned
-//! at once. It leaves a silent node within a second, and asks it last for the next minute. [`Client::send`]
+//! at once. It leaves a silent or unready node within a second, and asks it last for the next minute. [`Client::send`]
 //! makes one attempt and doesn't parse the body. [`stream::StreamClient`] pipelines requests without HTTP's overhead.
 //!
 //! After a 429, a call waits for `Retry-After`. If a key's limit would outlast the client's patience, the 429 is returned at once.
@@ -163,7 +163,7 @@ impl Client {
         let started = environment::instant();
         let (mut tried, mut state) = (0usize, CallState::default());
         let mut order: Vec<usize> = (0..self.len()).map(|step| (first + step) % self.len()).collect();
-        order.sort_by_cached_key(|node| self.nodes[*node].was_silent());
+        order.sort_by_cached_key(|node| self.nodes[*node].avoided_since());
         let (mut give_ups, mut is_unknown) = (0, false);
         let (mut pause, mut was_unanswered) = (PAUSE, false);
         loop {
@@ -171,9 +171,9 @@ impl Client {
             let result = tokio::select! {
                 biased;
                 result = self.request_with_progress(node, request, &mut state) => result?,
-                () = Box::pin(self.until_silent(node, give_ups)) => {
+                why = Box::pin(self.until_unavailable(node, give_ups)) => {
                     (give_ups, is_unknown) = (give_ups + 1, true);
-                    Err(format!("{}: it doesn't respond", self.address(node)))
+                    Err(format!("{}: {why}", self.address(node)))
                 }
             };
             let last = match result {

@@ -248,6 +248,33 @@ async fn a_silent_node_is_left_and_then_asked_last() {
 }
 
 #[tokio::test]
+async fn a_cut_off_node_that_holds_requests_is_left_and_then_asked_last() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+    let cut_off = listener.local_addr().expect("bound").to_string();
+    let unready = || async { (hyper::StatusCode::SERVICE_UNAVAILABLE, [("gridseal-now", "1")]) };
+    let app = axum::Router::new()
+        .route("/readyz", axum::routing::get(unready))
+        .fallback_service(axum::routing::post(std::future::pending::<()>).get(|| async {}));
+    tokio::spawn(axum::serve(listener, app).into_future());
+    let (node, _) = serving(200, "{}".to_owned()).await;
+    // Without patience, each call makes one attempt.
+    let client = Client::new([cut_off, node.clone()], Duration::ZERO);
+    let request = ApiRequest::once("a.b", &json!({}), "k");
+    let first = client
+        .call(0, &request)
+        .await
+        .expect_err("it is held")
+        .to_string();
+    assert!(
+        first.ends_with("it isn't ready; it may have taken effect"),
+        "{first}"
+    );
+    let alive = client.send(0, &ApiRequest::get("/healthz")).await;
+    assert!(matches!(alive, Ok(Ok(reply)) if reply.is_ok()));
+    assert_eq!(client.call(0, &request).await.expect("an answer").node, node);
+}
+
+#[tokio::test]
 async fn a_limited_client_refuses_a_long_or_wide_response() {
     for (body, limit) in [
         ("x".repeat(400_001), "400000 bytes"),
