@@ -68,7 +68,7 @@ pub use futures::future::BoxFuture;
 pub use group::{generation_of, group_id};
 pub use manifest::require_file;
 pub use network::{BoxStream, Listener, Network, Stream, TcpNetwork};
-pub use replica::{Replica, StartOptions};
+pub use replica::{LeaderLink, Replica, StartOptions};
 pub use service::{NoService, Service};
 pub use state_machine::{Capture, Committed, Encode, Payload, RestoreError, StateMachine};
 pub use status::{Role, Status};

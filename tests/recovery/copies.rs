@@ -32,7 +32,11 @@ fn a_restored_copy_is_noticed_by_nodes_listeners_and_verifiers() {
     );
     assert!(!gets_gap(&cluster, 2, &new_id));
 
-    assert!(cluster.log(1).contains("gridseal recover"));
+    eventually("all nodes warn that a majority was restored", SOON, || {
+        all.iter()
+            .all(|node| cluster.log(*node).contains("which starts a new generation"))
+            .then_some(())
+    });
     let (code, out, _) = cluster.cli(&["status"]);
     assert_says((code, out), 0, &["node 3 was started from a copy", "recover"]);
     assert_says(verify(&cluster, &[&kept, &second], &[]), 0, &["all 2 seals"]);

@@ -97,7 +97,7 @@ enum Action {
         #[arg(long, value_name = "HOST:PORT", value_parser = address)]
         peer: String,
     },
-    /// Transfer leadership to another voter.
+    /// Transfer leadership to another voter. Refused if that node can't win an election.
     Lead {
         /// Its id.
         #[arg(long, value_name = "ID")]
@@ -267,12 +267,21 @@ async fn registered_key(client: &Client, id: u64) -> Result<ledger::PublicKey, F
 
 /// Asks the current leader to transfer leadership to `id`.
 async fn lead(client: &Client, data: &Path, id: u64, json: bool) -> Result<(), Failure> {
-    let leader = newest(client).await?["leader"].as_u64();
+    let status = newest(client).await?;
+    let leader = status["leader"].as_u64();
     let leader = leader.ok_or_else(|| Failure::Unavailable("the cluster has no leader".to_owned()))?;
-    let answer = match leader == id {
+    // Followers keep naming a leader that has just died, so ask the leader itself if possible.
+    let answer = match leader == id && (status["node"] == id || client.len() == 1) {
         true => json!({ "leader": id }),
         false => order(client, data, leader, AdminTask::Transfer { to: id }).await?,
     };
+    // An older build reports success whichever node wins.
+    if answer["leader"] != id {
+        return Err(Failure::Refused(format!(
+            "node {id} did not win the election; node {} leads now",
+            answer["leader"]
+        )));
+    }
     if json {
         return client::print(&answer, false);
     }

@@ -17,7 +17,9 @@
 mod admission;
 mod barrier;
 mod check_quorum;
+mod handover;
 mod lease_gate;
+mod links;
 mod supervisor;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -38,6 +40,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 use self::barrier::Barrier;
 use self::check_quorum::CheckQuorum;
 use self::lease_gate::LeaseGate;
+pub use self::links::LeaderLink;
 use crate::applier::Applier;
 use crate::attachments::Attachments;
 use crate::config::{Config, Timing};
@@ -58,13 +61,10 @@ use crate::state_machine::StateMachine;
 use crate::status::{Role, Status};
 use crate::tls::PeerTls;
 use crate::transport::{
-    self, Acknowledged, CallClient, ClientFactory, Context, PreVoteConnections, Quarantine, Reachability,
-    RegisteredAddresses, Rejections, Server, Stage,
+    self, Acknowledged, CallClient, ClientFactory, Context, LastHeard, PreVoteConnections, Quarantine,
+    Reachability, RegisteredAddresses, Rejections, Server, Stage,
 };
 use crate::types::{AppData, PeerAddr, TypeConfig};
-
-/// The maximum time that a shutdown waits for a successor. The other nodes may be shutting down too.
-const SHUTDOWN_HANDOVER: Duration = Duration::from_secs(3);
 
 /// One member of a group. Cheap to clone; all clones are the same replica.
 ///
@@ -206,6 +206,7 @@ impl Replica {
                 seeds: seeds.clone(),
                 pins,
                 reachability: Reachability::default(),
+                last_heard: LastHeard::default(),
                 registered: RegisteredAddresses::default(),
                 rejections: Rejections::default(),
                 stage: if quarantined {
@@ -457,7 +458,7 @@ impl Replica {
     }
 
     /// Stops sending snapshots to peers and aborts any transfer in progress, for a node that no longer trusts its own state. The
-    /// replica still votes and replicates the log.
+    /// replica still votes and replicates the log, but leadership is not transferred to it.
     pub fn withhold_snapshots(&self) {
         self.0.context.withheld.send_replace(true);
     }
@@ -521,47 +522,6 @@ impl Replica {
             Ok(Err(RaftError::APIError(refused))) => Err(ChangeError::Refused(refused.to_string())),
             Ok(Err(RaftError::Fatal(_))) => Err(ChangeError::Stopped),
         }
-    }
-
-    /// On the leader: transfers leadership to `to`, or to the most up-to-date voter, and returns the new leader. Until there is
-    /// one, proposals fail with `NotLeader`.
-    ///
-    /// # Errors
-    /// `Refused` if there is no such voter; `Unknown` if no other leader was elected in time.
-    pub fn transfer_leader(&self, to: Option<u64>) -> BoxFuture<'_, Result<u64, ChangeError>> {
-        Box::pin(async move {
-            let status = self.status();
-            if status.role != Role::Leader {
-                return Err(ChangeError::NotLeader {
-                    leader: status.leader,
-                });
-            }
-            let me = status.id;
-            let to = match to {
-                Some(to) if to == me => return Ok(me),
-                Some(to) => status.voters.iter().any(|set| set.contains(&to)).then_some(to),
-                None => status.heir(),
-            };
-            let Some(to) = to else {
-                return Err(ChangeError::Refused("the new leader must be a voter".into()));
-            };
-            let transfer = self
-                .0
-                .seeds
-                .scope(self.0.raft.trigger().transfer_leader(to))
-                .await;
-            transfer.map_err(|_| ChangeError::Stopped)?;
-            let deadline = 3 * self.0.config.timing.election_max;
-            let mut watch = self.0.status.clone();
-            let done = watch.wait_for(|status| status.leader.is_some_and(|leader| leader != me));
-            match timeout(deadline, done).await {
-                Ok(Ok(status)) => Ok(status.leader.unwrap_or(to)),
-                Ok(Err(_)) => Err(ChangeError::Stopped),
-                Err(_) => Err(ChangeError::Unknown(format!(
-                    "node {to} did not take over in time"
-                ))),
-            }
-        })
     }
 
     /// Takes a snapshot of everything applied so far, once [`StateMachine::is_settled`] allows it. Returns the last index of the newest
@@ -679,8 +639,7 @@ impl Replica {
     pub fn shutdown(&self) -> BoxFuture<'_, Result<(), FatalError>> {
         Box::pin(async move {
             if self.0.faults.watch().borrow().is_none() && !self.0.seeds.is_stopped() {
-                // Nobody may be there to take over; then the others elect someone later.
-                let _ = timeout(SHUTDOWN_HANDOVER, self.transfer_leader(None)).await;
+                self.hand_over_before_shutdown().await;
             }
             // A full queue holds the same wish; a closed one means that it is over already.
             let _ = self.0.stop.try_send(());

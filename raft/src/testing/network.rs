@@ -74,7 +74,7 @@ impl Listener for Pipe {
 /// One-way links between the members of a [`MemoryNetwork`], by name. Data sent on a closed link is delayed until it reopens.
 #[derive(Clone, Default)]
 pub(crate) struct Links {
-    network: MemoryNetwork,
+    pub(super) network: MemoryNetwork,
     closed: Arc<watch::Sender<BTreeSet<(String, String)>>>,
     /// The latency of each chunk.
     delay: Duration,

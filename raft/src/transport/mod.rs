@@ -20,7 +20,7 @@
 //! append    vote · optional prev log id · optional committed log id · count u32 ·
 //!           count × (entry head · payload length u32 · payload)
 //!   answer  0 · optional matching log id   or   1 · conflicting log id   or   2 · higher vote
-//! control   1 vote, 2 pre-vote or 3 transfer · postcard; 4 probe; 5 keys   answer: 0 · postcard, or 1 · error text
+//! control   1 vote, 2 pre-vote, 3 transfer or 6 survey · postcard; 4 probe; 5 keys   answer: 0 · postcard, or 1 · error text
 //!           (sent right behind the hello)
 //! snapshot  1 begin · vote · body length u64 · body crc u32 · postcard meta
 //!           4 list · postcard attachments                      answer: 0 · postcard indexes of those wanted, or 1 · …
@@ -66,6 +66,7 @@ mod reachability;
 mod rejection;
 mod server;
 mod snapshot;
+mod survey;
 mod transfer;
 mod wire;
 
@@ -98,6 +99,7 @@ pub(crate) use reachability::Reachability;
 pub use rejection::Rejection;
 pub(crate) use rejection::Rejections;
 pub(crate) use server::{Server, serve};
+pub(crate) use survey::{LastHeard, Query, Survey, is_quorum};
 
 /// How far a node takes part in Raft. Only a node in `quarantine` passes through the stages before the last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -124,6 +126,7 @@ pub(crate) struct Context {
     pub(crate) seeds: SeededSpawner,
     pub(crate) pins: DiskPins,
     pub(crate) reachability: Reachability,
+    pub(crate) last_heard: LastHeard,
     pub(crate) registered: RegisteredAddresses,
     pub(crate) rejections: Rejections,
     pub(crate) stage: parking_lot::Mutex<Stage>,

@@ -16,6 +16,7 @@ use super::heartbeat::{self, Acknowledged};
 use super::hello::Lane;
 use super::key_lookup::{self, KEYS};
 use super::quarantine::{self, PROBE};
+use super::survey::{SURVEY, Survey};
 use super::{Context, Stage, append, attachment, call, fork_check, leader_failure, snapshot, wire, within};
 use crate::applier::{Applier, SnapshotData};
 use crate::codec;
@@ -91,6 +92,7 @@ impl Server {
             if !fork_check::check(&self.log, &self.context.faults, &request) {
                 return Ok(());
             }
+            self.context.last_heard.note(&request.vote);
             if !request.entries.is_empty() {
                 break request;
             }
@@ -110,6 +112,7 @@ impl Server {
                 let answer = answer.map_err(io::Error::other)?;
                 if let Ok(matching) = &answer {
                     self.acknowledged.note(vote, *matching);
+                    self.context.last_heard.note(&vote);
                 }
                 Ok(answer)
             })
@@ -138,6 +141,16 @@ impl Server {
             PROBE => wire::good(codec::encode_postcard(
                 &quarantine::answer(&self.context, &self.raft, from).await,
             )),
+            SURVEY => {
+                let survey = Survey {
+                    context: &self.context,
+                    raft: &self.raft,
+                };
+                let query = postcard::from_bytes(&content).map_err(malformed)?;
+                wire::good(codec::encode_postcard(
+                    &Box::pin(survey.answer(from, query)).await,
+                ))
+            }
             KEYS => key_lookup::answer(&self.context),
             _ if self.context.stage() < Stage::Voting => wire::failed("this node is in quarantine"),
             VOTE => encode(

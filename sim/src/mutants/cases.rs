@@ -33,6 +33,10 @@ pub(super) const CASES: &[(&str, &[&str])] = &[
     ("scenarios/lost-log-file", &["lost-segment-unnoticed"]),
     ("scenarios/shortened-log-file", &["short-segment-unnoticed"]),
     ("scenarios/undiallable-leader", &["undiallable-leader-stays"]),
+    ("scenarios/no-successor-can-win", &["handover-to-a-loser"]),
+    ("scenarios/transfer-to-a-dead-node", &["handover-to-a-dead-node"]),
+    ("scenarios/one-link-to-the-leader", &["unlinked-leader-stays"]),
+    ("scenarios/no-node-has-all-links", &["broken-link-unnamed"]),
     ("scenarios/three-distant-sites", &["wan-timed-as-lan"]),
 ];
 

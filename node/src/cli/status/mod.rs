@@ -231,7 +231,17 @@ fn verdict(reports: &[Report], problems: &[Problem]) -> Result<(), Failure> {
             Ok(status) if status["removed"] == true => {}
             Err(silence) => return Err(Failure::Unavailable(silence.clone())),
             Ok(status) if status["majority"] == false => {
-                let message = format!("{}: this node can't reach a majority", report.address);
+                let leader = statuses(reports)
+                    .into_iter()
+                    .find(|other| other["leader"] == other["node"]);
+                let message = match leader {
+                    Some(leader) => format!(
+                        "{}: this node is cut off from the leader, node {}",
+                        report.address,
+                        problems::id(leader)
+                    ),
+                    None => format!("{}: this node can't reach a majority", report.address),
+                };
                 return Err(Failure::Unavailable(message));
             }
             Ok(_) => {}

@@ -351,6 +351,8 @@ pub struct Health {
     pub registry: Arc<Registry>,
     /// The members that this node can't reach, and why.
     pub unreachable: BTreeMap<NodeId, String>,
+    /// The link with the leader, if the cluster has one and this node lacks a direction of that link.
+    pub broken_link: Option<raft::LeaderLink>,
     /// The round-trip time to each member, as of its last response.
     pub round_trips: BTreeMap<NodeId, Duration>,
     /// The number of elections that this node saw in the last ten minutes.
@@ -407,7 +409,7 @@ pub struct NodeStatus {
     pub node: NodeId,
     /// The last known leader, if any. It may be gone: see [`NodeStatus::current_leader`].
     pub leader: Option<NodeId>,
-    /// The time since a majority of the voters last responded to this node; `None` while a majority responds.
+    /// The time since a majority of the voters last responded to this node through a leader; `None` while a majority responds.
     pub silent_for: Option<Duration>,
     /// The node's current term.
     pub term: u64,

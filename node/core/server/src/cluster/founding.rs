@@ -29,8 +29,9 @@ const RETRY: Duration = Duration::from_millis(20);
 /// The recovery instructions for a node that has lost its disk.
 pub(crate) fn lost_disk_remedy(node: NodeId) -> String {
     format!(
-        "If the disk was only moved or unmounted, put it back. If a majority has lost its data, run `gridseal recover`. Otherwise \
-         replace this node: `gridseal member remove --id {node}`, then `gridseal member add` with a new id"
+        "If the disk was only moved or unmounted, put it back. If the other nodes have a leader or can elect one, replace this node: \
+         `gridseal member remove --id {node}`, then `gridseal member add` with a new id. Only if a majority has lost its data, run \
+         `gridseal recover`"
     )
 }
 

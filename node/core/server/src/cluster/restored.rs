@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use raft::offline::Image;
 use raft::{Disk, Quarantine, Replica};
+use tokio::time::Instant;
 
 use crate::runtime::events::Events;
 use crate::runtime::notices::Notices;
@@ -51,12 +52,12 @@ impl State {
         }
     }
 
-    fn notice(self, node: u64) -> String {
+    fn notice(self, node: u64, advice: &str) -> String {
         let mark = format!("node-{node}/disk/{DIR} in its data directory");
         match self {
             State::Quarantined => format!(
                 "node {node} was started from a copy of its data, and doesn't vote until the other nodes have a leader without it, or \
-                 half of them are copies too. If a majority is lost for good, stop all nodes and run `gridseal recover`. If the node \
+                 half of them are copies too{advice}. If the node \
                  was only moved and has not run since the copy was made, delete {mark}"
             ),
             State::Restoring | State::Joined => format!(
@@ -109,12 +110,21 @@ pub(crate) async fn shared_up_to(disk: &dyn Disk) -> io::Result<u64> {
         .unwrap_or(0))
 }
 
+/// The sentences to append to the notice of a node that waits for a leader. Empty if it has one, or hasn't had the time to find one.
+fn recovery_advice(replica: &Replica, started: Instant) -> &'static str {
+    if replica.live_leader().is_some() || started.elapsed() < replica.timing().append {
+        return "";
+    }
+    ". Start the other nodes, and check the network. Only if they have no leader and a majority is lost for good, stop all nodes and \
+     run `gridseal recover`"
+}
+
 /// Keeps the mark and the notice up to date, until the mark is deleted.
 pub(crate) async fn run(disk: Arc<dyn Disk>, replica: Replica, notices: Notices, events: Events) {
-    let node = replica.status().id;
+    let (node, started) = (replica.status().id, Instant::now());
     while replica.fault().borrow().is_none() && replica.status().role != raft::Role::Stopped {
         match advance(&*disk, &replica).await {
-            Ok(Some(state)) => notices.set(DIR, Some(state.notice(node))),
+            Ok(Some(state)) => notices.set(DIR, Some(state.notice(node, recovery_advice(&replica, started)))),
             Ok(None) => {
                 replica.end_quarantine();
                 events.set_rollback(None);
@@ -129,13 +139,14 @@ pub(crate) async fn run(disk: Arc<dyn Disk>, replica: Replica, notices: Notices,
 /// Shows a notice until a node that has lost a file has caught up.
 pub(crate) async fn report_loss(replica: Replica, notices: Notices) {
     const TOPIC: &str = "data loss";
-    let node = replica.status().id;
+    let (node, started) = (replica.status().id, Instant::now());
     while let Some(loss) = replica.data_loss()
         && replica.status().role != raft::Role::Stopped
     {
         let notice = format!(
             "node {node} has lost data ({loss}), and doesn't vote until it has caught up with a leader that has a majority without \
-             it. Start the other nodes. If they can't form a majority, stop all nodes and run `gridseal recover`"
+             it{}",
+            recovery_advice(&replica, started)
         );
         notices.set(TOPIC, Some(notice));
         tokio::time::sleep(EVERY).await;

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ledger::{Digest, Timestamp};
+use ledger::{Digest, NodeId, Timestamp};
 use parking_lot::Mutex;
-use raft::{ChangeError, Replica, WaitError};
+use raft::{ChangeError, Replica, Role, WaitError};
 
+use super::membership_check::roll_call;
 use crate::runtime::admin_command::{AdminError, AdminOutcome, AdminTask};
 
 /// The timeout for a requested snapshot.
@@ -25,23 +26,31 @@ impl SeenCommands {
     }
 }
 
+/// Transfers leadership. Succeeds only if `to` leads afterwards.
+pub(super) async fn transfer(replica: &Replica, to: NodeId) -> Result<(), AdminError> {
+    if replica.status().role == Role::Leader {
+        // The successor must then sync a new entry, which exposes a hung disk even in an idle cluster. A leader that can't commit
+        // one may still hand over.
+        let _ = tokio::time::timeout(replica.timing().append, roll_call(replica, |_| true)).await;
+    }
+    Err(match replica.transfer_leader(Some(to)).await {
+        Ok(leader) if leader == to => return Ok(()),
+        Ok(leader) => AdminError::Impossible(format!(
+            "node {to} did not win the election; node {leader} leads now"
+        )),
+        Err(ChangeError::NotLeader { leader }) => AdminError::NotLeader { leader },
+        Err(ChangeError::Refused(why)) => AdminError::Impossible(format!(
+            "{why}. Leadership was not transferred; choose a voter that `gridseal status` shows as healthy"
+        )),
+        Err(ChangeError::Unknown(why)) => AdminError::Unknown(why),
+        Err(ChangeError::Stopped) => AdminError::Stopping,
+    })
+}
+
 /// Executes a command's task.
 pub(super) async fn execute(replica: &Replica, task: AdminTask) -> Result<AdminOutcome, AdminError> {
     match task {
-        AdminTask::Transfer { to } => {
-            let leader = replica
-                .transfer_leader(Some(to))
-                .await
-                .map_err(|error| match error {
-                    ChangeError::NotLeader { leader } => AdminError::NotLeader { leader },
-                    ChangeError::Refused(_) => {
-                        AdminError::Impossible(format!("node {to} is not a voter, so it can't lead"))
-                    }
-                    ChangeError::Unknown(why) => AdminError::Unknown(why),
-                    ChangeError::Stopped => AdminError::Stopping,
-                })?;
-            Ok(AdminOutcome::Leads(leader))
-        }
+        AdminTask::Transfer { to } => transfer(replica, to).await.map(|()| AdminOutcome::Leads(to)),
         AdminTask::Snapshot {} => {
             let waited = |error| {
                 match error {

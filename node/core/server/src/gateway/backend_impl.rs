@@ -167,6 +167,7 @@ impl Backend for Gateway {
     fn health(&self) -> Health {
         let status = self.inner.replica.status();
         Health {
+            broken_link: self.inner.majority.broken_link(),
             changing: status.voters.len() > 1 || status.membership_at > status.committed,
             timing: self.inner.timing,
             refusing_values: self.why_values_are_refused(),

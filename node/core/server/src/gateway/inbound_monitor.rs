@@ -1,7 +1,8 @@
 //! Makes a leader resign if it can dial its followers, but they can't dial it.
 //!
 //! Raft needs only the leader's connections, so such a leader would stay in office while no follower could forward a request. Every
-//! member probes every other regularly. A follower that answers but never calls therefore can't get through.
+//! member probes every other regularly. A follower that answers but never calls therefore can't get through. If no other voter could
+//! win an election, the leader stays, and serves at least its own clients.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -12,11 +13,14 @@ use parking_lot::Mutex;
 use raft::{ChangeError, Role, Status};
 use tokio::time::{Instant, sleep};
 
+use super::membership_check::has_majority;
 use super::peer_prober::probe;
 use super::{Gateway, cadence};
 
 /// The interval between checks, which is also the tolerated delay of a probe.
 const INTERVAL: Duration = Duration::from_millis(500);
+/// The topic of the notice.
+const TOPIC: &str = "undiallable";
 
 /// When each peer last called this node.
 #[derive(Default)]
@@ -46,40 +50,60 @@ fn is_majority(status: &Status, peers: &BTreeSet<NodeId>) -> bool {
 impl Gateway {
     /// Transfers leadership whenever a majority can't dial this leader. Runs until it is dropped.
     pub(crate) async fn resign_when_undiallable(self) {
-        let window = cadence::probe(self.replica().timing()) + INTERVAL;
         loop {
             sleep(INTERVAL).await;
-            if self.successor_if_undialled(window).await.is_none() {
+            if !self.is_undiallable().await {
+                self.inner.notices.set(TOPIC, None);
                 continue;
             }
             // After a start, a pause or a partition, the followers need time to reconnect.
-            sleep(window).await;
-            let Some(successor) = self.successor_if_undialled(window).await else {
+            sleep(self.call_window()).await;
+            if !self.is_undiallable().await {
                 continue;
-            };
-            tracing::warn!(
-                successor,
-                "no majority can connect to this node's peer address: handing leadership over. Check its firewall, port forwarding and DNS name"
+            }
+            let status = self.replica().status();
+            let notice = format!(
+                "no majority can connect to the peer address of node {}, which leads until another node can win an election. Check its \
+                 firewall, port forwarding and DNS name",
+                status.id
             );
-            let term = self.replica().status().term;
-            // Even if the successor fails, heartbeats have stopped and the others elect a leader. This node may not hear of it.
-            if let Err(ChangeError::Unknown(_)) = self.replica().transfer_leader(Some(successor)).await {
-                let _ = self
-                    .replica()
-                    .watch_status()
-                    .wait_for(|now| now.term != term)
-                    .await;
+            self.inner.notices.set(TOPIC, Some(notice));
+            // The transfer can't check the links of an older build, so don't count on this node's vote.
+            let can_elect =
+                |others: &BTreeSet<NodeId>| status.voters.iter().all(|set| has_majority(set, others));
+            if self.voters_answer(&status, can_elect).await {
+                match self.replica().transfer_leader(None).await {
+                    // This node may not hear of its successor.
+                    Ok(_) | Err(ChangeError::Unknown(_)) => tracing::warn!("gave up leadership"),
+                    Err(error) => tracing::debug!(%error, "can't hand leadership over"),
+                }
             }
         }
     }
 
-    /// Returns a voter that answers, if this node leads and reaches a majority, but no majority has called within `window`.
-    async fn successor_if_undialled(&self, window: Duration) -> Option<NodeId> {
+    /// The time within which every member that can dial this node calls it.
+    fn call_window(&self) -> Duration {
+        cadence::probe(self.replica().timing()) + INTERVAL
+    }
+
+    pub(super) fn recent_callers(&self) -> BTreeSet<NodeId> {
+        self.inner.peers.callers.within(self.call_window())
+    }
+
+    /// Whether this node leads and reaches a majority, but no majority has called recently.
+    async fn is_undiallable(&self) -> bool {
         let status = self.replica().status();
-        let is_dialled = || is_majority(&status, &self.inner.peers.callers.within(window));
+        let is_dialled = || is_majority(&status, &self.recent_callers());
         if is_dialled() || status.role != Role::Leader {
-            return None;
+            return false;
         }
+        self.voters_answer(&status, |others| is_majority(&status, others))
+            .await
+            && !is_dialled()
+    }
+
+    /// Probes the other voters, and returns whether `enough` of them answer.
+    async fn voters_answer(&self, status: &Status, enough: impl Fn(&BTreeSet<NodeId>) -> bool) -> bool {
         let mut probes = FuturesUnordered::new();
         for &node in status.voters.iter().flatten() {
             if node != status.id {
@@ -87,10 +111,12 @@ impl Gateway {
             }
         }
         let mut answering = BTreeSet::new();
-        while !is_majority(&status, &answering) {
-            answering.extend(probes.next().await?);
+        while !enough(&answering) {
+            let Some(answered) = probes.next().await else {
+                return false;
+            };
+            answering.extend(answered);
         }
-        let successor = answering.into_iter().max_by_key(|node| status.matched.get(node));
-        successor.filter(|_| !is_dialled())
+        true
     }
 }

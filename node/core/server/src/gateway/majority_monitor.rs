@@ -2,12 +2,14 @@
 //!
 //! Raft's state doesn't show it: an isolated leader keeps leading, and a follower keeps naming a dead leader until a majority
 //! elects another. A read point ([`super::read_barrier`]) does, because a majority must confirm it; an idle node requests one
-//! periodically. Newly committed entries count too, since a read point can take longer than a write on slow disks.
+//! periodically. Newly committed entries count too, since a read point can take longer than a write on slow disks. Neither counts while the
+//! link with the leader is known to be broken ([`super::link_monitor`]): each needs only one direction, and a request needs both.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use raft::LeaderLink;
 use tokio::time::Instant;
 
 use super::cadence;
@@ -26,6 +28,8 @@ struct Shown {
     committed: Option<u64>,
     /// The time without a response, if it exceeds the timeout.
     silent_for: Option<Duration>,
+    /// The link with the leader if it is broken, and for how long it has been.
+    broken_link: Option<(LeaderLink, Duration)>,
 }
 
 impl MajorityMonitor {
@@ -36,6 +40,7 @@ impl MajorityMonitor {
             answered: Instant::now(),
             committed: None,
             silent_for: None,
+            broken_link: None,
         };
         MajorityMonitor(Arc::new(Mutex::new(shown)))
     }
@@ -58,7 +63,25 @@ impl MajorityMonitor {
 
     /// See [`super::NodeStatus::silent_for`]. Reads no clock, because the caller may run on a different one.
     pub(super) fn silent_for(&self) -> Option<Duration> {
-        self.0.lock().silent_for
+        let shown = self.0.lock();
+        shown.silent_for.max(shown.broken_link.map(|(_, time)| time))
+    }
+
+    pub(super) fn broken_link(&self) -> Option<LeaderLink> {
+        self.0.lock().broken_link.map(|(link, _)| link)
+    }
+
+    /// Records the state of the link with the leader, and logs a new fault.
+    pub(super) fn set_broken_link(&self, broken: Option<(LeaderLink, Duration)>) {
+        if let Some((link, _)) = broken.filter(|(link, _)| self.broken_link() != Some(*link)) {
+            tracing::warn!(
+                link.leader,
+                link.outbound,
+                link.inbound,
+                "the link with the leader is broken"
+            );
+        }
+        self.0.lock().broken_link = broken;
     }
 }
 

@@ -21,6 +21,7 @@ mod coalescer;
 mod delivery;
 mod freshness;
 mod inbound_monitor;
+mod link_monitor;
 mod majority_monitor;
 mod membership_check;
 mod offer;

@@ -523,6 +523,8 @@ async fn finish(
     };
     supervisor.spawn("batcher", batcher.run());
     supervisor.spawn("inbound monitor", gateway.clone().resign_when_undiallable());
+    supervisor.spawn("leader link monitor", gateway.clone().watch_leader_link());
+    supervisor.spawn("member link monitor", gateway.clone().resign_for_better_links());
     supervisor.spawn("membership", membership::run(gateway.clone()));
     supervisor.spawn_once("endorser", crate::cluster::endorser::run(gateway.clone()));
     supervisor.spawn_once("rules announcer", rules_announcer::run(gateway.clone()));
@@ -626,6 +628,8 @@ async fn resign_when_alarmed(replica: Replica, alarms: Alarms) {
     {
         if let Err(error) = replica.transfer_leader(None).await {
             tracing::warn!(%error, "can't hand leadership over");
+            // Each attempt tests the voters' links.
+            tokio::time::sleep(replica.timing().election_max).await;
         }
         // The role may lag behind the transfer; asking again at once would only spin.
         tokio::time::sleep(Duration::from_millis(200)).await;

@@ -21,7 +21,9 @@ pub(crate) fn missing(status: &NodeStatus, ledger: &LedgerStatus, health: &Healt
         return vec![RequestError::Removed.to_string()];
     }
     let mut missing = Vec::new();
-    if status.current_leader().is_none() {
+    if let Some(link) = health.broken_link {
+        missing.push(broken_link(status.node, link));
+    } else if status.current_leader().is_none() {
         missing.push(match status.silent_for {
             // A node that has not joined yet knows no voters.
             Some(silent_for) if !status.voters.is_empty() => no_majority(&status.voters, silent_for),
@@ -50,12 +52,27 @@ fn not_ready(backend: &dyn Backend) -> Vec<String> {
     missing(&backend.status(), &backend.glance(), &backend.health())
 }
 
-/// Explains the consequences of a lost majority and the remedy.
+/// Names the broken direction of the link between a node and the leader, and the remedy.
+fn broken_link(node: NodeId, link: raft::LeaderLink) -> String {
+    let leader = link.leader;
+    let (fault, place) = match (link.outbound, link.inbound) {
+        (false, true) => ("can't connect to it", format!("node {leader}")),
+        (true, _) => ("receives nothing from it", format!("node {node}")),
+        (false, false) => ("has no link with it in either direction", "both nodes".to_owned()),
+    };
+    format!(
+        "node {leader} leads, but node {node} {fault}: use another node, and check the firewalls between them and the peer address and \
+         port forwarding of {place}"
+    )
+}
+
+/// Explains the consequences of a lost majority and the remedy. The node can't tell whether the others are down or work without it, so
+/// it must not suggest a recovery, which would fork a working cluster.
 fn no_majority(voters: &[NodeId], silent_for: Duration) -> String {
     let voters: Vec<String> = voters.iter().map(ToString::to_string).collect();
     format!(
-        "no majority of the nodes {} has responded for {} s: nothing can be written, and reads are served only with \
-         ?consistency=local; start the nodes that are down, or repair the network between them. If a majority has lost its data permanently, see `gridseal help recover`",
+        "no majority of the nodes {} has responded for {} s: this node can't write, and serves reads only with \
+         ?consistency=local; start the nodes that are down, or repair the network between them. The others may still have a leader",
         voters.join(", "),
         silent_for.as_secs()
     )

@@ -131,6 +131,10 @@ async fn a_node_that_no_majority_answers_says_so_and_names_no_leader() {
             ] {
                 assert!(ready.contains(part), "{ready}");
             }
+            assert!(
+                !ready.contains("recover"),
+                "the others may have a leader: {ready}"
+            );
             let (_, status) = asked(&edge(&left), "/api/cluster/status").await;
             assert!(
                 status.contains(r#""leader":null"#) && status.contains(r#""majority":false"#),
@@ -330,7 +334,7 @@ async fn leadership_that_nobody_took_over_is_not_said_to_be_handed_over() {
             nonce: "once".to_owned(),
         };
         let obeyed = within("an answer", nodes[0].gateway().obey(order)).await;
-        assert!(matches!(obeyed, Err(AdminError::Unknown(_))), "{obeyed:?}");
+        assert!(matches!(obeyed, Err(AdminError::Impossible(_))), "{obeyed:?}");
         stop(nodes).await;
     })
     .await;

@@ -1,0 +1,174 @@
+//! Transfers leadership, but only to a voter that can win the election.
+//!
+//! openraft can't cancel a transfer: the leader stops its heartbeats and refuses proposals until it hears of a later term. So the
+//! successor is checked first, and if it fails all the same, the leader steps down and can be elected again.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use futures::future::{BoxFuture, try_join};
+use futures::stream::{FuturesUnordered, StreamExt as _};
+use openraft::async_runtime::WatchReceiver;
+use openraft::raft::VoteRequest;
+use tokio::time::{sleep, timeout};
+
+use super::Replica;
+use crate::error::ChangeError;
+use crate::status::{Role, Status};
+use crate::transport::{Query, is_quorum};
+use crate::types::{LeaderId, LogId, Vote};
+
+/// The maximum time that a shutdown looks for a successor, and then waits for it. The other nodes may be shutting down too.
+const SHUTDOWN_SEARCH: Duration = Duration::from_secs(2);
+const SHUTDOWN_HANDOVER: Duration = Duration::from_secs(3);
+
+impl Replica {
+    /// On the leader: transfers leadership to `to`, or to any voter, and returns the new leader. The successor must have all
+    /// committed entries and be able to dial a majority. During its election, proposals fail with `NotLeader`.
+    ///
+    /// # Errors
+    /// `Refused` if there is no such voter, in which case this node keeps leading; `Unknown` if no other leader was elected in time.
+    pub fn transfer_leader(&self, to: Option<u64>) -> BoxFuture<'_, Result<u64, ChangeError>> {
+        Box::pin(async move {
+            let status = self.leader_status()?;
+            if to == Some(status.id) {
+                return Ok(status.id);
+            }
+            let successor = self.find_successor(&status, to).await;
+            self.hand_over(successor.map_err(ChangeError::Refused)?).await
+        })
+    }
+
+    /// Tries to transfer leadership. If that fails, the others elect a leader once this node is gone.
+    pub(super) async fn hand_over_before_shutdown(&self) {
+        let Ok(status) = self.leader_status() else { return };
+        let found = timeout(SHUTDOWN_SEARCH, self.find_successor(&status, None)).await;
+        // On slow links, a guess is better than an election timeout.
+        if let Some(successor) = found.map_or_else(|_| self.status().heir(), Result::ok) {
+            let _ = timeout(SHUTDOWN_HANDOVER, self.hand_over(successor)).await;
+        }
+    }
+
+    fn leader_status(&self) -> Result<Status, ChangeError> {
+        let status = self.status();
+        match status.role {
+            Role::Leader => Ok(status),
+            _ => Err(ChangeError::NotLeader {
+                leader: status.leader,
+            }),
+        }
+    }
+
+    /// The first voter that passes the check, or why each failed it. With `to`, only that one is checked.
+    async fn find_successor(&self, status: &Status, to: Option<u64>) -> Result<u64, String> {
+        let mut candidates: BTreeSet<u64> = status.voters.iter().flatten().copied().collect();
+        candidates.retain(|node| *node != status.id && to.is_none_or(|to| to == *node));
+        if candidates.is_empty() {
+            return Err(match to {
+                Some(to) => format!("node {to} is not a voter, so it can't lead"),
+                None => "there is no other voter".into(),
+            });
+        }
+        let check = |node| async move {
+            (
+                node,
+                try_join(self.check_links(status, node), self.check_log(status, node)).await,
+            )
+        };
+        let mut checks: FuturesUnordered<_> = candidates.into_iter().map(check).collect();
+        let mut reasons = Vec::new();
+        while let Some((node, checked)) = checks.next().await {
+            match checked {
+                Ok(_) => return Ok(node),
+                Err(why) => reasons.push(format!("node {node} {why}")),
+            }
+        }
+        reasons.sort();
+        Err(reasons.join("; "))
+    }
+
+    async fn check_links(&self, status: &Status, node: u64) -> Result<(), String> {
+        match self
+            .survey()
+            .ask(node, Query::Majority(status.voters.clone()))
+            .await
+        {
+            Err(error) => Err(format!("can't be reached ({error})")),
+            Ok(Some(report)) if !report.can_lead => Err("is in quarantine or has reported a fault".into()),
+            Ok(Some(report)) if !is_quorum(&status.voters, &report.reached) => {
+                let voters: BTreeSet<u64> = status.voters.iter().flatten().copied().collect();
+                let lacking = Vec::from_iter(voters.difference(&report.reached));
+                Err(format!(
+                    "can't win an election, because it can't get the votes of nodes {lacking:?}"
+                ))
+            }
+            // An older build doesn't report its links, and must still be able to take over during an upgrade.
+            Ok(_) => Ok(()),
+        }
+    }
+
+    async fn check_log(&self, status: &Status, node: u64) -> Result<(), String> {
+        let needed = status.committed.max(status.applied);
+        let has_synced = |now: &Status| now.matched.get(&node).is_some_and(|matched| *matched >= needed);
+        let mut watch = self.watch_status();
+        let catching_up = timeout(self.timing().append, watch.wait_for(has_synced));
+        match has_synced(status) || matches!(catching_up.await, Ok(Ok(_))) {
+            true => Ok(()),
+            false => Err("lacks committed entries: it is still catching up, or its disk is slow".into()),
+        }
+    }
+
+    /// Transfers leadership without checking the successor.
+    pub(crate) async fn hand_over(&self, to: u64) -> Result<u64, ChangeError> {
+        let Status { id: me, term, .. } = self.leader_status()?;
+        let transfer = self
+            .0
+            .seeds
+            .scope(self.0.raft.trigger().transfer_leader(to))
+            .await;
+        transfer.map_err(|_| ChangeError::Stopped)?;
+        let deadline = 3 * self.timing().election_max;
+        self.step_down_after(deadline, term, to);
+        let mut watch = self.watch_status();
+        let done =
+            watch.wait_for(|status| status.term > term && status.leader.is_some_and(|leader| leader != me));
+        match timeout(deadline, done).await {
+            Ok(Ok(status)) => Ok(status.leader.unwrap_or(to)),
+            Ok(Err(_)) => Err(ChangeError::Stopped),
+            Err(_) => Err(ChangeError::Unknown(format!(
+                "node {to} did not take over in time"
+            ))),
+        }
+    }
+
+    /// Makes this node a follower if it still leads in `term` after `delay`.
+    ///
+    /// openraft has no call for that, so the node records a vote for the successor in the next term, which doesn't disturb a successor
+    /// that has won unnoticed. Nobody counts this vote: a real request is still granted only if the successor's log is up to date.
+    fn step_down_after(&self, delay: Duration, term: u64, successor: u64) {
+        let raft = self.0.raft.clone();
+        self.0.seeds.spawn(async move {
+            sleep(delay).await;
+            let metrics = raft.metrics().borrow_watched().clone();
+            if metrics.current_term != term || metrics.current_leader != Some(metrics.id) {
+                return;
+            }
+            tracing::warn!(successor, "no response from the successor: stepping down");
+            let leader_id = LeaderId {
+                term: term + 1,
+                node_id: successor,
+            };
+            let request = VoteRequest {
+                vote: Vote {
+                    leader_id,
+                    committed: false,
+                },
+                // Later than any entry of this node.
+                last_log_id: Some(LogId::new(leader_id, 0)),
+                leadership_transfer: true,
+            };
+            // It fails only if the replica has stopped.
+            let _ = raft.vote(request).await;
+        });
+    }
+}

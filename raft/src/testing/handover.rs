@@ -1,0 +1,96 @@
+//! Leadership transfers and link surveys in groups with broken links.
+
+use std::time::Duration;
+
+use tokio::time::sleep;
+
+use super::replica_faults::{founded, write};
+use super::{Journal, Links};
+use crate::{ChangeError, Replica};
+
+/// A group that node 1 leads.
+async fn group(links: &Links, size: u64) -> Vec<Replica> {
+    let replicas = founded(links, size, &Journal::default()).await;
+    let (leader, _) = write(&Vec::from_iter(&replicas), "first").await;
+    let leader = replicas.iter().find(|replica| replica.status().id == leader);
+    assert_eq!(leader.expect("a member").transfer_leader(Some(1)).await, Ok(1));
+    write(&[&replicas[0]], "second").await;
+    replicas
+}
+
+fn cut(links: &Links, pairs: &[(u64, u64)]) {
+    for (a, b) in pairs {
+        links.close(&format!("node{a}"), &format!("node{b}"));
+        links.close(&format!("node{b}"), &format!("node{a}"));
+    }
+}
+
+async fn assert_refused(leader: &Replica, to: Option<u64>, reason: &str) {
+    let term = leader.status().term;
+    let result = leader.transfer_leader(to).await;
+    assert!(
+        matches!(&result, Err(ChangeError::Refused(why)) if why.contains(reason)),
+        "{result:?}"
+    );
+    write(&[leader], "still leading").await;
+    assert_eq!(leader.status().term, term);
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_voter_that_can_win_becomes_the_successor() {
+    let links = Links::default();
+    let replicas = group(&links, 5).await;
+    replicas[1].shutdown().await.expect("a healthy disk");
+    cut(&links, &[(3, 4), (3, 5)]);
+    replicas[3].withhold_snapshots();
+    assert_refused(&replicas[0], Some(2), "node 2 can't be reached").await;
+    assert_refused(&replicas[0], Some(3), "votes of nodes [2, 4, 5]").await;
+    assert_refused(&replicas[0], Some(4), "has reported a fault").await;
+    assert_eq!(replicas[0].transfer_leader(None).await, Ok(5));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_undiallable_leader_stays_and_is_elected_again_if_its_successor_fails() {
+    let links = Links::default();
+    let replicas = group(&links, 3).await;
+    replicas[2].shutdown().await.expect("a healthy disk");
+    let undiallable = async {
+        assert_refused(&replicas[0], None, "votes of nodes [1, 3]").await;
+        let link = replicas[1].leader_link().await.expect("a leader");
+        assert_eq!((link.leader, link.outbound, link.inbound), (1, false, true));
+        // As if the fault had begun just after the check.
+        for successor in [2, 3] {
+            let result = replicas[0].hand_over(successor).await;
+            assert!(matches!(result, Err(ChangeError::Unknown(_))), "{result:?}");
+            write(&[&replicas[0]], "leading again").await;
+        }
+    };
+    links.network.refusing("node1", undiallable).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_better_connected_voter_gains_a_member_and_loses_none() {
+    let links = Links::default();
+    let replicas = group(&links, 5).await;
+    assert_eq!(replicas[0].better_connected_voter().await, None);
+    cut(&links, &[(1, 2), (4, 5)]);
+    assert_eq!(replicas[0].better_connected_voter().await, Some(3));
+    cut(&links, &[(2, 3)]);
+    assert_eq!(replicas[0].better_connected_voter().await, None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_follower_tells_a_broken_link_from_a_lost_majority() {
+    let links = Links::default();
+    let replicas = group(&links, 5).await;
+    cut(&links, &[(1, 2)]);
+    sleep(Duration::from_secs(1)).await;
+    let link = replicas[1].leader_link().await.expect("the others hear it");
+    assert_eq!((link.leader, link.outbound, link.inbound), (1, false, false));
+    // Nodes 1 and 3 are left as a minority.
+    cut(&links, &[(1, 4), (1, 5), (3, 2), (3, 4), (3, 5)]);
+    sleep(Duration::from_secs(1)).await;
+    for _ in 0..10 {
+        assert_eq!(replicas[2].leader_link().await, None);
+    }
+}
