@@ -25,6 +25,8 @@ tests:
       - {series: 'gridseal_unendorsed_sets{job="gridseal",instance="bad"}', values: '1+0x15'}
       - {series: 'gridseal_archive_damaged_files{job="gridseal",instance="good"}', values: '0+0x15'}
       - {series: 'gridseal_archive_damaged_files{job="gridseal",instance="bad"}', values: '1+0x15'}
+      - {series: 'gridseal_disk_wait_seconds{job="gridseal",instance="good"}', values: '4+0x15'}
+      - {series: 'gridseal_disk_wait_seconds{job="gridseal",instance="bad"}', values: '0+60x15'}
       - {series: 'gridseal_disk_free_bytes{job="gridseal",instance="good"}', values: '3000000000+0x15'}
       - {series: 'gridseal_disk_free_bytes{job="gridseal",instance="bad"}', values: '1000000000+0x15'}
       - {series: 'gridseal_low_resources{job="gridseal",instance="good"}', values: '0+0x15'}
@@ -60,6 +62,7 @@ tests:
           - {labels: '{alertname="GridSealKeyNotRegistered",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealEndorsementMissing",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealArchiveDamaged",instance="bad"}', value: 1}
+          - {labels: '{alertname="GridSealDiskHung",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealDiskLow",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealLowResources",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealRefusingValues",instance="bad"}', value: 1}

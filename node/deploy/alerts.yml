@@ -66,6 +66,11 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: No node has an intact copy of an archive file.
+      - alert: GridSealDiskHung
+        expr: gridseal_disk_wait_seconds >= 5
+        labels: {severity: critical}
+        annotations:
+          summary: The node's disk has left a sync unfinished for {{ $value | humanizeDuration }}. Stop no other node.
       - alert: GridSealDiskLow
         expr: gridseal_disk_free_bytes < 2e9
         for: 5m

@@ -27,7 +27,7 @@ use sha2::{Digest as _, Sha256};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout, timeout_at};
 
-use crate::disk::{Disk, DiskFile};
+use crate::disk::{Disk, DiskFile, mark_unsynced, rewrite_marked};
 use crate::fatal::FatalReporter;
 
 pub(crate) const DIR: &str = "archive";
@@ -197,7 +197,7 @@ impl Attachments {
     pub(crate) async fn open(&self, faults: FatalReporter) -> io::Result<BTreeSet<String>> {
         let _ = self.0.faults.set(faults);
         let disk = &self.0.disk;
-        disk.create_dir(DIR).await?;
+        rewrite_marked(&**disk, DIR).await?;
         let mut names = BTreeSet::new();
         for name in disk.list(DIR).await? {
             if is_draft(&name) {
@@ -550,11 +550,21 @@ impl Draft {
                 "the bytes don't match the announced length or checksum",
             ));
         }
-        let disk = &self.hold.attachments.0.disk;
+        let Inner { disk, damaged, .. } = &*self.hold.attachments.0;
+        let is_repair = damaged.lock().contains_key(&self.attachment.name);
         let durable = async {
             self.file.sync().await?;
+            // A new file needs no marker: no snapshot refers to it yet, so the next start deletes it.
+            let marker = match is_repair {
+                true => Some(mark_unsynced(&**disk, &self.draft, &self.path).await?),
+                false => None,
+            };
             disk.rename(&self.draft, &self.path).await?;
-            disk.sync_dir(DIR).await
+            disk.sync_dir(DIR).await?;
+            match marker {
+                Some(marker) => disk.remove(&marker).await,
+                None => Ok(()),
+            }
         };
         durable.await.map_err(|error| self.hold.attachments.fail(error))?;
         Ok(self.hold)

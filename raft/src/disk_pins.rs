@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 use tokio::sync::Mutex;
 
-use crate::disk::Disk;
+use crate::disk::{Disk, rewrite_dir};
 use crate::fatal::FatalReporter;
 use crate::manifest;
 
@@ -35,7 +35,7 @@ impl DiskPins {
     pub(crate) async fn open(disk: Arc<dyn Disk>, faults: FatalReporter) -> io::Result<DiskPins> {
         disk.create_dir(DIR).await?;
         // A pin that a process made just before it ended must outlast a power cut as well.
-        disk.sync_dir(DIR).await?;
+        rewrite_dir(&*disk, DIR, |name| parse(name).is_some()).await?;
         let mut known = BTreeMap::new();
         for name in disk.list(DIR).await? {
             let Some((id, peer_disk)) = parse(&name) else {

@@ -60,7 +60,7 @@ pub use attachments::{Attachment, AttachmentError, AttachmentGuard, AttachmentRe
 #[doc(hidden)]
 pub use compat::*;
 pub use config::{Config, LogPolicy, Secret, SnapshotPolicy, Timing};
-pub use disk::{Disk, DiskFile, DiskLock, DiskWork, FileDisk};
+pub use disk::{Disk, DiskFile, DiskLock, DiskWork, FileDisk, MonitoredDisk, rewrite_dir};
 pub use error::{
     CallError, ChangeError, FatalError, FatalErrorKind, ProposeError, ReadError, StartError, WaitError,
 };

@@ -5,6 +5,7 @@
 //!
 //! ```text
 //! manifest/log+<oldest>+<newest>+<bytes>    the log's segments, and the length of the newest (see `wal::extent`)
+//! manifest/log-end                          contains the position up to which the log was synced (see `wal::end`)
 //! manifest/file+<dir>+<name>+<bytes>        any other file, and its minimum length
 //! manifest/incomplete                       data was lost, and the node has not caught up yet; contains the reason
 //! ```
@@ -13,7 +14,7 @@
 
 use std::io;
 
-use crate::disk::Disk;
+use crate::disk::{Disk, rewrite_dir};
 
 pub(crate) const DIR: &str = "manifest";
 pub(crate) const INCOMPLETE: &str = "manifest/incomplete";
@@ -27,6 +28,18 @@ fn parse(name: &str) -> Option<(&str, &str, u64)> {
     let (path, bytes) = name.strip_prefix("file+")?.rsplit_once('+')?;
     let (dir, file) = path.split_once('+')?;
     Some((dir, file, bytes.parse().ok()?))
+}
+
+/// Creates the directory, and makes the records of earlier processes durable.
+pub(crate) async fn open(disk: &dyn Disk) -> io::Result<()> {
+    disk.create_dir(DIR).await?;
+    let is_record = |name: &str| {
+        matches!(
+            name.split('+').next(),
+            Some("log" | "log-end" | "file" | "incomplete")
+        )
+    };
+    rewrite_dir(disk, DIR, is_record).await
 }
 
 /// The length of a file; `None` if it doesn't exist.

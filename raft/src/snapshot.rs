@@ -3,7 +3,7 @@
 //! # Invariants
 //!
 //! - A file is written, synced and renamed, and its directory synced, before its existence is reported; the log is purged only
-//!   after that.
+//!   after that. If that sync didn't succeed, the next start writes the file again (see `disk::rewrite`).
 //! - The files it refers to ([`crate::attachments`]) are durable before it is.
 //! - Only the newest is kept. Its predecessor is deleted once the newest is durable and, if it came from another node, has been
 //!   restored. Leftovers from a crash are removed on opening.
@@ -29,7 +29,7 @@ use crc32c::{crc32c, crc32c_append};
 
 use crate::attachments::{Attachment, Attachments, is_draft};
 use crate::codec::{self, Reader};
-use crate::disk::{Disk, DiskFile};
+use crate::disk::{Disk, DiskFile, mark_unsynced};
 use crate::threads::ChunkStream;
 use crate::types::SnapshotMeta;
 
@@ -338,9 +338,15 @@ impl SnapshotStore {
         draft.file.write_at(0, self.head(&draft)?).await?;
         draft.file.sync().await?;
         let path = path(index);
+        if draft.announced.is_some() && !draft.attachments.is_empty() {
+            // A received snapshot may refer to a local file whose writer has not synced its name yet.
+            self.disk.sync_dir(crate::attachments::DIR).await?;
+        }
+        let marker = mark_unsynced(&*self.disk, &draft.path, &path).await?;
         self.disk.rename(&draft.path, &path).await?;
         draft.finished.store(true, Ordering::Relaxed);
         self.disk.sync_dir(DIR).await?;
+        self.disk.remove(&marker).await?;
         let body = SnapshotFile {
             path,
             body_bytes: draft.written,

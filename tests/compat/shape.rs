@@ -71,6 +71,7 @@ const NUMBERS: &[&str] = &[
     "committed",
     "created",
     "disk_free_bytes",
+    "disk_wait_ms",
     "earlierBlock",
     "entry",
     "expires",

@@ -108,15 +108,18 @@ fn create_private(path: &Path) -> io::Result<()> {
 }
 
 /// Creates a directory and its ancestors durably. Each parent must be synced, or a power failure can lose the directory and all
-/// synced files in it.
+/// synced files in it. If that fails, they are removed again, or the next attempt would take them for durable.
 fn create_durably(path: &Path) -> io::Result<()> {
     let missing = |dir: &&Path| !dir.as_os_str().is_empty() && !dir.exists();
     let made: Vec<&Path> = path.ancestors().take_while(missing).collect();
     create_private(path).map_err(at(path))?;
-    for dir in made {
+    for dir in &made {
         let parent = dir.parent().filter(|parent| !parent.as_os_str().is_empty());
         let parent = parent.unwrap_or(Path::new("."));
-        sync_dir(parent).map_err(at(parent))?;
+        if let Err(error) = sync_dir(parent) {
+            let _ = made.iter().try_for_each(fs::remove_dir);
+            return Err(at(parent)(error));
+        }
     }
     Ok(())
 }
@@ -184,7 +187,10 @@ impl Disk for FileDisk {
     fn create_dir<'a>(&'a self, dir: &'a str) -> BoxFuture<'a, io::Result<()>> {
         let (root, path) = (Arc::clone(&self.root), self.path(dir));
         Box::pin(blocking(move || {
-            create_private(&path).map_err(at(&path))?;
+            if !path.is_dir() {
+                return create_durably(&path);
+            }
+            // The process that created it may have been killed before its sync.
             sync_dir(&root).map_err(at(&root))
         }))
     }

@@ -7,9 +7,12 @@
 //! - Created, renamed and removed *names* are durable only once [`Disk::sync_dir`] has returned for their directory; a synced
 //!   file whose name isn't synced may disappear.
 //! - A rename replaces its target atomically.
-//! - After a failed sync the state of the affected bytes is unknown, even if a retry succeeds.
+//! - After a failed sync the state of the affected bytes or names is unknown, even if a retry succeeds, and even in the next
+//!   process; see [`rewrite_dir`].
 
 mod file;
+mod monitored;
+mod rewrite;
 
 use std::io;
 use std::sync::Arc;
@@ -18,6 +21,9 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 
 pub use file::FileDisk;
+pub use monitored::MonitoredDisk;
+pub use rewrite::rewrite_dir;
+pub(crate) use rewrite::{mark_unsynced, rewrite_file, rewrite_marked};
 
 /// File storage within one directory. Paths are relative, with `/` between parts; directories are one level deep.
 ///

@@ -142,6 +142,11 @@ impl LogStore {
         rx.await.map_err(|_| gone())?
     }
 
+    /// Makes the record of the log's end durable.
+    pub(crate) async fn sync_end(&self) -> io::Result<()> {
+        self.writer.end_file.sync().await
+    }
+
     /// The entries of a range that exist, up to about `max_bytes` of payload but at least one.
     async fn read(&self, start: u64, end: u64, max_bytes: usize) -> io::Result<Vec<Entry>> {
         let found = self.index.lock().find(start, end, max_bytes);

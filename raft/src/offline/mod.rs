@@ -213,9 +213,16 @@ impl Image {
 /// Returns any I/O error from the disk.
 pub async fn data_loss(disk: Arc<dyn Disk>) -> io::Result<Option<String>> {
     let disk = ReadOnly(disk);
-    Ok(manifest::marked_loss(&disk)
+    if let Some(loss) = manifest::marked_loss(&disk)
         .await?
-        .or(wal::lost_end(&disk).await?))
+        .or(wal::lost_end(&disk).await?)
+    {
+        return Ok(Some(loss));
+    }
+    match Owner::of(Arc::clone(&disk.0)).await? {
+        Some(owner) => wal::damaged_end(&disk, &owner.group, owner.node).await,
+        None => Ok(None),
+    }
 }
 
 /// The paths of the segments or snapshots in `dir`, sorted. Other files are ignored.

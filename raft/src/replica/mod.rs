@@ -44,7 +44,7 @@ pub use self::links::LeaderLink;
 use crate::applier::Applier;
 use crate::attachments::Attachments;
 use crate::config::{Config, Timing};
-use crate::disk::Disk;
+use crate::disk::{Disk, rewrite_marked};
 use crate::disk_pins::DiskPins;
 use crate::error::{
     CallError, ChangeError, FatalError, FatalErrorKind, ProposeError, ReadError, StartError, WaitError,
@@ -56,7 +56,7 @@ use crate::network::Network;
 use crate::port_guard::PortGuard;
 use crate::runtime::SeededSpawner;
 use crate::service::Service;
-use crate::snapshot::SnapshotStore;
+use crate::snapshot::{self, SnapshotStore};
 use crate::state_machine::StateMachine;
 use crate::status::{Role, Status};
 use crate::tls::PeerTls;
@@ -169,6 +169,9 @@ impl Replica {
             let attachments = machine
                 .attachments()
                 .unwrap_or_else(|| Attachments::new(Arc::clone(&disk)));
+            rewrite_marked(&*disk, snapshot::DIR)
+                .await
+                .map_err(|e| FatalError::disk(&e))?;
             let (store, newest) = SnapshotStore::open(Arc::clone(&disk), attachments.clone(), cluster, node)
                 .await
                 .map_err(|e| FatalError::disk(&e))?;

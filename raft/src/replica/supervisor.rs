@@ -282,6 +282,11 @@ pub(super) fn start(
         if let Err(error) = log.close().await {
             faults.disk(&error);
         }
+        // After a fault, the disk may be too slow to wait for.
+        let is_clean = faults.watch().borrow().is_none();
+        if is_clean && let Err(error) = log.sync_end().await {
+            faults.disk(&error);
+        }
         status.send_modify(|status| {
             status.role = Role::Stopped;
             status.leader = None;

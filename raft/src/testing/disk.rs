@@ -43,6 +43,8 @@ struct State {
     inodes: Vec<Inode>,
     names: BTreeMap<String, usize>,
     durable_names: BTreeMap<String, usize>,
+    /// The names as of their directory's last sync, even a failed one. Only later changes are ever written.
+    clean_names: BTreeMap<String, usize>,
     operations: u64,
     fail_at: Option<(u64, Failure)>,
     crashed: bool,
@@ -102,7 +104,7 @@ impl MemoryDisk {
             .cloned()
             .collect();
         for name in all {
-            if coin.keeps() {
+            if coin.keeps() && state.names.get(&name) != state.clean_names.get(&name) {
                 match state.names.get(&name) {
                     Some(inode) => drop(names.insert(name, *inode)),
                     None => drop(names.remove(&name)),
@@ -123,6 +125,7 @@ impl MemoryDisk {
         let next = State {
             inodes,
             durable_names: names.clone(),
+            clean_names: names.clone(),
             names,
             ..State::default()
         };
@@ -151,6 +154,7 @@ impl MemoryDisk {
         let mut state = self.0.lock();
         state.names.remove(path);
         state.durable_names.remove(path);
+        state.clean_names.remove(path);
     }
 
     /// Counts an operation and decides its outcome.
@@ -294,20 +298,27 @@ impl Disk for MemoryDisk {
 
     fn sync_dir<'a>(&'a self, dir: &'a str) -> BoxFuture<'a, io::Result<()>> {
         let sync = move |state: &mut State| {
-            state.durable_names.retain(|path, _| parent(path) != dir);
-            let names: Vec<_> = state
-                .names
-                .iter()
-                .filter(|(path, _)| parent(path) == dir)
-                .collect();
-            let names: Vec<_> = names
-                .into_iter()
-                .map(|(path, inode)| (path.clone(), *inode))
-                .collect();
-            state.durable_names.extend(names);
+            state.sync_names(dir, true);
             Ok(())
         };
-        self.change(dir, sync, |_| {})
+        self.change(dir, sync, move |state| state.sync_names(dir, false))
+    }
+}
+
+impl State {
+    fn sync_names(&mut self, dir: &str, succeeds: bool) {
+        let paths = self.names.keys().chain(self.clean_names.keys());
+        let is_dirty =
+            |path: &&String| parent(path) == dir && self.names.get(*path) != self.clean_names.get(*path);
+        for path in Vec::from_iter(paths.filter(is_dirty).cloned()) {
+            let durable = succeeds.then_some(&mut self.durable_names);
+            for names in durable.into_iter().chain([&mut self.clean_names]) {
+                match self.names.get(&path) {
+                    Some(inode) => names.insert(path.clone(), *inode),
+                    None => names.remove(&path),
+                };
+            }
+        }
     }
 }
 

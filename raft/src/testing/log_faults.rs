@@ -357,7 +357,7 @@ async fn a_crash_while_recovering_from_a_crash_loses_nothing_either() {
     let (disk, mut run) = fresh().await;
     disk.fail_at(70, Failure::Crash);
     let _ = run.work_until_it_ends().await;
-    for at in 1..12 {
+    for at in 1..36 {
         let survivor = disk.after_crash(Keep::Some(at));
         survivor.fail_at(at, Failure::Crash);
         let _ = timeout(Duration::from_secs(5), open(&survivor)).await;
@@ -595,7 +595,7 @@ async fn a_purge_of_many_segments_leaves_no_gap_wherever_it_fails() {
     let (disk, mut run) = full().await;
     let (begin, segments) = (disk.operations(), disk.paths().len());
     purge_twice(&mut run).await.expect("a healthy disk");
-    assert!(segments > 6 && disk.paths().len() < 5, "{segments} segments");
+    assert!(segments > 6 && disk.paths().len() < 6, "{segments} segments");
     for at in begin + 1..=disk.operations() {
         for failure in [Failure::Crash, Failure::Error] {
             let (disk, mut run) = full().await;

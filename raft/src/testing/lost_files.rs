@@ -1,4 +1,4 @@
-//! Replicas whose files were deleted or shortened while they were stopped.
+//! Replicas whose files were deleted, shortened or zeroed while they were stopped.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,7 +19,9 @@ async fn start(id: u64, disk: &MemoryDisk, network: &MemoryNetwork) -> Result<Re
 
 fn newest(disk: &MemoryDisk, part: &str) -> String {
     let mut paths = disk.paths().into_iter();
-    paths.rfind(|path| path.contains(part)).expect("such a file")
+    paths
+        .rfind(|path| path.contains(part) && !path.ends_with(".draft"))
+        .expect("such a file")
 }
 
 /// Cuts the newest segment to a length, or deletes it.
@@ -151,7 +153,7 @@ async fn sole_voter(purged: bool) -> MemoryDisk {
     disk.after_crash(Keep::Nothing)
 }
 
-async fn restart(disk: &MemoryDisk) -> Result<Replica, StartError> {
+pub(super) async fn restart(disk: &MemoryDisk) -> Result<Replica, StartError> {
     start(1, disk, &MemoryNetwork::default()).await
 }
 
@@ -168,11 +170,43 @@ async fn a_sole_voter_waits_until_the_operator_accepts_the_loss() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_zeroed_end_is_a_loss_after_a_clean_stop_and_after_a_kill() {
+    let running = MemoryDisk::default();
+    let replica = restart(&running).await.expect("an empty disk");
+    replica.initialize(members([1])).await.expect("a member");
+    leads(&replica).await;
+    replica
+        .propose(vec![vec![1; 1_500].into()])
+        .await
+        .expect("it leads");
+    sleep(Duration::from_millis(250)).await;
+    let killed = running.copy();
+    write(&[&replica], "just before the stop").await;
+    stop(&replica).await;
+    for intact in [killed, running.after_crash(Keep::Nothing)] {
+        for zeroed in (0..200).chain([512, 1_024]) {
+            let disk = intact.copy();
+            disk.with(&newest(&disk, ".wal"), |bytes| {
+                let end = bytes.iter().rposition(|byte| *byte != 0).expect("frames") + 1;
+                bytes[end - zeroed..].fill(0);
+            });
+            let loss = offline::data_loss(Arc::new(disk.clone()))
+                .await
+                .expect("readable");
+            assert_eq!(loss.is_some(), zeroed > 0, "{zeroed} bytes");
+            let replica = restart(&disk).await.expect("it starts");
+            assert_eq!(replica.data_loss(), loss.as_deref());
+            stop(&replica).await;
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_crash_during_the_repair_does_not_hide_the_loss() {
     for length in [None, Some(0), Some(1_000)] {
         let damaged = sole_voter(false).await;
         damage(&damaged, length);
-        for at in 1..30 {
+        for at in 1..50 {
             let disk = damaged.copy();
             disk.fail_at(at, Failure::Crash);
             let _ = timeout(Duration::from_millis(50), restart(&disk)).await;

@@ -90,6 +90,9 @@ async fn power_cuts_do_not_pile_up_what_was_replaced() {
             .expect("a snapshot");
         assert_eq!(names(&disk).await, [format!("{index:020}.snap")]);
         disk = disk.after_crash(Keep::Nothing);
+        crate::disk::rewrite_marked(&disk, "snapshot")
+            .await
+            .expect("a healthy disk");
         let left = names(&disk).await;
         assert!(left.len() <= 2, "{left:?}");
     }

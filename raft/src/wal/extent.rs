@@ -2,14 +2,16 @@
 //!
 //! Segments are preallocated, so the record changes when one is added or removed, and not with each append.
 
+use std::cmp::Reverse;
 use std::io;
 
+use super::end::End;
 use super::{DIR, segment};
-use crate::disk::Disk;
+use crate::disk::{Disk, rewrite_file};
 use crate::manifest;
 
 /// The segments that must exist.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Extent {
     pub(super) newest: u64,
     pub(super) oldest: u64,
@@ -40,12 +42,12 @@ impl Extent {
 
     /// Reads the record. Returns `None` on a new disk, in a backup, and in the data of releases without a manifest.
     async fn read(disk: &dyn Disk) -> io::Result<Option<Extent>> {
-        disk.create_dir(manifest::DIR).await?;
         let names = disk.list(manifest::DIR).await?;
         let mut all: Vec<Extent> = names.iter().filter_map(|name| Extent::parse(name)).collect();
-        all.sort_unstable();
+        // Of two lengths for one segment, only the smaller is certain.
+        all.sort_unstable_by_key(|extent| (extent.newest, extent.oldest, Reverse(extent.bytes)));
         let latest = all.pop();
-        // An interrupted rename or a copy over an older directory leaves several.
+        // An interrupted rename, a failed sync or a copy over an older directory leaves several.
         for older in all {
             disk.remove(&older.path()).await?;
         }
@@ -55,7 +57,7 @@ impl Extent {
     /// Durably replaces the record `current`.
     pub(super) async fn write(self, disk: &dyn Disk, current: &mut Option<Extent>) -> io::Result<()> {
         match current.replace(self) {
-            Some(old) if old == self => {}
+            Some(old) if old == self => return Ok(()),
             Some(old) => disk.rename(&old.path(), &self.path()).await?,
             None => drop(disk.open(&self.path(), true).await?),
         }
@@ -81,10 +83,19 @@ pub(crate) async fn lost_end(disk: &dyn Disk) -> io::Result<Option<String>> {
     ))
 }
 
+/// Takes the purged segments out of the sorted `ids`, and returns them. If the sync after a removal failed, a power cut can bring
+/// that segment back without its successors.
+pub(super) async fn take_purged(disk: &dyn Disk, ids: &mut Vec<u64>) -> io::Result<Vec<u64>> {
+    let oldest = Extent::read(disk).await?.map(|extent| extent.oldest);
+    let count = ids.iter().position(|id| Some(*id) == oldest).unwrap_or(0);
+    Ok(ids.drain(..count).collect())
+}
+
 /// The result of comparing the segments on disk with their record.
 pub(crate) struct ExtentCheck {
     pub(super) recorded: Option<Extent>,
     loss: Option<String>,
+    end: Option<End>,
     /// The id of the newest segment, if it is too short to read.
     stub: Option<u64>,
 }
@@ -99,10 +110,16 @@ impl ExtentCheck {
         let mut check = ExtentCheck {
             recorded,
             loss: None,
+            end: End::read(disk).await?,
             stub: None,
         };
         // The record is outdated after a crash during a rotation, or a run of an older release.
         let Some(extent) = recorded.filter(|extent| ids.last() <= Some(&extent.newest)) else {
+            // Only the record shows that the sync of the newest segment's name succeeded.
+            if let Some(newest) = ids.last() {
+                rewrite_file(disk, DIR, &segment::name(*newest)).await?;
+                disk.sync_dir(DIR).await?;
+            }
             return Ok(check);
         };
         if !ids.contains(&extent.oldest) {
@@ -119,10 +136,20 @@ impl ExtentCheck {
         Ok(check)
     }
 
+    /// Whether the log lacks frames that were synced. Final after [`ExtentCheck::accept`].
+    pub(super) fn has_loss(&self) -> bool {
+        self.loss.is_some()
+    }
+
     /// Records any loss, and then that the log is about to be truncated to `found`.
     pub(super) async fn accept(&mut self, disk: &dyn Disk, mut found: Extent) -> io::Result<()> {
+        let unreadable = self.end.and_then(|end| end.shortfall(found.newest, found.bytes));
+        self.loss = self.loss.take().or(unreadable);
         if let Some(loss) = &self.loss {
             manifest::mark_incomplete(disk, loss).await?;
+            if self.end.is_some() {
+                End::clear(disk).await?;
+            }
         }
         if let Some(stub) = self.stub {
             disk.remove(&segment::path(stub)).await?;

@@ -4,12 +4,12 @@
 //!
 //! - There is one writer and one queue: votes, entries, truncations, commit marks and purges become durable in request order, in
 //!   batches of one write and one sync. A batch is written only after the previous one is synced.
-//! - A change is reported durable only after its sync has returned. The first error poisons the log: nothing more is written, and
+//! - A change is reported durable only after its sync has returned. The first error poisons the log: no more frames are written, and
 //!   nothing is retried. (Exception: if preallocating a segment ahead of time finds the disk full, it is tried again when the
 //!   segment is needed.)
 //! - On opening, the log contains exactly what was reported durable, plus possibly a prefix of the batch in progress; otherwise
-//!   it is refused, with file and offset. If only its end was deleted or cut off, it opens and the disk is marked as incomplete
-//!   (see `extent`).
+//!   it is refused, with file and offset. If only its end was deleted, cut off or zeroed, it opens and the disk is marked as incomplete
+//!   (see `extent` and `end`).
 //!
 //! # Format, version 1 (integers big-endian)
 //!
@@ -45,14 +45,15 @@
 //! 2. it doesn't look like a lost write. Segments are zero-filled, so a lost write reads as zeros: either the frame's last byte
 //!    is zero, which a valid frame's never is, or one of its 512-byte sectors is all zeros.
 //!
-//! Otherwise the log is truncated at the bad frame, which belongs to the last batch and was never acknowledged. Two kinds of
-//! corruption in the very last batch can't be told from a crash: one that zeroes a whole sector, and one that hits a payload
-//! which itself contains a sector of zeros.
+//! Otherwise the log is truncated at the bad frame. If that is before the recorded `end`, the disk is marked as incomplete. After it, two
+//! kinds of corruption can't be told from a crash: one that zeroes whole sectors, and one that hits a payload which itself contains a
+//! sector of zeros.
 //!
 //! # Out of scope
 //!
 //! Reusing old segments (stale frames would have to be told from fresh ones), compression, and retries.
 
+mod end;
 mod extent;
 mod frame;
 mod record;
@@ -62,7 +63,7 @@ mod writer;
 
 pub(crate) use extent::lost_end;
 pub(crate) use frame::read_entry;
-pub(crate) use recovery::{Purpose, Recovered, recover};
+pub(crate) use recovery::{Purpose, Recovered, damaged_end, recover};
 pub(crate) use segment::{FrameLocation, Identity, hex, id_of};
 pub(crate) use writer::{Op, Writer, WriterHandle};
 

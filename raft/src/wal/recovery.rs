@@ -6,11 +6,13 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::extent::{Extent, ExtentCheck};
+use super::end::End;
+use super::extent::{Extent, ExtentCheck, take_purged};
 use super::record::{Checkpoint, Record};
 use super::segment::{self, FrameLocation, Identity, Segment};
 use super::{DIR, frame};
 use crate::disk::Disk;
+use crate::manifest;
 use crate::types::LogId;
 
 /// A segment in use, with the index that must be purged before it can be deleted.
@@ -63,8 +65,10 @@ pub(crate) async fn recover(
         }
     }
     ids.sort_unstable();
-    // What is found here is built upon: names that a process left unsynced must last as well.
-    disk.sync_dir(DIR).await?;
+    if purpose == Purpose::Run {
+        manifest::open(&**disk).await?;
+    }
+    let purged = take_purged(&**disk, &mut ids).await?;
 
     let mut log = Recovered {
         next_segment: 1,
@@ -78,7 +82,38 @@ pub(crate) async fn recover(
         let last = nth + 1 == ids.len();
         read_segment(disk, &mut log, *id, last, cluster, node).await?;
     }
+    for path in purged.into_iter().map(segment::path) {
+        if let Err(error) = disk.remove(&path).await {
+            tracing::warn!(%path, %error, "can't remove a purged segment");
+        }
+    }
     Ok(log)
+}
+
+/// Describes the loss, if the intact frames end before the recorded end. The replica may be running.
+pub(crate) async fn damaged_end(
+    disk: &dyn Disk,
+    cluster: &[u8; 32],
+    node: u64,
+) -> io::Result<Option<String>> {
+    let Some(end) = End::read(disk).await? else {
+        return Ok(None);
+    };
+    let len = usize::try_from(end.offset).map_err(io::Error::other)?;
+    let bytes = match disk.open(&segment::path(end.segment), false).await {
+        // The extent tells whether it was purged or lost.
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        file => file?.read_at(0, len).await?,
+    };
+    let Ok((identity, mut seq)) = segment::decode_head(bytes.clone(), end.segment, cluster, node) else {
+        return Ok(end.shortfall(end.segment, 0));
+    };
+    let (salt, mut offset) = (identity.salt(end.segment), segment::HEAD_BYTES);
+    while let Some((_, body)) = whole_frame(salt, &bytes, offset, seq) {
+        offset += body.len() + frame::FRAME_OVERHEAD;
+        seq += 1;
+    }
+    Ok(end.shortfall(end.segment, offset as u64))
 }
 
 async fn read_segment(
@@ -152,17 +187,13 @@ async fn read_segment(
     if offset == segment::HEAD_BYTES {
         return Err(damage(&path, offset, "no checkpoint after the header"));
     }
-    if let Some(torn) =
-        check_tail(salt, &bytes, offset, log.next_seq).map_err(|e| damage(&path, offset, e))?
-    {
-        if !last {
-            return Err(damage(
-                &path,
-                offset,
-                format_args!("{torn}, and newer segments follow"),
-            ));
-        }
-        tracing::warn!(%path, offset, "the last batch was not synced when the node stopped; truncating it");
+    let torn = check_tail(salt, &bytes, offset, log.next_seq).map_err(|e| damage(&path, offset, e))?;
+    if let Some(torn) = torn.filter(|_| !last) {
+        return Err(damage(
+            &path,
+            offset,
+            format_args!("{torn}, and newer segments follow"),
+        ));
     }
     if last {
         // A log that is refused stays as it was.
@@ -174,6 +205,9 @@ async fn read_segment(
                 bytes: offset as u64,
             };
             check.accept(&**disk, found).await?;
+            if torn.is_some() && !check.has_loss() {
+                tracing::warn!(%path, offset, "the last batch was not synced when the node stopped; truncating it");
+            }
         }
         // What was read may stand in the page cache only: after a failed sync the kernel takes dirty pages for
         // clean and never writes them again. Written once more, the bytes are dirty, and this sync is true.

@@ -58,7 +58,11 @@ pub(crate) struct FrameLocation {
 
 /// A segment's path.
 pub(crate) fn path(id: u64) -> String {
-    format!("{DIR}/{id:016x}.wal")
+    format!("{DIR}/{}", name(id))
+}
+
+pub(super) fn name(id: u64) -> String {
+    format!("{id:016x}.wal")
 }
 
 /// Parses the segment number from a file name. Returns `None` for other names.

@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::task::JoinHandle;
 
+use super::end::{End, EndRecorder};
 use super::extent::Extent;
 use super::frame::{self, FRAME_OVERHEAD};
 use super::record::{Checkpoint, Record};
@@ -77,6 +78,7 @@ pub(crate) struct Writer {
     segments: VecDeque<LiveSegment>,
     /// The extent of the segments according to the manifest.
     extent: Option<Extent>,
+    end: EndRecorder,
     offset: u64,
     next_segment: u64,
     next_seq: u64,
@@ -125,6 +127,8 @@ pub(crate) struct WriterHandle {
     marks: Marks,
     /// The remaining queue capacity for entries, in bytes.
     room: Arc<Semaphore>,
+    /// The record of the log's end, which the writer never syncs.
+    pub(crate) end_file: Arc<dyn DiskFile>,
 }
 
 impl WriterHandle {
@@ -167,6 +171,7 @@ impl Writer {
         on_poison: OnPoison,
     ) -> io::Result<(WriterHandle, impl Future<Output = ()> + Send + 'static)> {
         let mut writer = Writer {
+            end: EndRecorder::open(&*disk).await?,
             disk,
             identity,
             segment_bytes,
@@ -188,6 +193,7 @@ impl Writer {
         let (tx, rx) = mpsc::unbounded_channel();
         let handle = WriterHandle {
             queue: tx,
+            end_file: Arc::clone(&writer.end.file),
             marks: Arc::clone(&writer.marks),
             room: Arc::new(Semaphore::new(UNWRITTEN_BYTES as usize)),
         };
@@ -196,7 +202,7 @@ impl Writer {
 
     async fn run(mut self, mut queue: mpsc::UnboundedReceiver<Op>) {
         loop {
-            let first = if self.awaits_commit() {
+            let first = if self.awaits_commit() || self.end.pending.is_some() {
                 tokio::time::timeout(COMMIT_LINGER, queue.recv()).await
             } else {
                 Ok(queue.recv().await)
@@ -210,9 +216,17 @@ impl Writer {
                 }
                 // No batch came by for the mark to ride on.
                 Err(_) if self.take_mark() => (vec![Op::Flush(oneshot::channel().0)], None),
-                Err(_) => continue,
+                Err(_) => (Vec::new(), None),
             };
-            if let Err(error) = self.write(ops).await {
+            let mut result = match ops.is_empty() {
+                true => Ok(()),
+                false => self.write(ops).await,
+            };
+            if self.end.is_due() || close.is_some() || result.is_err() {
+                let recorded = self.end.write().await;
+                result = result.and_then(|()| recorded.inspect_err(|error| (self.on_poison)(error)));
+            }
+            if let Err(error) = result {
                 self.drop_spare().await;
                 return poisoned(error, close, queue).await;
             }
@@ -330,6 +344,7 @@ impl Writer {
         self.next_seq = batch.seq;
         self.offset += batch.buffer.len() as u64;
         file.write_and_sync(batch.base, batch.buffer.freeze()).await?;
+        self.note_end();
         if let Some((log_id, _)) = written.iter().max_by_key(|(log_id, _)| log_id.index()) {
             let kept = self.current();
             kept.last_index = kept.last_index.max(Some(log_id.index()));
@@ -339,6 +354,14 @@ impl Writer {
             self.record_extent(0).await?;
         }
         Ok(written)
+    }
+
+    /// Notes that everything written so far is synced.
+    fn note_end(&mut self) {
+        self.end.pending = Some(End {
+            segment: self.next_segment - 1,
+            offset: self.offset,
+        });
     }
 
     /// Records the segments in the manifest, except for the `obsolete` oldest ones.
@@ -397,6 +420,8 @@ impl Writer {
         self.next_seq += 1;
         self.unsaved_commit = false;
         self.record_extent(0).await?;
+        self.note_end();
+        self.end.write().await?;
         self.spare = Some(tokio::spawn(prepare(
             Arc::clone(&self.disk),
             id + 1,

@@ -23,6 +23,7 @@ pub const STATES: &[&str] = &[
     "a damaged archive file fetched again",
     "a full disk had no room",
     "a gap in an event stream",
+    "a hung disk reported",
     "a joint configuration",
     "a key replaced with a signature under way, which is refused",
     "a key was replaced",

@@ -1,6 +1,7 @@
 //! Fault kinds and the fault plan. The seed generates the plan before the run starts, so that it can be printed and shrunk.
 
 mod admin_orders;
+mod disks;
 pub mod duration;
 mod leader;
 mod line;
@@ -156,6 +157,12 @@ pub enum Fault {
     /// A fault in which the node id `u64::MAX` stands for the leader, and the milliseconds after which it is undone on that same node.
     /// It waits until a leader is running.
     OnLeader(Box<Fault>, Option<u64>),
+    /// No sync of the node finishes until its disk returns to normal speed.
+    HangDisk(u64),
+    /// The next sync of changed names in this kind of file's directory fails. They stay visible, but no later sync writes them.
+    FailDirSync(u64, FileKind),
+    /// Like [`Fault::Restart`], but the end of the log is overwritten with zeros while the node is down.
+    ZeroLogEnd(u64),
 }
 
 /// A kind of durable file.
@@ -192,6 +199,7 @@ impl Fault {
             | Fault::WrongDisk(node, _)
             | Fault::LoseFile(node, _)
             | Fault::ShortenFile(node, _)
+            | Fault::ZeroLogEnd(node)
             | Fault::DamageArchive(node) => Some(*node),
             _ => None,
         }
@@ -347,6 +355,11 @@ impl fmt::Display for Fault {
             Fault::CrashAtChange => f.write_str("the leader will crash during the next membership change"),
             Fault::SlowDisk(node, true) => write!(f, "the disk of n{node} becomes slow"),
             Fault::SlowDisk(node, false) => write!(f, "the disk of n{node} is back to normal speed"),
+            Fault::HangDisk(node) => write!(f, "the disk of n{node} hangs"),
+            Fault::FailDirSync(node, file) => {
+                write!(f, "the next sync of {}/ on n{node} will fail", file.dir())
+            }
+            Fault::ZeroLogEnd(node) => write!(f, "n{node} is restarted with the end of its log zeroed"),
             Fault::LateDisk(node, ms) => write!(f, "every sync of n{node} takes up to {ms} ms"),
             Fault::Clock(node, ms) => write!(f, "the clock of n{node} jumps by {ms} ms"),
             Fault::Cut(a, b) => write!(f, "the link between n{a} and n{b} is cut"),
@@ -585,6 +598,7 @@ impl Plan {
     pub fn draw_with_operations(seed: u64, nodes: u64, end_ms: u64) -> Self {
         let mut plan = Plan::draw(seed, nodes, end_ms);
         sites::add_to(&mut plan, seed, nodes, end_ms);
+        disks::add_to(&mut plan, seed, nodes, end_ms);
         admin_orders::add_to(&mut plan, seed, nodes, end_ms);
         plan.finish(nodes);
         plan

@@ -9,13 +9,17 @@ const START_MS: u64 = 3_000;
 /// The maximum duration of a file loss and the partitions around it.
 const FILE_LOSS_MS: u64 = 6_000;
 
-pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, end_ms: u64) {
-    // Start after any `CornerLeader`: the checkers can judge it only while no other fault is active.
+/// When further faults may start: after any `CornerLeader`, which the checkers can judge only while no other fault is active.
+pub(super) fn start_ms(plan: &Plan) -> u64 {
     let corners = plan.steps.iter().filter_map(|(at, fault)| match fault {
         Fault::CornerLeader(ms) => Some(at + ms),
         _ => None,
     });
-    let start_ms = corners.max().unwrap_or(START_MS);
+    corners.max().unwrap_or(START_MS)
+}
+
+pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, end_ms: u64) {
+    let start_ms = start_ms(plan);
     if nodes < 3 || end_ms <= start_ms + FILE_LOSS_MS {
         return;
     }

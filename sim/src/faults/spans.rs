@@ -96,6 +96,8 @@ fn ends(event: &Event, fault: &Fault) -> bool {
             Fault::Restart(node)
             | Fault::FailSync(node)
             | Fault::FailFileSync(node)
+            | Fault::FailDirSync(node, _)
+            | Fault::ZeroLogEnd(node)
             | Fault::CrashAtFile(node)
             | Fault::CrashAtFileKind(node, _),
             what,

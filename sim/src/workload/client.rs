@@ -448,10 +448,12 @@ pub(crate) fn record_attempt(
     }));
 }
 
-/// Whether a node gave up waiting for a leader. A removed node answers with the same code, and at once.
+/// Whether a node gave up waiting for a leader. A node that was removed or has a hung disk answers with the same code, and at once.
 pub(super) fn lacks_leader(answer: &Response) -> bool {
+    use server::backend::RequestError::{DiskHung, Removed};
     let error = &answer.body["error"];
-    error["code"] == "no_leader" && error["message"] != server::backend::RequestError::Removed.to_string()
+    let immediate = [Removed, DiskHung];
+    error["code"] == "no_leader" && immediate.iter().all(|why| error["message"] != why.to_string())
 }
 
 /// A response body without the fields that may differ between nodes that agree: the convenience token, which each node signs itself,

@@ -23,6 +23,7 @@ pub(crate) struct SiteMetrics {
     low_resources: Real,
     refusing_values: Real,
     key_refusals: Family<[(&'static str, String); 2], Counter>,
+    disk_wait: Real,
     certificate_expiry: Real,
     dropped_log_lines: Counter,
 }
@@ -82,6 +83,11 @@ impl SiteMetrics {
                 &site.disk_free,
             ),
             (
+                "disk_wait_seconds",
+                "The age of the oldest unfinished sync or other disk operation",
+                &site.disk_wait,
+            ),
+            (
                 "certificate_expiry_timestamp_seconds",
                 "When the HTTPS certificate expires, since 1970; NaN without one",
                 &site.certificate_expiry,
@@ -120,6 +126,7 @@ impl SiteMetrics {
             let labels = [("key", key.clone()), ("code", (*code).to_owned())];
             self.key_refusals.get_or_create(&labels).inc_by(*count);
         }
+        self.disk_wait.set(health.disk_wait.as_secs_f64());
         self.certificate_expiry
             .set(real(host.certificate_expires) / 1000.0);
         self.dropped_log_lines

@@ -154,6 +154,8 @@ impl MakeGenesis {
             fs::rename(path, &numbered).map_err(at(path))?;
             fs::File::open(identity::node_dir(data, *id))
                 .and_then(|dir| dir.sync_all())
+                // A second attempt must rename it again: repeating a failed sync proves nothing.
+                .inspect_err(|_| drop(fs::rename(&numbered, path)))
                 .map_err(at(data))?;
         }
         if !file.exists() {

@@ -26,7 +26,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// Show each node's status: leader, log position, certified blocks, alarms, free disk and round trips.
 ///
 /// Exit codes: 0 healthy; 1 an alarm, a key that isn't the registered one, [seal] settings that differ, or a wrong clock or ledger
-/// time; 3 a node did not respond, can't reach a voter, is stuck behind, refuses new values, or was removed.
+/// time; 3 a node did not respond, can't reach a voter, is stuck behind, has a hung disk, refuses new values, or was removed.
 #[derive(Debug, Args)]
 pub(super) struct Status {
     /// Nodes to contact, as host:port or https://host:port; by default those of the cluster file.
@@ -228,7 +228,7 @@ fn verdict(reports: &[Report], problems: &[Problem]) -> Result<(), Failure> {
     }
     for report in reports {
         match &report.status {
-            Ok(status) if status["removed"] == true => {}
+            Ok(status) if status["removed"] == true || status["disk_hung"] == true => {}
             Err(silence) => return Err(Failure::Unavailable(silence.clone())),
             Ok(status) if status["majority"] == false => {
                 let leader = statuses(reports)
@@ -302,6 +302,7 @@ impl Report {
         };
         let role = match &status["leader"] {
             _ if status["removed"] == true => "removed",
+            _ if status["disk_hung"] == true => "disk hung",
             Value::Null => "no leader",
             leader if *leader == status["node"] => "leader",
             _ => "follower",

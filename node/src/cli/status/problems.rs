@@ -50,6 +50,7 @@ pub(super) fn find(statuses: &[&Value], listed: &[u64], stuck: &[u64]) -> Vec<Pr
     let reference = reference(&members);
     let mut problems = Vec::new();
     for status in &members {
+        problems.extend(hung_disk(status));
         problems.extend(reference.and_then(|reference| key(status, reference)));
         problems.extend(skew(status));
     }
@@ -63,7 +64,7 @@ pub(super) fn find(statuses: &[&Value], listed: &[u64], stuck: &[u64]) -> Vec<Pr
             .filter(|status| !stuck.contains(&id(status)))
             .and_then(lag),
     );
-    let is_stuck = |status: &&&Value| stuck.contains(&id(status));
+    let is_stuck = |status: &&&Value| stuck.contains(&id(status)) && status["disk_hung"] != true;
     problems.extend(
         members
             .iter()
@@ -149,6 +150,15 @@ fn key(status: &Value, reference: &Value) -> Option<Problem> {
     };
     let what = "signs with a key that isn't the registered one, so its signatures don't count";
     Some(Problem::new(node, Failure::Refused, what, &remedy))
+}
+
+fn hung_disk(status: &Value) -> Option<Problem> {
+    let wait_ms = status["disk_wait_ms"]
+        .as_i64()
+        .filter(|_| status["disk_hung"] == true)?;
+    let what = format!("has waited {} for its disk", span(wait_ms));
+    let remedy = "it counts as failed until the disk responds, so stop no other node; check its volume and the kernel's log, or replace it";
+    Some(Problem::new(id(status), Failure::Unavailable, &what, remedy))
 }
 
 fn skew(status: &Value) -> Option<Problem> {
@@ -300,6 +310,15 @@ mod tests {
         let mut statuses = healthy();
         statuses[0] = json!({"node": 1, "leader": 1, "applied": 10, "committed": 10, "missing": []});
         assert_eq!(texts(&statuses, &[]), "");
+    }
+
+    #[test]
+    fn a_hung_disk_is_one_problem_whether_or_not_the_node_is_behind() {
+        let mut statuses = healthy();
+        statuses[2]["disk_wait_ms"] = json!(7_500);
+        statuses[2]["disk_hung"] = json!(true);
+        assert!(texts(&statuses, &[]).starts_with("Node 3 has waited 7.5 s for its disk"));
+        assert_eq!(texts(&statuses, &[3]), texts(&statuses, &[]));
     }
 
     #[test]

@@ -110,6 +110,23 @@ impl Directory {
         }
     }
 
+    /// Keeps the unsynced changes from ever becoming durable. Returns whether there were any.
+    pub(super) fn drop_pending(&mut self) -> bool {
+        !std::mem::take(&mut self.pending).is_empty()
+    }
+
+    /// The durable names, except those whose removal a failed sync has lost. No process can see those until a power cut.
+    pub(super) fn list_durable(&self) -> Vec<String> {
+        let is_being_removed = |name: &String| {
+            self.pending.iter().any(|(_, change)| matches!(change, DirChange::Unlink(from) | DirChange::Move { from, .. } if from == name))
+        };
+        let names = self.durable.keys();
+        names
+            .filter(|name| self.live.contains_key(*name) || is_being_removed(name))
+            .cloned()
+            .collect()
+    }
+
     /// Simulates a power cut. With [`Loss::Some`], half of the time a prefix of the changes is kept, as on a journaling file system;
     /// otherwise any subset is, which is all that POSIX guarantees.
     pub(super) fn crash(&mut self, loss: Loss, rng: &mut Rng) {

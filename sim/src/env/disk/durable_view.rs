@@ -17,7 +17,7 @@ impl DiskView for SimDisk {
             .lock()
             .dirs
             .get(dir)
-            .map(|names| names.durable().keys().cloned().collect())
+            .map(super::Directory::list_durable)
             .unwrap_or_default()
     }
 

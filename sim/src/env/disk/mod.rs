@@ -99,6 +99,14 @@ struct DiskState {
     mounts: u64,
     locked: bool,
     fail_next_sync: Option<SyncTarget>,
+    /// The directory whose next sync of changed names fails and loses them all.
+    fail_dir_sync: Option<&'static str>,
+    /// Whether syncs hang.
+    is_hung: bool,
+    /// The mount that has a sync of its log hanging.
+    stalled_mount: Option<u64>,
+    /// The number of syncs that have hung.
+    hung_syncs: u64,
     trap: Option<Trap>,
     /// The mount id and the path at which a trap last triggered.
     triggered_trap: Option<(u64, Box<str>)>,
@@ -184,6 +192,10 @@ impl SimDisk {
             mounts: 0,
             locked: false,
             fail_next_sync: None,
+            fail_dir_sync: None,
+            is_hung: false,
+            stalled_mount: None,
+            hung_syncs: 0,
             trap: None,
             triggered_trap: None,
             failed_mount: None,
@@ -289,6 +301,41 @@ impl SimDisk {
         }
     }
 
+    /// Makes the next sync of changed names in `dir` fail and lose them all.
+    pub(crate) fn fail_next_dir_sync(&self, dir: &'static str) {
+        self.0.lock().fail_dir_sync = Some(dir);
+    }
+
+    /// Makes syncs hang, or lets them finish.
+    pub(crate) fn set_hung(&self, is_hung: bool) {
+        let mut state = self.0.lock();
+        state.is_hung = is_hung;
+        state.stalled_mount.take_if(|_| !is_hung);
+    }
+
+    pub(crate) fn is_hung(&self) -> bool {
+        self.0.lock().is_hung
+    }
+
+    pub(crate) fn hung_syncs(&self) -> u64 {
+        self.0.lock().hung_syncs
+    }
+
+    /// Whether the current process is waiting for a hung sync of its log.
+    pub(crate) fn is_log_stalled(&self) -> bool {
+        let state = self.0.lock();
+        state.stalled_mount == Some(state.mounts)
+    }
+
+    /// Durably overwrites a file with zeros from `offset` on.
+    pub(crate) fn zero_from(&self, path: &str, offset: u64) {
+        self.damage(path, offset, |file| {
+            let len = file.len();
+            file.truncate_durably(offset);
+            file.truncate_durably(len);
+        });
+    }
+
     /// Sets a crash point (a trap) at one of the next file operations in a random directory. In the directory `log`, which is written
     /// constantly, only operations on names count. The trap triggers either before the operation has any effect, or after it completes
     /// but before the process sees the result.
@@ -332,6 +379,7 @@ impl SimDisk {
     pub fn disarm_faults(&self) {
         let mut state = self.0.lock();
         state.fail_next_sync = None;
+        state.fail_dir_sync = None;
         state.trap = None;
     }
 
@@ -521,7 +569,10 @@ impl DiskState {
         };
         let ms = self.rng.within(range.clone()) + self.faults.hangs_ms;
         let armed = self.fail_next_sync.take_if(|target| target.applies_to(path));
-        let fails = armed.is_some() || self.rng.chance(self.faults.sync_error);
+        let loses_names =
+            self.fail_dir_sync == Some(path) && self.dirs.get_mut(path).is_some_and(Directory::drop_pending);
+        self.fail_dir_sync.take_if(|_| loses_names);
+        let fails = armed.is_some() || loses_names || self.rng.chance(self.faults.sync_error);
         // A drive may retry for a while before it reports the failure.
         let retry_ms = if fails {
             self.rng.pick(&FAILS_AFTER_MS).clone()

@@ -14,6 +14,9 @@ use super::{DiskState, not_found, split};
 use crate::faults::timeline;
 use crate::support::trace;
 
+/// How often a hung sync checks whether it can finish.
+const HUNG_POLL_MS: u64 = 10;
+
 /// The disk as one process sees it.
 #[derive(Clone)]
 pub struct Mount {
@@ -63,13 +66,21 @@ impl Mount {
         begin: impl FnOnce(&mut DiskState) -> io::Result<M>,
         done: impl FnOnce(&mut DiskState, M, bool) -> io::Result<()>,
     ) -> io::Result<()> {
-        let (mark, ms, fails) = self.with(|state| {
+        let (mark, mut ms, fails) = self.with(|state| {
             let mark = begin(state)?;
             let (ms, fails) = state.draw_sync(path);
+            state.hung_syncs += u64::from(state.is_hung);
             Ok((mark, ms, fails))
         })?;
         if ms > 0 {
             tokio::time::sleep(Duration::from_millis(ms)).await;
+        }
+        while self.with(|state| Ok(state.is_hung))? {
+            if path.starts_with("log") {
+                self.state.lock().stalled_mount = Some(self.id);
+            }
+            tokio::time::sleep(Duration::from_millis(HUNG_POLL_MS)).await;
+            ms += HUNG_POLL_MS;
         }
         self.with(|state| {
             if state.faults.lies {

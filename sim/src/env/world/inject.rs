@@ -28,6 +28,9 @@ const PREFER_REFERENCED: PerMillion = PerMillion::percent(75);
 /// The probability that a write is misdirected under [`Fault::Misdirect`].
 const MISDIRECTED: PerMillion = PerMillion(2_000);
 
+/// The maximum size of a segment's header and checkpoint, in bytes.
+const SEGMENT_START: u64 = 212;
+
 impl World {
     /// Whether the fault would have no effect and so need not be recorded. For [`Fault::NewerBuild`] this also sets the host's build.
     fn is_no_op(&mut self, fault: &Fault) -> bool {
@@ -37,12 +40,15 @@ impl World {
             .node(node)
             .map(|host| host.disk().faults())
             .unwrap_or_default();
+        let is_hung = self.node(node).is_some_and(|host| host.disk().is_hung());
         match fault {
             Fault::Start(_) => running || self.node(node).is_none(),
-            Fault::Crash { .. } | Fault::Pause(..) | Fault::Restart(_) => !running,
+            Fault::Crash { .. } | Fault::Pause(..) | Fault::Restart(_) | Fault::ZeroLogEnd(_) => !running,
             Fault::SlowNode(_, false) => !self.slow.contains(&node),
             Fault::FullDisk(_, false) => disk.capacity.is_none(),
-            Fault::SlowDisk(_, false) => disk.slow_sync == PerMillion::NEVER && disk.hangs_ms == 0,
+            Fault::SlowDisk(_, false) => {
+                disk.slow_sync == PerMillion::NEVER && disk.hangs_ms == 0 && !is_hung
+            }
             Fault::DamageArchive(_) => self.damageable(node).is_empty(),
             Fault::NewerBuild(_, newer) => !self.node(node).is_some_and(|host| host.set_newer(*newer)),
             Fault::Ends(cut) => self.cuts.iter().all(|(other, _)| *other != **cut),
@@ -94,6 +100,9 @@ impl World {
     }
 
     fn apply(&mut self, fault: &Fault) {
+        if let Fault::SlowDisk(node, false) = fault {
+            self.on(*node, |host| host.disk().set_hung(false));
+        }
         match fault {
             Fault::Partition(side) => self.cut_off(fault, side),
             Fault::OneWay(from, to) => self.cut(fault, [(ip(*from), ip(*to))]),
@@ -178,6 +187,14 @@ impl World {
             Fault::RotateKey(node) => (self.new_key)(*node),
             Fault::FailSync(node) => self.on(*node, |host| host.disk().fail_next_sync()),
             Fault::FailFileSync(node) => self.on(*node, |host| host.disk().fail_next_sync_beside("log")),
+            Fault::FailDirSync(node, file) => {
+                self.on(*node, |host| host.disk().fail_next_dir_sync(file.dir()))
+            }
+            Fault::HangDisk(node) => self.on(*node, |host| host.disk().set_hung(true)),
+            Fault::ZeroLogEnd(node) => {
+                self.logs_to_zero.insert(*node);
+                self.apply(&Fault::Restart(*node));
+            }
             Fault::CrashAtFile(node) => self.on(*node, |host| host.disk().set_trap("log")),
             Fault::CrashAtFileKind(node, file) => {
                 self.on(*node, |host| {
@@ -244,6 +261,24 @@ impl World {
         disk.harm(&path, damage);
         self.lost_files.insert(node);
         self.record(format!("damaged {path}: {damage}"));
+    }
+
+    /// Completes a [`Fault::ZeroLogEnd`], if one is waiting for this node's shutdown.
+    pub(super) fn zero_log_end(&mut self, node: u64) {
+        let is_due = self.logs_to_zero.remove(&node) && self.now_ms() < self.quiet_from_ms;
+        let Some(disk) = self.node(node).filter(|_| is_due).map(|host| host.disk().clone()) else {
+            return;
+        };
+        let Some((path, _)) = disk.files().into_iter().rfind(|(path, _)| path.ends_with(".wal")) else {
+            return;
+        };
+        let content = DiskView::read(&disk, &path, 0, usize::MAX);
+        let last = content.iter().rposition(|byte| *byte != 0).unwrap_or(0) as u64;
+        let at = self.fault_rng.within(SEGMENT_START.min(last)..=last);
+        disk.zero_from(&path, at);
+        self.zeroed_logs.push(node);
+        self.lost_files.insert(node);
+        self.record(format!("damaged {path}: zeroed from byte {at}"));
     }
 
     /// See [`Fault::StallFollowers`].

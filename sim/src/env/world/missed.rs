@@ -102,6 +102,15 @@ impl World {
                 let crashes = self.trapped.iter().filter(|trapped| *trapped == node);
                 (crashes.count() as u64, "no such file operation followed")
             }
+            Fault::FailDirSync(_, file) => {
+                let failed = stats.unsynced.iter().filter(|path| ***path == *file.dir());
+                (failed.count() as u64, "that directory was not changed")
+            }
+            Fault::HangDisk(_) => (disk.hung_syncs(), "no sync followed"),
+            Fault::ZeroLogEnd(node) => (
+                self.zeroed_logs.iter().filter(|zeroed| *zeroed == node).count() as u64,
+                "the node did not shut down in time",
+            ),
             Fault::FullDisk(_, true) => (stats.full, "the node needed no more space"),
             Fault::Misdirect(_) => (stats.astray, "no write was misdirected before the faults ended"),
             _ => return None,

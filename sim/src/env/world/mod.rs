@@ -67,6 +67,10 @@ pub struct World {
     corruptions: Vec<Corruption>,
     /// Nodes on which a file was deleted or truncated.
     lost_files: BTreeSet<u64>,
+    /// Nodes whose log is zeroed once they have shut down.
+    logs_to_zero: BTreeSet<u64>,
+    /// The node of each log that was zeroed.
+    zeroed_logs: Vec<u64>,
     /// The faults that wait for a trigger.
     armed: Vec<missed::Armed>,
     /// The node of each crash at a file operation.
@@ -150,6 +154,8 @@ impl World {
             damaged_nodes: plan.damaged(),
             corruptions: Vec::new(),
             lost_files: BTreeSet::new(),
+            logs_to_zero: BTreeSet::new(),
+            zeroed_logs: Vec::new(),
             armed: Vec::new(),
             trapped: Vec::new(),
             plan: plan.steps.into_iter().peekable(),
@@ -401,6 +407,9 @@ impl World {
             self.shutting_down.remove(&id);
             let running = self.nodes.iter().any(|host| host.id() == id && host.is_running());
             self.clean_shutdowns += u64::from(!running);
+            if !running {
+                self.zero_log_end(id);
+            }
             self.replace_process(id)?;
         }
         Ok(())

@@ -41,7 +41,7 @@ enum Arguments {
 }
 
 /// Every fault name and its arguments, except the `end-` forms.
-static NAMES: [(&str, Arguments); 59] = [
+static NAMES: [(&str, Arguments); 62] = [
     ("partition", Side),
     ("one-way", Direction(Fault::OneWay)),
     ("isolate-leader", NoFields(Fault::IsolateLeader)),
@@ -104,6 +104,9 @@ static NAMES: [(&str, Arguments); 59] = [
     ("bandwidth", Line(LineProperty::Bandwidth)),
     ("lose-file", File(Fault::LoseFile)),
     ("shorten-file", File(Fault::ShortenFile)),
+    ("hang-disk", Nodes(Fault::HangDisk)),
+    ("fail-dir-sync", File(Fault::FailDirSync)),
+    ("zero-log-end", Nodes(Fault::ZeroLogEnd)),
 ];
 
 /// The prefix that turns a partition's name into the step that ends only that partition.
@@ -150,7 +153,7 @@ impl Arguments {
             }
             (Line(property), _) => matches!(fault, Fault::Line(_, set, _) if set == property),
             (File(build), [node]) => {
-                matches!(fault, Fault::LoseFile(_, file) | Fault::ShortenFile(_, file) if build(*node, *file) == *fault)
+                matches!(fault, Fault::LoseFile(_, file) | Fault::ShortenFile(_, file) | Fault::FailDirSync(_, file) if build(*node, *file) == *fault)
             }
             (Side, _) => matches!(fault, Fault::Partition(_)),
             (CrashAtFile, _) => matches!(fault, Fault::CrashAtFile(_) | Fault::CrashAtFileKind(..)),
@@ -235,7 +238,7 @@ impl Fault {
         }
         match self {
             Fault::Line(_, property, value) => add("by", &quoted(property.format(*value))),
-            Fault::LoseFile(_, file) | Fault::ShortenFile(_, file) => {
+            Fault::LoseFile(_, file) | Fault::ShortenFile(_, file) | Fault::FailDirSync(_, file) => {
                 add("loses", &quoted(file.dir().into()))
             }
             Fault::CrashAtFileKind(_, file) => add("file", &quoted(file.dir().into())),
@@ -271,7 +274,9 @@ impl Fault {
             | Fault::EmptyDisk(node)
             | Fault::WrongDisk(node, _) => Some(Fault::Start(*node)),
             Fault::SlowNode(node, true) => Some(Fault::SlowNode(*node, false)),
-            Fault::SlowDisk(node, true) | Fault::LateDisk(node, _) => Some(Fault::SlowDisk(*node, false)),
+            Fault::SlowDisk(node, true) | Fault::LateDisk(node, _) | Fault::HangDisk(node) => {
+                Some(Fault::SlowDisk(*node, false))
+            }
             Fault::FullDisk(node, true) => Some(Fault::FullDisk(*node, false)),
             Fault::Clock(node, ms) => Some(Fault::Clock(*node, -ms)),
             Fault::NewerBuild(node, true) => Some(Fault::NewerBuild(*node, false)),

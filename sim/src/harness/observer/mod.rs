@@ -2,6 +2,7 @@
 
 mod blocks;
 mod connectivity;
+mod hung_disks;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -36,6 +37,7 @@ use crate::workload::roster;
 
 use self::blocks::Blocks;
 use self::connectivity::{Connectivity, Debounce, connected, largest_majority};
+use self::hung_disks::HungDisks;
 
 /// How long Raft's membership may take to match the ledger's once all faults and admin orders have ended.
 const MEMBERSHIP_DEADLINE_MS: u64 = 15_000;
@@ -65,6 +67,7 @@ pub struct Observer {
     ceiling: Ceiling,
     pace: Pace,
     fail_stop: FailStop,
+    hung_disks: HungDisks,
     damaged: Damaged,
     excused: BTreeSet<u64>,
     /// Nodes with a corrupt ledger.
@@ -118,6 +121,7 @@ impl Observer {
             ceiling: Ceiling::default(),
             pace: Pace::default(),
             fail_stop: FailStop::default(),
+            hung_disks: HungDisks::default(),
             damaged: Damaged::default(),
             excused,
             corrupt_ledgers,
@@ -224,9 +228,10 @@ impl Observer {
             members.all(|node| *node <= self.founders)
         };
         for host in world.nodes().iter().filter(|host| host.is_running()) {
-            let violation =
-                self.fail_stop
-                    .look(now, host.id(), host.disk().sync_failed(), host.is_awake(now));
+            let can_exit = host.is_awake(now) && !host.disk().is_hung();
+            let violation = self
+                .fail_stop
+                .look(now, host.id(), host.disk().sync_failed(), can_exit);
             self.watch.complain(now, "fail-stop", violation);
             // A node that lost a file may continue with a shorter log. The Raft checkers detect it if the node votes too early.
             if self.excused.contains(&host.id()) && !world.has_lost_file(host.id()) {
@@ -304,6 +309,8 @@ impl Observer {
         }
         if full_check {
             self.check_cluster(world, cluster_view, &statuses);
+            self.hung_disks
+                .look(world, cluster_view, &mut self.watch, self.grace_ms);
             self.check_time(world, cluster_view, &statuses, newest);
         }
     }
@@ -504,7 +511,8 @@ impl Observer {
         };
         let mut awake: Vec<&Host> = world.nodes().iter().filter(|host| host.is_awake(now)).collect();
         // Peers reject a node that lost its disk or runs a newer build, and can't commit with one whose syncs take seconds.
-        let is_slow = |host: &Host| *host.disk().faults().slow_sync_ms.end() > MAX_SYNC_MS;
+        let is_slow =
+            |host: &Host| *host.disk().faults().slow_sync_ms.end() > MAX_SYNC_MS || host.disk().is_hung();
         awake.retain(|host| !host.is_newer() && !is_slow(host) && !self.excused.contains(&host.id()));
         awake.retain(|host| world.net().is_diallable(host.ip()));
         let stable = self.stable.after(self.grace_ms, now, majority(&awake));

@@ -197,7 +197,7 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
     (
         503,
         "no_leader",
-        "no leader is known, or this node was removed; the request had no effect; see Retry-After",
+        "no leader is known, or this node was removed or its disk hangs; the request had no effect; see Retry-After",
     ),
     (
         503,

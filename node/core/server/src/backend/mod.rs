@@ -277,6 +277,9 @@ pub enum RequestError {
         "this node was removed from the cluster: use another node, stop this one and delete it from the cluster files"
     )]
     Removed,
+    /// This node's disk hangs, so it can neither lead nor follow. The request had no effect.
+    #[error("this node's disk hangs: use another node; reads with consistency=local may still work")]
+    DiskHung,
     /// The leader refused to propose this membership change. The request had no effect.
     #[error(transparent)]
     ChangeRefused(ChangeRefusal),
@@ -365,6 +368,8 @@ pub struct Health {
     pub(crate) refused_keys: Vec<(String, &'static str, u64)>,
     /// The status of the node's host.
     pub host: HostStatus,
+    /// The age of the oldest unfinished sync or other disk operation.
+    pub disk_wait: Duration,
     /// The number of voter or admin sets that lack an endorsement.
     pub unendorsed: usize,
     /// The `[seal]` settings that this node runs with.

@@ -21,6 +21,7 @@ use crate::runtime::notices::Notices;
 
 /// The directory of the record: an empty file named `<group id>-<disk id>`.
 const DIR: &str = "has-run";
+const READ_ONLY: [io::ErrorKind; 2] = [io::ErrorKind::PermissionDenied, io::ErrorKind::ReadOnlyFilesystem];
 /// How long a founder tries to reach all the others before it goes ahead without them.
 const WAIT_FOR_ALL: Duration = Duration::from_secs(3);
 /// The delay between two attempts to reach a founder.
@@ -62,7 +63,14 @@ impl RunRecord {
     pub(crate) async fn write(&self, disk: u128) {
         let writing = async {
             match self.read().await? {
-                Some(known) if known == disk => return Ok(()),
+                Some(known) if known == disk => {
+                    // The sync of the process that wrote it may have failed.
+                    let is_record = |name: &str| name.split('-').all(|id| hex::decode(id).is_ok());
+                    return match raft::rewrite_dir(&*self.home, DIR, is_record).await {
+                        Err(error) if READ_ONLY.contains(&error.kind()) => Ok(()),
+                        rewritten => rewritten,
+                    };
+                }
                 Some(known) => self.home.rename(&self.path(known), &self.path(disk)).await?,
                 None => {
                     self.home.create_dir(DIR).await?;

@@ -83,6 +83,13 @@ pub async fn mark(disk: Arc<dyn Disk>, state: State) -> io::Result<()> {
     disk.sync_dir(DIR).await
 }
 
+/// Makes the mark durable, in case its last sync failed.
+pub(crate) async fn make_durable(disk: &dyn Disk) -> io::Result<()> {
+    let is_mark =
+        |name: &str| name.starts_with(SHARED) || matches!(name, "quarantined" | "restoring" | "joined");
+    raft::rewrite_dir(disk, DIR, is_mark).await
+}
+
 async fn names(disk: &dyn Disk) -> io::Result<Vec<String>> {
     match disk.list(DIR).await {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),

@@ -173,6 +173,7 @@ impl Backend for Gateway {
             refusing_values: self.why_values_are_refused(),
             refused_keys: self.inner.refusal_counts.list(),
             host: *self.inner.host.lock(),
+            disk_wait: self.inner.disk_watchdog.wait(),
             unendorsed: self.inner.unendorsed.count(&self.inner.ledger),
             ..self.prober().health()
         }

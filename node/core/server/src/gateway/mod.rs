@@ -49,6 +49,7 @@ use tokio::time::Instant;
 use crate::audit::kept_log::KeptLog;
 pub use crate::backend::{Backend, NodeStatus, Receipt, RequestError};
 pub use crate::keys::identity::sign_envelope;
+use crate::runtime::disk_watchdog::DiskWatchdog;
 use crate::runtime::read_view::ReadView;
 pub(crate) use admin_commands::SeenCommands;
 pub(crate) use archive_budget::ARCHIVE_SHARES;
@@ -147,6 +148,7 @@ pub(crate) struct Inner {
     pub(crate) entropy: Arc<dyn Entropy>,
     /// Used only for its I/O counters.
     pub(crate) disk: Arc<dyn Disk>,
+    pub(crate) disk_watchdog: DiskWatchdog,
     pub(crate) alarms: Alarms,
     pub(crate) notices: Notices,
     pub(crate) timing: Timing,
@@ -201,10 +203,12 @@ impl Gateway {
         }
     }
 
-    /// Fails if this node was removed. It gets no more entries, so it would serve stale data and never learn a write's outcome.
+    /// Fails if this node was removed or its disk hangs. It gets no more entries, so it would serve stale data and never
+    /// learn a write's outcome.
     fn check_member(&self) -> Result<(), RequestError> {
         match self.prober().is_removed() {
             true => Err(RequestError::Removed),
+            false if self.inner.disk_watchdog.is_hung() => Err(RequestError::DiskHung),
             false => Ok(()),
         }
     }

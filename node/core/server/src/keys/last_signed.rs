@@ -104,13 +104,14 @@ impl LastSigned {
     /// so nothing may be signed.
     pub(crate) async fn open(disk: Arc<dyn Disk>) -> io::Result<Self> {
         disk.create_dir(DIR).await?;
-        let file = disk.open(FILE, true).await?;
-        disk.sync_dir(DIR).await?;
+        disk.open(FILE, true).await?;
+        // After a failed sync, the name or the newest slot may be in the page cache only. The next write would then overwrite the
+        // only durable slot.
+        raft::rewrite_dir(&*disk, DIR, |name| name == "last").await?;
+        let file = disk.open(FILE, false).await?;
         let mut newest: Option<(u64, Signed)> = None;
-        let mut written = false;
         for slot in [0, SLOT] {
             let bytes = file.read_at(slot, LENGTH).await?;
-            written |= bytes.iter().any(|byte| *byte != 0);
             if let Some(found) = parse(&bytes)
                 && newest.is_none_or(|(sequence, _)| found.0 > sequence)
             {
@@ -119,8 +120,7 @@ impl LastSigned {
         }
         match newest {
             Some((sequence, signed)) => {
-                // What was read may stand in the page cache only, after a sync that failed. Written and synced
-                // once more, into the other slot, it is durable, or this node doesn't start.
+                // Repairs the other slot if it is torn, and records the file in the manifest.
                 let mut record = LastSigned {
                     disk,
                     required: 0,
@@ -132,7 +132,7 @@ impl LastSigned {
                 Ok(record)
             }
             // The very first write may have been torn: it was not synced, so nothing left this node.
-            None if written && file.size().await? > SLOT => Err(io::Error::new(
+            None if file.size().await? > SLOT => Err(io::Error::new(
                 io::ErrorKind::InvalidData,
                 format!("{FILE}: both slots are corrupt, so the last signed block is unknown"),
             )),
@@ -279,6 +279,12 @@ mod tests {
             .map(|_| ())
             .expect_err("no slot is intact");
         assert_eq!(error.kind(), io::ErrorKind::InvalidData);
+
+        std::fs::write(&path, vec![0; bytes.len()]).expect("a write");
+        assert!(
+            LastSigned::open(disk).await.is_err(),
+            "a zeroed record is not a new one"
+        );
     }
 
     fn header(index: u64, previous: Digest) -> Header {

@@ -10,14 +10,16 @@ export function health({ nodes, agreed, agreement }) {
   const call = list => named(list.map(node => node.node)).replace('n', 'N')
   const one = (list, word, words) => list.length === 1 ? word : words
   const [silent, alarmed] = [nodes.filter(node => !node.status), nodes.filter(node => node.status?.alarms.length)]
-  const cutOff = nodes.filter(node => node.status && !node.status.majority)
+  const hung = nodes.filter(node => node.status?.disk_hung)
+  const cutOff = nodes.filter(node => node.status && !node.status.majority && !hung.includes(node))
   const well = nodes.filter(node => node.status?.missing.length === 0)
-  const starting = nodes.filter(node => node.status?.missing.length && !alarmed.includes(node) && !cutOff.includes(node))
+  const starting = nodes.filter(node => node.status?.missing.length && !alarmed.includes(node) && !cutOff.includes(node) && !hung.includes(node))
   const said = []
   if (agreed?.differ.length) said.push(`${agreement} Check their logs.`)
-  if (!well.length) said.push(`Writes are unavailable: too few nodes can reach each other.${silent.length ? '' : ' Check the network between them.'}`)
+  if (!well.length) said.push(`Writes are unavailable: too few nodes can reach each other.${silent.length || hung.length ? '' : ' Check the network between them.'}`)
   if (alarmed.length) said.push(`${call(alarmed)} raised an alarm and stopped signing. Check ${one(alarmed, 'its log', 'their logs')}. Alarm: ${alarmed[0].status.alarms[0]}.`)
   if (silent.length) said.push(`${call(silent)} ${one(silent, 'is', 'are')} not responding. Restart ${one(silent, 'it', 'them')}; catch-up is automatic.`)
+  if (hung.length) said.push(`${call(hung)}: ${hung[0].status.missing[0]}.`)
   if (cutOff.length && well.length) {
     said.push(`${call(cutOff)} ${one(cutOff, 'is', 'are')} cut off from the leader. Check the network; catch-up is automatic.`)
   }
@@ -28,7 +30,7 @@ export function health({ nodes, agreed, agreement }) {
 }
 
 function card({ node, api, status }, newest, all, faults, { certified, live, ms }) {
-  const role = !status ? ['bad', 'unreachable'] : status.alarms.length ? ['bad', 'alarm'] : !status.majority ? ['warn', 'cut off']
+  const role = !status ? ['bad', 'unreachable'] : status.alarms.length ? ['bad', 'alarm'] : status.disk_hung ? ['bad', 'disk hung'] : !status.majority ? ['warn', 'cut off']
     : status.missing.length ? ['warn', 'starting'] : status.leader === node ? ['good', 'leader'] : ['good', 'follower']
   const behind = status && newest - status.applied
   return h('div', { 'data-node': node },

@@ -21,7 +21,7 @@ use ledger::log::block::Header;
 use ledger::log::generation::Lineage;
 use ledger::{Genesis, Ledger, NodeId, PublicKey};
 use parking_lot::RwLock;
-use raft::{Attachments, Disk, PeerAddr, Replica, Role, StartOptions};
+use raft::{Attachments, Disk, MonitoredDisk, PeerAddr, Replica, Role, StartOptions};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 
@@ -43,6 +43,7 @@ use crate::keys::peer_keys::PeerKeys;
 use crate::limits::rate::RateLimiter;
 use crate::limits::refusal_counts::RefusalCounts;
 use crate::runtime::alarm::Alarms;
+use crate::runtime::disk_watchdog::DiskWatchdog;
 use crate::runtime::events::Events;
 use crate::runtime::feed::Backlog;
 use crate::runtime::http_server::{self, HttpListener};
@@ -162,6 +163,11 @@ pub fn start_encrypted(
         let tls = encryption
             .peer_tls(&node_key, &genesis, &lineage)
             .map_err(StartError::Tls)?;
+        let disk = Arc::new(MonitoredDisk::new(seams.disk));
+        let seams = Seams {
+            disk: Arc::<MonitoredDisk>::clone(&disk),
+            ..seams
+        };
         let run_record = directory.map(|home| RunRecord { home, group });
         if let Some(record) = &run_record {
             check_disk(id, record, &lineage, &seams.disk).await?;
@@ -179,6 +185,9 @@ pub fn start_encrypted(
         let backlog = Backlog::new(cluster.limits.body_bytes);
         let events = Events::default();
         if copy.is_some() {
+            restored::make_durable(&*seams.disk)
+                .await
+                .map_err(StartError::Provenance)?;
             let shared = restored::shared_up_to(&*seams.disk).await;
             events.set_rollback(Some(shared.map_err(StartError::Provenance)?));
         }
@@ -218,6 +227,8 @@ pub fn start_encrypted(
 
         let known_replica = Arc::new(OnceLock::new());
         let supervisor = Supervisor::new(alarms.clone(), status_cell.clone(), Arc::clone(&known_replica));
+        let disk_watchdog = DiskWatchdog::default();
+        supervisor.spawn("disk watchdog", disk_watchdog.clone().run(disk));
         // Starting the replica replays the log. The actors begin after that, or as soon as their backlog is full.
         backlog.pause();
         let verified = actors::start_recomputing(
@@ -335,6 +346,7 @@ pub fn start_encrypted(
                 lineage,
                 notices,
                 https: encryption.https,
+                disk_watchdog,
             },
             &seams,
             replica.clone(),
@@ -382,6 +394,7 @@ struct Starting {
     lineage: Lineage,
     notices: Notices,
     https: Option<HttpsIdentity>,
+    disk_watchdog: DiskWatchdog,
 }
 
 /// Completes startup once the replica runs. If this fails, the caller must stop the replica.
@@ -417,6 +430,7 @@ async fn finish(
         lineage,
         notices,
         https,
+        disk_watchdog,
     } = begun;
     let cluster_id = genesis.cluster();
     let record = LastSigned::open(Arc::clone(&seams.disk))
@@ -493,6 +507,7 @@ async fn finish(
         supervisor: supervisor.clone(),
         entropy: Arc::clone(&seams.entropy),
         disk: Arc::clone(&seams.disk),
+        disk_watchdog: disk_watchdog.clone(),
         alarms: alarms.clone(),
         notices,
         lineage,
@@ -535,6 +550,10 @@ async fn finish(
     supervisor.spawn(
         "leadership handover task",
         resign_when_alarmed(replica.clone(), alarms.clone()),
+    );
+    supervisor.spawn(
+        "disk handover task",
+        disk_watchdog.resign_when_hung(replica.clone()),
     );
     let learner = gateway.clone();
     supervisor.spawn("majority monitor", async move { learner.listen().await });

@@ -287,7 +287,7 @@ impl ApiError {
                 RequestError::LowResources { .. } => (StatusCode::INSUFFICIENT_STORAGE, "low_resources"),
                 RequestError::TooManyArchived { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "too_many_archived"),
                 RequestError::ArchiveBusy { .. } => (StatusCode::TOO_MANY_REQUESTS, "archive_busy"),
-                RequestError::NoLeader | RequestError::Removed => {
+                RequestError::NoLeader | RequestError::Removed | RequestError::DiskHung => {
                     (StatusCode::SERVICE_UNAVAILABLE, "no_leader")
                 }
                 RequestError::Alarmed { .. } => (StatusCode::SERVICE_UNAVAILABLE, "alarm"),

@@ -18,6 +18,7 @@ use crate::api::wire::{self, Hex, outcome};
 use crate::backend::{Backend, RequestError};
 use crate::keys::jwks;
 use crate::runtime::admin_command::{self, AdminOutcome};
+use crate::runtime::disk_watchdog::HUNG_AFTER;
 use crate::runtime::host::HostStatus;
 use crate::runtime::status::BlockSummary;
 
@@ -151,6 +152,10 @@ pub(super) struct Status<'a> {
     /// Why new values are refused for lack of disk space or memory; null if they aren't.
     refusing_values: Option<String>,
     host: HostStatus,
+    /// The age of the oldest unfinished sync or other disk operation, in milliseconds.
+    disk_wait_ms: u64,
+    /// Whether `disk_wait_ms` has reached five seconds. The node then refuses requests and gives up leadership.
+    disk_hung: bool,
     /// The number of voter or admin sets that lack an endorsement; `cluster.unlinked` lists them.
     unendorsed: usize,
 }
@@ -322,6 +327,8 @@ pub(crate) fn status_json(backend: &dyn Backend) -> Value {
         },
         refusing_values: health.refusing_values.clone(),
         host: health.host,
+        disk_wait_ms: u64::try_from(health.disk_wait.as_millis()).unwrap_or(u64::MAX),
+        disk_hung: health.disk_wait >= HUNG_AFTER,
         unendorsed: health.unendorsed,
         time: TimeStatus {
             lag_ms: health.lag_ms,

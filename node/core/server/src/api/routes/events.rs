@@ -305,6 +305,7 @@ impl EventWriter {
                     self.flush(listener.id()).await?;
                     self.check_connected(listener.id()).await?;
                 }
+                Err(error @ RequestError::DiskHung) => return self.disconnect(error, listener.id()).await,
                 Ok(()) if position > self.backend.glance().applied => {
                     listener.skip();
                     break;
@@ -324,6 +325,10 @@ impl EventWriter {
             None => Ok(()),
         };
         let Err(error) = connected else { return Ok(()) };
+        self.disconnect(error, id).await
+    }
+
+    async fn disconnect(&mut self, error: RequestError, id: EventId) -> Result<(), Disconnected> {
         self.event(Kind::Unavailable, &ApiError::from(error).detail());
         self.flush(id).await?;
         Err(Disconnected)

@@ -13,12 +13,17 @@ use crate::api::http::response::NOW;
 use crate::api::http::{AppState, body, response};
 use crate::backend::{Backend, Health, NodeStatus, RequestError};
 use crate::metrics::prometheus_text;
+use crate::runtime::disk_watchdog;
 use crate::runtime::status::LedgerStatus;
 
 /// The reasons why a node is not ready; empty if it is.
 pub(crate) fn missing(status: &NodeStatus, ledger: &LedgerStatus, health: &Health) -> Vec<String> {
     if health.removed {
         return vec![RequestError::Removed.to_string()];
+    }
+    // Such a node also loses track of the leader, which would suggest the wrong remedy.
+    if health.disk_wait >= disk_watchdog::HUNG_AFTER {
+        return vec![disk_watchdog::describe(health.disk_wait)];
     }
     let mut missing = Vec::new();
     if let Some(link) = health.broken_link {

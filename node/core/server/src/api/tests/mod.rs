@@ -44,7 +44,7 @@ use serde_json::{Value, json};
 use tower::ServiceExt;
 
 use crate::archive::ArchiveStatus;
-use crate::backend::{Backend, NodeStatus, Receipt, RequestError};
+use crate::backend::{Backend, Health, NodeStatus, Receipt, RequestError};
 use crate::base::config::Cluster;
 use crate::runtime::admin_command::{self, AdminCommand, AdminError, AdminOutcome, AdminTask};
 use crate::runtime::events::{Events, NodeEvent};
@@ -77,6 +77,7 @@ struct State {
     /// The errors to return for the next requests.
     faults: VecDeque<RequestError>,
     status: NodeStatus,
+    health: Health,
     archive: ArchiveStatus,
     barriers: usize,
     /// The digests of the admin commands received.
@@ -117,6 +118,7 @@ impl Solo {
             faults: VecDeque::new(),
             status,
             archive: ArchiveStatus::default(),
+            health: Health::default(),
             barriers: 0,
             obeyed: BTreeSet::new(),
             is_private: false,
@@ -243,6 +245,10 @@ impl Backend for Solo {
 
     fn status(&self) -> NodeStatus {
         self.state.lock().status.clone()
+    }
+
+    fn health(&self) -> Health {
+        self.state.lock().health.clone()
     }
 
     fn signed(&self, _: u64) -> BoxFuture<'_, bool> {

@@ -76,6 +76,22 @@ fn ready_says_what_is_missing() {
 }
 
 #[test]
+fn a_hung_disk_shows_in_readiness_status_and_metrics() {
+    let client = Client::new();
+    for (seconds, is_hung) in [(4, false), (7, true)] {
+        client.solo.state.lock().health.disk_wait = Duration::from_secs(seconds);
+        let ready = client.get("/readyz");
+        assert_eq!(ready.status, if is_hung { 503 } else { 200 });
+        assert_eq!(ready.body["missing"].to_string().contains("for 7 s"), is_hung);
+        let status = client.get("/api/cluster/status").body;
+        assert_eq!(status["disk_wait_ms"], seconds * 1_000);
+        assert_eq!(status["disk_hung"], is_hung);
+        let line = format!("gridseal_disk_wait_seconds {seconds}.0");
+        assert!(client.get("/metrics").body.to_string().contains(&line), "{line}");
+    }
+}
+
+#[test]
 fn an_alarm_refuses_sealed_reads_and_nothing_else() {
     let (client, _) = taught();
     client.solo.state.lock().status.alarms = vec!["the block at 7 differs".to_owned()];

@@ -56,7 +56,8 @@ pub fn renew_key(path: &Path, fill: Fill<'_>) -> Result<SigningKey, IdentityErro
         // At no moment is there no key, and the new one is here for good before anyone registers it.
         fs::hard_link(path, &old)?;
         fs::rename(&next, path)?;
-        File::open(path.parent().unwrap_or(Path::new(".")))?.sync_all()
+        // A second attempt must not keep the unregistered key as the old one.
+        sync_parent(path).inspect_err(|_| drop(fs::rename(&old, path)))
     };
     replace().map_err(|error| IdentityError::file(path, error))?;
     Ok(key)
@@ -139,13 +140,22 @@ pub fn parse_key_x(x: &str) -> Result<PublicKey, String> {
     Ok(PublicKey(bytes))
 }
 
-/// Creates a directory and its missing parents, accessible to their owner only. Existing ones keep their mode.
+/// Creates a directory and its missing parents durably, accessible to their owner only. Existing ones keep their mode.
 ///
 /// # Errors
 /// Returns any I/O error from the file system.
 pub fn create_private_dir(path: &Path) -> io::Result<()> {
     use std::os::unix::fs::DirBuilderExt as _;
-    fs::DirBuilder::new().recursive(true).mode(0o700).create(path)
+    let is_missing = |dir: &&Path| !dir.as_os_str().is_empty() && !dir.exists();
+    let created: Vec<&Path> = path.ancestors().take_while(is_missing).collect();
+    fs::DirBuilder::new().recursive(true).mode(0o700).create(path)?;
+    let synced = created.iter().copied().try_for_each(sync_parent);
+    synced.inspect_err(|_| drop(created.iter().try_for_each(fs::remove_dir)))
+}
+
+fn sync_parent(path: &Path) -> io::Result<()> {
+    let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
+    File::open(parent.unwrap_or(Path::new(".")))?.sync_all()
 }
 
 /// Creates `path` with `content` atomically and durably. Never replaces an existing file.
@@ -170,7 +180,8 @@ pub(super) fn write_new(path: &Path, content: &[u8], mode: u32) -> Result<(), Id
         // A link, unlike a rename, fails if the name is taken.
         fs::hard_link(&draft, path)?;
         fs::remove_file(&draft)?;
-        File::open(directory)?.sync_all()
+        // A second attempt would take an existing file for durable.
+        sync_parent(path).inspect_err(|_| drop(fs::remove_file(path)))
     };
     write().map_err(|error| IdentityError::file(path, error))
 }
