@@ -118,7 +118,9 @@ fn load(file: &Path, nodes: Option<u64>) -> io::Result<Case> {
             nodes,
             ..community::Overrides::default()
         };
-        community::load(file, overrides).map(community::Scenario::into_case)
+        community::load(file, overrides)
+            .inspect(community::Scenario::print_warnings)
+            .map(community::Scenario::into_case)
     } else if nodes.is_some() {
         return Err(io::Error::other(
             "--nodes needs a scenario with a [community]; set `nodes` in the file",

@@ -502,3 +502,24 @@ fn an_installed_program_writes_examples_and_knows_its_name() {
             .contains(&format!("no gridseal at {}", folder.path("gridseal").display()))
     );
 }
+
+#[test]
+fn the_studys_warnings_are_shown_for_the_simulated_variant() {
+    const STALE: &str = "saved: the saved trades were made for other inputs";
+    let folder = Folder::with(SCENARIO);
+    let variant = "[[variant]]\nname = 'saved'\ntrades = { file = 'trades.csv' }\n";
+    folder.write("community.toml", &format!("{COMMUNITY}{variant}"));
+    let trades = format!("epoch,seller,buyer,energy_wh,price,made_for\n{NOON},House_02,House_08,1,0.1,x0\n");
+    folder.write("trades.csv", &trades);
+    assert!(!folder.sim("scenario noon.toml", 0).contains(STALE));
+    folder.write("noon.toml", &SCENARIO.replace("as agreed", "saved"));
+    for command in [
+        "scenario noon.toml",
+        "scenario noon.toml --json",
+        "sweep noon.toml",
+    ] {
+        let output = folder.sim(command, 0);
+        assert!(output.contains(STALE), "{output}");
+    }
+    assert!(folder.read("noon-results/report.html").contains(STALE));
+}

@@ -66,6 +66,7 @@ pub fn execute(file: &Path, options: &Options, output: &Output) -> io::Result<bo
     can_write(html.as_deref())?;
     if !json {
         outln!("{}\n{}\n", case.title, tables::setting(&scenario));
+        scenario.print_warnings();
     }
     let (report, costs) = run::run(&scenario, output.args)?;
     if let Some(path) = &html {
@@ -91,6 +92,7 @@ pub fn execute(file: &Path, options: &Options, output: &Output) -> io::Result<bo
         };
         object["unmet"] = json!(case.unmet(&report));
         object["costs"] = json!(costs);
+        object["warnings"] = json!(scenario.warnings);
         outln!("{}", assessment.added_to(object));
         return Ok(ok);
     }

@@ -34,6 +34,8 @@ pub struct Scenario {
     /// The simulated period, such as `9 June 2016 00:00 to 10 June 2016 00:00`.
     period: String,
     replay: Replay,
+    /// The study's warnings about the meter values and this variant.
+    warnings: Vec<String>,
     clock: clock::Clock,
     grace_epochs: u64,
     /// By member: the node that it reports through.
@@ -43,6 +45,12 @@ pub struct Scenario {
 }
 
 impl Scenario {
+    pub(crate) fn print_warnings(&self) {
+        for warning in &self.warnings {
+            eprintln!("warning: {}", warning.replace(char::is_control, " "));
+        }
+    }
+
     pub(crate) fn into_case(self) -> Case {
         self.case
     }

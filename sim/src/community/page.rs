@@ -27,6 +27,9 @@ pub(super) fn page(scenario: &Scenario, report: &Report, costs: Option<&Costs>) 
         escaped(&tables::setting(scenario)),
         clock.quarter_ms as f64 / 1e3
     );
+    for warning in &scenario.warnings {
+        lead += &format!("\n<p><strong>Warning:</strong> {}</p>", escaped(warning));
+    }
     if let Some(costs) = costs {
         let summary = escaped(&tables::summary(costs).join(" "));
         lead += &format!("\n<p class=\"summary\">{summary} <a href=\"#costs\">Who paid what</a></p>");

@@ -162,7 +162,15 @@ impl Table {
         }
         let clock = self.clock(&study, variant, days)?;
         let epochs = clock.epochs();
+        let mut warnings = study.values.warnings();
+        warnings.extend(
+            study
+                .assess()
+                .map_err(|e| error_at(&self.file, e))?
+                .warnings_of(variant..variant + 1),
+        );
         Ok(Scenario {
+            warnings,
             case: Case::default(),
             text: text.to_owned(),
             variant: study.variants[variant].0.name.clone(),

@@ -91,6 +91,7 @@ pub fn run(args: &SweepArgs) -> io::Result<bool> {
     let settings: Vec<Overrides> = sorted(&args.nodes, 0).into_iter().map(with).collect();
     let scenarios = load_each(&args.file, &settings).map_err(io::Error::other)?;
     let first = &scenarios[0];
+    first.print_warnings();
     let seeds = args
         .seeds
         .clone()

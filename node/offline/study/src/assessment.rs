@@ -1,6 +1,7 @@
 //! Computes the indicators by which variants are compared, per member and for the whole community.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 use crate::details::Details;
@@ -146,8 +147,14 @@ impl Assessment<'_> {
 
     /// Returns why some variants' figures may not be what they seem. [`Self::notes`] includes this.
     pub fn warnings(&self) -> Vec<String> {
+        self.warnings_of(0..self.details.len())
+    }
+
+    /// Like [`Self::warnings`], for a range of variants.
+    pub fn warnings_of(&self, range: Range<usize>) -> Vec<String> {
         let mut affected = BTreeMap::<&str, Vec<&str>>::new();
-        for ((variant, _), details) in self.study.variants.iter().zip(&self.details) {
+        let variants = self.study.variants.iter().zip(&self.details);
+        for ((variant, _), details) in variants.take(range.end).skip(range.start) {
             let community = &variant.community;
             let charge =
                 |details: &Details, member: usize| details.car_charge.get(member).copied().unwrap_or(0);
@@ -188,13 +195,14 @@ impl Assessment<'_> {
         affected
             .iter()
             .map(|(warning, names)| format!("{}: {warning}", abbreviate(names, 3)))
-            .chain(self.unbacked_trades())
+            .chain(self.unbacked_trades(range))
             .collect()
     }
 
     /// Returns one warning for all variants with trades that the meters don't back. It describes the worst.
-    fn unbacked_trades(&self) -> Option<String> {
+    fn unbacked_trades(&self, range: Range<usize>) -> Option<String> {
         let variants = self.study.variants.iter().zip(&self.details);
+        let variants = variants.take(range.end).skip(range.start);
         let affected = variants.filter_map(|((variant, _), details)| Some((variant, details.unbacked?)));
         let names: Vec<&str> = affected.clone().map(|(one, _)| one.name.as_str()).collect();
         let (worst, (energy, (epoch, member))) = affected.max_by_key(|(_, (energy, _))| *energy)?;
