@@ -4,6 +4,7 @@
 //! successor is checked first, and if it fails all the same, the leader steps down and can be elected again.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::future::{BoxFuture, try_join};
@@ -37,6 +38,11 @@ impl Replica {
             let successor = self.find_successor(&status, to).await;
             self.hand_over(successor.map_err(ChangeError::Refused)?).await
         })
+    }
+
+    /// Reports whether this node's disk hangs. While it does, a transfer neither chooses this node nor counts on its vote.
+    pub fn set_disk_hung(&self, is_hung: bool) {
+        self.0.context.disk_hung.store(is_hung, Ordering::Relaxed);
     }
 
     /// Tries to transfer leadership. If that fails, the others elect a leader once this node is gone.
@@ -94,7 +100,9 @@ impl Replica {
             .await
         {
             Err(error) => Err(format!("can't be reached ({error})")),
-            Ok(Some(report)) if !report.can_lead => Err("is in quarantine or has reported a fault".into()),
+            Ok(Some(report)) if !report.can_lead => {
+                Err("is in quarantine, has a hung disk or has reported a fault".into())
+            }
             Ok(Some(report)) if !is_quorum(&status.voters, &report.reached) => {
                 let voters: BTreeSet<u64> = status.voters.iter().flatten().copied().collect();
                 let lacking = Vec::from_iter(voters.difference(&report.reached));

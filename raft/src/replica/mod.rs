@@ -25,7 +25,7 @@ mod supervisor;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -223,6 +223,7 @@ impl Replica {
                 withheld: watch::Sender::new(false),
                 sending: watch::Sender::new(Vec::new()),
                 floor: AtomicU64::new(0),
+                disk_hung: AtomicBool::new(false),
                 attachments,
                 faults: faults.clone(),
             });

@@ -50,6 +50,18 @@ async fn only_a_voter_that_can_win_becomes_the_successor() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_node_with_a_hung_disk_is_no_successor_and_its_vote_does_not_count() {
+    let links = Links::default();
+    let replicas = group(&links, 3).await;
+    replicas[2].set_disk_hung(true);
+    assert_refused(&replicas[0], Some(3), "has a hung disk").await;
+    replicas[0].set_disk_hung(true);
+    assert_refused(&replicas[0], None, "votes of nodes [1, 3]").await;
+    replicas[2].set_disk_hung(false);
+    assert_eq!(replicas[0].transfer_leader(Some(3)).await, Ok(3));
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_undiallable_leader_stays_and_is_elected_again_if_its_successor_fails() {
     let links = Links::default();
     let replicas = group(&links, 3).await;

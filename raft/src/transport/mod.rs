@@ -72,7 +72,7 @@ mod wire;
 
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
 use tokio::time::timeout;
@@ -140,6 +140,8 @@ pub(crate) struct Context {
     pub(crate) sending: tokio::sync::watch::Sender<Vec<u64>>,
     /// The log up to this index is not retained for lagging peers.
     pub(crate) floor: AtomicU64,
+    /// Whether this node's disk hangs, so that it can't store a vote.
+    pub(crate) disk_hung: AtomicBool,
     pub(crate) attachments: Attachments,
     pub(crate) faults: FatalReporter,
 }

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use futures::stream::{FuturesUnordered, StreamExt as _};
@@ -170,9 +171,10 @@ impl Survey<'_> {
             }
         }
         let stage = self.context.stage();
+        let can_store = !self.context.disk_hung.load(Ordering::Relaxed);
         Report {
-            can_vote: stage >= Stage::Voting,
-            can_lead: stage >= Stage::Campaigning && !*self.context.withheld.borrow(),
+            can_vote: can_store && stage >= Stage::Voting,
+            can_lead: can_store && stage >= Stage::Campaigning && !*self.context.withheld.borrow(),
             leader: self.live_leader(),
             reached,
         }

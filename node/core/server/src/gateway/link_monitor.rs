@@ -36,6 +36,10 @@ impl Gateway {
     }
 
     fn has_leader_link(&self) -> bool {
+        // A hung disk makes the node lose track of the leader, which is not the network's fault.
+        if self.inner.disk_watchdog.is_hung() {
+            return true;
+        }
         let leader = self.replica().live_leader();
         leader.is_some_and(|leader| !self.prober().is_unreachable(leader))
     }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raft::{MonitoredDisk, Replica, Role};
+use raft::{ChangeError, MonitoredDisk, Replica, Role};
 use tokio::sync::watch;
 use tokio::time::sleep;
 
@@ -52,6 +52,14 @@ impl DiskWatchdog {
         wait
     }
 
+    /// Tells the replica whether the disk hangs. Runs until it is dropped.
+    pub(crate) async fn report_to(self, replica: Replica) {
+        let mut samples = self.0.subscribe();
+        while samples.changed().await.is_ok() {
+            replica.set_disk_hung(self.is_hung());
+        }
+    }
+
     /// Transfers leadership whenever this node leads with a hung disk. Runs until it is dropped.
     pub(crate) async fn resign_when_hung(self, replica: Replica) {
         let (mut samples, mut logged_term) = (self.0.subscribe(), None);
@@ -64,8 +72,11 @@ impl DiskWatchdog {
                 if logged_term.replace(status.term) != Some(status.term) {
                     tracing::warn!("handing leadership over, because the disk hangs");
                 }
-                // For the same reason, even a successful transfer may time out here.
-                let _ = replica.transfer_leader(None).await;
+                // For the same reason, even a successful transfer may time out here, and the node still appears to lead.
+                if let Err(ChangeError::Unknown(_)) = replica.transfer_leader(None).await {
+                    let mut statuses = replica.watch_status();
+                    let _ = statuses.wait_for(|now| now.term != status.term).await;
+                }
             }
         }
     }

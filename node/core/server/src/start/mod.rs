@@ -551,6 +551,7 @@ async fn finish(
         "leadership handover task",
         resign_when_alarmed(replica.clone(), alarms.clone()),
     );
+    supervisor.spawn("disk reporter", disk_watchdog.clone().report_to(replica.clone()));
     supervisor.spawn(
         "disk handover task",
         disk_watchdog.resign_when_hung(replica.clone()),
