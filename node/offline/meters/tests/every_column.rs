@@ -111,7 +111,15 @@ fn estimates_are_found_under_any_heading() {
     ] {
         assert_eq!(estimates(&flagged(heading, flags), UTC), [load(5)], "{heading}");
     }
-    for (heading, flags) in [("Phase", ["L1", "L2"]), ("Fuel", ["E", "E"])] {
+    for (heading, flags) in [
+        ("Phase", ["L1", "L2"]),
+        ("Fuel", ["E", "E"]),
+        ("Supplier", ["E.ON Energie"; 2]),
+        ("Wing", ["Block A", "Block E"]),
+        ("Adresse", ["Schatzweg 4"; 2]),
+        ("Estimated cost", ["$0.10", "$0.20"]),
+        ("Notes", ["", "not an estimate"]),
+    ] {
         assert_eq!(estimates(&flagged(heading, flags), UTC), [0; 0], "{heading}");
     }
 }

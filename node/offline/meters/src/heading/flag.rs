@@ -3,7 +3,7 @@
 use crate::base::text::words;
 
 const ESTIMATED: &str = "e est l2 l3 ersatzwert ersatz prognose";
-const ESTIMATED_STEMS: &str = "estim geschat schatz interpol substitu stimat arvioi beraknad uppskatt anslaet beregnet szacow odhad \
+const ESTIMATED_STEMS: &str = "estim geschat schatzung schatzwert interpol substitu stimat arvioi beraknad uppskatt anslaet beregnet szacow odhad \
     vorlaufig provisional voorlopig";
 const MEASURED: &str = "a r m w l1 ok act actual real reale reel reelle measured metered read valid validated good gemessen messwert \
     wahrer gultig gemeten uitgelezen gevalideerd valide mesure medido medida misurato effettivo mitattu malt uppmatt avlest";
@@ -26,13 +26,20 @@ pub(crate) fn mentions(text: &str) -> (bool, bool) {
 
 /// Whether a flag marks an estimate; `None` if it is unknown.
 pub(crate) fn is_estimate(flag: &str) -> Option<bool> {
-    let words = words(flag);
+    let mut words = words(flag);
+    words.retain(|word| word != "an");
     let is_negated = words.len() == 2 && has(NEGATIONS, &words[0]);
     match mentions(flag) {
         (true, _) => Some(!is_negated),
         (false, true) if !is_negated => Some(false),
         _ => None,
     }
+}
+
+/// Whether a text has a flag as a whole word. `E` may be electricity or a part of `E.ON`, and `L2` a phase.
+pub(crate) fn is_spelled_out(text: &str) -> bool {
+    let is_flag = |word: &String| word.len() > 3 && is_estimate(word).is_some();
+    text.len() > 5 && words(text).iter().any(is_flag)
 }
 
 /// `true`, `nein`, `1`

@@ -6,6 +6,7 @@ use super::candidate::Candidate;
 use super::suggest::quoted;
 use super::{Descriptors, Notes, TimeColumns};
 use crate::base::error::Error;
+use crate::heading::exclusions::PRICE;
 use crate::heading::{Heading, flag};
 use crate::options::Column;
 
@@ -86,12 +87,14 @@ pub(super) fn find(table: &Candidate<'_>, when: &TimeColumns, descriptors: &mut 
         };
         let is_amount = |cell: &str| {
             cell.trim_start()
+                .trim_start_matches(['$', '£', '€', ' '])
                 .starts_with(|c: char| c.is_ascii_digit() || c == '-')
         };
         table.role(*column).is_none()
             && !times.contains(column)
             && !descriptors.has(*column)
             && !heading.is_time_zone()
+            && heading.foreign != Some(PRICE)
             && (!table.cells(*column).next().is_some_and(is_amount) || is_code())
     };
     let free: Vec<usize> = (0..table.names.len()).filter(is_free).collect();
@@ -100,12 +103,14 @@ pub(super) fn find(table: &Candidate<'_>, when: &TimeColumns, descriptors: &mut 
         let is_named =
             is_grading(&table.headings[*column]) || matches!(Flags::of(table, *column), Flags::Boolean(_));
         let has = |meaning| all.iter().any(|(_, own)| *own == meaning);
-        // `E` alone may be electricity, and `L2` a phase.
         let is_spelled_out = all
             .iter()
-            .any(|(text, meaning)| text.len() > 5 && meaning.is_some());
-        let are_letters =
-            has(Some(false)) && !has(None) && all.iter().all(|(text, _)| !text.starts_with('L'));
+            .any(|(text, meaning)| meaning.is_some() && flag::is_spelled_out(text));
+        let are_letters = has(Some(false))
+            && !has(None)
+            && all
+                .iter()
+                .all(|(text, _)| text.len() <= 5 && !text.starts_with('L'));
         let may_change = !table.sample.is_complete && !has(None) && (is_named || is_spelled_out);
         has(Some(true)) && (is_named || is_spelled_out || are_letters)
             || is_named && all.len() > 1
