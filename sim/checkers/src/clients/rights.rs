@@ -136,6 +136,10 @@ fn check_write(
                 "a write of an unknown key refused",
             ),
             "bad_signature" => (false, ""),
+            "needs_both_sides" if operation.settles.is_empty() => (
+                at_some_index(&|rights| !rights.holds(signer, "operator", &Scope::All)),
+                "a contract refused to one side alone",
+            ),
             _ if !operation.settles.is_empty() => (
                 at_some_index(&|rights| !may_meter(rights)),
                 "a value refused for a missing role",
