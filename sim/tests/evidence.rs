@@ -70,17 +70,19 @@ fn an_expectation_that_was_not_checked_fails_the_scenario() {
 fn faults_that_never_struck_are_reported_and_one_node_agrees_with_nobody() {
     let scenario = Scenario::new(
         "nodes = 1\nduration = '1s'\nexpect = ['every node shows the same', 'no acknowledged write is lost']\n\
-         fault = [{ at = '1ms', do = 'isolate-leader' }, { at = '500ms', do = 'crash-at-change' }]",
+         fault = [{ at = '1ms', do = 'isolate-leader' }, { at = '500ms', do = 'crash-at-change' },\n\
+                  { at = '600ms', do = 'transfer', node = 1 }]",
     );
     assert_contains(
         &scenario.run("scenario s.toml", 1),
         &[
             "isolate-leader at 0.001 s: there was no leader",
             "crash-at-change at 0.500 s: no change of voters followed",
+            "transfer of n1 at 0.600 s: the node was already the leader",
             "? every node shows the same: not checked: there was nothing to check",
             " acknowledged writes found on 1 node\n",
             "FAILED: 1 of 2 expectations met, 1 not checked; ",
-            "; 2 faults never struck\n",
+            "; 3 faults never struck\n",
         ],
     );
 }

@@ -80,17 +80,19 @@ impl Admin {
                 |(at, order): &(u64, Fault)| *at <= now && !matches!(order.effect(), Fault::Snapshot(_));
             let (at, order) = orders.remove(orders.iter().position(urgent).unwrap_or(0));
             tokio::time::sleep(Duration::from_millis(at.saturating_sub(now))).await;
-            match self.resolve(order, &mut on_leader).await {
-                Fault::Join(node) => self.join(node).await,
+            let fault = self.resolve(order, &mut on_leader).await;
+            let refused = |accepted: bool| (!accepted).then_some("the cluster refused it");
+            let failure = match fault {
+                Fault::Join(node) => refused(self.join(node).await),
                 Fault::Promote(node) => {
                     let action = Action::PromoteNode { node };
-                    self.submit(action, "a learner was promoted").await;
+                    refused(self.submit(action, "a learner was promoted").await)
                 }
-                Fault::Remove(node) => self.remove(node, "a node was removed").await,
+                Fault::Remove(node) => refused(self.remove(node, "a node was removed").await),
                 Fault::RemoveLeader => {
                     let leader = self.leader().await;
                     timeline::note(EventKind::Removes(leader));
-                    self.remove(leader, "the leader was removed").await;
+                    refused(self.remove(leader, "the leader was removed").await)
                 }
                 Fault::RotateKey(node) => {
                     let times = renewed.entry(node).or_insert(0);
@@ -101,18 +103,28 @@ impl Admin {
                         key,
                         peer: None,
                     };
-                    self.submit(action, "a key was replaced").await;
+                    refused(self.submit(action, "a key was replaced").await)
                 }
-                Fault::Transfer(to) => self.transfer(to).await,
+                Fault::Transfer(to) => self.transfer(to).await.err(),
                 // Skip overdue snapshots after a failure. Blocks may stay uncertified until the next seal, for example if their
                 // signers were a Byzantine node and two nodes whose keys were revoked.
-                Fault::Snapshot(_) if failed && at < now => {}
+                Fault::Snapshot(_) if failed && at < now => {
+                    Some("it was skipped after an earlier snapshot had failed")
+                }
                 Fault::Snapshot(node) => {
                     let order = self.order(node, AdminTask::Snapshot {}, "a snapshot was ordered");
                     failed = !order.await;
+                    failed.then_some("the node did not confirm it")
                 }
-                // The other faults are not admin orders.
-                _ => {}
+                // The other faults are not admin orders, and the world reports an order that found no leader.
+                _ => None,
+            };
+            if let Some(why) = failure {
+                timeline::note(EventKind::Missed {
+                    due_ms: at,
+                    fault,
+                    why,
+                });
             }
             self.load.roster.lock().open -= 1;
         }
@@ -241,7 +253,7 @@ impl Admin {
     }
 
     /// Registers a joining node. Occasionally it registers a wrong address first and then corrects it.
-    async fn join(&mut self, node: u64) {
+    async fn join(&mut self, node: u64) -> bool {
         let key = public(&node_key(self.load.seed, node, 0));
         let at = |peer| Action::RegisterNode {
             node,
@@ -253,30 +265,37 @@ impl Admin {
                 .await;
             self.pause(0..=3_000).await;
         }
-        if self.submit(at(peer(node)), "a node joined").await {
+        let accepted = self.submit(at(peer(node)), "a node joined").await;
+        if accepted {
             self.load.roster.lock().members.insert(node);
         }
+        accepted
     }
 
-    async fn remove(&mut self, node: u64, counter: &'static str) {
-        if self.submit(Action::RevokeNode { node }, counter).await {
+    async fn remove(&mut self, node: u64, counter: &'static str) -> bool {
+        let accepted = self.submit(Action::RevokeNode { node }, counter).await;
+        if accepted {
             let mut roster = self.load.roster.lock();
             roster.members.remove(&node);
             roster.left.insert(node);
         }
+        accepted
     }
 
-    async fn transfer(&mut self, to: u64) {
-        for _ in 0..ATTEMPTS {
+    async fn transfer(&mut self, to: u64) -> Result<(), &'static str> {
+        for attempt in 0..ATTEMPTS {
             let leader = self.leader().await;
             if leader == to {
-                return;
+                return (attempt > 0)
+                    .then_some(())
+                    .ok_or("the node was already the leader");
             }
             let counter = "leadership was handed over by order";
             if self.order(leader, AdminTask::Transfer { to }, counter).await {
-                return;
+                return Ok(());
             }
         }
+        Err("no leader confirmed it")
     }
 
     async fn pause(&mut self, ms: std::ops::RangeInclusive<u64>) {

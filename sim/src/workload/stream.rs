@@ -10,8 +10,8 @@ use server::base::stream_protocol::StreamResponse;
 use server::client::stream::StreamClient;
 
 use super::client::Client;
-use crate::support::trace;
-use crate::workload::http::{Http, NoResponse, Response};
+use crate::support::{history_file, trace};
+use crate::workload::http::{Http, NoResponse, Response, end_history_line};
 
 /// The timeout for opening a stream, and separately for its response.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -28,7 +28,7 @@ impl Client {
         let Ok(stream) = self.http.stream(node, TIMEOUT).await else {
             return;
         };
-        let reply = settle(&stream, settled, Some(nonce(key)), TIMEOUT).await;
+        let reply = settle((&stream, node), settled, Some(key), TIMEOUT).await;
         trace::record(format_args!("{key}, resent on a stream, receives {reply:?}"));
         let again = match reply {
             Ok(StreamResponse::Done { index, first, .. }) => (200, json!(format!("{index}.{first}"))),
@@ -58,9 +58,9 @@ fn nonce(key: &str) -> Nonce {
 
 /// Sends the settlement that these `balancing.addSettlement` parameters describe on a stream.
 async fn settle(
-    stream: &StreamClient,
+    (stream, node): (&StreamClient, u64),
     (settled, body): (&Reported, &Value),
-    nonce: Option<Nonce>,
+    key: Option<&str>,
     timeout: Duration,
 ) -> Result<StreamResponse, NoResponse> {
     let not_sent = |error: &dyn std::fmt::Display| NoResponse::NotSent(error.to_string());
@@ -80,9 +80,41 @@ async fn settle(
         co2eq: GramsCo2::new(body["co2eq"].as_i64().unwrap_or(0)).map_err(|error| not_sent(&error))?,
         autoseal: body["autoseal"].as_u64(),
     };
-    let reply = tokio::time::timeout(timeout, stream.settle(vec![settlement], nonce)).await;
+    let line = history_file::Request::begin(node, "stream", key, body);
+    let reply = tokio::time::timeout(timeout, stream.settle(vec![settlement], key.map(nonce))).await;
     let reply = reply.map_err(|_| NoResponse::Deadline)?;
-    reply.map_err(|error| NoResponse::Broken(error.to_string()))
+    let reply = reply.map_err(|error| NoResponse::Broken(error.to_string()))?;
+    if let Some(line) = line {
+        end_history_line(line, &Ok(to_http(&reply)));
+    }
+    Ok(reply)
+}
+
+fn answer(status: u16, body: Value, now: Timestamp) -> Response {
+    Response {
+        status,
+        bytes: body.to_string().into(),
+        body,
+        now: Some(now.get()),
+        lacks: None,
+    }
+}
+
+/// The HTTP response that corresponds to a stream's, without the statement.
+fn to_http(reply: &StreamResponse) -> Response {
+    match reply {
+        StreamResponse::Failed {
+            status,
+            now,
+            code,
+            message,
+        } => answer(
+            *status,
+            json!({"error": {"code": code, "message": message}}),
+            *now,
+        ),
+        StreamResponse::Done { index, now, .. } => answer(200, json!({"index": index}), *now),
+    }
 }
 
 /// Settles on a stream and converts the result to an HTTP response. A stream returns only the statement's id, so the statement is
@@ -94,24 +126,8 @@ pub(super) async fn settle_on(
     node: u64,
     timeout: Duration,
 ) -> Result<Response, NoResponse> {
-    let answer = |status, body: Value, now: Timestamp| Response {
-        status,
-        bytes: body.to_string().into(),
-        body,
-        now: Some(now.get()),
-        lacks: None,
-    };
-    match settle(stream, settled, None, timeout).await? {
-        StreamResponse::Failed {
-            status,
-            now,
-            code,
-            message,
-        } => Ok(answer(
-            status,
-            json!({"error": {"code": code, "message": message}}),
-            now,
-        )),
+    match settle((stream, node), settled, None, timeout).await? {
+        failed @ StreamResponse::Failed { .. } => Ok(to_http(&failed)),
         StreamResponse::Done {
             index, first, now, ..
         } => {

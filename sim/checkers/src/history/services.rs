@@ -30,6 +30,8 @@ pub struct IssuedBill {
     pub asset: String,
     /// The requested period.
     pub epochs: RangeInclusive<u64>,
+    /// A log index that a client had been told before the bill was requested.
+    pub known_index: u64,
     /// The `bill` of the response.
     pub bill: Value,
     /// The bill that the product's verifier computed from the proof, or why it rejected the proof.
@@ -49,6 +51,7 @@ impl IssuedBill {
             node,
             asset: asset.to_owned(),
             epochs,
+            known_index: 0,
             bill,
             verified,
         }

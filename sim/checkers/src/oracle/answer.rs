@@ -101,7 +101,23 @@ impl fmt::Display for Answer {
                 booked,
                 late,
             } => write!(f, "totals: {statements} statements, {booked} booked, {late} late"),
-            Answer::Reading(last, processed) => write!(f, "processed: {processed}, last: {last:?}"),
+            Answer::Reading(last, processed) => {
+                let Reading {
+                    time,
+                    value,
+                    totals: [day, night],
+                    energy,
+                    co2,
+                    stage,
+                } = last;
+                let verdict = if *processed { "booked" } else { "ignored" };
+                let kind = if *stage { "intermediate reading" } else { "reading" };
+                write!(
+                    f,
+                    "{verdict}: the last {kind} is {value} Wh at {time} ms and adds {energy} Wh with {co2} g of CO2, \
+                     for totals of {day} Wh by day and {night} Wh by night"
+                )
+            }
             Answer::Rules(rules) => write!(f, "rules {rules}"),
             Answer::Refused(code) => write!(f, "refused: {code}"),
             Answer::Settled(autoseals) => {

@@ -51,6 +51,8 @@ pub struct Book {
     rule_changes: Vec<(u64, usize)>,
     /// For each asset, the index of the last entry that booked a statement on it.
     pub booked_last: BTreeMap<String, u64>,
+    /// For each entry that certified blocks, the newest of them.
+    pub(crate) certified_by: BTreeMap<u64, u64>,
     /// The seal blocks, by log index.
     pub blocks: BTreeMap<u64, Block>,
 }
@@ -167,6 +169,8 @@ impl Book {
                         });
                 applied.overtaken = overtaken.count() as u64;
                 applied.certified = self.certify();
+                self.certified_by
+                    .extend(applied.certified.last().map(|block| (index, *block)));
             }
             Body::Tick | Body::Jump => {}
         }
@@ -180,6 +184,15 @@ impl Book {
         changes.any(|(from, statements_before)| {
             *from <= epoch && first.is_some_and(|first| first < *statements_before)
         })
+    }
+
+    /// Whether a block exists, and its voters or their keys differ from those of the genesis.
+    pub(crate) fn has_other_voters(&self, block: u64) -> bool {
+        let founders = self.genesis.iter().flat_map(|genesis| &genesis.nodes);
+        let founders = Vec::from_iter(founders.map(|(node, key)| (*node, Some(*key))));
+        self.blocks
+            .get(&block)
+            .is_some_and(|block| block.voters != [founders])
     }
 
     /// Applies a Raft membership change.

@@ -19,18 +19,19 @@ pub fn check(history: &History, book: &Book) -> Findings {
         let (first, last) = (issued.epochs.start(), issued.epochs.end());
         let (node, asset) = (issued.node, &issued.asset);
         let subject = format_args!("n{node}'s bill of {asset} for epochs {first} to {last}");
-        let verdict = check_verification(issued).and_then(|()| check_figures(issued, book, &seals));
+        let verdict = check_verification(issued, book).and_then(|()| check_figures(issued, book, &seals));
         findings.add(issued.at_ms, 1, subject, verdict);
     }
     findings
 }
 
-fn check_verification(issued: &IssuedBill) -> Verdict {
+fn check_verification(issued: &IssuedBill, book: &Book) -> Verdict {
+    let unlinked = issued.bill["unlinkedBlock"].as_u64();
     match &issued.verified {
         Ok(verified) if *verified == issued.bill => Ok(()),
         Ok(_) => Err("differs from the bill that its proof gives".to_owned()),
         // After a change of members or keys, a bill verifies only once the admins have endorsed the new voters, and says so.
-        Err(_) if !issued.bill["unlinkedBlock"].is_null() => Ok(()),
+        Err(_) if unlinked.is_some_and(|block| book.has_other_voters(block)) => Ok(()),
         Err(why) => Err(format!("doesn't verify: {why}")),
     }
 }
@@ -39,6 +40,13 @@ fn check_figures(issued: &IssuedBill, book: &Book, seals: &[LoggedSeal<'_>]) -> 
     let as_of = issued.bill["period"]["asOfBlock"].as_u64().unwrap_or(0);
     if as_of > 0 && !book.blocks.get(&as_of).is_some_and(|block| block.certified) {
         return Err(format!("is as of block {as_of}, which the log doesn't certify"));
+    }
+    if let Some((_, known)) = book.certified_by.range(..=issued.known_index).next_back()
+        && as_of < *known
+    {
+        return Err(format!(
+            "is as of block {as_of}, but block {known} was certified before it was requested"
+        ));
     }
     let certified = seals.iter().take_while(|logged| logged.block <= as_of);
     let own = certified

@@ -77,7 +77,7 @@ fn a_bill_must_verify_and_equal_the_newest_certified_seals() {
         let params = json!({"assetId": FLAT, "from": 6, "to": 8});
         Node::of(run(lines).0).ask("balancing.bill", &params)["bill"].take()
     };
-    let (cluster, _) = run(&TRADE);
+    let (cluster, indexes) = run(&TRADE);
     let book = log_and_book(&cluster).1;
     let check = |bill: &Value, verified: Result<Value, String>| {
         let mut history = History::default();
@@ -98,8 +98,31 @@ fn a_bill_must_verify_and_equal_the_newest_certified_seals() {
     );
     assert_violated(&check(&bill, Err("why".into())), "doesn't verify: why");
     let mut unlinked = bill.clone();
-    unlinked["unlinkedBlock"] = json!(9);
-    assert_met(&check(&unlinked, Err("why".into())), 1);
+    unlinked["unlinkedBlock"] = json!(indexes[6]);
+    assert_violated(&check(&unlinked, Err("why".into())), "doesn't verify: why");
+    let (mut history, mut changed) = (History::default(), book.clone());
+    history.services.bills = vec![IssuedBill::new(
+        (9, 2),
+        (FLAT, 6..=8),
+        unlinked,
+        Err("why".into()),
+    )];
+    changed.blocks.get_mut(&indexes[6]).unwrap().voters[0].pop();
+    assert_met(&bills::check(&history, &changed), 1);
+
+    history.services.bills = vec![IssuedBill::new(
+        (9, 2),
+        (FLAT, 6..=8),
+        earlier.clone(),
+        Ok(earlier.clone()),
+    )];
+    history.services.bills[0].known_index = indexes[6];
+    assert_met(&bills::check(&history, &book), 1);
+    history.services.bills[0].known_index = indexes[7];
+    assert_violated(
+        &bills::check(&history, &book),
+        "was certified before it was requested",
+    );
 
     let mut outdated = earlier;
     outdated["period"]["asOfBlock"] = bill["period"]["asOfBlock"].clone();

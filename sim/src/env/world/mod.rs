@@ -52,6 +52,7 @@ pub struct World {
     fault_rng: Rng,
     /// Follow-up steps of injected faults and their times, unordered.
     scheduled: Vec<(u64, Fault)>,
+    overlaps: leader::Overlaps,
     /// Nodes that are shutting down, and their deadlines.
     shutting_down: BTreeMap<u64, u64>,
     clean_shutdowns: u64,
@@ -165,6 +166,7 @@ impl World {
             pending_change_crashes: 0,
             fault_rng: Rng::fork(seed, "restarts"),
             scheduled: Vec::new(),
+            overlaps: leader::Overlaps::default(),
             shutting_down: BTreeMap::new(),
             clean_shutdowns: 0,
             cut_short: Vec::new(),
@@ -306,7 +308,9 @@ impl World {
         self.time.set(now);
         trace::enter(now, Origin::World);
         while let Some((_, fault)) = self.plan.next_if(|(at, _)| *at <= now) {
-            self.inject(&fault)?;
+            if self.overlaps.admit(&fault, now) {
+                self.inject(&fault)?;
+            }
         }
         if now == self.quiet_from_ms {
             self.record("planned faults end".into());
@@ -317,7 +321,8 @@ impl World {
             // An armed fault on a rarely synced file could otherwise trigger after the fault phase.
             self.nodes.iter().for_each(|host| host.disk().disarm_faults());
         }
-        let due: Vec<_> = self.scheduled.extract_if(.., |(at, _)| *at <= now).collect();
+        let mut due = self.overlaps.take_due(now);
+        due.extend(self.scheduled.extract_if(.., |(at, _)| *at <= now));
         for (_, fault) in due {
             self.inject(&fault)?;
         }

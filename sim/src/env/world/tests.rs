@@ -6,6 +6,7 @@ use raft::Disk as _;
 
 use super::*;
 use crate::env::host::Machine;
+use crate::faults::LEADER;
 
 /// Creates three machines whose processes each write five bytes without syncing them.
 fn world(steps: Vec<(u64, Fault)>) -> World {
@@ -23,7 +24,7 @@ fn world(steps: Vec<(u64, Fault)>) -> World {
         nodes: 3,
         node: Rc::new(writes),
         clients: None,
-        leader: Rc::new(|| None),
+        leader: Rc::new(|| Some(1)),
         leader_of_change: Rc::new(|| None),
         new_key: Rc::new(|_| {}),
         plan: Plan {
@@ -74,4 +75,24 @@ fn overlapping_cuts_end_independently() {
         cuts.push(world.net().cuts().len());
     }
     assert_eq!(cuts, [5, 5, 4, 0], "the partition also cuts the link from 1 to 2");
+}
+
+#[test]
+fn a_leader_returns_when_the_last_of_its_overlapping_faults_ends() {
+    let on_leader = |ms| Fault::OnLeader(Box::new(Fault::SlowNode(LEADER, true)), Some(ms));
+    let [slow, quick] = [true, false].map(|slow| Fault::SlowNode(1, slow));
+    for steps in [
+        vec![(10, slow.clone()), (20, on_leader(10)), (50, quick.clone())],
+        vec![(10, on_leader(40)), (20, slow), (30, quick.clone())],
+        vec![(10, on_leader(40)), (20, on_leader(10))],
+        // An explicit ending step takes effect at once.
+        vec![(10, on_leader(90)), (50, quick)],
+    ] {
+        let mut world = world(steps.clone());
+        let is_slow = [49, 50].map(|ms| {
+            run_until(&mut world, ms);
+            world.slow.contains(&1)
+        });
+        assert_eq!(is_slow, [true, false], "{steps:?}");
+    }
 }

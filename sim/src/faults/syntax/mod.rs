@@ -255,6 +255,12 @@ impl Fault {
         out
     }
 
+    /// Whether this ending step also ends overlapping faults of its kind. Clock jumps are cumulative, and each partition ends
+    /// independently.
+    pub(crate) fn ends_overlapping(&self) -> bool {
+        !matches!(self, Fault::Clock(..) | Fault::Ends(_))
+    }
+
     /// Returns the step that undoes this fault, if there is one.
     pub fn undone_by(&self) -> Option<Fault> {
         match self {

@@ -139,8 +139,7 @@ pub fn steps(timed: &[TimedFault]) -> Vec<(u64, Fault)> {
     let ends: Vec<(u64, u64, Fault)> = timed.iter().filter_map(undone).collect();
     let outlasted = |until: u64, undone: &Fault| {
         let by = |(at, later, other): &(u64, u64, Fault)| other == undone && *at <= until && *later > until;
-        // Clock jumps are cumulative, and each partition ends independently.
-        !matches!(undone, Fault::Clock(..) | Fault::Ends(_)) && ends.iter().any(by)
+        undone.ends_overlapping() && ends.iter().any(by)
     };
     let last = ends
         .iter()

@@ -44,12 +44,18 @@ impl Client {
     async fn request_bill(&mut self, epochs: RangeInclusive<u64>) -> bool {
         let (node, asset) = (self.service_node(), self.rng.pick(&self.community.assets).clone());
         let params = json!({"assetId": asset, "from": epochs.start(), "to": epochs.end()});
+        let known_index = {
+            let history = self.history.lock();
+            let mut operations = history.operations.iter().rev();
+            operations.find_map(|operation| operation.told.as_ref()?.index)
+        };
         let Some(mut answer) = self.ask(node, "balancing.bill", &params).await else {
             return false;
         };
         let verified = verify(&answer.body["proof"], self.load.cluster);
         let bill = answer.body.get_mut("bill").map(Value::take).unwrap_or_default();
-        let issued = IssuedBill::new((self.time.now_ms(), node), (&asset, epochs), bill, verified);
+        let mut issued = IssuedBill::new((self.time.now_ms(), node), (&asset, epochs), bill, verified);
+        issued.known_index = known_index.unwrap_or(0);
         let mut history = self.history.lock();
         history.count("bills");
         history.services.bills.push(issued);
