@@ -63,6 +63,8 @@ impl World {
         timeline::note(EventKind::Resolved(step.clone(), leader));
         self.damaged_nodes.extend(fault.damages());
         if let Some((lasts_ms, end)) = lasts_ms.zip(fault.undone_by()) {
+            // The leader is running, so no earlier crash holds it.
+            self.overlaps.planned.retain(|end| *end != Fault::Start(leader));
             self.overlaps
                 .on_leader
                 .push((now.saturating_add(lasts_ms).min(quiet), end));
