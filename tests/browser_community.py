@@ -74,7 +74,7 @@ def import_values(*files):
 
 def set_up():
     write_community()
-    run("community", "apply")
+    run("community", "apply", "--allow-names")
     for day, kwh in zip(DAYS, (0.1, 0.15, 0.333, 0.2), strict=True):
         write_day("roof", day, -1)
         write_day("flat", day, kwh, ESTIMATED if day == DAYS[2] else MEASURED)
@@ -83,7 +83,7 @@ def set_up():
         write_day("shop", day, 0)
     assert import_values() == [960, 0, 96]
     write_community(moved=DAYS[2])
-    run("community", "apply")
+    run("community", "apply", "--allow-names")
     for name in ("Ann", "Ben"):
         public = run("keys", "new", f"{name}.key", key=None)
         run("call", "access.grant", f"key={public}", "role=reader", f"scope=lane/member/{name}")

@@ -14,8 +14,7 @@ use crate::common::{Plan, binary, eventually};
 
 /// 2024-03-31 12:00 UTC.
 const NOON: u64 = 1_902_096;
-const STREET: &str =
-    "[[member]]\nname = 'Roof'\n[[member]]\nname = 'Old tenant'\nid = 'old'\nmeters = ['flat']\n";
+const STREET: &str = "[[member]]\nname = 'Roof'\nid = 'Roof'\n[[member]]\nname = 'Old tenant'\nid = 'old'\nmeters = ['flat']\n";
 const MOVE: &str = "until = '2024-03-30'\n[[member]]\nname = 'New tenant'\nid = 'new'\nmeters = ['flat']\nfrom = '2024-03-31'\n";
 
 /// Writes a community file that ends with `rest`, and returns its path.

@@ -78,7 +78,7 @@ fn an_exchanged_meter_is_named_and_booked_once_the_file_has_it() {
     lane.set_meters("['old']");
     let (_, notes) = lane.run("import", &[], 1);
     assert!(notes.contains("community apply` first"), "{notes}");
-    lane.run("apply", &[], 0);
+    lane.run("apply", &["--allow-names"], 0);
 
     let (_, notes) = lane.run("import", &[&lane.write("no-layout.csv", VALUES)], 2);
     assert!(notes.contains("--save-layout"), "{notes}");
@@ -107,7 +107,7 @@ fn an_exchanged_meter_is_named_and_booked_once_the_file_has_it() {
     lane.set_meters(
         "[{ id = 'old', until = '2026-06-01 00:30' }, { id = 'new', from = '2026-06-01 00:30' }]",
     );
-    lane.run("apply", &[], 0);
+    lane.run("apply", &["--allow-names"], 0);
     let (out, notes) = lane.run("import", &[], 0);
     assert!(
         out.starts_with("2 values are new, 0 changed, 2 were known"),
@@ -136,7 +136,7 @@ fn only_a_named_file_undoes_a_correction() {
         crate::common::gridseal(&["import", "--dry-run", "--save-layout", &layout, &values]);
     assert_eq!(code, 0, "{notes}");
     lane.set_meters("['old', 'new']");
-    lane.run("apply", &[], 0);
+    lane.run("apply", &["--allow-names"], 0);
     lane.run("import", &[], 0);
     let import = |files: &[&str], summary: &str| {
         let (out, _) = lane.run("import", files, 0);

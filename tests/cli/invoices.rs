@@ -37,7 +37,11 @@ fn street(nodes: u64, until: &str) -> Cluster {
     );
     let cluster = Plan::nodes(nodes).start();
     fs::write(cluster.path("community.toml"), file).expect("a file");
-    assert_says(run(&cluster, "community apply community.toml"), 0, &[]);
+    assert_says(
+        run(&cluster, "community apply community.toml --allow-names"),
+        0,
+        &[],
+    );
     cluster
 }
 
@@ -46,15 +50,15 @@ fn start(cluster: &Cluster, line: &str) -> JoinHandle<Output> {
     thread::spawn(move || user.run(&line.split(' ').collect::<Vec<_>>()))
 }
 
-fn run(cluster: &Cluster, line: &str) -> Output {
+pub(super) fn run(cluster: &Cluster, line: &str) -> Output {
     start(cluster, line).join().expect("it ends")
 }
 
-fn bill(cluster: &Cluster, options: &str) -> Output {
+pub(super) fn bill(cluster: &Cluster, options: &str) -> Output {
     run(cluster, &format!("community bill --month {options}"))
 }
 
-fn verify(cluster: &Cluster, files: &str) -> Output {
+pub(super) fn verify(cluster: &Cluster, files: &str) -> Output {
     run(cluster, &format!("verify {files} --genesis data/genesis.json"))
 }
 
@@ -75,11 +79,11 @@ fn book(cluster: &Cluster, epoch: u64, values: &[(&str, i64)]) {
 /// Ann buys 1 kWh, and Ben 0.5.
 const SUNNY: [(&str, i64); 4] = [("flat", 1000), ("pump", 0), ("ben", 500), ("roof", -9000)];
 
-fn read(cluster: &Cluster, name: &str) -> String {
+pub(super) fn read(cluster: &Cluster, name: &str) -> String {
     fs::read_to_string(cluster.path(name)).expect(name)
 }
 
-fn edit(cluster: &Cluster, name: &str, from: &str, to: &str) {
+pub(super) fn edit(cluster: &Cluster, name: &str, from: &str, to: &str) {
     let text = read(cluster, name);
     assert!(text.contains(from), "{from} is not in {name}: {text}");
     fs::write(cluster.path(name), text.replace(from, to)).expect(name);
@@ -121,7 +125,10 @@ fn each_correction_is_billed_once_and_old_invoices_stay_as_they_were() {
     assert_says(
         march,
         0,
-        &["Correction for January 2016, 3.000 kWh more bought 3.00"],
+        &[
+            "January 2016, amending no. 2016-01-0001:",
+            "10 January 2016 3.000 1.00 per kWh 0 % 3.00",
+        ],
     );
 
     // A new price needs `apply`, and then corrects all 7 kWh.
@@ -187,7 +194,7 @@ fn missing_values_stop_a_final_run_or_are_named_and_billed_later() {
     }
     assert_eq!(
         (runs(&cluster), files(&cluster, "invoices/2016-01-draft")),
-        (0, 4)
+        (0, 5)
     );
     assert_says(
         verify(&cluster, "invoices/2016-01-draft"),
@@ -287,6 +294,7 @@ fn invoices_verify_offline_unless_they_are_edited() {
         (page.as_str(), "You pay 1.00", "You pay 1.01"),
         (page.as_str(), "Old Lane", "New Lane"),
         (proof.as_str(), "\"total\":100", "\"total\":101"),
+        ("invoices/2016-01/lines.csv", ",1.500,", ",1.501,"),
         (table, ",-1.50\r", ",-1.51\r"),
         (table, "\"'=Ann <b>\",", "\"'=Ann <b>\",DE00"),
     ] {

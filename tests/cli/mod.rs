@@ -2,6 +2,7 @@
 
 mod bench;
 mod bill;
+mod billing_checks;
 mod commands;
 mod community_changes;
 mod community_import;

@@ -31,6 +31,40 @@ fn recorded_invoices_verify_and_are_computed_again_unchanged() {
             });
             assert_eq!(stored, again, "{month}");
         }
-        assert_eq!(run_json(node, "audit --json")["billing_runs"], 2);
+
+        // The first tenant was billed for May, and corrected in June. Its removal reverses both.
+        let file = node.dir.join("community.toml");
+        let text = fs::read_to_string(&file).expect("the community file");
+        let kept: Vec<_> = text
+            .lines()
+            .filter(|line| !line.contains("First tenant"))
+            .collect();
+        fs::write(file, kept.join("\n")).expect("written");
+        run(node, "community apply");
+        let mut sums = [0; 3];
+        for month in ["05", "06", "07 --final"] {
+            let report = run_json(
+                node,
+                &format!("community bill --json --out later --month 2024-{month}"),
+            );
+            let mut invoices = report["invoices"].as_array().expect("a list").iter();
+            let invoice = invoices
+                .find(|invoice| invoice["member"] == "3")
+                .expect("an invoice");
+            for (sum, part) in sums.iter_mut().zip([
+                &invoice["total"],
+                &invoice["amounts"]["vat"],
+                &invoice["rounding"],
+            ]) {
+                *sum += part.as_i64().expect("cents");
+            }
+        }
+        assert_eq!(sums, [0; 3]);
+        let verdict = run(
+            node,
+            "verify later/2024-07/2024-07-0003-3.proof.json --genesis data/genesis.json",
+        );
+        assert!(verdict.contains("amending no. 2024-05-0003"), "{verdict}");
+        assert_eq!(run_json(node, "audit --json")["billing_runs"], 3);
     }
 }

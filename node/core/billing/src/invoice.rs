@@ -1,4 +1,4 @@
-//! The contents of an invoice. Amounts are in cents, and positive if the member pays. Dates are written as `2026-11-03`.
+//! The contents of an invoice. Amounts are in the currency's minor unit, and positive if the member pays. Dates are written as `2026-11-03`.
 
 use std::ops::AddAssign;
 
@@ -6,13 +6,18 @@ use serde::{Deserialize, Serialize};
 
 use crate::calendar::Month;
 use crate::error::Error;
-use crate::money::{CENT, divide};
+use crate::money::divide;
 use crate::stored::Stored;
 
-/// Rounds millionths of the currency to cents, halves away from zero. The limit leaves room for sums of the results.
-pub(crate) fn cents(amount: i128) -> Result<i64, Error> {
+/// Returns the millionths in the minor unit of a currency with so many decimals.
+pub(crate) fn minor_unit(decimals: u32) -> i128 {
+    10_i128.pow(6_u32.saturating_sub(decimals))
+}
+
+/// Rounds millionths of the currency to minor units, halves away from zero. The limit leaves room for sums of the results.
+pub(crate) fn round(amount: i128, decimals: u32) -> Result<i64, Error> {
     match amount.unsigned_abs() < 1 << 56 {
-        true => Ok(divide(amount, CENT.into()) as i64),
+        true => Ok(divide(amount, minor_unit(decimals)) as i64),
         false => Err(Error::TooLarge),
     }
 }
@@ -22,7 +27,7 @@ pub(crate) fn cents(amount: i128) -> Result<i64, Error> {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Invoice {
-    /// The month and a serial number, as in `2026-11-0007`.
+    /// The prefix if there is one, the month and a serial number, as in `2026-11-0007`.
     pub number: String,
     /// The member's id.
     pub member: String,
@@ -58,13 +63,68 @@ pub struct Invoice {
     pub is_incomplete: bool,
     /// Whether any has estimates.
     pub has_estimates: bool,
+    /// Absent in runs of version 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub details: Option<Details>,
+}
+
+/// What runs of version 2 add to an invoice.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Details {
+    /// The decimals of all amounts.
+    pub decimals: u32,
+    /// The member's meters in the month.
+    pub meters: Vec<String>,
+    /// The watt-hours that they drew and also fed in within one quarter-hour. The invoice's `energy` leaves them out.
+    pub netted: i64,
+    /// The lines, and then the corrections line by line, by month.
+    pub entries: Vec<Entry>,
+}
+
+/// A line of the invoice's month, or the change to a line of an earlier one.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Entry {
+    /// The month of supply.
+    pub month: Month,
+    /// The line, or its change. The change of a line with a mean price has the price 0.
+    pub line: Line,
+    /// The first day that contributes to the line.
+    pub first_day: String,
+    /// The last one.
+    pub last_day: String,
+    /// The member's meters on those days; none for the fee.
+    pub meters: Vec<String>,
+    /// Its part of the VAT.
+    pub vat: i64,
+    /// For a correction: the number of the first invoice that billed the member for that month, if any did.
+    pub amends: Option<String>,
+    /// Whether the energy and the price are given as 0, because they are another tenant's.
+    pub is_withheld: bool,
 }
 
 impl Stored for Invoice {
     const KIND: &'static str = "invoice";
+
+    fn has_extension(&self) -> bool {
+        self.details.is_some()
+    }
 }
 
 impl Invoice {
+    /// Returns the decimals of its amounts.
+    pub fn decimals(&self) -> u32 {
+        self.details.as_ref().map_or(2, |details| details.decimals.min(6))
+    }
+
+    /// Returns its [entries](Details::entries); none in a run of version 1.
+    pub fn entries(&self) -> &[Entry] {
+        self.details.as_ref().map_or(&[], |details| &details.entries)
+    }
+
     /// Returns the sum of the lines, the VAT and the corrections.
     pub(crate) fn itemised(&self) -> i128 {
         (self.lines.iter().map(|line| line.amount))
@@ -162,7 +222,14 @@ pub struct Line {
     pub amount: i64,
 }
 
-/// The month's VAT at one rate.
+impl Line {
+    /// VAT is stated for each rate, and separately for sales.
+    pub fn vat_group(&self) -> (bool, i64) {
+        (self.item.is_sale(), self.vat_rate)
+    }
+}
+
+/// The month's VAT at one rate, on purchases and fees or on sales.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]

@@ -4,13 +4,15 @@
 //! `docs/community/billing.md` has the rules. Studies use the same arithmetic, in [`money`].
 //!
 //! Energy is in watt-hours and prices are in millionths of the currency per kWh. Amounts are in millionths too, except on invoices,
-//! where they are in cents. A positive amount is one that the member pays.
+//! where they are in its minor unit, such as cents. A positive amount is one that the member pays.
 
 mod billed;
 mod calendar;
 pub mod currency;
+mod entries;
 mod error;
 mod invoice;
+mod invoicing;
 pub mod layout;
 pub mod money;
 mod month_run;
@@ -25,7 +27,10 @@ mod terms;
 pub use billed::Billed;
 pub use calendar::{ALWAYS, Calendar, Month, Span};
 pub use error::Error;
-pub use invoice::{Account, Amounts, Correction, Day, Energy, Gap, Invoice, Item, Line, Row, Trade, Vat};
+pub use invoice::{
+    Account, Amounts, Correction, Day, Details, Energy, Entry, Gap, Invoice, Item, Line, Row, Trade, Vat,
+};
+pub use invoicing::Invoicing;
 pub use money::PriceRule;
 pub use month_run::MonthRun;
 pub use proof::{Certificate, Head, PROOF_FORMAT, Proof};
@@ -33,4 +38,4 @@ pub use quantities::{MemberQuantities, Quantities};
 pub use run::{Run, RunResult};
 pub use schedule::{Rate, Schedule, Series, SeriesSet, When};
 pub use stored::Stored;
-pub use terms::{Agreement, Delivery, Difference, Member, Meter, Share, Sharing, Tariff, Terms};
+pub use terms::{Agreement, Delivery, Difference, Direction, Member, Meter, Share, Sharing, Tariff, Terms};

@@ -1,20 +1,22 @@
 //! Adds up a month's quarter-hours for each member.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::billed::Due;
-use crate::calendar::{Moment, Month, Span};
+use crate::calendar::{Moment, Month, Span, overlap};
 use crate::error::Error;
-use crate::invoice::{Day, Energy, Gap, Invoice, Item, Line, Row, Trade, Vat, cents};
+use crate::invoice::{Day, Energy, Entry, Gap, Invoice, Item, Line, Row, Trade, Vat, round};
 use crate::money::{divide, scale};
 use crate::quantities::Quantities;
 use crate::quarter_hour::{Charge, LineKey, QuarterHour};
 use crate::schedule::SeriesSet;
 use crate::stored;
-use crate::terms::Terms;
+use crate::terms::{Meter, Terms};
 
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct LineSum {
+    /// From the first charge to the last.
+    epochs: Span,
     energy: i64,
     net: i128,
     vat: i128,
@@ -27,6 +29,10 @@ pub(crate) struct MemberMonth {
     pub(crate) invoice: Invoice,
     /// The encoded [`Row`]s.
     pub(crate) rows: Vec<u8>,
+    /// The watt-hours that were both drawn and fed in.
+    pub(crate) netted: i64,
+    /// Its meters, limited to the month and the membership.
+    pub(crate) meters: Vec<Meter>,
     lines: BTreeMap<LineKey, LineSum>,
     saving: i128,
     /// The current quarter-hour.
@@ -34,9 +40,13 @@ pub(crate) struct MemberMonth {
 }
 
 impl MemberMonth {
-    fn charge(&mut self, charge: &Charge) -> Result<(), Error> {
+    fn charge(&mut self, epoch: u64, charge: &Charge) -> Result<(), Error> {
         let (item, energy, amount) = (charge.key.item, charge.energy, charge.net);
         let line = self.lines.entry(charge.key).or_default();
+        if line.epochs.is_empty() {
+            line.epochs.start = epoch;
+        }
+        line.epochs.end = epoch + 1;
         line.energy += energy;
         line.net += i128::from(amount);
         line.vat += i128::from(charge.vat);
@@ -83,13 +93,23 @@ impl MemberMonth {
         })
     }
 
-    /// Writes the lines, the VAT and the saving on the invoice.
-    pub(crate) fn itemise(&mut self, terms: &Terms) -> Result<(), Error> {
-        let mut bases = BTreeMap::<i64, i64>::new();
+    /// Returns the ids of the meters that the member has in any of these epochs.
+    pub(crate) fn meter_ids(&self, epochs: &Span) -> Vec<String> {
+        let own = self
+            .meters
+            .iter()
+            .filter(|meter| overlap(&meter.span, epochs).is_some());
+        let ids: BTreeSet<_> = own.map(|meter| meter.id.clone()).collect();
+        ids.into_iter().collect()
+    }
+
+    /// Returns the month's lines. In each group their VAT adds up to the rate × their sum.
+    pub(crate) fn entries(&self, month: Month, terms: &Terms, decimals: u32) -> Result<Vec<Entry>, Error> {
+        let (mut entries, mut bases) = (Vec::new(), BTreeMap::<_, i64>::new());
         for (key, sum) in &self.lines {
-            let amount = cents(sum.net)?;
+            let amount = round(sum.net, decimals)?;
             let value = if key.item.is_sale() { -sum.net } else { sum.net };
-            self.invoice.lines.push(Line {
+            let line = Line {
                 item: key.item,
                 partner: key.partner.map(|partner| terms.members[partner].id.clone()),
                 energy: sum.energy,
@@ -99,19 +119,43 @@ impl MemberMonth {
                 is_mean_price: key.price.is_none(),
                 vat_rate: key.vat_rate,
                 amount,
+            };
+            let base = bases.entry(line.vat_group()).or_default();
+            let vat = scale(*base + amount, key.vat_rate) - scale(*base, key.vat_rate);
+            *base += amount;
+            entries.push(Entry {
+                month,
+                line,
+                first_day: terms.calendar.date(sum.epochs.start).to_string(),
+                last_day: terms.calendar.date(sum.epochs.end - 1).to_string(),
+                meters: match key.item {
+                    Item::MonthlyFee => Vec::new(),
+                    _ => self.meter_ids(&sum.epochs),
+                },
+                vat,
+                ..Entry::default()
             });
-            if key.vat_rate != 0 {
-                *bases.entry(key.vat_rate).or_default() += amount;
+        }
+        Ok(entries)
+    }
+
+    /// Writes the lines, the VAT and the saving on the invoice.
+    pub(crate) fn itemise(&mut self, entries: &[Entry], decimals: u32) -> Result<(), Error> {
+        let mut bases = BTreeMap::<_, i64>::new();
+        for Entry { line, .. } in entries {
+            self.invoice.lines.push(line.clone());
+            if line.vat_rate != 0 {
+                *bases.entry(line.vat_group()).or_default() += line.amount;
             }
         }
-        for (rate, base) in bases {
+        for ((_, rate), base) in bases {
             self.invoice.vat.push(Vat {
                 rate,
                 base,
                 amount: scale(base, rate),
             });
         }
-        self.invoice.saving = cents(self.saving)?;
+        self.invoice.saving = round(self.saving, decimals)?;
         Ok(())
     }
 }
@@ -156,10 +200,21 @@ impl MonthRun {
         keeps_rows: bool,
     ) -> Result<Self, Error> {
         terms.check()?;
+        let epochs = terms.epochs(month);
+        let members = terms.members.iter().map(|member| {
+            let limited = |meter: &Meter| {
+                let span = overlap(&overlap(&meter.span, &member.span)?, &epochs)?;
+                Some(Meter::new(meter.id.clone(), span))
+            };
+            MemberMonth {
+                meters: member.meters.iter().filter_map(limited).collect(),
+                ..MemberMonth::default()
+            }
+        });
         Ok(Self {
             month,
-            members: vec![MemberMonth::default(); terms.members.len()],
-            remaining: terms.epochs(month),
+            members: members.collect(),
+            remaining: epochs,
             day: Span::default(),
             dates: Default::default(),
             terms,
@@ -171,6 +226,40 @@ impl MonthRun {
     /// Returns the epochs that are still to be added.
     pub fn epochs(&self) -> Span {
         self.remaining.clone()
+    }
+
+    /// Notes missing or estimated values in the quarter-hours that were added, for a caller that knows them only afterwards.
+    ///
+    /// Meters are numbered as by [`Terms::expected_meters`], and the spans of each must ascend.
+    pub fn note_gaps(&mut self, gaps: &[((usize, usize), Span)], are_estimates: bool) {
+        let added = self.terms.epochs(self.month).start..self.remaining.start;
+        let mut dates = BTreeMap::new();
+        for ((member, meter), span) in gaps {
+            let invoice = &mut self.members[*member].invoice;
+            let list = if are_estimates {
+                &mut invoice.estimated
+            } else {
+                &mut invoice.missing
+            };
+            for epoch in overlap(span, &added).unwrap_or_default() {
+                let dates = dates.entry(epoch).or_insert_with(|| {
+                    let today = self.terms.calendar.date(epoch);
+                    [today.yesterday().unwrap_or(today), today].map(|date| date.to_string())
+                });
+                note_gap(list, &self.terms.members[*member].meters[*meter].id, dates);
+            }
+        }
+        for (own, member) in self.members.iter_mut().zip(&self.terms.members) {
+            let is_affected = !member.span.is_empty() && dates.range(member.span.clone()).next().is_some();
+            own.invoice.has_estimates |= is_affected && are_estimates;
+            own.invoice.is_incomplete |= is_affected && !are_estimates;
+        }
+    }
+
+    /// Returns a member's month.
+    pub(crate) fn member(&self, id: &str) -> Option<&MemberMonth> {
+        self.members
+            .get(self.terms.members.iter().position(|member| member.id == id)?)
     }
 
     /// Bills the next quarter-hour.
@@ -195,7 +284,7 @@ impl MonthRun {
         };
         let priced = QuarterHour::new(&self.terms, &self.series, &moment, quantities)?;
         for charge in &priced.charges {
-            self.members[charge.member].charge(charge)?;
+            self.members[charge.member].charge(epoch, charge)?;
         }
         for (index, (member, metered)) in self.members.iter_mut().zip(&quantities.members).enumerate() {
             let Some((energy, saving)) = priced.outcome(index) else {
@@ -203,6 +292,7 @@ impl MonthRun {
             };
             member.add_energy(epoch, &self.dates[1], energy);
             member.saving += saving;
+            member.netted += (metered.produced - metered.fed_in).max(0);
             member.invoice.is_incomplete |= !quantities.missing.is_empty();
             member.invoice.has_estimates |= !quantities.estimated.is_empty();
             if self.keeps_rows {

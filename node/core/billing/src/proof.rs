@@ -16,12 +16,18 @@ use serde::{Deserialize, Serialize};
 
 use crate::calendar::Month;
 use crate::error::Error;
-use crate::invoice::{Invoice, Item, Row};
-use crate::money::CENT;
+use crate::invoice::{Invoice, Item, Row, minor_unit};
 use crate::stored::Stored;
 
-/// The `format` of a [`Proof`].
+/// The `format` of a [`Proof`] from a run of version 1.
 pub const PROOF_FORMAT: &str = "gridseal-invoice/1";
+
+pub(crate) fn format_of(invoice: &Invoice) -> &'static str {
+    match invoice.details {
+        Some(_) => "gridseal-invoice/2",
+        None => PROOF_FORMAT,
+    }
+}
 
 /// Identifies a run and all its results.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -152,7 +158,7 @@ impl Certificate {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Proof {
-    /// [`PROOF_FORMAT`].
+    /// [`PROOF_FORMAT`], or `gridseal-invoice/2` if the invoice has `details`.
     pub format: String,
     /// What it proves.
     pub invoice: Invoice,
@@ -198,9 +204,10 @@ impl Proof {
 
     /// Checks that a quorum has signed this invoice, and that it adds up. Returns the nodes that signed.
     pub fn verify(&self, genesis: &Genesis) -> Result<BTreeSet<NodeId>, Error> {
-        if self.format != PROOF_FORMAT {
+        let expected = format_of(&self.invoice);
+        if self.format != expected {
             return Err(Error::Proof(format!(
-                "the proof has the format {:?}, but this build reads only {PROOF_FORMAT:?}",
+                "the proof has the format {:?}, but this build expects {expected:?}",
                 self.format
             )));
         }
@@ -231,8 +238,8 @@ fn adds_up(invoice: &Invoice, rows: &[Row]) -> bool {
     for line in invoice.lines.iter().filter(|line| line.item != Item::MonthlyFee) {
         let [energy, amount, tolerance] = differences.entry(line.item).or_default();
         *energy += i128::from(line.energy);
-        *amount += i128::from(line.amount) * i128::from(CENT);
-        *tolerance += i128::from(CENT / 2);
+        *amount += i128::from(line.amount) * minor_unit(invoice.decimals());
+        *tolerance += minor_unit(invoice.decimals()) / 2;
     }
     let mut sums = [0_i128; 4];
     for row in rows {

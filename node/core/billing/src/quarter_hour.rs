@@ -47,7 +47,10 @@ pub(crate) struct Charge {
 #[derive(Clone, Copy)]
 struct Rates {
     prices: Prices,
+    /// On the community's fee and energy.
     vat_rate: i64,
+    supplier_vat: i64,
+    seller_vat: i64,
     monthly_fee: i64,
     /// The quarter-hour's part of the fee, without and with VAT.
     fee_parts: [i64; 2],
@@ -211,10 +214,17 @@ impl<'a> QuarterHour<'a> {
             value(&tariff.grid)?,
             value(within)?,
         ];
-        let (vat_rate, monthly_fee) = (value(&tariff.vat)?, value(&tariff.monthly_fee)?);
+        let (supplier_vat, monthly_fee) = (value(&tariff.vat)?, value(&tariff.monthly_fee)?);
+        let rate_or = |schedule: &Schedule, default| match schedule.at(self.moment) {
+            Some(Rate::Fixed(rate)) => *rate,
+            _ => default,
+        };
+        let vat_rate = rate_or(&tariff.vat_community, supplier_vat);
         let Moment { epoch, time, day } = self.moment;
         Ok(Rates {
-            prices: Prices::new(net, WHOLE + vat_rate),
+            prices: Prices::new(net, WHOLE + supplier_vat),
+            supplier_vat,
+            seller_vat: rate_or(&tariff.vat_seller, 0),
             vat_rate,
             monthly_fee,
             fee_parts: [monthly_fee, scale(monthly_fee, WHOLE + vat_rate)]
@@ -248,7 +258,9 @@ impl<'a> QuarterHour<'a> {
         net
     }
 
-    fn sell(&mut self, member: usize, key: LineKey, energy: i64, value: i64) {
+    /// The seller owes its VAT to the tax office, so that is no part of its saving.
+    fn sell(&mut self, member: usize, mut key: LineKey, energy: i64, value: i64) {
+        key.vat_rate = self.rates(member).map_or(0, |rates| rates.seller_vat);
         self.positions[member].sell(energy, value);
         self.charge(member, key, energy, -value);
     }
@@ -286,7 +298,7 @@ impl<'a> QuarterHour<'a> {
         );
         self.sell(seller, key(Item::AgreementSold, buyer, 0), delivered, value);
         if let Some(fee) = agreement.grid_fee {
-            self.positions[buyer].pay_grid_fee(delivered, fee, WHOLE + rates.vat_rate);
+            self.positions[buyer].pay_grid_fee(delivered, fee, WHOLE + rates.supplier_vat);
         }
         Ok(())
     }

@@ -8,11 +8,13 @@ use ledger::crypto::jws::base64url;
 use ledger::crypto::merkle::{self, Path};
 
 use crate::billed::{Billed, Due};
-use crate::calendar::Month;
+use crate::calendar::{ALWAYS, Month};
+use crate::entries;
 use crate::error::Error;
-use crate::invoice::{Account, Amounts, Correction, Invoice, cents};
+use crate::invoice::{Account, Amounts, Correction, Details, Entry, Invoice, Item, round};
+use crate::invoicing::{self, Invoicing};
 use crate::month_run::{MemberMonth, MonthRun};
-use crate::proof::{self, Certificate, Head, PROOF_FORMAT, Proof};
+use crate::proof::{self, Certificate, Head, Proof};
 use crate::quantities::Quantities;
 use crate::schedule::SeriesSet;
 use crate::stored::Stored;
@@ -32,6 +34,10 @@ pub struct Run {
     current: BTreeMap<String, MemberMonth>,
     /// By member id: the gaps of the corrected months.
     earlier: BTreeMap<String, Invoice>,
+    /// `None` in version 1.
+    invoicing: Option<Invoicing>,
+    /// By member id and earlier month, in version 2.
+    corrections: BTreeMap<String, BTreeMap<Month, Vec<Entry>>>,
     is_whole_month: bool,
 }
 
@@ -65,8 +71,28 @@ impl Run {
             added: BTreeSet::new(),
             current: BTreeMap::new(),
             earlier: BTreeMap::new(),
+            invoicing: None,
+            corrections: BTreeMap::new(),
             is_whole_month: false,
         })
+    }
+
+    /// Makes it a run of version 2, whose invoices have [`Details`]. Billed months must then be added with [`Self::correct`].
+    #[must_use]
+    pub fn with(self, invoicing: Invoicing) -> Self {
+        Self {
+            invoicing: Some(invoicing),
+            ..self
+        }
+    }
+
+    fn decimals(&self) -> u32 {
+        self.invoicing.as_ref().map_or(2, |invoicing| invoicing.decimals)
+    }
+
+    /// Whether [`Self::correct`] needs this month's `original`.
+    pub fn needs_original(&self, month: Month) -> bool {
+        (self.invoicing.as_ref()).is_some_and(|invoicing| invoicing.has_lump_corrections(month))
     }
 
     /// Adds a month. `read` fills in an epoch's quantities, or returns `false` to end a draft of the run's own month before it.
@@ -102,6 +128,17 @@ impl Run {
 
     /// Adds a month. An earlier one must have all its quarter-hours.
     pub fn add(&mut self, part: MonthRun) -> Result<(), Error> {
+        self.correct(part, None, None)
+    }
+
+    /// Like [`Self::add`], with the same month as of the `last` run, and as of its own run, the `original`.
+    pub fn correct(
+        &mut self,
+        part: MonthRun,
+        last: Option<&MonthRun>,
+        original: Option<&MonthRun>,
+    ) -> Result<(), Error> {
+        let decimals = self.decimals();
         let (is_whole, is_current) = (part.epochs().is_empty(), part.month == self.head.month);
         let MonthRun {
             month,
@@ -149,22 +186,76 @@ impl Run {
                     .insert(month, change);
             }
             if is_current {
-                member.itemise(&terms)?;
+                let entries = member.entries(month, &terms, decimals)?;
+                member.itemise(&entries, decimals)?;
+                member.invoice.details = self.invoicing.is_some().then(|| Details {
+                    decimals,
+                    meters: member.meter_ids(&ALWAYS),
+                    netted: member.netted,
+                    entries,
+                });
                 member.rows.shrink_to_fit();
                 self.current.insert(id.clone(), member);
-            } else if has_changed {
+                continue;
+            }
+            let changes = self.changed_lines((id, &member), (month, &terms), last, original)?;
+            if has_changed || !changes.is_empty() {
                 move_gaps(member.invoice, self.earlier.entry(id.clone()).or_default());
+            }
+            if !changes.is_empty() {
+                self.corrections
+                    .entry(id.clone())
+                    .or_default()
+                    .insert(month, changes);
             }
         }
         Ok(())
     }
 
-    /// Writes the corrections and totals on an invoice.
-    fn settle(&self, invoice: &mut Invoice) -> Result<(), Error> {
+    /// Returns the changes to a member's lines in an earlier month; none in version 1.
+    fn changed_lines(
+        &self,
+        (id, member): (&str, &MemberMonth),
+        (month, terms): (Month, &Terms),
+        last: Option<&MonthRun>,
+        original: Option<&MonthRun>,
+    ) -> Result<Vec<Entry>, Error> {
+        let Some(invoicing) = &self.invoicing else {
+            return Ok(Vec::new());
+        };
+        let absent = MemberMonth::default();
+        let before = last.and_then(|part| part.member(id)).unwrap_or(&absent);
+        let recorded = self.billed.members.get(id).and_then(|months| months.get(&month));
+        if before.due()? != recorded.copied().unwrap_or_default() {
+            return Err(Error::Run(format!(
+                "{month} as of the last run doesn't give what was billed to {id}"
+            )));
+        }
+        let lines = |part: Option<&MonthRun>| {
+            let own =
+                part.and_then(|part| Some(part.member(id)?.entries(month, &part.terms, invoicing.decimals)));
+            own.unwrap_or(Ok(Vec::new()))
+        };
+        let mut billed = lines(last)?;
+        if before.due()? != member.due()? {
+            invoicing.add_lump_rounding(id, month, &lines(original)?, &mut billed)?;
+        }
+        let mut changes = entries::difference(billed, member.entries(month, terms, invoicing.decimals)?);
+        if before.meters != member.meters && entries::was_another_tenants(id, &before.meters, terms) {
+            changes.iter_mut().for_each(entries::withhold);
+        }
+        for entry in &mut changes {
+            entry.amends = invoicing.amended(id, month);
+        }
+        Ok(changes)
+    }
+
+    /// Writes the corrections of version 1: each month's change, rounded as one sum.
+    fn lump_corrections(&self, invoice: &mut Invoice) -> Result<(), Error> {
         let changes = self.changes.members.get(&invoice.member).into_iter().flatten();
         for (month, change) in changes.filter(|(month, _)| **month != self.head.month) {
-            let vat = cents(change.vat.into())?;
-            let amount = cents(i128::from(change.energy) + i128::from(change.fees))? + vat;
+            let vat = round(change.vat.into(), 2)?;
+            let amount = round(i128::from(change.energy) + i128::from(change.fees), 2)? + vat;
             if [change.bought, change.sold, amount, vat] != [0; 4] {
                 invoice.corrections.push(Correction {
                     month: *month,
@@ -175,10 +266,43 @@ impl Run {
                 });
             }
         }
+        Ok(())
+    }
+
+    /// Writes the corrections of version 2: each changed line, and each month's sum of them.
+    fn itemised_corrections(&self, invoice: &mut Invoice) {
+        let details = invoice.details.get_or_insert_default();
+        details.decimals = self.decimals();
+        for (month, entries) in self.corrections.get(&invoice.member).into_iter().flatten() {
+            let mut sum = Correction {
+                month: *month,
+                ..Correction::default()
+            };
+            for Entry { line, vat, .. } in entries {
+                sum.amount += line.amount + vat;
+                sum.vat += vat;
+                match line.item {
+                    Item::SharedBought | Item::AgreementBought => sum.from_community += line.energy,
+                    Item::SharedSold | Item::AgreementSold => sum.to_community += line.energy,
+                    _ => {}
+                }
+            }
+            invoice.corrections.push(sum);
+            details.entries.extend_from_slice(entries);
+        }
+    }
+
+    /// Writes the corrections and totals on an invoice.
+    fn settle(&self, invoice: &mut Invoice) -> Result<(), Error> {
+        match self.invoicing {
+            Some(_) => self.itemised_corrections(invoice),
+            None => self.lump_corrections(invoice)?,
+        }
+        let rounded = |amount| round(amount, self.decimals());
         // The totals to date are rounded, so that rounding errors don't accumulate.
         let billed = self.billed.total(&invoice.member)?;
         let due = billed.combine(self.changes.total(&invoice.member)?, i64::checked_add)?;
-        let owed = |part: fn(Due) -> i128| Ok::<_, Error>(cents(part(due))? - cents(part(billed))?);
+        let owed = |part: fn(Due) -> i128| Ok::<_, Error>(rounded(part(due))? - rounded(part(billed))?);
         invoice.total = owed(|sum| i128::from(sum.energy) + i128::from(sum.fees) + i128::from(sum.vat))?;
         let (energy, fees) = (owed(|sum| sum.energy.into())?, owed(|sum| sum.fees.into())?);
         // The books must show the VAT that the invoice states.
@@ -216,7 +340,8 @@ impl Run {
             },
         ) in members
         {
-            invoice.number = format!("{month}-{:04}", invoices.len() + 1);
+            let prefix = self.invoicing.as_ref().map_or("", |invoicing| &invoicing.prefix);
+            invoice.number = invoicing::number(prefix, month, invoices.len());
             invoice.member = id;
             invoice.month = month;
             invoice.currency.clone_from(&self.changes.currency);
@@ -303,7 +428,7 @@ impl RunResult {
         let siblings =
             (self.levels.iter().enumerate()).filter_map(|(height, level)| level.get((index >> height) ^ 1));
         Some(Proof {
-            format: PROOF_FORMAT.to_owned(),
+            format: proof::format_of(&self.invoices[index]).to_owned(),
             invoice: self.invoices[index].clone(),
             quarter_hours: base64url(rows),
             salt: *salt,

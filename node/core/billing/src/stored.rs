@@ -14,6 +14,9 @@ pub(crate) fn append(value: &impl Serialize, bytes: &mut Vec<u8>) {
     postcard::to_io(value, bytes).expect("all lists have a known length, and a vector can grow");
 }
 
+/// The version of a value that is followed by its [supplement](Stored::supplement).
+const SUPPLEMENTED: u8 = 3;
+
 /// A value with exactly one encoding.
 pub trait Stored: Serialize + DeserializeOwned {
     /// The domain of its digests.
@@ -21,16 +24,29 @@ pub trait Stored: Serialize + DeserializeOwned {
     /// Whether it has a version 2, which adds a list as the last field. A value in which that list is empty is stored as version 1.
     const IS_EXTENDED: bool = false;
 
-    /// Whether that list has entries.
+    /// Whether the value needs version 2.
     fn has_extension(&self) -> bool {
         false
     }
 
+    /// The encoding of the fields that serde skips, or nothing if they have their defaults. With it the value is stored as version 3.
+    #[doc(hidden)]
+    fn supplement(&self) -> Vec<u8> {
+        Vec::new()
+    }
+
+    /// Sets those fields. Invalid bytes may be ignored, since decoding compares the result with them.
+    #[doc(hidden)]
+    fn restore(&mut self, _supplement: &[u8]) {}
+
     /// Returns the canonical bytes.
     fn to_bytes(&self) -> Vec<u8> {
-        let mut bytes = vec![1 + u8::from(self.has_extension())];
+        let (mut bytes, supplement) = (vec![1 + u8::from(self.has_extension())], self.supplement());
         append(self, &mut bytes);
-        if Self::IS_EXTENDED && !self.has_extension() {
+        if !supplement.is_empty() {
+            bytes[0] = SUPPLEMENTED;
+            bytes.extend(supplement);
+        } else if Self::IS_EXTENDED && !self.has_extension() {
             // The empty list's length.
             bytes.pop();
         }
@@ -41,15 +57,18 @@ pub trait Stored: Serialize + DeserializeOwned {
     fn from_bytes(bytes: &[u8]) -> Result<Self, Error> {
         let invalid = || Error::Encoding(format!("the bytes are not a valid {} record", Self::KIND));
         let (version, rest) = bytes.split_first().ok_or_else(invalid)?;
-        let newest = 1 + u8::from(Self::IS_EXTENDED);
-        if *version > newest {
+        if *version > SUPPLEMENTED {
             return Err(Error::Encoding(format!(
-                "the {} record has version {version}, but this build reads only up to version {newest}",
+                "the {} record has version {version}, which this build can't read; upgrade it",
                 Self::KIND
             )));
         }
-        let empty_list: &[u8] = if *version < newest { &[0] } else { &[] };
-        let value: Self = postcard::from_bytes(&[rest, empty_list].concat()).map_err(|_| invalid())?;
+        // The zero stands for a last field that version 1 lacks.
+        let padded = [rest, &[0]].concat();
+        let (mut value, supplement) = postcard::take_from_bytes::<Self>(&padded).map_err(|_| invalid())?;
+        if *version == SUPPLEMENTED {
+            value.restore(supplement);
+        }
         (value.to_bytes() == bytes).then_some(value).ok_or_else(invalid)
     }
 

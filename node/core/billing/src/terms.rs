@@ -8,7 +8,7 @@ use crate::calendar::{Calendar, LAST_EPOCH, Month, Span, overlap};
 use crate::error::Error;
 use crate::money::WHOLE;
 use crate::schedule::{Rate, Schedule};
-use crate::stored::Stored;
+use crate::stored::{self, Stored};
 
 /// With the limit on energy, this keeps every amount of a quarter-hour within 64 bits.
 pub(crate) const MAX_PRICE: i64 = 100_000 * WHOLE;
@@ -34,6 +34,9 @@ pub struct Terms {
     pub sharing: Option<Sharing>,
     /// The members' meters that report several values per quarter-hour, such as drawn and fed-in energy, and how many.
     pub registers: Vec<(Meter, u8)>,
+    /// Begins the numbers of new invoices.
+    #[serde(skip)]
+    pub invoice_prefix: String,
 }
 
 /// A member's net prices. Those of the supplier and the grid are not billed, but enter price rules and the saving.
@@ -50,8 +53,14 @@ pub struct Tariff {
     pub grid_community: Schedule,
     /// The community's fee per month. Only fixed rates.
     pub monthly_fee: Schedule,
-    /// The VAT rate in millionths. Only fixed rates.
+    /// The supplier's VAT rate in millionths. Only fixed rates.
     pub vat: Schedule,
+    /// The rate on the community's fee and energy; `vat` where no entry matches.
+    #[serde(skip)]
+    pub vat_community: Schedule,
+    /// The rate on what the member sells; 0 where no entry matches.
+    #[serde(skip)]
+    pub vat_seller: Schedule,
 }
 
 impl Default for Tariff {
@@ -63,6 +72,8 @@ impl Default for Tariff {
             grid_community: Schedule::default(),
             monthly_fee: Schedule::fixed(0),
             vat: Schedule::fixed(0),
+            vat_community: Schedule::default(),
+            vat_seller: Schedule::default(),
         }
     }
 }
@@ -76,6 +87,8 @@ impl Tariff {
             grid_community: self.grid_community.within(span),
             monthly_fee: self.monthly_fee.within(span),
             vat: self.vat.within(span),
+            vat_community: self.vat_community.within(span),
+            vat_seller: self.vat_seller.within(span),
         }
     }
 }
@@ -136,12 +149,50 @@ pub struct Meter {
     pub id: String,
     /// When it is the member's.
     pub span: Span,
+    /// Without it, a run expects the directions that the meter has had.
+    #[serde(skip)]
+    pub direction: Option<Direction>,
+}
+
+/// What a meter reports in each quarter-hour.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Direction {
+    /// Only drawn energy.
+    Drawn,
+    /// Only fed-in energy.
+    FedIn,
+    /// A value for each direction.
+    Both,
+    /// A value of either direction.
+    Net,
+}
+
+impl Direction {
+    /// Its name in a community file.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Drawn => "drawn",
+            Self::FedIn => "fed-in",
+            Self::Both => "both",
+            Self::Net => "net",
+        }
+    }
+
+    /// Whether such a meter can't have this value, which is negative if fed in.
+    pub fn excludes(self, drawn: i64) -> bool {
+        matches!((self, drawn), (Self::Drawn, ..0) | (Self::FedIn, 1..))
+    }
 }
 
 impl Meter {
     /// Returns a meter with these fields.
     pub fn new(id: String, span: Span) -> Self {
-        Self { id, span }
+        Self {
+            id,
+            span,
+            direction: None,
+        }
     }
 }
 
@@ -231,12 +282,45 @@ impl Sharing {
     }
 }
 
+/// The invoices' prefix, each tariff's further VAT rates, and each meter's direction.
+type Supplement = (String, Vec<[Schedule; 2]>, Vec<Option<Direction>>);
+
 impl Stored for Terms {
     const KIND: &'static str = "community-terms";
     const IS_EXTENDED: bool = true;
 
     fn has_extension(&self) -> bool {
         !self.registers.is_empty()
+    }
+
+    fn supplement(&self) -> Vec<u8> {
+        let rates = |tariff: &Tariff| [tariff.vat_community.clone(), tariff.vat_seller.clone()];
+        let meters = self.members.iter().flat_map(|member| &member.meters);
+        let all: Supplement = (
+            self.invoice_prefix.clone(),
+            self.tariffs.iter().map(rates).collect(),
+            meters.map(|meter| meter.direction).collect(),
+        );
+        let ((prefix, rates, directions), mut bytes) = (&all, Vec::new());
+        if !prefix.is_empty()
+            || rates.iter().flatten().any(|rate| !rate.entries.is_empty())
+            || directions.iter().any(Option::is_some)
+        {
+            stored::append(&all, &mut bytes);
+        }
+        bytes
+    }
+
+    fn restore(&mut self, supplement: &[u8]) {
+        let (prefix, rates, directions): Supplement = postcard::from_bytes(supplement).unwrap_or_default();
+        self.invoice_prefix = prefix;
+        for (tariff, rates) in self.tariffs.iter_mut().zip(rates) {
+            [tariff.vat_community, tariff.vat_seller] = rates;
+        }
+        let meters = self.members.iter_mut().flat_map(|member| &mut member.meters);
+        for (meter, direction) in meters.zip(directions) {
+            meter.direction = direction;
+        }
     }
 }
 
@@ -249,6 +333,11 @@ impl Terms {
             start,
             ..Self::default()
         }
+    }
+
+    /// Returns the oldest version of billing runs that can bill these terms.
+    pub fn billing_version(&self) -> u8 {
+        1 + u8::from(!self.supplement().is_empty())
     }
 
     /// Returns the epochs of a month that are billed.
@@ -267,7 +356,10 @@ impl Terms {
 
     /// Returns how many values a member's meter must have in each quarter-hour.
     pub fn registers_of(&self, meter: &Meter) -> u8 {
-        let declared = self.registers.iter().find(|(listed, _)| listed == meter);
+        let declared = self
+            .registers
+            .iter()
+            .find(|(listed, _)| listed.id == meter.id && listed.span == meter.span);
         declared.map_or(1, |(_, count)| *count)
     }
 
@@ -304,6 +396,13 @@ impl Terms {
         let invalid = |reason: &str| Err(Error::Terms(reason.to_owned()));
         if !self.calendar.is_valid() || self.start > LAST_EPOCH {
             return invalid("the start or the time zone's offsets are out of range");
+        }
+        let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_/.".contains(c);
+        if self.invoice_prefix.len() > 20
+            || !self.invoice_prefix.chars().all(is_plain)
+            || self.invoice_prefix.starts_with(['-', '.'])
+        {
+            return invalid("`invoice_prefix` must be like \"ELM-\": at most 20 of A-Z, a-z, 0-9 and -_/.");
         }
         let mut ids = BTreeSet::new();
         for Member { id, tariff, .. } in &self.members {
@@ -350,7 +449,8 @@ impl Terms {
             (schedule.rates()).all(|rate| matches!(rate, Rate::Fixed(value) if (min..=max).contains(value)))
         };
         for tariff in &self.tariffs {
-            if !is_fixed(&tariff.vat, 0, WHOLE) {
+            let rates = [&tariff.vat, &tariff.vat_community, &tariff.vat_seller];
+            if !rates.iter().all(|rate| is_fixed(rate, 0, WHOLE)) {
                 return invalid("VAT must be a fixed rate from 0 to 100 %");
             }
             if !is_fixed(&tariff.monthly_fee, -MAX_FEE, MAX_FEE) {
@@ -381,7 +481,12 @@ impl Terms {
                 terms.tariffs.len() - 1
             });
             let meters = (member.meters.iter())
-                .filter_map(|meter| Some(Meter::new(meter.id.clone(), overlap(&meter.span, &span)?)))
+                .filter_map(|meter| {
+                    Some(Meter {
+                        span: overlap(&meter.span, &span)?,
+                        ..meter.clone()
+                    })
+                })
                 .collect();
             indexes.insert(index, terms.members.len());
             let shares = (member.shares.iter())

@@ -1,8 +1,9 @@
 //! Billing runs whose amounts can be checked by hand. The study's tests compare random communities with their studies.
 
 use billing::{
-    ALWAYS, Agreement, Billed, Calendar, Certificate, Error, Head, Item, Member, Meter, Month, Proof,
-    Quantities, Rate, Run, RunResult, Schedule, Series, SeriesSet, Sharing, Stored, Tariff, Terms, When,
+    ALWAYS, Agreement, Billed, Calendar, Certificate, Error, Head, Invoicing, Item, Member, Meter, Month,
+    Proof, Quantities, Rate, Run, RunResult, Schedule, Series, SeriesSet, Sharing, Stored, Tariff, Terms,
+    When,
 };
 use ed25519_dalek::Signer as _;
 use ledger::model::record;
@@ -404,7 +405,8 @@ fn only_terms_with_registers_need_version_2() {
         for (other, words) in [
             (0, "not a valid"),
             (3 - version, "not a valid"),
-            (3, "has version 3"),
+            (3, "not a valid"),
+            (4, "has version 4"),
         ] {
             bytes[0] = other;
             assert_refused(Terms::from_bytes(&bytes), words);
@@ -419,6 +421,10 @@ fn damaged_terms_are_refused_or_billed_without_a_panic() {
     terms
         .agreements
         .push(Agreement::new("a".to_owned(), 0, 1, ALWAYS, Schedule::fixed(1)));
+    terms.invoice_prefix = "A-".to_owned();
+    terms.tariffs[0].vat_seller = Schedule::fixed(70_000);
+    terms.members[1].meters[0].direction = Some(billing::Direction::Both);
+    assert_eq!(Terms::from_bytes(&terms.to_bytes()).as_ref(), Ok(&terms));
     let (original, mut rng, mut accepted) = (terms.to_bytes(), Rng(1), 0);
     for _ in 0..3_000 {
         let mut bytes = original.clone();
@@ -436,6 +442,83 @@ fn damaged_terms_are_refused_or_billed_without_a_panic() {
         accepted += u32::from(result.is_ok());
     }
     assert!((100..2_900).contains(&accepted), "{accepted}");
+}
+
+/// October is billed, corrected three times and reversed. The runs change from version 1 to version 2 at any point.
+#[test]
+fn a_reversal_returns_exactly_the_net_amount_and_the_vat_that_were_stated() {
+    let (mut terms, mut rng) = (street(2), Rng(3));
+    terms.start = NOVEMBER - 96;
+    terms.tariffs[0].monthly_fee = Schedule::fixed(1_990_000);
+    terms.tariffs[0].vat = Schedule::fixed(190_000);
+    terms
+        .members
+        .iter_mut()
+        .for_each(|member| member.span.end = NOVEMBER);
+    let october = |run: &Run, energy: i64| {
+        let mut terms = terms.clone();
+        terms.members.retain(|_| energy > 0);
+        let mut part = run
+            .month(month(10), terms.clone(), SeriesSet::new())
+            .expect("a month");
+        for epoch in part.epochs() {
+            let mut quantities = Quantities::new(&terms);
+            if energy > 0 {
+                share(&mut quantities, energy);
+            }
+            part.add(epoch, &quantities).expect("added");
+        }
+        part
+    };
+    for old_runs in (0..5).cycle().take(60) {
+        let energies = [1, 1, 1, 1, 0].map(|is_billed| is_billed * (1 + rng.below(9_000).cast_signed()));
+        let (mut billed, mut results) = (Billed::default(), Vec::<RunResult>::new());
+        for (number, energy) in energies.into_iter().enumerate() {
+            let next = billed.last_month().map_or(month(10), Month::next);
+            let (mut run, mut invoicing) = (
+                begin(next, &billed).expect("a run"),
+                Invoicing::new("A-".to_owned(), 2),
+            );
+            for (earlier, result) in results.iter().enumerate() {
+                let members = result.invoices.iter().map(|invoice| invoice.member.clone());
+                invoicing.add_run(
+                    (earlier >= old_runs).then(|| "A-".to_owned()),
+                    members.collect(),
+                    result.changes.clone(),
+                );
+            }
+            if number >= old_runs {
+                run = run.with(invoicing);
+            }
+            let last = number.checked_sub(1).map(|last| october(&run, energies[last]));
+            let original = run.needs_original(month(10)).then(|| october(&run, energies[0]));
+            run.correct(october(&run, energy), last.as_ref(), original.as_ref())
+                .expect("added");
+            if number > 0 {
+                run.add_month(next, &terms, &SeriesSet::new(), |_, _| Ok::<_, Error>(false))
+                    .expect("added");
+            }
+            results.push(run.finish().expect("invoices"));
+            billed.add(&results[number].changes).expect("the next run");
+        }
+        let sum =
+            |of: fn(&billing::Invoice) -> i64| results.iter().map(|run| of(&run.invoices[1])).sum::<i64>();
+        assert_eq!(
+            [
+                sum(|one| one.total),
+                sum(|one| one.amounts.vat),
+                sum(|one| one.rounding)
+            ],
+            [0; 3],
+            "{old_runs}: {energies:?}"
+        );
+        let reversal = &results[4].invoices[1];
+        assert_eq!(
+            reversal.entries()[0].amends.as_ref(),
+            Some(&results[0].invoices[1].number)
+        );
+        assert_eq!(Stored::from_bytes(&reversal.to_bytes()), Ok(reversal.clone()));
+    }
 }
 
 /// Voters of different builds must compute the same root, also for runs that were recorded long ago.

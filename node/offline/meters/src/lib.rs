@@ -4,6 +4,7 @@
 //!
 //! | module | job |
 //! | --- | --- |
+//! | `community` | checks for an energy community's files |
 //! | `file` | detects the format and opens archives |
 //! | `table`, `formats` | read tables, and the standard formats |
 //! | `layout` | detects what a table's columns mean |
@@ -16,6 +17,7 @@
 //! gives [`Error::Ask`].
 
 mod base;
+mod community;
 mod compat;
 mod file;
 mod formats;
@@ -34,6 +36,7 @@ pub use base::energy::{EPOCH_SECONDS, Flow, Unit};
 pub use base::error::{Error, Problem};
 pub use base::number::DecimalMark;
 pub use base::timestamp::{DateOrder, IntervalLabel};
+pub use community::DailyProfile;
 #[doc(hidden)]
 pub use compat::*;
 pub use file::records::Records;

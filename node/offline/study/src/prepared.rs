@@ -67,6 +67,8 @@ pub struct TradingRound<'a> {
     /// By member, in millionths of the currency per kWh and with VAT: the supplier's price with grid fees, what the supplier pays,
     /// and the grid fee on energy from members.
     pub prices: Vec<[i64; 3]>,
+    /// By member, in millionths: the VAT rate in those prices, which is also added to a trade's fee.
+    pub vat: Vec<i64>,
     community: &'a Community,
     timeline: &'a Timeline,
     members: Names,
@@ -192,6 +194,7 @@ impl PreparedStudy {
                 epoch: 0,
                 positions: Vec::new(),
                 prices: vec![[0; 3]; community.member.len()],
+                vat: vec![0; community.member.len()],
                 community,
                 timeline: &inputs.timeline,
                 members: Names::of_members(community),
@@ -204,6 +207,7 @@ impl PreparedStudy {
                 for (member, prices) in round.prices.iter_mut().enumerate() {
                     let own = market.prices().of_member(member, epoch);
                     *prices = [own.buy, own.sell, own.within];
+                    round.vat[member] = market.prices().gross(member, epoch).0 - billing::money::WHOLE;
                 }
                 mechanism(&mut round)?;
             }

@@ -210,6 +210,10 @@ fn what_a_cluster_cannot_operate_is_refused_with_its_line() {
             "line 17: \"GB82 WEST 1234 5698 7654 23\" is not a valid IBAN",
         ),
         (
+            with("iban = 'DE5137040044053201300'", ""),
+            "line 17: \"DE5137040044053201300\" is not a valid IBAN: it has 21 characters",
+        ),
+        (
             plain.replace("time_zone", "# time_zone"),
             "line 1: months are billed in local time",
         ),

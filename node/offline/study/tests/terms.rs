@@ -101,6 +101,14 @@ fn vat_is_due_on_purchases_and_fees_and_on_shared_energy_if_agreed() {
     let study = run(tariff, "", "vat = true");
     assert_bills(&study, [-280, 2136, 2136]);
     assert_eq!(column(&study, "members", "vat")[4], "3.560000");
+    // The community adds only 10 % to those 1.20, and to its fee of 20 ct.
+    let study = run(
+        &format!("{tariff}\nvat_community = '10 %'\nmonthly_community = '3 EUR'"),
+        "",
+        "vat = true",
+    );
+    assert_bills(&study, [-258, 2146, 2146]);
+    assert_eq!(column(&study, "members", "vat")[4], "3.460000");
 }
 
 #[test]

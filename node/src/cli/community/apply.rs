@@ -33,6 +33,9 @@ pub(super) struct Command {
     /// The community file.
     #[arg(default_value = FILE)]
     file: PathBuf,
+    /// Use the names of members without `id` or `meters` as ids. The ledger can't erase them.
+    #[arg(long)]
+    allow_names: bool,
     #[command(flatten)]
     target: Target,
 }
@@ -42,6 +45,12 @@ impl Command {
         let session = self.target.open(&self.file).await?;
         let series = session.operation.series()?;
         let comparison = Comparison::of(&session, &series).await?;
+        if let Some(names) = comparison.exposed_names(&session).filter(|_| !self.allow_names) {
+            return Err(Failure::Usage(format!(
+                "{}: nothing was applied: {names}",
+                self.file.display()
+            )));
+        }
         comparison.print(&session);
         if comparison.plan.is_empty() {
             return Ok(());

@@ -6,7 +6,7 @@ use billing::layout::PriceChange;
 use billing::{ALWAYS, Agreement, Delivery, Member, Span, Terms};
 use study::Operation;
 
-use super::wording::{CENTS, PERCENT, amount, dates, joined, schedule};
+use super::wording::{PERCENT, amount, dates, joined, price_unit, schedule};
 
 /// The names and values of a block's properties. An empty value is absent.
 type Properties = Vec<(&'static str, String)>;
@@ -21,7 +21,15 @@ fn member(terms: &Terms, member: &Member, period: &Span) -> Properties {
             1 => meter.id.clone(),
             count => format!("{} with {count} registers", meter.id),
         };
-        joined([name, dates(terms, &meter.span, &member.span)], " ")
+        let direction = meter.direction.map(|direction| format!("({})", direction.name()));
+        joined(
+            [
+                name,
+                direction.unwrap_or_default(),
+                dates(terms, &meter.span, &member.span),
+            ],
+            " ",
+        )
     });
     let shares = member.shares.iter().map(|part| {
         let key = part
@@ -71,11 +79,11 @@ fn agreement(terms: &Terms, agreement: &Agreement, period: &Span) -> Properties 
             "at_most",
             joined(agreement.at_most.map(|energy| amount(energy, (1e3, "kWh"))), ""),
         ),
-        ("price", schedule(terms, &agreement.price, CENTS)),
+        ("price", schedule(terms, &agreement.price, price_unit(terms))),
         ("vat", yes(agreement.has_vat)),
         (
             "grid_community",
-            joined(agreement.grid_fee.map(|fee| amount(fee, CENTS)), ""),
+            joined(agreement.grid_fee.map(|fee| amount(fee, price_unit(terms))), ""),
         ),
     ]
 }
@@ -87,20 +95,23 @@ fn blocks(terms: &Terms, operation: &Operation) -> Vec<(String, Properties)> {
     let general = vec![
         ("dates", dates(terms, &period, &ALWAYS)),
         ("currency", terms.currency.clone()),
+        ("invoice_prefix", terms.invoice_prefix.clone()),
     ];
     let mut blocks = vec![(format!("community {}", operation.id), general)];
     for (tariff, number) in terms.tariffs.iter().zip(1..) {
         let prices = [
-            ("buy", &tariff.buy, CENTS),
-            ("sell", &tariff.sell, CENTS),
-            ("grid", &tariff.grid, CENTS),
-            ("grid_community", &tariff.grid_community, CENTS),
+            ("buy", &tariff.buy, price_unit(terms)),
+            ("sell", &tariff.sell, price_unit(terms)),
+            ("grid", &tariff.grid, price_unit(terms)),
+            ("grid_community", &tariff.grid_community, price_unit(terms)),
             (
                 "monthly_community",
                 &tariff.monthly_fee,
                 (1e6, terms.currency.as_str()),
             ),
             ("vat", &tariff.vat, PERCENT),
+            ("vat_community", &tariff.vat_community, PERCENT),
+            ("vat_seller", &tariff.vat_seller, PERCENT),
         ];
         let prices = prices.map(|(name, prices, unit)| (name, schedule(terms, prices, unit)));
         blocks.push((format!("tariff {number}"), prices.into()));
@@ -120,7 +131,7 @@ fn blocks(terms: &Terms, operation: &Operation) -> Vec<(String, Properties)> {
         blocks.push((format!("ppa {}", one.id), agreement(terms, one, &period)));
     }
     if let Some(sharing) = &terms.sharing {
-        let price = schedule(terms, &sharing.price, CENTS);
+        let price = schedule(terms, &sharing.price, price_unit(terms));
         blocks.push((
             "sharing".to_owned(),
             vec![("price", price), ("vat", yes(sharing.has_vat))],

@@ -12,6 +12,7 @@ use serde_json::json;
 
 use super::changes;
 use super::shared::{FILE, Session, Target};
+use super::wording::some_of;
 use crate::cli::support::program_name::{as_called, quoted};
 use crate::cli::{Failure, text};
 use server::client::ApiRequest;
@@ -33,6 +34,9 @@ impl Command {
         let comparison = Comparison::of(&session, &session.operation.series()?).await?;
         comparison.print(&session);
         if !comparison.plan.is_empty() {
+            if let Some(names) = comparison.exposed_names(&session) {
+                text::note(&format!("warning: {names}"));
+            }
             comparison.print_signers(&session);
             say(&format!("To make these changes: {}", command(&session, "apply")));
         }
@@ -91,6 +95,12 @@ impl Comparison {
             )));
         }
         let body = response.ok(&request.action)?;
+        if body["billing_version"].as_u64().unwrap_or(1) < session.operation.terms.billing_version().into() {
+            return Err(Failure::Refused(format!(
+                "{} has `direction`, `vat_community`, `vat_seller` or `invoice_prefix`; upgrade all nodes to this release first",
+                session.file.display()
+            )));
+        }
         let unexpected = || Failure::Broken(format!("{}: unexpected response", request.action));
         let refused = |why: billing::Error| Failure::Refused(why.to_string());
         let bytes = body["state"]
@@ -103,6 +113,13 @@ impl Comparison {
             signers: Signers::deserialize(&body).map_err(|_| unexpected())?,
             observed,
         })
+    }
+
+    /// Says which members' names the plan would add to the ledger without the file asking for it.
+    pub(super) fn exposed_names(&self, session: &Session) -> Option<String> {
+        let names = session.operation.names_as_ids(self.observed.terms());
+        (!names.is_empty()).then(|| format!("these names would become ids in the ledger, which can't erase them: {}. Give each of these members an `id`, such as a \
+                 member number, and `meters`; or run `apply` with --allow-names", some_of(&names)))
     }
 
     /// Whether the file's terms are the recorded ones.

@@ -5,8 +5,29 @@ use jiff::civil::Time;
 
 /// How many millionths a unit has, and its name.
 pub(super) type Unit<'a> = (f64, &'a str);
-pub(super) const CENTS: Unit<'static> = (1e4, "ct");
 pub(super) const PERCENT: Unit<'static> = (1e4, "%");
+
+/// Cents, if the currency has hundredths.
+pub(super) fn price_unit(terms: &Terms) -> Unit<'_> {
+    match billing::currency::decimals(&terms.currency) {
+        2 => (1e4, "ct"),
+        _ => (1e6, &terms.currency),
+    }
+}
+
+/// The first few of a list of names.
+pub(super) fn some_of(names: &[impl AsRef<str>]) -> String {
+    const NAMED: usize = 10;
+    let more = (names.len() > NAMED).then(|| format!("and {} more", names.len() - NAMED));
+    joined(
+        names
+            .iter()
+            .take(NAMED)
+            .map(|name| name.as_ref().to_owned())
+            .chain(more),
+        ", ",
+    )
+}
 
 pub(super) fn amount(value: i64, (size, name): Unit<'_>) -> String {
     format!("{} {name}", value as f64 / size)

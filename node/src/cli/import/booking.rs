@@ -13,7 +13,7 @@ use super::super::table::thousands;
 use super::super::{Failure, text};
 use super::approval::Remainder;
 use super::lookup::{AT_ONCE, Lookup, Stored};
-use super::plan::{Change, Conflicts, Planner, keep_corrections};
+use super::plan::{Change, Conflicts, Planner, keep_corrections, keep_unseen};
 use super::sending::Sender;
 use super::window::{Entry, Files, Overruled, Window};
 use server::client::Client;
@@ -175,9 +175,10 @@ async fn plan<'w>(
             let start = changes.len();
             planner
                 .plan(window, cell, totals, &mut changes)
-                .and_then(|()| match files.are_named {
-                    true => Ok(()),
-                    false => keep_corrections(window, &changes[start..], totals),
+                .and_then(|()| match files.entries {
+                    None => Ok(()),
+                    Some(_) => keep_corrections(window, &changes[start..], totals)
+                        .and_then(|()| keep_unseen(window, &cell[0], totals, files.paths)),
                 })
                 .map_err(|question| {
                     let (meter, time) = (&window.meters[meter], files.clock.moment(epoch));

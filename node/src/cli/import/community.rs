@@ -13,10 +13,12 @@ use study::Operation;
 
 use super::super::table::thousands;
 use super::super::{Failure, call, text};
+use super::directions::Directions;
+use super::review::Review;
 use super::seal_right::{self, Sealer};
 use super::survey::{self, Settings, Survey};
 use super::window::tidy;
-use super::{booking, certification, lookup};
+use super::{booking, certification, gaps, lookup};
 use server::client::{ApiRequest, Client};
 use server::outln;
 
@@ -44,6 +46,14 @@ pub(in crate::cli) struct Community<'a> {
 /// By meter: the epochs in which it is a member's.
 type Spans<'a> = BTreeMap<&'a str, Vec<Range<u64>>>;
 
+/// The files to import, and the strict layout of each.
+struct Sources {
+    paths: Vec<PathBuf>,
+    layouts: Vec<Layout>,
+    /// Each file's entry in `files`, unless the user named them.
+    entries: Option<Vec<usize>>,
+}
+
 impl CommunityImport {
     /// Imports these files; without any, those of the community's file.
     pub(in crate::cli) async fn run(
@@ -51,8 +61,13 @@ impl CommunityImport {
         community: &Community<'_>,
         paths: &[PathBuf],
     ) -> Result<(), Failure> {
-        let (client, are_named) = (community.client, !paths.is_empty());
-        let (paths, layouts) = self.sources(community, paths)?;
+        let (client, terms) = (community.client, &community.operation.terms);
+        let mut directions = Directions::new(terms);
+        let Sources {
+            paths,
+            layouts,
+            entries,
+        } = self.sources(community, paths)?;
         let (spans, now) = (community.spans(), current_epoch(client).await?);
         let (mut is_listed, mut future) = (BTreeMap::<Arc<str>, bool>::new(), 0);
         let Survey {
@@ -64,10 +79,13 @@ impl CommunityImport {
                 .entry(Arc::clone(&value.meter))
                 .or_insert_with_key(|id| spans.contains_key(&*tidy(id)));
             future += i128::from(is_own && value.epoch >= now);
+            if is_own {
+                directions.look(value);
+            }
             is_own && value.epoch < now
         })?;
-        let expected = |meter: &str| spans.get(&*tidy(meter)).cloned().unwrap_or_default();
-        review.lines(expected).iter().for_each(|line| text::note(line));
+        directions.check()?;
+        review.lines().iter().for_each(|line| text::note(line));
         if future > 0 {
             text::note(&format!(
                 "not booked: {} values of quarter-hours that have not ended",
@@ -81,14 +99,13 @@ impl CommunityImport {
             return Err(unknown_note.map_or_else(|| survey::no_values(&paths), Failure::Usage));
         };
         unknown_note.iter().for_each(|line| text::note(line));
-        note_absent(&spans, &review.meters().collect(), *first..last + 1);
 
         let assets = community.assets(&own).await?;
         let mut files =
             self.settings
                 .files(&paths, &layouts, Clock::of(Some(&community.operation.time_zone)));
         files.assets = Some(&assets);
-        files.are_named = are_named;
+        files.entries = entries.as_deref();
         let ranges = files.checked_ranges(&counts, review.may_overlap)?;
         let sealer = seal_right::sealer(client).await?;
         let sealed_before = sealed_before(sealer, now)?;
@@ -106,6 +123,7 @@ impl CommunityImport {
         certification::wait(client, due, &files.clock).await?;
         // New seals have included them.
         booked.late = 0;
+        community.note_gaps(&review, *first..last + 1).await;
 
         if self.json {
             let mut summary = booked.json(estimated);
@@ -129,31 +147,34 @@ impl CommunityImport {
         Ok(())
     }
 
-    /// The files, and the strict layout of each. The command line overrides the community's file.
-    fn sources(
-        &self,
-        community: &Community<'_>,
-        paths: &[PathBuf],
-    ) -> Result<(Vec<PathBuf>, Vec<Layout>), Failure> {
+    /// The command line overrides the community's file.
+    fn sources(&self, community: &Community<'_>, paths: &[PathBuf]) -> Result<Sources, Failure> {
         let operation = community.operation;
-        let sources: Result<Vec<_>, study::Error> = match paths {
-            [] => operation.meter_files(),
-            _ => paths
-                .iter()
-                .map(|path| Ok((path.clone(), operation.layout_for(path)?)))
-                .collect(),
-        };
-        let mut sources = sources?;
+        let mut sources = Vec::new();
+        for path in paths {
+            sources.push((path.clone(), operation.layout_for(path)?, 0));
+        }
+        if paths.is_empty() {
+            for (entry, files) in operation.meter_files_by_entry()?.into_iter().enumerate() {
+                sources.extend(files.into_iter().map(|(path, layout)| (path, layout, entry)));
+            }
+        }
         if sources.is_empty() {
             return Err(Failure::Usage(format!(
                 "{} has no `files`: list the meter files there, or name them on the command line",
                 community.file.display()
             )));
         }
-        for (_, layout) in &mut sources {
+        for (_, layout, _) in &mut sources {
             *layout = self.settings.layout.over(layout)?;
         }
-        Ok(sources.into_iter().unzip())
+        let are_listed = paths.is_empty();
+        let (paths, layouts, entries) = sources.into_iter().collect();
+        Ok(Sources {
+            paths,
+            layouts,
+            entries: are_listed.then_some(entries),
+        })
     }
 }
 
@@ -170,6 +191,33 @@ impl Community<'_> {
             spans.entry(&meter.id).or_default().push(meter.span.clone());
         }
         spans
+    }
+
+    /// Names the gaps of the files' period that the ledger has too.
+    async fn note_gaps(&self, review: &Review, period: Range<u64>) {
+        let lines = |spans: &Spans<'_>| {
+            let mut lines = review.gaps(|meter| spans.get(&*tidy(meter)).cloned().unwrap_or_default());
+            lines.extend(absent(spans, &review.meters().collect(), &period));
+            lines
+        };
+        let mut spans = self.spans();
+        if lines(&spans).is_empty() {
+            return;
+        }
+        if let Some(gaps) = gaps::in_ledger(self.client, self.ids, &self.operation.terms, &period).await {
+            for (meter, own) in &mut spans {
+                let days = gaps.get(*meter).into_iter().flatten();
+                *own = days
+                    .flat_map(|days| {
+                        own.iter()
+                            .map(|span| span.start.max(days.start)..span.end.min(days.end))
+                    })
+                    .collect();
+            }
+        } else {
+            text::note("the following are gaps of these files only; earlier imports may have filled them");
+        }
+        lines(&spans).iter().for_each(|line| text::note(line));
     }
 
     fn unknown_note(&self, meters: &[&str]) -> Option<String> {
@@ -211,15 +259,13 @@ impl Community<'_> {
 }
 
 /// Names the meters that should have values in the files' period, and have none.
-fn note_absent(spans: &Spans<'_>, present: &BTreeSet<&str>, period: Range<u64>) {
+fn absent(spans: &Spans<'_>, present: &BTreeSet<&str>, period: &Range<u64>) -> Option<String> {
     let overlaps = |span: &Range<u64>| span.start.max(period.start) < span.end.min(period.end);
     let absent = spans
         .iter()
         .filter(|(meter, spans)| !present.contains(*meter) && spans.iter().any(overlaps));
     let absent: Vec<&str> = absent.map(|(meter, _)| *meter).collect();
-    if !absent.is_empty() {
-        text::note(&format!("these files have no values of: {}", list(&absent)));
-    }
+    (!absent.is_empty()).then(|| format!("these files have no values of: {}", list(&absent)))
 }
 
 fn list(meters: &[&str]) -> String {

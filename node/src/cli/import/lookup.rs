@@ -53,6 +53,17 @@ pub(super) struct Stored {
     has_marks: bool,
 }
 
+impl Stored {
+    /// Whether this value is or was booked, apart from rounding. If the label is new, any other will do.
+    pub(super) fn has_seen(&self, label: &str, drawn: i64) -> bool {
+        let is_new = self.totals.iter().all(|total| total.label != label);
+        let totals = self.totals.iter().filter(|total| is_new || total.label == label);
+        totals
+            .flat_map(|total| total.earlier.iter().chain([&total.drawn]))
+            .any(|seen| seen.abs_diff(drawn) <= 1)
+    }
+}
+
 #[derive(Deserialize)]
 struct Journal {
     statements: Vec<Statement>,

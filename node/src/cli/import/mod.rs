@@ -4,7 +4,9 @@ mod approval;
 mod booking;
 mod certification;
 pub(super) mod community;
+mod directions;
 mod dry_run;
+mod gaps;
 mod layout;
 mod lookup;
 mod pace;
@@ -87,9 +89,9 @@ impl Import {
         if counts.is_empty() {
             return Err(survey::no_values(&self.files));
         }
-        review
-            .lines(|_| vec![billing::ALWAYS])
+        [review.gaps(|_| vec![billing::ALWAYS]), review.lines()]
             .iter()
+            .flatten()
             .for_each(|line| text::note(line));
         let files = self.settings.files(&self.files, &layouts, review.clock());
         let ranges = files.checked_ranges(&counts, review.may_overlap)?;

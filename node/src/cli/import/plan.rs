@@ -1,6 +1,7 @@
 //! Decides which totals to send, given what the ledger already has. No effects.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::Args;
@@ -273,6 +274,31 @@ pub(super) fn keep_corrections(
                 .to_owned(),
         }),
     }
+}
+
+/// Refuses to drop a value that the ledger has never seen, only because another file's name sorts later.
+pub(super) fn keep_unseen(
+    window: &Window,
+    cell: &Entry,
+    stored: &Stored,
+    paths: &[PathBuf],
+) -> Result<(), Question> {
+    let unseen = window
+        .lost_by_name(cell)
+        .find(|(lost, _)| !stored.has_seen(&window.channel(lost).label, lost.drawn));
+    let Some((lost, winner)) = unseen else {
+        return Ok(());
+    };
+    let [loser, winner] = [window.file(lost), *winner].map(|file| paths[file].display());
+    Err(Question {
+        what: format!(
+            "{} Wh in {loser}, but another value in {winner}",
+            lost.drawn.abs()
+        ),
+        options:
+            "Add the right file as the last entry of `files`, remove the other, or name the file to import"
+                .to_owned(),
+    })
 }
 
 /// Whether booking an amount would overwrite energy of the other direction. The same energy with the other sign corrects a wrong

@@ -97,8 +97,8 @@ impl Review {
         Clock::of(self.zone.as_deref())
     }
 
-    /// What there is to say, a line each. `expected` gives the epochs in which a meter should have values.
-    pub(super) fn lines(&self, expected: impl Fn(&str) -> Vec<Range<u64>>) -> Vec<String> {
+    /// A line for each meter with gaps. `expected` gives the epochs in which a meter should have values.
+    pub(super) fn gaps(&self, expected: impl Fn(&str) -> Vec<Range<u64>>) -> Vec<String> {
         let clock = self.clock();
         let time = self.covered.time();
         let gaps = self.covered.meters().flat_map(|meter| {
@@ -116,6 +116,12 @@ impl Review {
             lines.truncate(NAMED);
             lines.push(format!("{others} more meters have gaps"));
         }
+        lines
+    }
+
+    /// The other warnings, a line each.
+    pub(super) fn lines(&self) -> Vec<String> {
+        let (clock, mut lines) = (self.clock(), Vec::new());
         let namesakes = self.named_after.iter().filter_map(|(meter, (first, other))| {
             Some(format!(
                 "{} and {} have the same name, so both are read as meter {meter}; for two meters, import each with --meter ID",

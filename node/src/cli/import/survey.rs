@@ -103,7 +103,7 @@ impl Settings {
             paths,
             layouts,
             assets: None,
-            are_named: true,
+            entries: None,
             replace_measured: self.conflicts.replace_measured,
             separate: &self.conflicts.keep_label,
             clock,

@@ -20,8 +20,8 @@ const HELD: u64 = 4_000_000;
 
 /// The files of one command.
 pub(super) struct Files<'a> {
-    /// Whether the user named them for this import. Only then may they undo a correction.
-    pub(super) are_named: bool,
+    /// Each file's entry in a community's `files`. `None` if the user named them; only then may they undo a correction.
+    pub(super) entries: Option<&'a [usize]>,
     pub(super) paths: &'a [PathBuf],
     /// One for each path.
     pub(super) layouts: &'a [Layout],
@@ -65,6 +65,8 @@ pub(super) struct Window {
     /// Values left out because an earlier file has them, too.
     pub(super) repeated: u64,
     sources: Vec<Source>,
+    /// The values that lost only by the order of two names that one `*` matches, each with the winner's file. Sorted like `entries`.
+    lost_by_name: Vec<(Entry, usize)>,
 }
 
 /// The quarter-hours in which one file overruled another, by the places of the loser and the winner, and by the reason.
@@ -76,6 +78,7 @@ impl Overruled {
         self.0.iter().map(|((files, why), count)| {
             let [loser, winner] = files.map(|place| paths[place].display());
             let count = thousands((*count).into());
+            let why = if why.is_empty() { ", because it comes later in the list" } else { why };
             format!("{loser} and {winner} differ in {count} values of the same meter and time: those of {winner} count{why}")
         })
     }
@@ -191,17 +194,24 @@ impl Files<'_> {
             return Ok(());
         }
         let mut merged = Vec::with_capacity(window.entries.len());
-        let (mut known, mut repeated) = (Vec::new(), 0);
+        let (mut known, mut repeated, mut lost, mut lost_by_name) = (Vec::new(), 0, Vec::new(), Vec::new());
         for cell in window.entries.chunk_by(Entry::is_same_cell) {
             for new in cell.chunk_by(|one, other| window.file(one) == window.file(other)) {
                 match known.is_empty() {
                     true => known.extend(new),
-                    false => repeated += self.overlay(window, &mut known, new, overruled)?,
+                    false => repeated += self.overlay(window, &mut known, new, overruled, &mut lost)?,
                 }
             }
             merged.append(&mut known);
+            // A later entry of `files` is the user's own choice.
+            let last = window.file(&cell[cell.len() - 1]);
+            let is_by_name = |loser: &Entry| {
+                self.entries
+                    .is_some_and(|entries| entries[window.file(loser)] == entries[last])
+            };
+            lost_by_name.extend(lost.drain(..).filter(|(loser, _)| is_by_name(loser)));
         }
-        (window.entries, window.repeated) = (merged, repeated);
+        (window.entries, window.repeated, window.lost_by_name) = (merged, repeated, lost_by_name);
         Ok(())
     }
 
@@ -222,10 +232,14 @@ impl Files<'_> {
         known: &mut Vec<Entry>,
         new: &[Entry],
         overruled: &mut Overruled,
+        lost_by_order: &mut Vec<(Entry, usize)>,
     ) -> Result<u64, Failure> {
         self.check_namesakes(window, known, new)?;
         let mut overrule = |loser: &Entry, winner: &Entry| {
             let files = [window.file(loser), window.file(winner)];
+            if files[0] < files[1] && self.outranks(winner, loser).is_none() {
+                lost_by_order.push((*loser, files[1]));
+            }
             *overruled
                 .0
                 .entry((files, self.outranks(winner, loser).unwrap_or_default()))
@@ -316,7 +330,16 @@ impl Entry {
 }
 
 impl Window {
-    fn file(&self, entry: &Entry) -> usize {
+    /// The values of this entry's meter and epoch that lost by their file's name, each with the winner's file.
+    pub(super) fn lost_by_name(&self, cell: &Entry) -> impl Iterator<Item = &(Entry, usize)> {
+        let start = (self.lost_by_name)
+            .partition_point(|(lost, _)| (lost.epoch, lost.meter) < (cell.epoch, cell.meter));
+        self.lost_by_name[start..]
+            .iter()
+            .take_while(|(lost, _)| lost.is_same_cell(cell))
+    }
+
+    pub(super) fn file(&self, entry: &Entry) -> usize {
         self.sources[entry.source as usize].file
     }
 

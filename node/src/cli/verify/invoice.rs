@@ -1,6 +1,6 @@
 //! Verifies the proofs of a community's invoices against a genesis, and that the given pages and tables show their figures.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use billing::Proof;
@@ -30,7 +30,7 @@ pub(super) fn files_in(folder: &Path) -> Result<Option<Vec<PathBuf>>, Failure> {
     let is_page = |file: &PathBuf| file.extension().is_some_and(|ending| ending == "html");
     let is_typical =
         |file: &PathBuf| file.ends_with(invoice::TABLE) || file.to_string_lossy().ends_with(".proof.json");
-    files.retain(|file| is_typical(file) || is_page(file));
+    files.retain(|file| is_typical(file) || is_page(file) || file.ends_with(invoice::LINES));
     files.sort();
     Ok((files.iter().any(is_typical) && !folder.join("manifest.json").exists()).then_some(files))
 }
@@ -117,7 +117,11 @@ fn check_table(table: &str, verified: &Verified) -> Result<(), &'static str> {
         .collect::<Option<Vec<_>>>()
         .ok_or("a table is verified with the proofs and pages of all invoices of its run, and no others")?;
     invoices.sort_by(|(one, _), (other, _)| one.member.cmp(&other.member));
-    match invoice::csv(&invoices, false).lines().eq(table.lines()) {
+    let tables = [
+        invoice::csv(&invoices, false),
+        invoice::lines_csv(&invoices, false),
+    ];
+    match tables.iter().any(|right| right.lines().eq(table.lines())) {
         true => Ok(()),
         false => Err("it is not the table of these invoices: it was changed, or made from another run"),
     }
@@ -147,6 +151,27 @@ fn verdict(verified: &Verified, has_table: bool) -> String {
     }
     if all.iter().any(|(proof, _)| proof.invoice.is_incomplete) {
         words += "Warning: meter values were missing, and count as 0.\n";
+    }
+    // An account can be in any line of the issuer or of the payment instructions.
+    let mut accounts = BTreeSet::new();
+    for (proof, letterhead) in &all {
+        let Some(letterhead) = letterhead else { continue };
+        let payee = [&letterhead.issuer[..], &letterhead.payment].concat().join(", ");
+        if !payee.is_empty() {
+            accounts.insert(format!("the issuer and its account: {payee}"));
+        }
+        if !letterhead.iban.is_empty() && (all.len() == 1 || proof.invoice.total < 0) {
+            accounts.insert(format!(
+                "the account of {}: {}",
+                proof.invoice.member, letterhead.iban
+            ));
+        }
+    }
+    for account in accounts {
+        words += &format!(
+            "NOT PROVED, so check before paying, {}\n",
+            text::printable(&account)
+        );
     }
     words +=
         "Not proved: names, addresses, bank details and the day of issue, or that the meters told the truth.";

@@ -48,6 +48,16 @@ pub struct Observed {
 
 impl Stored for Observed {
     const KIND: &'static str = "community-layout";
+
+    fn supplement(&self) -> Vec<u8> {
+        self.terms().map(Terms::supplement).unwrap_or_default()
+    }
+
+    fn restore(&mut self, supplement: &[u8]) {
+        if let Some((_, terms)) = &mut self.terms {
+            terms.restore(supplement);
+        }
+    }
 }
 
 impl Observed {

@@ -18,11 +18,17 @@ use super::registers::Registers;
 /// What a month lacks for a final run.
 #[derive(Clone, Debug, Default, Serialize, JsonSchema)]
 pub(crate) struct Completeness {
-    /// Whether no value, seal or price is missing. Estimates count as values.
+    /// Whether no value, seal or price is missing, and no value has the wrong direction. Estimates count as values.
     pub(crate) complete: bool,
     /// Includes the gaps that a backdated change has opened in a billed month since the last run.
     pub(crate) missing: Vec<MeterDays>,
     pub(crate) estimated: Vec<MeterDays>,
+    /// Values that contradict their meter's declared direction. They prevent a final run.
+    pub(crate) wrong_direction: Vec<MeterDays>,
+    /// Energy of meters that belong to no member at its time. `member` is empty.
+    pub(crate) unassigned: Vec<MeterDays>,
+    /// The meters that are expected to feed in, and fed in nothing in the month.
+    pub(crate) no_feed_in: Vec<String>,
     /// The epochs of this month and of billed ones that await a seal, a reseal or a certificate.
     pub(crate) unsealed: Vec<Epochs>,
     /// The first missing price, in words.
@@ -34,7 +40,25 @@ pub(crate) struct MeterDays {
     /// Without the community's prefix, like `member`.
     pub(crate) meter: String,
     pub(crate) member: String,
+    /// `drawn` or `fed-in`, if only that direction is missing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) direction: Option<&'static str>,
     days: Vec<Day>,
+}
+
+impl MeterDays {
+    pub(super) fn new(meter: &str, member: &str, days: &BTreeMap<Date, u32>) -> Self {
+        let days = days.iter().map(|(day, &epochs)| Day {
+            day: day.to_string(),
+            epochs,
+        });
+        Self {
+            meter: meter.to_owned(),
+            member: member.to_owned(),
+            direction: None,
+            days: days.collect(),
+        }
+    }
 }
 
 #[derive(Clone, Debug, Serialize, JsonSchema)]
@@ -75,22 +99,15 @@ impl DayCounts {
     }
 
     pub(super) fn named(self, terms: &Terms) -> Vec<MeterDays> {
-        let named = self.0.into_iter().map(|((member, meter), days)| MeterDays {
-            meter: terms.members[member].meters[meter].id.clone(),
-            member: terms.members[member].id.clone(),
-            days: days
-                .into_iter()
-                .map(|(day, epochs)| Day {
-                    day: day.to_string(),
-                    epochs,
-                })
-                .collect(),
+        let named = self.0.into_iter().map(|((member, meter), days)| {
+            let member = &terms.members[member];
+            MeterDays::new(&member.meters[meter].id, &member.id, &days)
         });
         named.collect()
     }
 }
 
-/// The meters of the terms. Each has a slot, which two members share if it changed hands.
+/// The meters of the terms, for runs of version 1. Each has a slot, which two members share if it changed hands.
 pub(super) struct Meters {
     by_asset: Vec<Option<usize>>,
     /// Each meter's slot, and the number of registers that it must report.

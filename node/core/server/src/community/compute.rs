@@ -5,16 +5,19 @@ use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use billing::layout::{self, Reader};
-use billing::{Billed, Head, Month, Quantities, RunResult, Stored as _};
+use billing::{Billed, Head, Month, MonthRun, Quantities, RunResult, Stored as _};
 use ledger::model::record::Run;
 use ledger::{Digest, Epoch};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::completeness::{AcceptedGaps, Completeness, DayCounts, Meters, ranges};
+use super::directions::Directions;
 use super::history::{EpochRows, History};
-use super::records::{Community, Query, RunError, Summary, before_start, epoch};
+use super::records::{Community, Extension, Query, RunError, Summary, before_start, epoch};
+use super::tally::{Findings, Tally};
 use super::unsealed::OwnAssets;
+use super::version;
 
 /// How far a run has come.
 #[derive(Debug, Default, Serialize, JsonSchema)]
@@ -118,7 +121,30 @@ pub(crate) async fn compute(
         month,
         query.entry,
     );
-    let run = billing::Run::new(head, &billed, query.secret);
+    let extension = version::extension(&history.ledger(), query, &community, &terms)?;
+    let (mut run, mut directions) = (billing::Run::new(head, &billed, query.secret), None);
+    if let Some(extension) = &extension {
+        let invoicing = version::invoicing(extension, &community)?;
+        run = run.map(|run| run.with(invoicing));
+        let mut known = Directions::new(&history.ledger(), &community.ids, &terms);
+        let samples = match community
+            .runs
+            .last()
+            .and_then(|run| run.summary.extension.as_ref())
+        {
+            Some(last) => last.samples.clone(),
+            None => billed_months
+                .iter()
+                .flat_map(|month| terms.epochs(*month))
+                .collect(),
+        };
+        progress.of.fetch_add(samples.len() as u64, Ordering::Relaxed);
+        for number in samples {
+            known.read(number, &history.rows(epoch(number)).await?.as_of(query.entry));
+            progress.epochs.fetch_add(1, Ordering::Relaxed);
+        }
+        directions = Some(known);
+    }
     let mut pass = Pass {
         history,
         query,
@@ -131,24 +157,29 @@ pub(crate) async fn compute(
         missing_price: None,
         months_with_gaps: BTreeSet::new(),
     };
-    let (since, mut newly_missing) = (previous.map_or(0, |run| run.entry), Vec::new());
+    let (since, mut corrected) = (previous.map_or(0, |run| run.entry), Vec::new());
     for month in billed_months {
         if pass.run.is_ok() && pass.has_changed(month, since).await? {
-            let accepted = AcceptedGaps::of(&history.ledger(), &community.ids, month, since)?;
-            newly_missing.extend(pass.add_month(month, accepted).await?.missing);
+            corrected.push(pass.add_month(month, Some(since), directions.as_mut()).await?);
         }
     }
-    let mut completeness = pass.add_month(month, None).await?;
+    let mut completeness = pass.add_month(month, None, directions.as_mut()).await?;
     let is_incomplete = pass.months_with_gaps.iter().any(|month| {
         community
             .run_of(*month)
             .is_none_or(|run| !run.summary.is_incomplete)
     });
 
-    completeness.missing.append(&mut newly_missing);
+    for earlier in corrected {
+        completeness.missing.extend(earlier.missing);
+        completeness.wrong_direction.extend(earlier.wrong_direction);
+        completeness.unassigned.extend(earlier.unassigned);
+    }
     completeness.unsealed = ranges(&pass.unsealed);
-    completeness.complete =
-        completeness.missing.is_empty() && pass.unsealed.is_empty() && pass.missing_price.is_none();
+    completeness.complete = completeness.missing.is_empty()
+        && completeness.wrong_direction.is_empty()
+        && pass.unsealed.is_empty()
+        && pass.missing_price.is_none();
     completeness.prices.extend(pass.missing_price);
     if let Some(first) = pass.unsealed.first() {
         let (count, day) = (pass.unsealed.len(), terms.calendar.date(first.get()));
@@ -156,6 +187,10 @@ pub(crate) async fn compute(
             "unsealed",
             format!("{count} quarter-hours await a seal or its certificate, the first on {day}"),
         ));
+    }
+    if let count @ 1.. = completeness.wrong_direction.len() {
+        let message = format!("{count} meter(s) have values that contradict their `direction`");
+        obstacle.get_or_insert(("wrong_direction", message));
     }
     let invoices = pass.run.and_then(billing::Run::finish).map(|result| {
         let summary = Summary {
@@ -168,6 +203,12 @@ pub(crate) async fn compute(
                 .map(|invoice| (invoice.member.clone(), invoice.total))
                 .collect(),
             changes: result.changes.to_bytes(),
+            extension: extension
+                .zip(directions)
+                .map(|(extension, directions)| Extension {
+                    samples: directions.samples(),
+                    ..extension
+                }),
         };
         // A change of the time zone or the start moves a month's first epoch, but runs must stay contiguous.
         let first = epoch(previous.map_or(period.start, |run| run.last.get() + 1));
@@ -192,6 +233,15 @@ pub(crate) async fn compute(
         invoices: invoices.map_err(RunError::from),
         obstacle,
     })
+}
+
+/// A month as of one log entry.
+struct Scan {
+    /// `None` if the run had already failed.
+    amounts: Option<MonthRun>,
+    /// The error that ended the amounts early.
+    added: Result<(), billing::Error>,
+    findings: Findings,
 }
 
 /// Reads the epochs of one run.
@@ -246,12 +296,128 @@ impl<H: History> Pass<'_, H> {
         Ok(changed)
     }
 
-    /// Adds a month's ended epochs to the run, and returns their estimates, and the gaps that are not `accepted`.
+    /// Adds a month's ended epochs to the run. Of a billed month it returns only the gaps that are new `since` the last run's entry.
     async fn add_month(
         &mut self,
         month: Month,
-        mut accepted: Option<AcceptedGaps>,
+        since: Option<u64>,
+        directions: Option<&mut Directions>,
     ) -> Result<Completeness, RunError> {
+        let Some(directions) = directions else {
+            return self.add_month_v1(month, since).await;
+        };
+        let needs_original = self.run.as_ref().is_ok_and(|run| run.needs_original(month));
+        let own_run = self.community.run_of(month).filter(|_| needs_original);
+        let original = self
+            .scan_as_of(own_run.map(|own| own.run.entry), month, directions)
+            .await?;
+        let last = self.scan_as_of(since, month, directions).await?;
+        let Scan {
+            mut amounts,
+            added,
+            findings,
+        } = self
+            .scan(self.community, self.query.entry, month, directions)
+            .await?;
+        if !findings.missing.is_empty() {
+            self.months_with_gaps.insert(month);
+        }
+        if let Some(amounts) = &mut amounts {
+            amounts.note_gaps(&findings.missing, false);
+            amounts.note_gaps(&findings.estimated, true);
+        }
+        self.close_month(
+            amounts,
+            added,
+            [&last, &original].map(|scan| scan.as_ref()?.amounts.as_ref()),
+        );
+        Ok(findings.report(last.as_ref().map(|last| &last.findings), directions))
+    }
+
+    /// Computes a month as it was at an earlier run's entry; `None` if it had no terms then.
+    async fn scan_as_of(
+        &mut self,
+        entry: Option<u64>,
+        month: Month,
+        directions: &Directions,
+    ) -> Result<Option<Scan>, RunError> {
+        let Some(entry) = entry else { return Ok(None) };
+        let then = Community::as_of(&self.history.ledger(), &self.query.community, entry)?;
+        let Ok((terms, _)) = then.terms(month) else {
+            return Ok(None);
+        };
+        self.progress
+            .of
+            .fetch_add(terms.epochs(month).count() as u64, Ordering::Relaxed);
+        let scan = self.scan(&then, entry, month, &mut directions.clone()).await?;
+        scan.added.clone()?;
+        Ok(Some(scan))
+    }
+
+    /// Reads a month's ended epochs up to a log entry.
+    async fn scan(
+        &mut self,
+        community: &Community,
+        entry: u64,
+        month: Month,
+        directions: &mut Directions,
+    ) -> Result<Scan, RunError> {
+        let (terms, last) = community.terms(month)?;
+        let reader = Reader::new(&self.history.ledger(), &community.ids, &terms)?;
+        let mut amounts = match &self.run {
+            Ok(run) => Some(run.month(month, terms.clone(), community.series(&terms, last)?)?),
+            Err(_) => None,
+        };
+        let (mut tally, mut added) = (Tally::new(terms.clone(), directions), Ok(()));
+        let Range { start, end } = terms.epochs(month);
+        for number in start..end.min(self.now) {
+            let (mut rows, mut quantities) = (self.rows(epoch(number)).await?, Quantities::new(&terms));
+            rows.rows
+                .truncate(rows.rows.partition_point(|row| row.index <= entry));
+            directions.read(number, &rows);
+            tally.add(number, directions);
+            if let (Some(amounts), Ok(())) = (&mut amounts, &added) {
+                added = reader
+                    .read(number, rows.rows, &mut quantities)
+                    .and_then(|()| amounts.add(number, &quantities));
+            }
+            self.progress.epochs.fetch_add(1, Ordering::Relaxed);
+        }
+        Ok(Scan {
+            amounts,
+            added,
+            findings: tally.judge(directions, end),
+        })
+    }
+
+    /// Passes a month's amounts to the run, or the error that ended them.
+    fn close_month(
+        &mut self,
+        amounts: Option<MonthRun>,
+        mut added: Result<(), billing::Error>,
+        [last, original]: [Option<&MonthRun>; 2],
+    ) {
+        let (Ok(run), Some(amounts)) = (&mut self.run, amounts) else {
+            return;
+        };
+        if let Err(missing @ billing::Error::MissingPrice { .. }) = &added {
+            self.missing_price = Some(missing.to_string());
+            // The draft of the current month ends where its prices do.
+            if amounts.epochs().end > self.now {
+                added = Ok(());
+            }
+        }
+        if let Err(error) = added.and_then(|()| run.correct(amounts, last, original)) {
+            self.run = Err(error);
+        }
+    }
+
+    /// [`Self::add_month`] for runs of version 1, whose results must never change.
+    async fn add_month_v1(&mut self, month: Month, since: Option<u64>) -> Result<Completeness, RunError> {
+        let mut accepted = match since {
+            Some(entry) => AcceptedGaps::of(&self.history.ledger(), &self.community.ids, month, entry)?,
+            None => None,
+        };
         let (community, now) = (self.community, self.now);
         let (terms, last) = community.terms(month)?;
         let reader = Reader::new(&self.history.ledger(), &community.ids, &terms)?;
@@ -294,18 +460,7 @@ impl<H: History> Pass<'_, H> {
             }
             self.progress.epochs.fetch_add(1, Ordering::Relaxed);
         }
-        if let Err(missing @ billing::Error::MissingPrice { .. }) = &added {
-            self.missing_price = Some(missing.to_string());
-            // The draft of the current month ends where its prices do.
-            if end > now {
-                added = Ok(());
-            }
-        }
-        if let (Ok(run), Some(amounts)) = (&mut self.run, amounts)
-            && let Err(error) = added.and_then(|()| run.add(amounts))
-        {
-            self.run = Err(error);
-        }
+        self.close_month(amounts, added, [None; 2]);
         Ok(Completeness {
             missing: missing.named(&terms),
             estimated: estimated.named(&terms),

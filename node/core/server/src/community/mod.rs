@@ -5,17 +5,21 @@
 
 mod completeness;
 mod compute;
+mod directions;
 mod history;
 mod jobs;
 mod records;
 mod registers;
+mod tally;
 mod unsealed;
+mod version;
 
 pub(crate) use completeness::Completeness;
 pub(crate) use compute::{Computed, Invoices, Progress, compute};
 pub(crate) use history::{EpochRows, History, Resident};
 pub(crate) use jobs::{Finished, Job, Jobs, RunStatus};
 pub(crate) use records::{Community, Query, RunError, months};
+pub(crate) use version::supported_version;
 
 #[cfg(test)]
 pub(crate) mod example;

@@ -42,36 +42,62 @@ pub struct Query {
     pub(crate) recorded: Option<Digest>,
 }
 
-/// The content of a run's record: a version byte, and this in postcard.
+/// What the record of a run of version 2 adds to its [`Summary`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Extension {
+    /// Begins the invoices' numbers.
+    pub(super) prefix: String,
+    pub(super) decimals: u32,
+    /// Epochs whose values show all directions that the meters have had, so that the next run need not read the whole history.
+    pub(super) samples: Vec<u64>,
+}
+
+/// The content of a run's record: a version byte, and this and its extension in postcard.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Summary {
     pub(crate) month: Month,
     pub(super) secret: Digest,
     /// Whether values were missing in its month, or in a corrected month whose own run lacks this flag.
     pub(crate) is_incomplete: bool,
-    /// Each invoice's member and total, in cents.
+    /// Each invoice's member and total, in minor units.
     pub(crate) totals: Vec<(String, i64)>,
     /// The bytes of the [`Billed`] that it adds.
     pub(super) changes: Vec<u8>,
+    #[serde(skip)]
+    pub(super) extension: Option<Extension>,
 }
 
 impl Summary {
-    const VERSION: u8 = 1;
-
-    pub(super) fn to_bytes(&self) -> Vec<u8> {
-        // Writing to a vector can't fail.
-        postcard::to_extend(self, vec![Self::VERSION]).unwrap_or_default()
+    pub(crate) fn decimals(&self) -> u32 {
+        self.extension.as_ref().map_or(2, |extension| extension.decimals)
     }
 
-    fn of(run: &Run) -> Result<Summary, RunError> {
-        let body = run.content.strip_prefix(&[Self::VERSION]);
-        body.and_then(|body| postcard::from_bytes(body).ok())
-            .ok_or_else(|| {
-                RunError::CannotBill(format!(
-                    "billing run {} has a format that this build can't read; upgrade it",
-                    run.number
-                ))
-            })
+    pub(super) fn to_bytes(&self) -> Vec<u8> {
+        let bytes = match &self.extension {
+            None => postcard::to_extend(self, vec![1]),
+            Some(extension) => postcard::to_extend(&(self, extension), vec![2]),
+        };
+        // Writing to a vector can't fail.
+        bytes.unwrap_or_default()
+    }
+
+    pub(super) fn of(run: &Run) -> Result<Summary, RunError> {
+        let summary = match run.content.split_first() {
+            Some((1, body)) => postcard::from_bytes(body).ok(),
+            Some((2, body)) => postcard::from_bytes(body)
+                .ok()
+                .map(|(summary, extension)| Summary {
+                    extension: Some(extension),
+                    ..summary
+                }),
+            _ => None,
+        };
+        summary.ok_or_else(|| {
+            RunError::CannotBill(format!(
+                "billing run {} has a format that this build can't read; upgrade it",
+                run.number
+            ))
+        })
     }
 }
 

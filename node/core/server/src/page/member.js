@@ -21,6 +21,7 @@ const REFUSALS = {
 }
 
 const decimal = (value, digits) => value.toLocaleString(undefined, { minimumFractionDigits: digits, maximumFractionDigits: digits })
+const minor = (units, digits = 2) => decimal(units / 10 ** digits, digits)
 const kwh = wh => `${decimal(wh / 1000, 3)} kWh`
 
 function dayChart(days, flows) {
@@ -44,7 +45,7 @@ function caveats({ missing, estimated, is_incomplete: isIncomplete }) {
 
 function figures({ invoice, recorded }) {
   const { days, energy, total, saving, corrections } = invoice
-  const money = cents => `${decimal(cents / 100, 2)} ${invoice.currency}`
+  const money = units => `${minor(units, invoice.details?.decimals)} ${invoice.currency}`
   const figure = (name, value) => h('div', {}, h('dt', {}, name), h('dd', {}, value))
   const flows = FLOWS.filter(({ sign }) => sign > 0 || energy.to_community + energy.to_grid > 0)
   return [
@@ -82,9 +83,9 @@ async function download(which, format, extension) {
 function invoices(community, member, runs, currency) {
   const button = (month, label, format, extension) =>
     h('button', { id: `${format}-${month}`, onclick: () => download({ community, member, month }, format, extension) }, label)
-  const rows = runs.toReversed().map(({ month, recorded_at: time, total }) => [
+  const rows = runs.toReversed().map(({ month, recorded_at: time, total, decimals }) => [
     h('a', { href: toMember(community, member, month) }, monthName(month)), new Date(time).toLocaleDateString(undefined, { dateStyle: 'medium' }),
-    `${decimal(Math.abs(total) / 100, 2)} ${currency} ${total < 0 ? 'to receive' : 'to pay'}`,
+    `${minor(Math.abs(total), decimals)} ${currency} ${total < 0 ? 'to receive' : 'to pay'}`,
     h('div', { class: 'steps' }, button(month, 'Invoice', 'html', 'html'), button(month, 'Proof', 'proof', 'proof.json')),
   ])
   return section('Invoices', rows.length > 0 ? table(['month', 'issued', 'amount', 'download'], rows) : h('p', {}, 'There is no invoice yet.'),

@@ -29,12 +29,12 @@ function strip(days, kind) {
 
 function gapTable(community, month, gaps, title, kind) {
   const rows = gaps.map(({ meter, member, days }) => [
-    meter, memberLink(community, member, month), [h('p', {}, dayList(days)), strip(days, kind)], number(days.reduce((sum, day) => sum + day.epochs, 0)),
+    meter, member && memberLink(community, member, month), [h('p', {}, dayList(days)), strip(days, kind)], number(days.reduce((sum, day) => sum + day.epochs, 0)),
   ])
   return rows.length > 0 && [h('h3', {}, title), table(['meter', 'member', 'days', '#quarter-hours'], rows, title)]
 }
 
-function meterValues(community, month, { missing, estimated, unsealed, prices }) {
+function meterValues(community, month, { missing, estimated, unsealed, prices, wrong_direction: wrongDirection, unassigned }) {
   const meters = new Set(missing.map(gap => gap.meter)).size
   const waiting = unsealed.reduce((sum, { first, last }) => sum + last - first + 1, 0)
   return [
@@ -44,6 +44,8 @@ function meterValues(community, month, { missing, estimated, unsealed, prices })
     waiting > 0 && h('p', { class: 'warn' }, `${plural(waiting, 'quarter-hour is', 'quarter-hours are')} not certified yet.`),
     prices.map(problem => h('p', { class: 'bad' }, problem)),
     gapTable(community, month, missing, 'Missing values', 'state-held'),
+    gapTable(community, month, wrongDirection, 'Values against the meter’s direction', 'state-held'),
+    gapTable(community, month, unassigned, 'Values that belong to no member', 'state-sealed'),
     gapTable(community, month, estimated, 'Estimated values', 'state-sealed'),
   ]
 }

@@ -90,6 +90,16 @@ fn a_community_member_has_its_metered_energy_booked_once() {
         ("1-1:1.9.0 G.01T", ["0.2", "0.2"]),
         ("1-1:1.9.0 G.01", ["0.25", "0.3"]),
     ]);
+    let eda = include_str!("../../layouts/eda-community-report.csv");
+    let rows = "Startdatum;Enddatum;OBIS;Wert;Einheit\n2026-06-01T00:00Z;2026-06-01T00:15Z;1-1:1.9.0 G.01;0,4;kWh\n\
+                2026-06-01T00:00Z;2026-06-01T00:15Z;1-1:2.9.0 G.03;0,1;kWh\n";
+    for (text, allocated) in [(consumer.as_str(), 200), (eda, 420), (rows, 100)] {
+        let mut sum = 0;
+        meters::Layout::default()
+            .read_allocation("a", || Ok(text.as_bytes()), &mut |value| sum += value.drawn)
+            .expect("read");
+        assert_eq!(sum, allocated);
+    }
     let case = read(consumer, "");
     assert_eq!(case.flows(), [(TEN, 250), (TEN + 1, 300)]);
     assert_eq!((case.summary.estimated, case.summary.skipped.len()), (1, 3));

@@ -87,23 +87,29 @@ pub(crate) struct Schedule {
 struct Charges {
     /// 1 plus the VAT rate.
     gross: Factor,
+    /// The same for the community's fee and energy.
+    community_gross: Factor,
     monthly: [i64; 2],
 }
 
 impl Charges {
     fn on(date: Date, tariff: &TariffBlock) -> Self {
         let (mut vat, mut fees) = (tariff.vat, [tariff.monthly, tariff.monthly_community]);
+        let mut vat_community = tariff.vat_community;
         for at in tariff.at.iter().filter(|at| at.times.includes_day(date)) {
+            vat_community = at.vat_community.or(vat_community);
             vat = at.vat.or(vat);
             fees = [
                 at.monthly.unwrap_or(fees[0]),
                 at.monthly_community.unwrap_or(fees[1]),
             ];
         }
-        let gross = Factor(WHOLE + vat.map_or(0, |vat| i64::from(vat.0)));
+        let [gross, community_gross] =
+            [vat, vat_community.or(vat)].map(|vat| Factor(WHOLE + vat.map_or(0, |vat| i64::from(vat.0))));
         Self {
             gross,
-            monthly: fees.map(|fee| gross.of(fee.0)),
+            community_gross,
+            monthly: [gross.of(fees[0].0), community_gross.of(fees[1].0)],
         }
     }
 }
@@ -190,6 +196,8 @@ pub(crate) struct PriceTable {
     pub(crate) co2: Curve,
     /// Whether any tariff's VAT rate changes by date.
     pub(crate) has_dated_vat: bool,
+    /// Whether any tariff has `vat_community`.
+    pub(crate) has_community_vat: bool,
     /// By agreement: its usual price, and those that override it.
     agreements: Vec<(i64, Vec<(Times, Curve)>)>,
     /// The same for sharing.
@@ -233,6 +241,9 @@ impl PriceTable {
                 .iter()
                 .flat_map(|tariff| &tariff.at)
                 .any(|at| at.vat.is_some()),
+            has_community_vat: tariffs.iter().any(|tariff| {
+                tariff.vat_community.is_some() || tariff.at.iter().any(|at| at.vat_community.is_some())
+            }),
             agreements,
             sharing: community.sharing.as_ref().map(|sharing| (sharing.price, shared)),
         })
@@ -279,6 +290,11 @@ impl PriceTable {
     /// Returns 1 plus a member's VAT rate.
     pub(crate) fn gross(&self, member: usize, epoch: u64) -> Factor {
         self.tariffs[self.tariff_of[member]].charges[self.timeline.moment(epoch).0].gross
+    }
+
+    /// Returns 1 plus the VAT rate that the community charges a member.
+    pub(crate) fn community_gross(&self, member: usize, epoch: u64) -> Factor {
+        self.tariffs[self.tariff_of[member]].charges[self.timeline.moment(epoch).0].community_gross
     }
 
     /// Returns a tariff's monthly fees with VAT: of everybody, and of members of a community that trades.

@@ -14,6 +14,28 @@ const YEARS: std::ops::RangeInclusive<i16> = 2000..=2099;
 /// The most members that a warning lists.
 const NAMED: usize = 5;
 
+/// The lengths of IBANs by country. Those of other countries may have any.
+const IBAN_LENGTHS: [(usize, &str); 18] = [
+    (15, "NO"),
+    (16, "BE"),
+    (18, "DK FI FK FO GL NL SD"),
+    (19, "MK SI"),
+    (20, "AT BA EE KZ LT LU MN XK"),
+    (21, "CH HR LI LV"),
+    (22, "BG BH CR DE GB GE IE ME RS VA"),
+    (23, "AE GI IL IQ OM SO TL"),
+    (24, "AD CZ ES MD PK RO SA SE SK TN VG"),
+    (25, "LY PT ST"),
+    (26, "IS TR"),
+    (27, "BI DJ FR GR IT MC MR SM"),
+    (28, "AL AZ BY CY DO GT HN HU LB NI PL SV"),
+    (29, "BR EG PS QA UA"),
+    (30, "JO KW MU YE"),
+    (31, "MT SC"),
+    (32, "LC"),
+    (33, "RU"),
+];
+
 fn only_in_studies(word: &str, key: &str, remedy: &str) -> Result<(), CommunityError> {
     Err(CommunityError::about(word, format!("only a study can have `{word}`: {remedy}")).at(key))
 }
@@ -123,14 +145,21 @@ pub(super) fn time_zone(community: &Community) -> Result<(String, TimeZone), Com
     Ok((name.to_owned(), timeline::zone(name)?))
 }
 
-/// Checks the form and the check digits (ISO 13616) of the IBAN under `key`.
+/// Checks the form, the length and the check digits (ISO 13616) of the IBAN under `key`.
 pub(super) fn iban(text: Option<&str>, key: &str) -> Result<Option<String>, CommunityError> {
     let Some(text) = text else { return Ok(None) };
-    let digits: Option<Vec<u32>> = text
-        .chars()
-        .filter(|c| !c.is_whitespace())
-        .map(|c| c.to_digit(36))
-        .collect();
+    let compact = text.replace(char::is_whitespace, "").to_ascii_uppercase();
+    let (country, found) = (compact.get(..2).unwrap_or_default(), compact.chars().count());
+    let known = IBAN_LENGTHS
+        .iter()
+        .find(|(_, countries)| countries.split(' ').any(|one| one == country));
+    if let Some((length, _)) = known.filter(|(length, _)| *length != found) {
+        let message = format!(
+            "{text:?} is not a valid IBAN: it has {found} characters, but one of {country} has {length}"
+        );
+        return Err(CommunityError::about(text, message).at(key));
+    }
+    let digits: Option<Vec<u32>> = compact.chars().map(|c| c.to_digit(36)).collect();
     let is_valid = digits.is_some_and(|digits| {
         let append = |rest: u32, digit: &u32| (rest * if *digit < 10 { 10 } else { 100 } + digit) % 97;
         (15..=34).contains(&digits.len())
@@ -169,6 +198,7 @@ pub(super) fn warnings(community: &Community, terms: &billing::Terms) -> Vec<Str
             .chain([billed.span.start])
             .filter(is_gap)
             .min()
+            && !contact.is_unmetered
         {
             unmetered.push(format!("{} on {}", member.name, terms.calendar.date(epoch)));
         }

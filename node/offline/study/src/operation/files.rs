@@ -38,11 +38,16 @@ impl Operation {
 
     /// Returns the files that `files` matches, each with its layout for strict reading.
     pub fn meter_files(&self) -> Result<Vec<(PathBuf, Layout)>, Error> {
+        Ok(self.meter_files_by_entry()?.concat())
+    }
+
+    /// Like [`Self::meter_files`], with a list for each entry of `files`.
+    pub fn meter_files_by_entry(&self) -> Result<Vec<Vec<(PathBuf, Layout)>>, Error> {
         let mut all = Vec::new();
         for files in &self.community.files {
             let paths = expand_glob(&self.source.folder, &files.path).map_err(|error| self.located(error))?;
             let layout = self.layout(Some(files))?;
-            all.extend(paths.into_iter().map(|path| (path, layout.clone())));
+            all.push(paths.into_iter().map(|path| (path, layout.clone())).collect());
         }
         Ok(all)
     }

@@ -8,6 +8,7 @@ mod files;
 mod ids;
 mod terms;
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use crate::input::variant::{self, AS_AGREED};
@@ -50,6 +51,8 @@ pub struct Party {
     pub iban: Option<String>,
     /// The VAT or tax number.
     pub tax_id: Option<String>,
+    /// A remark on VAT for invoices, such as the reason for an exemption.
+    pub vat_note: Option<String>,
 }
 
 impl Operation {
@@ -66,6 +69,31 @@ impl Operation {
     /// Returns an error that names the file, and the line in which `word` first occurs.
     pub fn error(&self, word: &str, message: String) -> Error {
         self.located(CommunityError::about(word, message).into())
+    }
+
+    /// Returns the names that would be ids in the ledger only because a member lacks `id` or `meters`, and are not `recorded` yet.
+    pub fn names_as_ids(&self, recorded: Option<&billing::Terms>) -> Vec<&str> {
+        let members = recorded.iter().flat_map(|terms| &terms.members);
+        let known: BTreeSet<&String> = members
+            .flat_map(|member| member.meters.iter().map(|meter| &meter.id).chain([&member.id]))
+            .collect();
+        // Such as `House_01`.
+        let is_code =
+            |name: &str| name.contains(|c: char| c.is_ascii_digit()) && !name.contains(char::is_whitespace);
+        let members = self.community.member.iter().zip(&self.community.terms.contacts);
+        let exposed = members.filter(|(member, contact)| {
+            let is_default = contact.id.is_none() || (member.meters.is_empty() && !contact.is_unmetered);
+            let is_chosen = member
+                .meters
+                .iter()
+                .chain(&contact.id)
+                .any(|id| *id == member.name);
+            is_default
+                && !is_chosen
+                && !is_code(&member.name)
+                && !known.contains(&ids::normalized(&member.name))
+        });
+        exposed.map(|(member, _)| member.name.as_str()).collect()
     }
 
     fn located(&self, error: Error) -> Error {
@@ -119,6 +147,7 @@ impl Operation {
                 address: contact.address.clone(),
                 iban: check::iban(contact.iban.as_deref(), &format!("member.{index}.iban"))?,
                 tax_id: contact.tax_id.clone(),
+                vat_note: contact.vat_note.clone(),
             });
         }
         let issuer = block.issuer.clone();
@@ -136,6 +165,7 @@ impl Operation {
                 address: issuer.address,
                 iban: check::iban(issuer.iban.as_deref(), "operation.issuer.iban")?,
                 tax_id: issuer.tax_id,
+                vat_note: issuer.vat_note,
             },
             payment: issuer.payment,
             community: community.clone(),

@@ -75,11 +75,16 @@ impl<'a> Resolver<'a> {
             let price = self.schedule(Some(sharing_rate(&sharing.price.into())), timed);
             billing::Sharing::new(price, community.terms.sharing_vat)
         });
-        let listed = terms.members.iter().flat_map(|member| &member.meters);
-        for (meter, written) in listed.zip(community.meters().concat()) {
-            if written.registers > 1 {
-                terms.registers.push((meter.clone(), written.registers));
+        for (member, written) in terms.members.iter_mut().zip(community.meters()) {
+            for (meter, written) in member.meters.iter_mut().zip(written) {
+                if written.registers > 1 {
+                    terms.registers.push((meter.clone(), written.registers));
+                }
+                meter.direction = written.direction;
             }
+        }
+        if let Some(block) = &community.terms.operation {
+            terms.invoice_prefix.clone_from(&block.invoice_prefix);
         }
         terms
             .check()
@@ -97,7 +102,7 @@ impl<'a> Resolver<'a> {
                     overlap(&epochs_of(&meter.time, &self.clock), &span),
                 )
             });
-            let meters = meters.collect();
+            let meters = meters.filter(|_| !community.is_unmetered(all.len())).collect();
             all.push(billing::Member::new(
                 id.clone(),
                 community.tariff_index(member),
@@ -157,19 +162,24 @@ impl<'a> Resolver<'a> {
                 .filter_map(|at| Some((&at.times, rate(at.rates[index].as_ref()?))));
             self.schedule(block.usual()[index].map(rate), timed)
         };
-        let fixed = |usual: i64, of: fn(&TimedRates) -> Option<i64>| {
+        let fixed = |usual: Option<i64>, of: fn(&TimedRates) -> Option<i64>| {
             let timed = block
                 .at
                 .iter()
                 .filter_map(|at| Some((&at.times, billing::Rate::Fixed(of(at)?))));
-            self.schedule(Some(billing::Rate::Fixed(usual)), timed)
+            self.schedule(usual.map(billing::Rate::Fixed), timed)
         };
         let mut tariff = billing::Tariff::default();
         [tariff.buy, tariff.sell, tariff.grid, tariff.grid_community] = [0, 1, 2, 3].map(prices);
-        tariff.monthly_fee = fixed(block.monthly_community.0, |at| Some(at.monthly_community?.0));
-        tariff.vat = fixed(block.vat.map_or(0, |vat| vat.0.into()), |at| {
+        tariff.monthly_fee = fixed(Some(block.monthly_community.0), |at| {
+            Some(at.monthly_community?.0)
+        });
+        tariff.vat = fixed(Some(block.vat.map_or(0, |vat| vat.0.into())), |at| {
             Some(at.vat?.0.into())
         });
+        let [community, seller] = [block.vat_community, block.vat_seller].map(|vat| Some(vat?.0.into()));
+        tariff.vat_community = fixed(community, |at| Some(at.vat_community?.0.into()));
+        tariff.vat_seller = fixed(seller, |at| Some(at.vat_seller?.0.into()));
         tariff
     }
 

@@ -61,7 +61,7 @@ impl Deal {
         totals.outcome.agreements[self.number].energy += energy;
         let value = self.pay(energy, self.price(quarter), totals);
         if self.terms.vat {
-            totals.add_vat(self.buyer, value, quarter.gross(self.buyer));
+            totals.add_vat(self.buyer, value, quarter);
         }
         if let Some(fee) = self.terms.grid_community {
             quarter.members[self.buyer].fee_paid += energy;

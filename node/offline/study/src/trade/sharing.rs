@@ -139,7 +139,7 @@ impl Sharing {
             totals.outcome.accounts[index].pay(value);
             paid += value;
             if self.has_vat {
-                totals.add_vat(index, value, quarter.gross(index));
+                totals.add_vat(index, value, quarter);
             }
         }
         paid

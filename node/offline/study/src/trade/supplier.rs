@@ -52,5 +52,6 @@ pub(super) fn charge_monthly_fees(quarter: &Quarter, has_trades: bool, totals: &
             };
         totals.monthly_fees[member] += fee;
         totals.charge(member, fee);
+        totals.tax_at_community_rate(member, fee - always, quarter);
     }
 }

@@ -9,7 +9,7 @@ use super::outcome::{Account, Outcome, Traded};
 use super::quarter::Quarter;
 use crate::details::{Coverage, Details};
 use crate::input::community::Community;
-use crate::input::quantity::{Factor, WHOLE};
+use crate::input::quantity::WHOLE;
 use crate::input::tariff::PriceTable;
 use crate::table::Column;
 
@@ -58,9 +58,23 @@ impl Totals {
     }
 
     /// Charges the VAT on what a member has paid to other members.
-    pub(super) fn add_vat(&mut self, member: usize, paid: i64, gross: Factor) {
-        self.charge(member, gross.of(paid) - paid);
+    pub(super) fn add_vat(&mut self, member: usize, paid: i64, quarter: &Quarter) {
+        let gross = quarter.table.community_gross(member, quarter.epoch).of(paid);
+        self.charge(member, gross - paid);
         self.taxed[member] += paid;
+        self.tax_at_community_rate(member, gross, quarter);
+    }
+
+    /// Notes that an amount which was just charged includes the community's VAT, not the supplier's.
+    pub(super) fn tax_at_community_rate(&mut self, member: usize, amount: i64, quarter: &Quarter) {
+        if quarter.table.has_community_vat {
+            self.taxed[member] -= amount;
+            self.add_taxed(
+                member,
+                quarter.table.community_gross(member, quarter.epoch).0,
+                amount,
+            );
+        }
     }
 
     fn add_taxed(&mut self, member: usize, gross: i64, amount: i64) {

@@ -173,7 +173,8 @@ impl<'a> Billing<'a> {
                 continue;
             }
             let delivered = deliveries.next().copied().unwrap_or(0);
-            let net = trades[deal.buyer].buy(delivered, price, if terms.vat { gross.0 } else { WHOLE });
+            let taxed = self.prices.community_gross(deal.buyer, epoch);
+            let net = trades[deal.buyer].buy(delivered, price, if terms.vat { taxed.0 } else { WHOLE });
             trades[deal.seller].sell(delivered, net);
             if let Some(fee) = terms.grid_community {
                 trades[deal.buyer].pay_grid_fee(delivered, fee.0, gross.0);
@@ -289,7 +290,7 @@ impl<'a> Billing<'a> {
                 SharingPrice::Rule(rule) => rule.price(supply, demand, Price(buy), Price(prices.sell)),
             };
             let gross = if has_vat {
-                self.prices.gross(index, epoch).0
+                self.prices.community_gross(index, epoch).0
             } else {
                 WHOLE
             };

@@ -285,7 +285,7 @@ impl Community {
              [operation]\nfrom = '{}'\nuntil = '{}'\n\
              [[series]]\nname = 'spot'\npath = 'p.csv'\ncolumn = 'price'\nunit = 'EUR/MWh'\n\
              [[tariff]]\nname = 't0'\nbuy = '23.7 ct'\nsell = '6.1 ct'\ngrid = '9 ct'\ngrid_community = '4 ct'\n\
-             vat = '20 %'\nmonthly = '9 EUR'\nmonthly_community = '1.99 EUR'\nat = [{}]\n\
+             vat = '20 %'\nvat_community = '7 %'\nmonthly = '9 EUR'\nmonthly_community = '1.99 EUR'\nat = [{}]\n\
              [[tariff]]\nname = 't1'\nbuy = {{ series = 'spot', plus = '11 ct' }}\nsell = {{ series = 'spot' }}\n\
              vat = '8.1 %'\nat = [{{ days = 'mon-fri', months = '10', from = '16:00', until = '21:00', grid = '15 ct' }}]\n\
              [sharing]\nprice = {}\nvat = {}\n{}\nat = [{}]\n",

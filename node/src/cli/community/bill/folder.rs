@@ -18,7 +18,10 @@ pub(super) const PROOF: &str = ".proof.json";
 pub(super) fn stem(invoice: &Invoice) -> String {
     let name = format!("{}-{}", invoice.number, invoice.member);
     let safe = |c: char| if c.is_alphanumeric() || c == '-' { c } else { '_' };
-    name.chars().take(56).map(safe).collect()
+    name.chars()
+        .take(invoice.number.chars().count().max(56))
+        .map(safe)
+        .collect()
 }
 
 /// A hidden folder, which is removed unless it is published.

@@ -9,6 +9,7 @@ use server::bill::invoice::Letterhead;
 
 pub(super) struct Letterheads<'a> {
     common: Letterhead,
+    issuer: &'a Party,
     members: BTreeMap<&'a str, &'a Party>,
 }
 
@@ -49,6 +50,7 @@ impl<'a> Letterheads<'a> {
         let ids = operation.terms.members.iter().map(|member| member.id.as_str());
         Self {
             common,
+            issuer: &operation.issuer,
             members: ids.zip(&operation.members).collect(),
         }
     }
@@ -59,6 +61,12 @@ impl<'a> Letterheads<'a> {
         if let Some(member) = self.members.get(invoice.member.as_str()) {
             letterhead.recipient = lines(member);
             letterhead.iban = member.iban.clone().unwrap_or_default();
+        }
+        if invoice.details.is_some() {
+            let parties = [&self.issuer]
+                .into_iter()
+                .chain(self.members.get(invoice.member.as_str()));
+            letterhead.vat_notes = parties.filter_map(|party| party.vat_note.clone()).collect();
         }
         let partners = invoice.lines.iter().filter_map(|line| line.partner.as_deref());
         letterhead.partners = partners

@@ -1,10 +1,12 @@
 //! `gridseal community bill`: bills all members for a month, and writes their invoices.
 
+mod allocation;
 mod folder;
 mod letterheads;
 mod run;
+mod warnings;
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -20,17 +22,18 @@ use crate::cli::{Failure, table, text};
 use folder::Staging;
 use letterheads::Letterheads;
 use run::{MeterDays, Requests, Run};
-use server::bill::invoice::{self, kwh, money};
+use server::bill::invoice::{self, Letterhead, kwh};
 use server::client::ApiRequest;
 use server::keys::identity;
 use server::outln;
 
 /// The most meters that a message lists.
 const LISTED: usize = 50;
+const CONTRARY: &str = "contrary to their meter's `direction`";
 
 /// Bill all members for a month: as a draft, or with --final once and for all.
 ///
-/// It writes a printable invoice for each member and amounts.csv, and for a final run each invoice's proof. Changes in months that are
+/// It writes a printable invoice for each member, amounts.csv and lines.csv, and for a final run each invoice's proof. Changes in months that are
 /// already billed appear as corrections. For a billed month, it writes the recorded invoices again.
 #[derive(Debug, Args)]
 pub(super) struct Command {
@@ -55,7 +58,7 @@ pub(super) struct Command {
     /// How long to wait for seals, certificates and a quorum.
     #[arg(long, value_name = "SECONDS", default_value_t = 120)]
     timeout: u32,
-    /// Print JSON: {month, final, run, folder, invoices, account, missing, estimated}. Amounts are in cents.
+    /// Print JSON: {month, final, run, folder, invoices, account, missing, estimated, warnings}. Amounts are in minor units, such as cents.
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -94,6 +97,24 @@ impl Command {
         let mut run = requests
             .run(&options, Duration::from_secs(self.timeout.into()))
             .await?;
+        let (mut previous, mut warnings) = (BTreeMap::new(), Vec::new());
+        let (operation, before) = (&session.operation, self.month.previous());
+        if !run.recorded && !self.is_final && !operation.terms.epochs(before).is_empty() {
+            match Requests::new(&session, before).invoices().await {
+                Ok(invoices) => previous.extend(invoices.into_iter().map(|one| (one.member.clone(), one))),
+                Err(Failure::Refused(why)) => warnings.push(format!("not compared with {before}: {why}")),
+                Err(failure) => return Err(failure),
+            }
+        }
+        if !run.recorded && run.obstacle.is_none() {
+            warnings.extend(warnings::of_values(operation, self.month, &run));
+            warnings.extend(warnings::of_changes(&run.invoices, &previous));
+            warnings.extend(allocation::compare(operation, self.month, &run.invoices));
+            warnings.extend(warnings::of_documents(operation, &run.invoices));
+        }
+        warnings
+            .iter()
+            .for_each(|warning| text::note(&format!("warning: {warning}")));
         if self.is_final {
             self.record(&requests, &run).await?;
             run.recorded = true;
@@ -110,7 +131,7 @@ impl Command {
             write_draft(&session, &run, &staging)?;
             staging.publish(&folder, true)?;
         }
-        self.report(&session, &run, &folder)
+        self.report(&session, &run, &folder, &previous, &warnings)
     }
 
     fn billed_twice(&self, number: u32) -> Failure {
@@ -133,9 +154,13 @@ impl Command {
         let result = match (&run.record, &run.obstacle) {
             (Some(record), _) => requests.record(record).await,
             (None, Some(obstacle)) if obstacle.code == "missing_values" => refuse(&format!(
-                "values are missing:\n{}\nBook them with `gridseal community import`, correct the meters' dates in the file, or add \
+                "values are missing:\n{}\nBook them with `gridseal community import`, correct the meters' dates or `direction` in the file, or add \
                  --allow-missing to bill now and correct later",
                 list(&run.completeness.missing).join("\n")
+            )),
+            (None, Some(obstacle)) if obstacle.code == "wrong_direction" => refuse(&format!(
+                "values are {CONTRARY}:\n{}\nImport them again with the right `flow` in their layout, or correct `direction` in the file",
+                list(&run.completeness.wrong_direction).join("\n")
             )),
             (None, Some(obstacle)) => refuse(&obstacle.message),
             (None, None) => refuse("the node returned no signed run"),
@@ -148,9 +173,20 @@ impl Command {
         result
     }
 
-    fn report(&self, session: &Session, run: &Run, folder: &Path) -> Result<(), Failure> {
+    fn report(
+        &self,
+        session: &Session,
+        run: &Run,
+        folder: &Path,
+        previous: &BTreeMap<String, Invoice>,
+        warnings: &[String],
+    ) -> Result<(), Failure> {
         let (missing, estimated) = (&run.completeness.missing, &run.completeness.estimated);
-        for (meters, state) in [(missing, "missing, and count as 0"), (estimated, "estimated")] {
+        for (meters, state) in [
+            (missing, "missing, and count as 0"),
+            (estimated, "estimated"),
+            (&run.completeness.wrong_direction, CONTRARY),
+        ] {
             if !meters.is_empty() {
                 text::note(&format!("warning: values are {state}:"));
                 list(meters).iter().for_each(|line| text::note(line));
@@ -169,26 +205,17 @@ impl Command {
                 self.file.display()
             ));
         }
-        let terms = session.operation.terms.in_month(month);
-        let sellers: BTreeSet<_> = (terms.agreements.iter())
-            .map(|agreement| &terms.members[agreement.seller].id)
-            .collect();
-        for Invoice { member, energy, .. } in invoices {
-            if sellers.contains(member) && energy.to_community + energy.to_grid == 0 {
-                text::note(&format!(
-                    "warning: {member} sells under an agreement, but has no surplus in {month}. Check that its feed-in is imported"
-                ));
-            }
-        }
         if self.json {
             let report = json!({
                 "month": month, "final": run.recorded, "run": run.recorded.then_some(number), "folder": folder,
-                "invoices": invoices, "account": account, "missing": missing, "estimated": estimated,
+                "invoices": invoices, "account": account, "missing": missing, "estimated": estimated, "warnings": warnings,
             });
             return client::print(&report, false);
         }
+        let money = |units| invoice::amount(units, invoices.first().map_or(2, Invoice::decimals));
+        let columns = if previous.is_empty() { 5 } else { 8 };
         let row = |invoice: &Invoice| {
-            vec![
+            let mut cells = vec![
                 text::printable(&invoice.member).into_owned(),
                 kwh(invoice.energy.from_community),
                 kwh(invoice.energy.to_community),
@@ -200,15 +227,30 @@ impl Command {
                         .sum(),
                 ),
                 money(invoice.total),
-            ]
+            ];
+            if let Some(before) = previous.get(&invoice.member) {
+                cells.extend([before.energy.from_community, before.energy.to_community].map(kwh));
+                cells.push(invoice::amount(before.total, before.decimals()));
+            }
+            cells.resize(columns, String::new());
+            cells
         };
         let pays = format!("pays {}", text::printable(&session.operation.terms.currency));
-        let head = ["member", "kWh bought", "kWh sold", "corrections", &pays];
+        let [bought, sold, paid] =
+            ["bought", "sold", "total"].map(|what| format!("{what} {}", month.previous()));
+        let head = [
+            "member",
+            "kWh bought",
+            "kWh sold",
+            "corrections",
+            &pays,
+            &bought,
+            &sold,
+            &paid,
+        ];
+        let is_number: Vec<bool> = (0..columns).map(|column| column > 0).collect();
         let rows: Vec<_> = invoices.iter().map(row).collect();
-        outln!(
-            "{}",
-            table::render(&head, &[false, true, true, true, true], &rows)
-        );
+        outln!("{}", table::render(&head[..columns], &is_number, &rows));
         let [total, vat, fees, rounding] =
             [account.total, account.vat, account.fees, account.rounding].map(|cents| money(-cents));
         outln!("\nThe community receives {total}: VAT {vat}, fees {fees}, rounding {rounding}.");
@@ -220,9 +262,10 @@ impl Command {
             (false, false) => outln!("This is a draft. Add --final to bill {month}."),
         }
         outln!(
-            "Wrote {} invoices and {} to {folder}",
+            "Wrote {} invoices, {} and {} to {folder}",
             invoices.len(),
-            invoice::TABLE
+            invoice::TABLE,
+            invoice::LINES
         );
         Ok(())
     }
@@ -230,7 +273,19 @@ impl Command {
 
 /// A line for each meter.
 fn list(meters: &[MeterDays]) -> Vec<String> {
-    let line = |gap: &MeterDays| format!("  meter {} of {}: {}", gap.meter, gap.member, gap.when());
+    let line = |gap: &MeterDays| {
+        let direction = gap
+            .direction
+            .as_ref()
+            .map(|direction| format!(", {direction} energy"));
+        format!(
+            "  meter {} of {}: {}{}",
+            gap.meter,
+            gap.member,
+            gap.when(),
+            direction.unwrap_or_default()
+        )
+    };
     let more = (meters.len() > LISTED).then(|| {
         format!(
             "  and {} more; a draft with --json lists all",
@@ -238,6 +293,15 @@ fn list(meters: &[MeterDays]) -> Vec<String> {
         )
     });
     meters.iter().take(LISTED).map(line).chain(more).collect()
+}
+
+fn write_tables(
+    staging: &Staging,
+    invoices: &[(Invoice, Letterhead)],
+    is_draft: bool,
+) -> Result<(), Failure> {
+    staging.write(invoice::TABLE, &invoice::csv(invoices, is_draft))?;
+    staging.write(invoice::LINES, &invoice::lines_csv(invoices, is_draft))
 }
 
 fn write_draft(session: &Session, run: &Run, staging: &Staging) -> Result<(), Failure> {
@@ -248,7 +312,7 @@ fn write_draft(session: &Session, run: &Run, staging: &Staging) -> Result<(), Fa
         staging.write(&format!("{}{}.html", folder::DRAFT, folder::stem(invoice)), &page)?;
         rows.push((invoice.clone(), letterhead));
     }
-    staging.write(invoice::TABLE, &invoice::csv(&rows, true))
+    write_tables(staging, &rows, true)
 }
 
 /// Fetches the proofs page by page, and writes only what they prove.
@@ -288,5 +352,5 @@ async fn write_recorded(
             .for_each(|progress| progress.add(invoices.len() as u64));
     }
     progress.iter().for_each(Progress::finish);
-    staging.write(invoice::TABLE, &invoice::csv(&rows, false))
+    write_tables(staging, &rows, false)
 }

@@ -47,6 +47,12 @@ pub(super) struct Obstacle {
 pub(super) struct Completeness {
     pub(super) missing: Vec<MeterDays>,
     pub(super) estimated: Vec<MeterDays>,
+    #[serde(default)]
+    pub(super) wrong_direction: Vec<MeterDays>,
+    #[serde(default)]
+    pub(super) unassigned: Vec<MeterDays>,
+    #[serde(default)]
+    pub(super) no_feed_in: Vec<String>,
     unsealed: Vec<Epochs>,
 }
 
@@ -60,6 +66,8 @@ struct Epochs {
 pub(super) struct MeterDays {
     pub(super) meter: String,
     pub(super) member: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) direction: Option<String>,
     days: Vec<Day>,
 }
 
@@ -127,6 +135,11 @@ impl<'a> Requests<'a> {
         }
         let runs: Vec<Recorded> = parse(response.ok(&request.action)?["runs"].take())?;
         Ok(runs.into_iter().find(|run| run.month == self.month))
+    }
+
+    /// The month's invoices as they are, without sealing anything.
+    pub(super) async fn invoices(&mut self) -> Result<Vec<Invoice>, Failure> {
+        parse(self.compute("community.run", json!({})).await?["invoices"].take())
     }
 
     /// Computes the run with these options. Seals what awaits a seal, and waits up to `patience` for certificates and voters.

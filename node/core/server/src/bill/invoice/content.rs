@@ -1,9 +1,11 @@
 //! The content of an invoice, in reading order.
 
-use billing::{Correction, Invoice, Item, Line, Month};
+use std::collections::BTreeMap;
+
+use billing::{Correction, Entry, Invoice, Item, Line, Month};
 use jiff::civil::Date;
 
-use super::{Letterhead, kwh, money};
+use super::{Letterhead, amount, kwh, money};
 use crate::bill::render::layout::{Block, row, table};
 use crate::bill::summary::decimal;
 
@@ -24,7 +26,7 @@ fn days(first: &str, last: &str) -> String {
 }
 
 /// A number of 10^-places without the trailing zeros beyond `least` decimals.
-fn short(units: i64, places: u32, least: u32) -> String {
+pub(super) fn short(units: i64, places: u32, least: u32) -> String {
     let text = decimal(units.into(), places);
     let (kept, optional) = text.split_at(text.len() - (places - least) as usize);
     format!("{kept}{}", optional.trim_end_matches('0'))
@@ -52,17 +54,17 @@ pub(super) fn charges(invoice: &Invoice, letterhead: &Letterhead, is_draft: bool
     if !letterhead.date.is_empty() {
         facts += &format!(" · Issued: {}", letterhead.date);
     }
-    let mut rows: Vec<_> = invoice.lines.iter().map(|line| item(line, letterhead)).collect();
-    let mut add = |text: &str, cents: i64| rows.push(row([text, "", "", "", &money(cents)]));
-    for vat in &invoice.vat {
-        add(
-            &format!("VAT of {} on {}", percent(vat.rate), money(vat.base)),
-            vat.amount,
-        );
-    }
-    for correction in &invoice.corrections {
-        add(&corrected(correction), correction.amount);
-    }
+    let money = |units| amount(units, invoice.decimals());
+    let mut rows = match &invoice.details {
+        Some(details) => {
+            let months = details.entries.chunk_by(|one, other| one.month == other.month);
+            months
+                .flat_map(|entries| month_rows(invoice, entries, letterhead))
+                .collect()
+        }
+        None => rows_v1(invoice, letterhead),
+    };
+    let mut add = |text: &str, units: i64| rows.push(row([text, "", "", "", &money(units)]));
     if invoice.rounding != 0 {
         add("Rounding", invoice.rounding);
     }
@@ -81,6 +83,27 @@ pub(super) fn charges(invoice: &Invoice, letterhead: &Letterhead, is_draft: bool
         table(&["Item", "kWh", "Net price", "VAT", "Amount"], 1, rows),
         Block::Strong(result),
     ];
+    if let Some(details) = invoice
+        .details
+        .as_ref()
+        .filter(|details| !details.meters.is_empty())
+    {
+        blocks.insert(
+            1,
+            Block::Paragraph(format!("Meter: {}", details.meters.join(", "))),
+        );
+    }
+    if invoice.entries().iter().any(|entry| entry.line.item.is_sale()) {
+        blocks.push(Block::Paragraph(
+            "Self-billing: we issue this document on your behalf for what you sold.".to_owned(),
+        ));
+    }
+    if invoice.entries().iter().any(|entry| entry.is_withheld) {
+        blocks.push(Block::Paragraph(
+            "A correction without kWh includes a time in which the meter was not yours.".to_owned(),
+        ));
+    }
+    blocks.extend(letterhead.vat_notes.iter().cloned().map(Block::Paragraph));
     if !is_draft {
         let payment = letterhead.payment.iter().filter(|_| *total > 0);
         blocks.extend(payment.cloned().map(Block::Paragraph));
@@ -91,7 +114,69 @@ pub(super) fn charges(invoice: &Invoice, letterhead: &Letterhead, is_draft: bool
     blocks
 }
 
-fn item(line: &Line, letterhead: &Letterhead) -> Vec<String> {
+fn rows_v1(invoice: &Invoice, letterhead: &Letterhead) -> Vec<Vec<String>> {
+    let mut rows: Vec<_> = invoice
+        .lines
+        .iter()
+        .map(|line| item(line, letterhead, 2).into())
+        .collect();
+    let mut add = |text: &str, cents: i64| rows.push(row([text, "", "", "", &money(cents)]));
+    for vat in &invoice.vat {
+        add(
+            &format!("VAT of {} on {}", percent(vat.rate), money(vat.base)),
+            vat.amount,
+        );
+    }
+    for correction in &invoice.corrections {
+        add(&corrected(correction), correction.amount);
+    }
+    rows
+}
+
+/// The entries of one month, and their VAT. Those of an earlier month come below a heading.
+fn month_rows(invoice: &Invoice, entries: &[Entry], letterhead: &Letterhead) -> Vec<Vec<String>> {
+    let (mut rows, mut groups, decimals) = (Vec::new(), BTreeMap::<_, [i64; 2]>::new(), invoice.decimals());
+    let Entry { month, amends, .. } = &entries[0];
+    let is_correction = *month != invoice.month;
+    if is_correction {
+        let amends = amends
+            .as_ref()
+            .map_or("not billed to you before".to_owned(), |number| {
+                format!("amending no. {number}")
+            });
+        let heading = format!("Correction for {}, {amends}:", month_name(*month));
+        rows.push(row([&heading, "", "", "", ""]));
+    }
+    for entry in entries {
+        let [text, mut energy, mut price, rate, net] = item(&entry.line, letterhead, decimals);
+        if entry.is_withheld {
+            energy.clear();
+        }
+        if entry.is_withheld || (is_correction && entry.line.is_mean_price) {
+            price.clear();
+        }
+        let text = format!("{text}, {}", days(&entry.first_day, &entry.last_day));
+        rows.push(vec![text, energy, price, rate, net]);
+        if entry.line.vat_rate != 0 || entry.vat != 0 {
+            let [base, vat] = groups.entry(entry.line.vat_group()).or_default();
+            (*base, *vat) = (*base + entry.line.amount, *vat + entry.vat);
+        }
+    }
+    for ((is_sale, rate), sums) in groups {
+        let [base, vat] = sums.map(|units| amount(units, decimals));
+        let sales = if is_sale { "your sales of " } else { "" };
+        rows.push(row([
+            &format!("VAT of {} on {sales}{base}", percent(rate)),
+            "",
+            "",
+            "",
+            &vat,
+        ]));
+    }
+    rows
+}
+
+fn item(line: &Line, letterhead: &Letterhead, decimals: u32) -> [String; 5] {
     let id = line.partner.as_deref().unwrap_or_default();
     let partner = letterhead.partners.get(id).map_or(id, String::as_str);
     let text = match line.item {
@@ -111,9 +196,15 @@ fn item(line: &Line, letterhead: &Letterhead) -> Vec<String> {
             "on average {} per {unit}",
             short(line.price / 100 + line.price % 100 / 50, 4, 4)
         ),
-        false => format!("{} per {unit}", short(line.price, 6, 2)),
+        false => format!("{} per {unit}", short(line.price, 6, decimals)),
     };
-    vec![text, energy, price, percent(line.vat_rate), money(line.amount)]
+    [
+        text,
+        energy,
+        price,
+        percent(line.vat_rate),
+        amount(line.amount, decimals),
+    ]
 }
 
 fn corrected(correction: &Correction) -> String {
@@ -137,16 +228,27 @@ pub(super) fn energy(invoice: &Invoice) -> Vec<Block> {
     }
     let energy = &invoice.energy;
     let line = |text: &str, drawn: i64, fed_in: i64| row([text, &kwh(drawn), &kwh(fed_in)]);
-    let rows = vec![
+    let netted = invoice.details.as_ref().map_or(0, |details| details.netted);
+    let mut rows = vec![
         line("Community", energy.from_community, energy.to_community),
         line("Grid", energy.from_grid, energy.to_grid),
         line(
             "Total",
-            energy.from_community + energy.from_grid,
-            energy.to_community + energy.to_grid,
+            energy.from_community + energy.from_grid + netted,
+            energy.to_community + energy.to_grid + netted,
         ),
     ];
-    let amount = format!("{} {}", money(invoice.saving.saturating_abs()), invoice.currency);
+    if netted != 0 {
+        rows.insert(
+            2,
+            line("Own use, netted within each quarter-hour", netted, netted),
+        );
+    }
+    let amount = format!(
+        "{} {}",
+        amount(invoice.saving.saturating_abs(), invoice.decimals()),
+        invoice.currency
+    );
     let saving = match invoice.saving {
         0.. => format!("The community saved you {amount}"),
         _ => format!("The community cost you {amount} more"),

@@ -18,10 +18,12 @@ use super::render::html::{HEAD, elements, escape};
 use super::render::layout::Block;
 use super::summary::decimal;
 
-pub use table::csv;
+pub use table::{csv, lines_csv};
 
 /// The name of the [`csv`] file in a folder of invoices.
 pub const TABLE: &str = "amounts.csv";
+/// The name of the [`lines_csv`] file.
+pub const LINES: &str = "lines.csv";
 
 /// Follows the style of a plain bill.
 const STYLE: &str = "<style>
@@ -60,6 +62,9 @@ pub struct Letterhead {
     pub payment: Vec<String>,
     /// The names of the other sides of the member's agreements, by id.
     pub partners: BTreeMap<String, String>,
+    /// Remarks on VAT, such as the reason for an exemption. Invoices of version 1 have none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub vat_notes: Vec<String>,
 }
 
 impl Letterhead {
@@ -74,7 +79,26 @@ impl Letterhead {
 
 /// The invoice number that a page claims to have.
 pub fn number_of_page(page: &str) -> Option<&str> {
-    Some(page.split_once("<title>Invoice ")?.1.split_once('<')?.0)
+    let title = page.split_once("<title>")?.1.split_once('<')?.0;
+    title
+        .strip_prefix("Invoice ")
+        .or(title.strip_prefix("Credit note "))
+}
+
+/// What a document calls itself.
+fn kind(invoice: &Invoice) -> &'static str {
+    match invoice.details.is_some() && invoice.total < 0 {
+        true => "Credit note",
+        false => "Invoice",
+    }
+}
+
+/// Minor units of a currency with so many decimals, as a decimal.
+pub fn amount(units: i64, decimals: u32) -> String {
+    match decimals {
+        0 => units.to_string(),
+        _ => decimal(units.into(), decimals),
+    }
 }
 
 /// Cents as a decimal.
@@ -113,7 +137,7 @@ pub fn draft_html(invoice: &Invoice, community: &str, letterhead: &Letterhead) -
 
 /// A final invoice's figures for a terminal.
 pub fn text(invoice: &Invoice) -> String {
-    let mut blocks = vec![Block::Title(format!("Invoice {}", invoice.number))];
+    let mut blocks = vec![Block::Title(format!("{} {}", kind(invoice), invoice.number))];
     blocks.extend(content::charges(invoice, &Letterhead::default(), false));
     blocks.extend(content::energy(invoice));
     blocks.extend(content::notes(invoice));
@@ -127,8 +151,12 @@ fn page(invoice: &Invoice, community: &str, letterhead: &Letterhead, footer: Opt
         _ => elements(&lines.iter().cloned().map(Block::Paragraph).collect::<Vec<_>>()),
     };
     let title = escape(&match footer {
-        Some(_) => format!("Invoice {}", invoice.number),
-        None => format!("Draft invoice for {}", content::month_name(invoice.month)),
+        Some(_) => format!("{} {}", kind(invoice), invoice.number),
+        None => format!(
+            "Draft {} for {}",
+            kind(invoice).to_lowercase(),
+            content::month_name(invoice.month)
+        ),
     });
     // Strings can't fail to serialize.
     let encoded = base64url(&serde_json::to_vec(letterhead).unwrap_or_default());

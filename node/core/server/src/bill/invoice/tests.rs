@@ -73,12 +73,20 @@ fn names_stay_text() {
         iban: name(),
         date: name(),
         payment: vec![name()],
+        vat_notes: vec![name()],
         partners: [("ben".to_owned(), name())].into(),
     };
     for letterhead in [&letterhead, &Letterhead::default()] {
         let page = page(&invoice, MARKUP, letterhead, Some(&[name()]));
         assert!(page.contains("&lt;script") && !page.contains("<script") && !page.contains('\u{202e}'));
     }
+    let lines = lines_csv(&[(invoice.clone(), letterhead.clone())], false);
+    assert!(lines.contains(",\"'=1+1") && !lines.contains(",\"=1+1"));
+    let gross = lines.lines().filter_map(|row| row.rsplit(',').next());
+    assert_eq!(
+        gross.collect::<Vec<_>>(),
+        ["gross", "3.70", "-1.00", "0.20", "0.32", "-0.27", "-0.01"]
+    );
     let table =
         csv(&[(invoice, letterhead)], false).replace(r#""'=1+1"",<script>alert(1)</script>\u202e""#, "NAME");
     let rows = [

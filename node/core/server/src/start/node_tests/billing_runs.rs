@@ -59,7 +59,7 @@ async fn recorded_invoices_outlast_corrections_and_restarts() {
                 node,
                 Action::KnowRules {
                     node: u64::from(node),
-                    rules: 3,
+                    rules: ledger::state::rules_version::NEWEST,
                 },
             )
         });

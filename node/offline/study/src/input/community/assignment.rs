@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use billing::Direction;
 use jiff::civil::{DateTime, Time};
 use meters::Clock;
 use serde::de::Error as _;
@@ -14,13 +15,14 @@ use super::{Community, Member};
 use crate::CommunityError;
 use crate::input::{common_period, limits};
 
-/// An entry of a member's `meters`: an id, or `{ id, from, until, registers }`.
+/// An entry of a member's `meters`: an id, or `{ id, from, until, direction, registers }`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Meter {
     pub(crate) id: String,
     pub(crate) time: Range<DateTime>,
     /// How many values a billing run expects per quarter-hour.
     pub(crate) registers: u8,
+    pub(crate) direction: Option<Direction>,
 }
 
 /// A whole day, or a moment as an empty range.
@@ -59,18 +61,21 @@ impl<'de> Deserialize<'de> for Meter {
             from: Option<DayOrMoment>,
             until: Option<DayOrMoment>,
             registers: Option<Value>,
+            direction: Option<Direction>,
         }
         let Dated {
             id,
             from,
             until,
             registers,
+            direction,
         } = match Value::deserialize(deserializer)? {
             Value::String(id) => {
                 return Ok(Self {
                     id,
                     time: ALWAYS,
                     registers: 1,
+                    direction: None,
                 });
             }
             table @ Value::Table(_) => {
@@ -98,7 +103,12 @@ impl<'de> Deserialize<'de> for Meter {
                 )));
             }
         };
-        Ok(Self { id, time, registers })
+        Ok(Self {
+            id,
+            time,
+            registers,
+            direction,
+        })
     }
 }
 
@@ -134,6 +144,14 @@ impl Community {
             .map_or(ALWAYS, |terms| terms.period.time())
     }
 
+    /// Whether a member has `meters = []`. A study still takes the values under its name, if there are any.
+    pub(crate) fn is_unmetered(&self, member: usize) -> bool {
+        self.terms
+            .contacts
+            .get(member)
+            .is_some_and(|contact| contact.is_unmetered)
+    }
+
     /// Returns each member's meters. One that is listed more than once belongs to a member only during the membership.
     pub(crate) fn meters(&self) -> Vec<Vec<Meter>> {
         let mut counts = BTreeMap::<&str, usize>::new();
@@ -147,15 +165,13 @@ impl Community {
             } else {
                 ALWAYS
             };
+            let declared = self.terms.meter_registers.get(&(member, place));
+            let (registers, direction) = declared.copied().unwrap_or((1, None));
             Meter {
                 id: id.to_owned(),
                 time: overlap(written, &limit),
-                registers: self
-                    .terms
-                    .meter_registers
-                    .get(&(member, place))
-                    .copied()
-                    .unwrap_or(1),
+                registers,
+                direction,
             }
         };
         let members = self.member.iter().enumerate();
@@ -232,7 +248,9 @@ impl Community {
                     let used = overlap(&epochs, extent);
                     *assigned.entry(id).or_default() += used.end - used.start;
                     own.push((meter.id, epochs));
-                } else if extents.is_empty() || !overlap(&epochs, &membership).is_empty() {
+                } else if extents.is_empty()
+                    || !(self.is_unmetered(index) || overlap(&epochs, &membership).is_empty())
+                {
                     return Err(unknown(member, &meter.id));
                 }
             }

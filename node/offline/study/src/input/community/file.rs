@@ -58,8 +58,7 @@ pub(super) struct CommunityFile {
 #[serde(deny_unknown_fields)]
 struct MemberBlock {
     name: String,
-    #[serde(default)]
-    meters: Vec<Meter>,
+    meters: Option<Vec<Meter>>,
     tariff: Option<String>,
     from: Option<Day>,
     until: Option<Day>,
@@ -70,6 +69,7 @@ struct MemberBlock {
     address: Option<String>,
     iban: Option<String>,
     tax_id: Option<String>,
+    vat_note: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -113,12 +113,12 @@ impl From<CommunityFile> for Community {
         let constant_co2 = file.grid_co2.as_ref().filter(|rate| rate.series.is_none());
         let (mut meter_dates, mut meter_registers) = (BTreeMap::new(), BTreeMap::new());
         for (member, block) in file.member.iter().enumerate() {
-            for (place, meter) in block.meters.iter().enumerate() {
+            for (place, meter) in block.meters.iter().flatten().enumerate() {
                 if meter.time != ALWAYS {
                     meter_dates.insert((member, place), meter.time.clone());
                 }
-                if meter.registers > 1 {
-                    meter_registers.insert((member, place), meter.registers);
+                if meter.registers > 1 || meter.direction.is_some() {
+                    meter_registers.insert((member, place), (meter.registers, meter.direction));
                 }
             }
         }
@@ -191,7 +191,7 @@ fn tariff(block: &TariffBlock) -> Tariff {
 fn member(block: MemberBlock) -> Member {
     Member {
         name: block.name,
-        meters: block.meters.into_iter().map(|meter| meter.id).collect(),
+        meters: block.meters.into_iter().flatten().map(|meter| meter.id).collect(),
         tariff: block.tariff,
     }
 }
@@ -202,6 +202,8 @@ fn contact(block: &MemberBlock) -> Contact {
         address: block.address.clone(),
         iban: block.iban.clone(),
         tax_id: block.tax_id.clone(),
+        vat_note: block.vat_note.clone(),
+        is_unmetered: block.meters.as_ref().is_some_and(Vec::is_empty),
     }
 }
 

@@ -16,6 +16,8 @@ pub(crate) struct OperationBlock {
     pub(crate) id: Option<String>,
     pub(crate) variant: Option<String>,
     #[serde(default)]
+    pub(crate) invoice_prefix: String,
+    #[serde(default)]
     pub(crate) issuer: IssuerBlock,
 }
 
@@ -28,6 +30,7 @@ pub(crate) struct IssuerBlock {
     pub(crate) iban: Option<String>,
     pub(crate) tax_id: Option<String>,
     pub(crate) payment: Option<String>,
+    pub(crate) vat_note: Option<String>,
 }
 
 /// What the ledger and the invoices need of a `[[member]]`.
@@ -37,6 +40,9 @@ pub(crate) struct Contact {
     pub(crate) address: Option<String>,
     pub(crate) iban: Option<String>,
     pub(crate) tax_id: Option<String>,
+    pub(crate) vat_note: Option<String>,
+    /// Whether it has `meters = []`.
+    pub(crate) is_unmetered: bool,
 }
 
 impl Community {

@@ -32,8 +32,8 @@ pub(crate) struct Terms {
     pub(crate) members: Vec<MemberTerms>,
     /// The dates of the meters that have any, by member and place in its `meters`.
     pub(crate) meter_dates: BTreeMap<(usize, usize), Range<DateTime>>,
-    /// Likewise the number of registers of those that have several.
-    pub(crate) meter_registers: BTreeMap<(usize, usize), u8>,
+    /// Likewise the number of registers and the direction of those that declare either.
+    pub(crate) meter_registers: BTreeMap<(usize, usize), (u8, Option<billing::Direction>)>,
     pub(crate) contacts: Vec<Contact>,
     pub(crate) operation: Option<OperationBlock>,
     pub(crate) agreements: Vec<AgreementTerms>,
@@ -146,6 +146,10 @@ pub(crate) struct TariffBlock {
     #[serde(default)]
     pub(crate) monthly_community: MonthlyFee,
     pub(crate) vat: Option<Share>,
+    /// On the community's fee and energy; `vat` by default.
+    pub(crate) vat_community: Option<Share>,
+    /// On what a member sells. Studies ignore it, because the seller passes it on to the tax office.
+    pub(crate) vat_seller: Option<Share>,
     /// Replace `buy` and `sell` for deviations from what a member brought to an auction.
     pub(crate) imbalance_buy: Option<Rate<Price>>,
     pub(crate) imbalance_sell: Option<Rate<Price>>,

@@ -47,6 +47,8 @@ entry!(TariffEntry {
     monthly: Option<MonthlyFee>,
     monthly_community: Option<MonthlyFee>,
     vat: Option<Share>,
+    vat_community: Option<Share>,
+    vat_seller: Option<Share>,
 });
 
 entry!(AgreementEntry {
@@ -80,6 +82,8 @@ pub(crate) struct TimedRates {
     pub(crate) monthly: Option<MonthlyFee>,
     pub(crate) monthly_community: Option<MonthlyFee>,
     pub(crate) vat: Option<Share>,
+    pub(crate) vat_community: Option<Share>,
+    pub(crate) vat_seller: Option<Share>,
 }
 
 impl TryFrom<TariffEntry> for TimedRates {
@@ -87,7 +91,9 @@ impl TryFrom<TariffEntry> for TimedRates {
 
     fn try_from(entry: TariffEntry) -> Result<Self, String> {
         let times = entry.times()?;
-        if entry.monthly.or(entry.monthly_community).is_some() || entry.vat.is_some() {
+        if entry.monthly.or(entry.monthly_community).is_some()
+            || entry.vat.or(entry.vat_community).or(entry.vat_seller).is_some()
+        {
             only_dates(&times, "monthly fees and `vat`")?;
         }
         Ok(Self {
@@ -96,6 +102,8 @@ impl TryFrom<TariffEntry> for TimedRates {
             monthly: entry.monthly,
             monthly_community: entry.monthly_community,
             vat: entry.vat,
+            vat_community: entry.vat_community,
+            vat_seller: entry.vat_seller,
         })
     }
 }

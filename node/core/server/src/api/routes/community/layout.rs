@@ -38,6 +38,8 @@ struct CommunityLayout {
     admins: usize,
     /// Whether unsigned requests are accepted.
     development: bool,
+    /// The newest version of billing runs that all voters compute.
+    billing_version: u8,
 }
 
 async fn layout(request: ApiRequest) -> Result<ApiResponse, ApiError> {
@@ -69,6 +71,7 @@ async fn layout(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         state: base64url(&observed.to_bytes()),
         operators: operators.copied().collect(),
         admins: access.threshold(),
+        billing_version: crate::community::supported_version(&ledger),
         development: ledger.genesis().is_some_and(|genesis| genesis.development),
     }))
 }

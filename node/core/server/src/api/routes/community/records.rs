@@ -134,7 +134,9 @@ struct ListedRun {
     root: Hex,
     /// Whether meter values were missing.
     incomplete: bool,
-    /// The amount that the member has to pay, in cents. Present if the request names a `member`.
+    /// The decimals of the run's amounts.
+    decimals: u32,
+    /// The amount that the member has to pay, in the currency's minor unit. Present if the request names a `member`.
     #[serde(skip_serializing_if = "Option::is_none")]
     total: Option<i64>,
 }
@@ -254,6 +256,7 @@ async fn runs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             recorded_at: recorded.when.at.get(),
             root: Hex(run.root),
             incomplete: recorded.summary.is_incomplete,
+            decimals: recorded.summary.decimals(),
             total,
         })
     });

@@ -137,7 +137,7 @@ struct BillingRun<'a> {
 #[derive(Serialize, JsonSchema)]
 #[schemars(inline)]
 struct Obstacle {
-    /// `month_not_ended`, `earlier_month`, `unsealed`, `missing_values` or `no_quorum`.
+    /// `month_not_ended`, `earlier_month`, `unsealed`, `wrong_direction`, `missing_values` or `no_quorum`.
     code: &'static str,
     message: String,
 }
@@ -285,12 +285,15 @@ async fn completeness(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         let mut completeness = finished.computed.completeness.clone();
         if !reads_all {
             let ledger = backend.query();
-            completeness
-                .missing
-                .retain(|days| viewer.reads(&ledger, &days.member));
-            completeness
-                .estimated
-                .retain(|days| viewer.reads(&ledger, &days.member));
+            for meters in [
+                &mut completeness.missing,
+                &mut completeness.estimated,
+                &mut completeness.wrong_direction,
+            ] {
+                meters.retain(|days| viewer.reads(&ledger, &days.member));
+            }
+            completeness.unassigned.clear();
+            completeness.no_feed_in.clear();
             completeness.prices.fill("a price is missing".to_owned());
         }
         Ok(done(Checked { completeness }))

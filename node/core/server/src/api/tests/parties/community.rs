@@ -169,7 +169,7 @@ fn a_meter_that_reports_only_one_of_its_directions_lacks_values() {
     assert_eq!(run["obstacle"]["code"], "missing_values");
     assert_eq!(
         run["completeness"]["missing"],
-        json!([{ "meter": "roof", "member": "roof", "days": [{ "day": "2023-09-01", "epochs": 4 }] }])
+        json!([{ "meter": "roof", "member": "roof", "direction": "fed-in", "days": [{ "day": "2023-09-01", "epochs": 4 }] }])
     );
     client.all(sealed_values(START + 4..EPOCHS.end));
     assert_eq!(client.bill("2023-09"), 80);
@@ -226,6 +226,20 @@ fn each_gap_in_a_billed_month_stops_exactly_one_run() {
         client.all([value("flat", START, 2000, "l"), seal(START)]);
         assert_eq!(client.bill("2023-10"), 20);
     }
+}
+
+#[test]
+fn runs_have_version_1_until_the_voters_are_upgraded() {
+    let client = Client::community(EPOCHS);
+    let announce = |rules| client.must(&Node.key(), Action::KnowRules { node: NODE, rules });
+    announce(3);
+    client.bill("2023-08");
+    announce(4);
+    client.all([value("flat", START, 2000, "l"), seal(START)]);
+    assert_eq!(client.bill("2023-09"), 80 + 20);
+    let details = |month| client.final_run(month)["invoices"][0]["details"].clone();
+    assert_eq!(details("2023-08"), Value::Null);
+    assert_eq!(details("2023-09")["entries"][1]["amends"], "2023-08-0001");
 }
 
 #[test]

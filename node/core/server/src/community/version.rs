@@ -1,0 +1,93 @@
+//! Chooses a run's version, and in version 2 its decimals and the prefix of its invoices' numbers. A recorded run keeps its own.
+
+use std::collections::BTreeSet;
+
+use billing::{Billed, Invoicing, Stored as _, Terms};
+use ledger::Ledger;
+
+use super::records::{Community, Extension, Query, RunError, Summary};
+
+/// Builds that announce these rules compute runs of version 2. The rules need not be in force.
+const RULES: u32 = 4;
+
+/// The version of new runs: 1 while a voter's last announcement is that of an older build.
+pub(crate) fn supported_version(ledger: &Ledger) -> u8 {
+    let has_announced = |node| ledger.known_rules(node) > 1;
+    if ledger.unaware_of(RULES).into_iter().any(has_announced) {
+        1
+    } else {
+        2
+    }
+}
+
+/// `None` for a run of version 1.
+pub(super) fn extension(
+    ledger: &Ledger,
+    query: &Query,
+    community: &Community,
+    terms: &Terms,
+) -> Result<Option<Extension>, RunError> {
+    let records = ledger
+        .records(&query.community)
+        .filter(|_| query.recorded.is_some());
+    if let Some((_, run, _)) = records.and_then(|records| records.runs().nth(community.runs.len())) {
+        return Ok(Summary::of(run)?.extension);
+    }
+    let last = community.runs.last().map(|run| &run.summary);
+    if supported_version(ledger).max(terms.billing_version()) == 1
+        && last.is_none_or(|last| last.extension.is_none())
+    {
+        return Ok(None);
+    }
+    // With more decimals than before, a reversal would not return what was billed.
+    let decimals = billing::currency::decimals(&terms.currency).min(last.map_or(u32::MAX, Summary::decimals));
+    Ok(Some(Extension {
+        prefix: prefix(ledger, query, community, terms),
+        decimals,
+        samples: Vec::new(),
+    }))
+}
+
+/// The terms' prefix. The community's id is added if an older community has the same, or another has used it for this month.
+fn prefix(ledger: &Ledger, query: &Query, own: &Community, terms: &Terms) -> String {
+    let founded = |community: &Community| {
+        let first = community.records.documents().next();
+        (first.map(|(when, _)| when.index), community.ids.community())
+    };
+    let others = ledger
+        .all_records()
+        .filter(|(asset, _)| **asset != query.community);
+    let mut taken = BTreeSet::new();
+    for other in others.filter_map(|(asset, _)| Community::as_of(ledger, asset, query.entry).ok()) {
+        if founded(&other) < founded(own) {
+            taken.extend(other.newest_terms().map(|terms| terms.invoice_prefix));
+        }
+        if let Some(run) = other.run_of(query.month) {
+            taken.insert(
+                run.summary
+                    .extension
+                    .clone()
+                    .map(|used| used.prefix)
+                    .unwrap_or_default(),
+            );
+        }
+    }
+    let id = own.ids.name().replace(|c: char| !c.is_alphanumeric(), "_");
+    let mut prefix = terms.invoice_prefix.clone();
+    while taken.contains(&prefix) {
+        prefix = format!("{prefix}{id}-");
+    }
+    prefix
+}
+
+pub(super) fn invoicing(extension: &Extension, community: &Community) -> Result<Invoicing, RunError> {
+    let mut invoicing = Invoicing::new(extension.prefix.clone(), extension.decimals);
+    for summary in community.runs.iter().map(|run| &run.summary) {
+        invoicing.add_run(
+            summary.extension.as_ref().map(|earlier| earlier.prefix.clone()),
+            summary.totals.iter().map(|(member, _)| member.clone()).collect(),
+            Billed::from_bytes(&summary.changes)?,
+        );
+    }
+    Ok(invoicing)
+}

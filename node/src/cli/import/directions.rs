@@ -1,0 +1,94 @@
+//! Refuses a community's values if they contradict their meter's `direction`, or look like production that is read as consumption.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use billing::{Meter, Terms};
+use meters::{DailyProfile, Value};
+
+use super::super::Failure;
+use super::window::tidy;
+
+/// Meters that the refusal names.
+const NAMED: usize = 20;
+
+#[derive(Default)]
+struct Seen<'a> {
+    listings: Vec<&'a Meter>,
+    /// Of the values without a declared direction.
+    profile: DailyProfile,
+    has_fed_in: bool,
+    contradiction: Option<String>,
+}
+
+/// Looks at values as they are read.
+pub(super) struct Directions<'a> {
+    terms: &'a Terms,
+    meters: BTreeMap<Arc<str>, Seen<'a>>,
+}
+
+impl<'a> Directions<'a> {
+    pub(super) fn new(terms: &'a Terms) -> Self {
+        Self {
+            terms,
+            meters: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn look(&mut self, value: &Value) {
+        let seen = self
+            .meters
+            .entry(Arc::clone(&value.meter))
+            .or_insert_with_key(|id| {
+                let (id, all) = (
+                    tidy(id),
+                    self.terms.members.iter().flat_map(|member| &member.meters),
+                );
+                Seen {
+                    listings: all.filter(|meter| meter.id == id).collect(),
+                    ..Seen::default()
+                }
+            });
+        let Some(listed) = seen
+            .listings
+            .iter()
+            .find(|meter| meter.span.contains(&value.epoch))
+        else {
+            return;
+        };
+        let time = || self.terms.calendar.time(value.epoch);
+        seen.has_fed_in |= value.drawn < 0;
+        match listed.direction {
+            None => seen.profile.add(time().hour(), value.drawn),
+            Some(declared) if declared.excludes(value.drawn) && seen.contradiction.is_none() => {
+                seen.contradiction = Some(format!(
+                    "has direction = {:?}, but {} Wh {} under {:?} at {}",
+                    declared.name(),
+                    value.drawn.unsigned_abs(),
+                    if value.drawn > 0 { "drawn" } else { "fed in" },
+                    value.label,
+                    time().strftime("%Y-%m-%d %H:%M")
+                ));
+            }
+            Some(_) => {}
+        }
+    }
+
+    pub(super) fn check(&self) -> Result<(), Failure> {
+        const SOLAR: &str = "is read as drawn, but is zero at night and peaks at noon like a solar roof";
+        let findings = self.meters.iter().filter_map(|(id, seen)| {
+            let solar = (!seen.has_fed_in && seen.profile.is_solar()).then_some(SOLAR);
+            Some(format!("meter {id} {}", seen.contradiction.as_deref().or(solar)?))
+        });
+        let findings: Vec<String> = findings.take(NAMED).collect();
+        if findings.is_empty() {
+            return Ok(());
+        }
+        Err(Failure::Usage(format!(
+            "{}; nothing was booked. If the file is misread, move it to an entry of its own in `files`, with a layout from `gridseal import \
+             --save-layout LAYOUT --flow fed-in FILE` (or --flow drawn). If it is right, declare the meter as {{ id = \"…\", direction = \"drawn\" }} \
+             (or \"fed-in\", \"both\", \"net\")",
+            findings.join("; ")
+        )))
+    }
+}

@@ -1,0 +1,47 @@
+//! Asks a node which values a community still lacks, so that an import reports no gaps that earlier imports have filled.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use billing::Terms;
+use billing::layout::Ids;
+use jiff::civil::Date;
+use serde_json::json;
+
+use server::client::{ApiRequest, Client};
+
+/// By meter: the whole days that lack values, in the months of a period. `None` if the node doesn't tell this key.
+pub(super) async fn in_ledger(
+    client: &Client,
+    ids: &Ids,
+    terms: &Terms,
+    period: &Range<u64>,
+) -> Option<BTreeMap<String, Vec<Range<u64>>>> {
+    let (calendar, mut gaps) = (&terms.calendar, BTreeMap::<String, Vec<Range<u64>>>::new());
+    let mut month = calendar.month(period.start.max(terms.start));
+    while terms.epochs(month).start < period.end {
+        let request = ApiRequest::new(
+            "community.completeness",
+            &json!({"community": ids.community(), "month": month}),
+        );
+        // The node holds each request until it is done, or for two seconds.
+        let body = client.call(0, &request).await.ok()?.ok(&request.action).ok()?;
+        if body["done"] == false {
+            continue;
+        }
+        for meter in body["completeness"]["missing"].as_array()? {
+            let spans = gaps.entry(meter["meter"].as_str()?.to_owned()).or_default();
+            for day in meter["days"].as_array()? {
+                let day: Date = day["day"].as_str()?.parse().ok()?;
+                spans.push(calendar.begins(day)..calendar.begins(day.tomorrow().ok()?));
+            }
+        }
+        month = month.next();
+    }
+    for days in gaps.values_mut() {
+        days.sort_by_key(|day| day.start);
+        let runs = days.chunk_by(|day, next| next.start <= day.end);
+        *days = runs.map(|run| run[0].start..run[run.len() - 1].end).collect();
+    }
+    Some(gaps)
+}

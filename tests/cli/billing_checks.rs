@@ -1,0 +1,299 @@
+//! What keeps incomplete or misread values out of a community's invoices, and what its documents state for the books.
+
+use std::fs;
+
+use super::bill::assert_says;
+use super::invoices::{bill, edit, read, run, verify};
+use crate::common::{Cluster, Plan};
+
+const DAYS: [&str; 2] = ["2024-09-30", "2024-10-01"];
+const FILE: &str = "name = 'elm'\ntime_zone = 'UTC'\nfiles = [{ path = 'm-*.csv', layout = 'layout.toml' }]\n\
+    [operation]\nfrom = '2024-09-30'\nuntil = '2024-10-01'\n\
+    [[tariff]]\nname = 't'\nbuy = '30 ct'\n[sharing]\nkey = 'dynamic'\nprice = '20 ct'\n\
+    [[member]]\nid = 'm1'\nname = 'Rita'\nmeters = ['R']\n[[member]]\nid = 'm2'\nname = 'Finn'\nmeters = ['F']\n";
+
+/// Writes a meter file with a value for each quarter-hour of these days.
+fn write(cluster: &Cluster, [name, meter, heading]: [&str; 3], days: &[&str], value: impl Fn(i32) -> String) {
+    let mut text = format!("meter,start,{heading} (Wh)\n");
+    for (day, quarter) in days
+        .iter()
+        .flat_map(|day| (0..96).map(move |quarter| (day, quarter)))
+    {
+        text += &format!(
+            "{meter},{day}T{:02}:{:02}Z,{}\n",
+            quarter / 4,
+            quarter % 4 * 15,
+            value(quarter)
+        );
+    }
+    fs::write(cluster.path(name), text).expect("written");
+}
+
+/// One value in ten quarter-hours around noon, and another in the rest.
+fn noon(noon: &'static str, other: &'static str) -> impl Fn(i32) -> String {
+    move |quarter| if (44..54).contains(&quarter) { noon } else { other }.to_owned()
+}
+
+#[track_caller]
+fn apply(cluster: &Cluster, edits: &[(&str, &str)]) {
+    for (from, to) in edits {
+        edit(cluster, "community.toml", from, to);
+    }
+    assert_says(run(cluster, "community apply"), 0, &[]);
+}
+
+#[track_caller]
+fn import(cluster: &Cluster, files: &str) -> String {
+    let (code, _, notes) = run(cluster, format!("community import {files}").trim());
+    assert_eq!(code, 0, "{notes}");
+    notes
+}
+
+/// Finn buys 10 kWh a day from Rita, once the files are imported.
+fn elm(edits: &[(&str, &str)]) -> Cluster {
+    let cluster = Plan::nodes(1).start();
+    fs::write(cluster.path("community.toml"), FILE).expect("written");
+    write(
+        &cluster,
+        ["m-flat.csv", "F", "Consumption"],
+        &DAYS,
+        noon("1000", "100"),
+    );
+    write(
+        &cluster,
+        ["m-load.csv", "R", "Consumption"],
+        &DAYS,
+        noon("50", "100"),
+    );
+    write(&cluster, ["m-roof.csv", "R", "Feed-in"], &DAYS, noon("9000", "0"));
+    write(
+        &cluster,
+        ["other.csv", "R", "Verbrauch (Wh),Eigendeckung"],
+        &DAYS,
+        noon("60,50", "200,0"),
+    );
+    assert_says(
+        run(
+            &cluster,
+            "import --save-layout layout.toml m-flat.csv m-roof.csv other.csv",
+        ),
+        0,
+        &[],
+    );
+    apply(&cluster, edits);
+    cluster
+}
+
+#[test]
+fn a_direction_is_expected_if_it_is_declared_or_has_been_seen() {
+    let cluster = elm(&[]);
+    import(&cluster, "m-flat.csv m-load.csv");
+    assert_says(bill(&cluster, "2024-09"), 0, &["warning: nobody fed in"]);
+    // The same energy under a second label is no second direction.
+    import(&cluster, "other.csv --layout layout.toml");
+    for (from, to, words) in [
+        (
+            "'R'",
+            "{ id = 'R', registers = 2 }",
+            "missing: meter R of m1: 2024-09-30 (96",
+        ),
+        (
+            "registers = 2",
+            "direction = 'both'",
+            "(96 quarter-hours), fed-in energy",
+        ),
+        ("both", "fed-in", "contrary to their meter's `direction`: meter R"),
+    ] {
+        apply(&cluster, &[(from, to)]);
+        assert_says(bill(&cluster, "2024-09 --final"), 1, &[words]);
+    }
+    assert_says(
+        bill(&cluster, "2024-09 --final --allow-missing"),
+        1,
+        &["contrary"],
+    );
+    assert_says(run(&cluster, "community import"), 2, &["but 100 Wh drawn"]);
+
+    apply(&cluster, &[(", direction = 'fed-in'", "")]);
+    write(
+        &cluster,
+        ["m-roof.csv", "R", "Feed-in"],
+        &DAYS[..1],
+        noon("9000", "0"),
+    );
+    import(&cluster, "m-roof.csv");
+    assert_says(
+        bill(&cluster, "2024-09 --final"),
+        0,
+        &["m2 10.000 0.000 0.00 2.00"],
+    );
+    assert_says(
+        bill(&cluster, "2024-10 --final"),
+        1,
+        &["2024-10-01 (96 quarter-hours), fed-in"],
+    );
+    let compared = [
+        "m2 0.000 0.000 0.00 0.00 10.000 0.000 2.00",
+        "m1 fed in 0.000 kWh a day (before: 90.000)",
+    ];
+    assert_says(bill(&cluster, "2024-10"), 0, &compared);
+    // A month of zeros is complete.
+    write(
+        &cluster,
+        ["m-roof.csv", "R", "Feed-in"],
+        &DAYS[1..],
+        noon("0", "0"),
+    );
+    import(&cluster, "m-roof.csv");
+    assert_says(bill(&cluster, "2024-10 --final"), 0, &["fed in nothing: R."]);
+}
+
+#[test]
+fn doubtful_files_stop_an_import_or_give_a_warning() {
+    let cluster = elm(&[]);
+    import(&cluster, "");
+    let fix = ["m-fix.csv", "F", "Consumption"];
+    write(&cluster, fix, &DAYS, |quarter| {
+        (2000 - (quarter - 48).abs() * 90).max(0).to_string()
+    });
+    assert_says(
+        run(&cluster, "community import m-fix.csv"),
+        2,
+        &["meter F is read as drawn", "solar"],
+    );
+    write(&cluster, fix, &DAYS[..1], noon("3000", "100"));
+    assert_says(
+        run(&cluster, "community import"),
+        2,
+        &["3000 Wh in", "m-fix.csv, but another"],
+    );
+    edit(
+        &cluster,
+        "community.toml",
+        "}]",
+        "}, { path = 'm-fix.csv', layout = 'layout.toml' }]",
+    );
+    import(&cluster, "");
+    let notes = import(&cluster, "m-fix.csv m-roof.csv");
+    assert!(!notes.contains("missing"), "{notes}");
+
+    for (values, differs) in [("3000,500", true), ("3000,3000", false)] {
+        write(
+            &cluster,
+            ["m-fix.csv", "F", "Verbrauch (Wh),Eigendeckung"],
+            &DAYS,
+            noon(values, "100,0"),
+        );
+        let (code, _, notes) = bill(&cluster, "2024-09");
+        let says = ["warning", "m2 has 5.000 kWh there and 30.000 here"].map(|words| notes.contains(words));
+        assert_eq!((code, says), (0, [differs; 2]), "{notes}");
+    }
+    apply(&cluster, &[("['F']", "['F']\nfrom = '2024-10-01'")]);
+    assert_says(
+        bill(&cluster, "2024-09"),
+        0,
+        &["billed to nobody: meter F on 2024-09-30"],
+    );
+}
+
+#[test]
+fn documents_state_each_vat_rate_and_what_they_amend() {
+    let rates = "vat = '20 %'\nvat_community = '10 %'\nmonthly_community = '30 EUR'\n[sharing]\nvat = true";
+    let cluster = elm(&[
+        ("[sharing]", rates),
+        ("['R']", "['R']\ntax_id = 'X1'"),
+        (
+            "[operation]",
+            "[operation]\nissuer = { iban = 'GB82WEST12345698765432', vat_note = 'Reduced rate.' }",
+        ),
+    ]);
+    import(&cluster, "");
+    assert_says(
+        bill(&cluster, "2024-09"),
+        0,
+        &["charges VAT to: m1, m2.", "paid no VAT: m1."],
+    );
+    apply(
+        &cluster,
+        &[
+            ("[sharing]", "vat_seller = '13 %'\n[sharing]"),
+            ("[operation]", "[operation]\ninvoice_prefix = 'E/'"),
+        ],
+    );
+    assert_says(
+        bill(&cluster, "2024-09 --final"),
+        0,
+        &["m2 10.000 0.000 0.00 3.30"],
+    );
+    let rita = "invoices/2024-09/E_2024-09-0001-m1";
+    assert!(read(&cluster, &format!("{rita}.html")).contains("Reduced rate."));
+    assert_says(
+        verify(&cluster, &format!("{rita}.html {rita}.proof.json")),
+        0,
+        &[
+            "Credit note E/2024-09-0001",
+            "Meter: R",
+            "VAT of 10 % on 1.00 0.10 VAT of 13 % on your sales of -2.00 -0.26 Total -1.16",
+            "quarter-hour 0.500 0.500 Total 9.100 90.000",
+            "NOT PROVED, so check before paying, the issuer and its account: elm, IBAN: GB82",
+        ],
+    );
+
+    // It was Nora who lived there.
+    edit(
+        &cluster,
+        "community.toml",
+        "['F']",
+        "['F']\nuntil = '2024-09-29'\n[[member]]\nname = 'Nora'\nmeters = ['F']\nfrom = '2024-09-30'",
+    );
+    assert_says(run(&cluster, "community apply"), 2, &["can't erase them: Nora."]);
+    apply(&cluster, &[("'Nora'", "'Nora'\nid = 'm3'")]);
+    assert_says(
+        bill(&cluster, "2024-10 --final"),
+        0,
+        &["another tenant's time: m2."],
+    );
+    let lines = read(&cluster, "invoices/2024-10/lines.csv").replace('"', "");
+    for row in [
+        "Finn,EUR,correction,2024-09,E/2024-09-0002,F,2024-09-30,2024-09-30,shared_bought,,,,10,-2.00,-0.20,-2.20",
+        "Finn,EUR,correction,2024-09,E/2024-09-0002,,2024-09-30,2024-09-30,monthly_fee,,,30,10,-1.00,-0.10,-1.10",
+        "Nora,EUR,correction,2024-09,,F,2024-09-30,2024-09-30,shared_bought,,10.000,0.2,10,2.00,0.20,2.20",
+    ] {
+        assert!(lines.contains(row), "{row} is not in: {lines}");
+    }
+    assert_says(verify(&cluster, "invoices/2024-10"), 0, &["the whole run"]);
+}
+
+#[test]
+fn further_communities_have_their_own_numbers_and_decimals() {
+    let cluster = elm(&[
+        ("20 ct", "2513.17 ct"),
+        (
+            "['F']",
+            "['F']\n[[member]]\nid = 'm3'\nname = 'Supporter'\nmeters = []",
+        ),
+    ]);
+    for (from, to, id, total) in [
+        ("'elm'", "'oak'\ncurrency = 'JPY'", "oak", "251 JPY"),
+        (
+            "'oak'\ncurrency = 'JPY'",
+            "'ash'\ncurrency = 'KWD'",
+            "ash",
+            "251.317 KWD",
+        ),
+    ] {
+        apply(&cluster, &[(from, to)]);
+        import(&cluster, "");
+        assert_says(
+            bill(&cluster, &format!("2024-09 --final --out {id}")),
+            0,
+            &["3 invoices"],
+        );
+        assert_says(
+            verify(&cluster, &format!("{id}/2024-09/{id}-2024-09-0002-m2.proof.json")),
+            0,
+            &[&format!("You pay {total}.")],
+        );
+    }
+    assert_says(run(&cluster, "study community.toml"), 0, &[]);
+}
