@@ -297,3 +297,13 @@ fn further_communities_have_their_own_numbers_and_decimals() {
     }
     assert_says(run(&cluster, "study community.toml"), 0, &[]);
 }
+
+#[test]
+fn an_empty_list_does_not_drop_the_meter_that_it_once_stood_for() {
+    let cluster = elm(&[("'Finn'", "'F'")]);
+    edit(&cluster, "community.toml", "['F']", "[]");
+    assert_says(run(&cluster, "community apply"), 2, &["of their own name: F."]);
+    let ended = "[{ id = 'F', until = '2000-01-01' }]";
+    apply(&cluster, &[("[]", ended)]);
+    apply(&cluster, &[(ended, "[]")]);
+}

@@ -55,12 +55,17 @@ pub(crate) fn difference(billed: Vec<Entry>, due: Vec<Entry>) -> Vec<Entry> {
 
 /// Whether a member was `billed` for a meter at a time that is now another member's, or outside its membership.
 pub(crate) fn was_another_tenants(id: &str, billed: &[Meter], terms: &Terms) -> bool {
+    // A later start or an earlier end of the whole community is no change of tenant.
+    let end = terms.members.iter().map(|member| member.span.end).max();
+    let period = terms.start..end.unwrap_or_default();
     billed.iter().any(|billed| {
         terms
             .members
             .iter()
             .any(|member| match overlap(&member.span, &billed.span) {
-                kept if member.id == id => kept.as_ref() != Some(&billed.span),
+                kept if member.id == id => {
+                    kept.and_then(|kept| overlap(&kept, &period)) != overlap(&billed.span, &period)
+                }
                 Some(span) => (member.meters.iter())
                     .any(|meter| meter.id == billed.id && overlap(&meter.span, &span).is_some()),
                 None => false,
@@ -72,5 +77,29 @@ pub(crate) fn was_another_tenants(id: &str, billed: &[Meter], terms: &Terms) -> 
 pub(crate) fn withhold(entry: &mut Entry) {
     if entry.line.item != Item::MonthlyFee {
         (entry.line.energy, entry.line.price, entry.is_withheld) = (0, 0, true);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::calendar::{Calendar, Span};
+    use crate::terms::Member;
+
+    #[test]
+    fn only_a_members_own_dates_suggest_another_tenant() {
+        let is_withheld = |own: Span, community: Span| {
+            let mut terms = Terms::new("EUR".to_owned(), Calendar::default(), community.start);
+            for (id, span) in [("a", own), ("b", community)] {
+                terms
+                    .members
+                    .push(Member::new(id.to_owned(), 0, span, Vec::new()));
+            }
+            was_another_tenants("a", &[Meter::new("A".to_owned(), 10..20)], &terms)
+        };
+        for shorter in [15..30, 20..30, 0..15] {
+            assert!(is_withheld(shorter.clone(), 0..30));
+            assert!(!is_withheld(shorter.clone(), shorter));
+        }
     }
 }

@@ -45,6 +45,7 @@ impl Command {
         let session = self.target.open(&self.file).await?;
         let series = session.operation.series()?;
         let comparison = Comparison::of(&session, &series).await?;
+        comparison.keep_default_meters(&session)?;
         if let Some(names) = comparison.exposed_names(&session).filter(|_| !self.allow_names) {
             return Err(Failure::Usage(format!(
                 "{}: nothing was applied: {names}",

@@ -32,6 +32,7 @@ impl Command {
     pub(super) async fn run(self) -> Result<(), Failure> {
         let session = self.target.open(&self.file).await?;
         let comparison = Comparison::of(&session, &session.operation.series()?).await?;
+        comparison.keep_default_meters(&session)?;
         comparison.print(&session);
         if !comparison.plan.is_empty() {
             if let Some(names) = comparison.exposed_names(&session) {
@@ -120,6 +121,20 @@ impl Comparison {
         let names = session.operation.names_as_ids(self.observed.terms());
         (!names.is_empty()).then(|| format!("these names would become ids in the ledger, which can't erase them: {}. Give each of these members an `id`, such as a \
                  member number, and `meters`; or run `apply` with --allow-names", some_of(&names)))
+    }
+
+    /// Refuses to take meters from members, and so to refund their energy, only because `meters = []` has changed its meaning.
+    pub(super) fn keep_default_meters(&self, session: &Session) -> Result<(), Failure> {
+        let names = session.operation.dropped_default_meters(self.observed.terms());
+        if names.is_empty() {
+            return Ok(());
+        }
+        Err(Failure::Usage(format!(
+            "{}: `meters = []` means no meter, but these members have one of their own name: {}. To keep it, remove `meters`. If it never \
+             existed, first apply meters = [{{ id = \"NAME\", until = \"2000-01-01\" }}]",
+            session.file.display(),
+            some_of(&names)
+        )))
     }
 
     /// Whether the file's terms are the recorded ones.

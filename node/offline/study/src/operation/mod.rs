@@ -96,6 +96,20 @@ impl Operation {
         exposed.map(|(member, _)| member.name.as_str()).collect()
     }
 
+    /// Returns the members with `meters = []` that have a `recorded` meter of their own name, which is what that meant in 0.3.0.
+    pub fn dropped_default_meters(&self, recorded: Option<&billing::Terms>) -> Vec<&str> {
+        let members = self.terms.members.iter().zip(&self.community.member);
+        let dropped = members.filter(|(member, written)| {
+            let before = recorded.iter().flat_map(|terms| &terms.members);
+            let mut meters = before
+                .filter(|one| one.id == member.id)
+                .flat_map(|one| &one.meters);
+            member.meters.is_empty()
+                && meters.any(|meter| !meter.span.is_empty() && meter.id == ids::normalized(&written.name))
+        });
+        dropped.map(|(_, written)| written.name.as_str()).collect()
+    }
+
     fn located(&self, error: Error) -> Error {
         error.in_file(&self.source.file, &self.source.text)
     }
