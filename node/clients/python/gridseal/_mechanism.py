@@ -1,7 +1,7 @@
 """What a mechanism gets and returns in each quarter-hour."""
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, NamedTuple, TypeAlias
 
 import pandas as pd
@@ -41,6 +41,8 @@ class Quarter:
     """What the supplier pays."""
     fee: dict[str, float]
     """The grid fee on energy from members."""
+    vat: dict[str, float] = field(default_factory=dict)
+    """The VAT rate in `buy` and `fee`, such as 0.2. A trade's own fee is before VAT: the usual one is `fee / (1 + vat)`."""
 
     @property
     def time(self) -> pd.Timestamp:

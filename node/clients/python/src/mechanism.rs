@@ -47,7 +47,7 @@ fn call(
     names: &[Bound<PyString>],
     round: &mut TradingRound,
 ) -> PyResult<Result<(), String>> {
-    let [needs, surpluses, buy, sell, fee] = std::array::from_fn(|_| PyDict::new(function.py()));
+    let [needs, surpluses, buy, sell, fee, vat] = std::array::from_fn(|_| PyDict::new(function.py()));
     for ((name, position), prices) in names.iter().zip(&round.positions).zip(&round.prices) {
         match position {
             1.. => needs.set_item(name, position)?,
@@ -58,7 +58,10 @@ fn call(
             by_member.set_item(name, currency(*price))?;
         }
     }
-    let arguments = (round.variant, round.epoch, needs, surpluses, buy, sell, fee);
+    for (name, rate) in names.iter().zip(&round.vat) {
+        vat.set_item(name, *rate as f64 / 1e6)?;
+    }
+    let arguments = (round.variant, round.epoch, needs, surpluses, buy, sell, fee, vat);
     for trade in function.call1(arguments)?.try_iter()? {
         let trade = trade?;
         let is_plain = trade.is_exact_instance_of::<PyTuple>()

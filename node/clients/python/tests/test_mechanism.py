@@ -38,6 +38,15 @@ def first_come(quarter):
             yield seller, buyer, energy, 0.15
 
 
+def test_the_usual_fee_without_its_vat_changes_no_bill(config: dict, day: pd.DataFrame) -> None:
+    def with_fee(quarter: gridseal.Quarter) -> list[tuple]:
+        return [(*trade, quarter.fee[trade[1]] / (1 + quarter.vat[trade[1]])) for trade in first_come(quarter)]
+
+    config["tariff"][0]["vat"] = "25 %"
+    usual, own = (gridseal.study(config | {"trades": trades}, day).members["bill"].tolist() for trades in (first_come, with_fee))
+    assert own == pytest.approx(usual, abs=1e-3)
+
+
 def test_a_mechanism_sees_what_the_auction_sees(config, battery, day):
     config["member"][2]["participation"] = "40 %"
     config["member"][7]["until"] = "2016-01-01"
