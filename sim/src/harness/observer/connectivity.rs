@@ -7,7 +7,7 @@ use crate::env::host::{self, Host};
 use crate::env::world::World;
 
 /// The running nodes and the version of the link cuts; reachability changes only when these do.
-#[derive(Default, PartialEq, Eq)]
+#[derive(Default)]
 pub(super) struct Connectivity {
     awake: Vec<u64>,
     cuts_version: u64,
@@ -21,6 +21,13 @@ impl Connectivity {
             awake: awake.map(Host::id).collect(),
             cuts_version: world.net().cuts_version(),
         }
+    }
+
+    /// Whether this still describes the world. It runs after every step, so it doesn't allocate.
+    pub(super) fn is_current(&self, world: &World) -> bool {
+        let now = world.now_ms();
+        let awake = world.nodes().iter().filter(|host| host.is_awake(now));
+        self.cuts_version == world.net().cuts_version() && awake.map(Host::id).eq(self.awake.iter().copied())
     }
 
     /// The nodes that cut links alone keep from a majority, even if every node were running.

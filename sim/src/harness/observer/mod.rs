@@ -79,6 +79,8 @@ pub struct Observer {
     founders: u64,
     /// Each node's applied index at the last sample.
     applied: BTreeMap<u64, u64>,
+    /// The version of each node's durable data at the last sample.
+    disk_versions: Vec<u64>,
     /// The voter configurations at the last sample.
     configs: Vec<BTreeSet<u64>>,
     /// The running nodes and their links at the last sample.
@@ -129,6 +131,7 @@ impl Observer {
             founders,
             roster,
             applied: BTreeMap::new(),
+            disk_versions: Vec::new(),
             configs: Vec::new(),
             connectivity: Connectivity::default(),
             unconverged_since_ms: None,
@@ -145,9 +148,9 @@ impl Observer {
     pub fn look(&mut self, world: &World) {
         let now = world.now_ms();
         self.excuse_damaged_leaders(world);
-        self.check_disks(world);
-        self.check_stops(world);
         let full_check = now >= self.next_full_check_ms;
+        self.check_disks(world, full_check);
+        self.check_stops(world);
         if full_check {
             self.next_full_check_ms = now + FULL_CHECK_INTERVAL_MS;
             self.check_fail_stop(world);
@@ -175,7 +178,7 @@ impl Observer {
     }
 
     /// Passes newly corrupted archive files and the durable contents of all disks to the monitor.
-    fn check_disks(&mut self, world: &World) {
+    fn check_disks(&mut self, world: &World, full_check: bool) {
         let now = world.now_ms();
         for corruption in &world.corruptions()[self.corruptions..] {
             let (node, name) = (corruption.node, corruption.name.as_str());
@@ -186,6 +189,12 @@ impl Observer {
             }
         }
         self.corruptions = world.corruptions().len();
+        let versions = || world.nodes().iter().map(|host| host.disk().durable_version());
+        if !versions().eq(self.disk_versions.iter().copied()) {
+            self.disk_versions = versions().collect();
+        } else if !full_check {
+            return;
+        }
         let disks = world.nodes().iter().map(|host| {
             (
                 host.id(),
@@ -270,6 +279,13 @@ impl Observer {
             };
             let (applied, state, time) = {
                 let ledger = gateway.ledger().read();
+                // Most steps apply nothing.
+                if !full_check
+                    && ledger.applied() == self.applied.get(&host.id()).copied()
+                    && ledger.applied() <= self.watch.committed_to()
+                {
+                    continue;
+                }
                 let (node, boot) = (host.id(), cluster_view.life(host.id()));
                 let is_healthy = !self.excused.contains(&node) && !self.corrupt_ledgers.contains(&node);
                 let violation = self.blocks.look(node, boot, &ledger, is_healthy);
@@ -318,8 +334,8 @@ impl Observer {
     /// Tells the isolation checker which nodes are cut off from a majority, if connectivity has changed.
     fn check_isolation(&mut self, world: &World) {
         let now = world.now_ms();
-        let connectivity = Connectivity::of(world);
-        if connectivity != self.connectivity {
+        if !self.connectivity.is_current(world) {
+            let connectivity = Connectivity::of(world);
             let isolated = connectivity.isolated(world, &self.configs);
             self.watch.isolation.look(now, &isolated);
             self.connectivity = connectivity;
@@ -425,7 +441,11 @@ impl Observer {
 
     /// Counts a node's archive activity since the last sample.
     fn count_archive_activity(&mut self, node: u64, now: ArchiveStatus) {
-        let before = self.archives.insert(node, now).unwrap_or_default();
+        let before = self.archives.insert(node, now);
+        if before == Some(now) {
+            return;
+        }
+        let before = before.unwrap_or_default();
         for (state, now, before) in [
             ("an epoch archived", now.epochs, before.epochs),
             ("an archived epoch read", now.loads, before.loads),
