@@ -71,3 +71,14 @@ tests:
           - {labels: '{alertname="GridSealClockSkew",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealLedgerTime",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealLogBlocked",instance="bad"}', value: 1}
+  # A key's first refusals count, but one burst alone doesn't fire.
+  - interval: 1m
+    input_series:
+      - {series: 'gridseal_key_refusals_total{key="other"}', values: '0+0x12'}
+      - {series: 'gridseal_key_refusals_total{key="once"}', values: '_ _ 9+0x10'}
+      - {series: 'gridseal_key_refusals_total{key="repeated"}', values: '_ _ 1 1 1 2 2 2 3 3 3 4 4'}
+    promql_expr_test:
+      - expr: count by (key) (ALERTS{alertname="GridSealKeyRefused",alertstate="firing"})
+        eval_time: 12m
+        exp_samples:
+          - {labels: '{key="repeated"}', value: 1}

@@ -89,7 +89,10 @@ groups:
         annotations:
           summary: New values are refused for lack of disk space or memory. `gridseal status` names the nodes.
       - alert: GridSealKeyRefused
-        expr: increase(gridseal_key_refusals_total[5m]) > 0
+        # A key's series starts above zero, which `increase` misses.
+        expr: >-
+          increase(gridseal_key_refusals_total[5m]) > 0
+          or (gridseal_key_refusals_total > 0 unless gridseal_key_refusals_total offset 5m)
         for: 10m
         labels: {severity: warning}
         annotations:

@@ -122,6 +122,9 @@ impl SiteMetrics {
         self.low_resources.set(host.low_on.is_some().into());
         self.refusing_values.set(health.refusing_values.is_some().into());
         self.key_refusals.clear();
+        // An empty family isn't exported, so a node without refusals would look like one that lacks the metric.
+        let baseline = [("key", "other".to_owned()), ("code", "rate_limited".to_owned())];
+        self.key_refusals.get_or_create(&baseline).inc_by(0);
         for (key, code, count) in &health.refused_keys {
             let labels = [("key", key.clone()), ("code", (*code).to_owned())];
             self.key_refusals.get_or_create(&labels).inc_by(*count);
