@@ -49,7 +49,6 @@
 
 mod append;
 mod attachment;
-mod attachment_repair;
 mod call;
 mod client;
 mod dial;
@@ -86,7 +85,7 @@ use crate::runtime::SeededSpawner;
 use crate::tls::PeerTls;
 use crate::wal::Identity;
 
-pub(crate) use attachment_repair::run as repair_attachments;
+pub(crate) use attachment::repair::run as repair_attachments;
 pub(crate) use call::CallClient;
 pub(crate) use client::{ClientFactory, PreVoteConnections};
 pub(crate) use dial::RegisteredAddresses;

@@ -11,7 +11,6 @@
 
 mod admin_commands;
 mod admission;
-mod archive_budget;
 mod backend_impl;
 mod batcher;
 mod billing;
@@ -30,7 +29,6 @@ pub(crate) mod peer_protocol;
 mod peer_service;
 mod read_barrier;
 mod resealer;
-mod resource_guard;
 mod seal_pacing;
 mod timestamp;
 mod visible_index;
@@ -52,7 +50,7 @@ pub use crate::keys::identity::sign_envelope;
 use crate::runtime::disk_watchdog::DiskWatchdog;
 use crate::runtime::read_view::ReadView;
 pub(crate) use admin_commands::SeenCommands;
-pub(crate) use archive_budget::ARCHIVE_SHARES;
+pub(crate) use admission::archive_budget::ARCHIVE_SHARES;
 pub(crate) use batcher::Batcher;
 pub(crate) use coalescer::Coalescer;
 pub(crate) use freshness::Freshness;
@@ -120,7 +118,7 @@ pub(crate) struct Inner {
     pub(crate) parent: OnceLock<ParentChannel>,
     pub(crate) archive: Arc<Archive>,
     pub(crate) kept_log: Option<Arc<KeptLog>>,
-    /// The budget for loading archived epochs ([`archive_budget`]).
+    /// The budget for loading archived epochs ([`admission::archive_budget`]).
     pub(crate) archived: Semaphore,
     pub(crate) cluster: ClusterId,
     /// Checks membership changes on the leader, and holds the prober.

@@ -12,13 +12,14 @@ use ledger::{Envelope, Refusal};
 use raft::{BoxFuture, ReadError, Replica, Service};
 use tokio::sync::{Mutex, Semaphore, mpsc, oneshot};
 
+use super::admission::archive_budget;
+use super::admission::resource_guard::Shortages;
 use super::billing_runs::Runs;
 use super::inbound_monitor::Callers;
 use super::offer::{NotProposed, Offer};
 use super::peer_prober::PeerProber;
 use super::peer_protocol::{self, Request, Response};
-use super::resource_guard::Shortages;
-use super::{Gateway, Inner, archive_budget, membership_check};
+use super::{Gateway, Inner, membership_check};
 use crate::bill::{Caveats, Query};
 use crate::runtime::read_view::ReadView;
 

@@ -17,8 +17,6 @@ mod random_ppa;
 pub(crate) mod rows;
 pub(crate) mod schedule;
 pub(crate) mod series;
-mod series_column;
-mod series_unit;
 pub(crate) mod sources;
 mod sweep;
 pub(crate) mod tariff;

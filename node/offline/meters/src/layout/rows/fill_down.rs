@@ -2,9 +2,9 @@
 
 use std::borrow::Cow;
 
-use super::descriptors::Descriptors;
-use super::{TimeColumns, is_stamp};
 use crate::base::timestamp::{DateOrder, ParsedTime};
+use crate::layout::descriptors::Descriptors;
+use crate::layout::{TimeColumns, is_stamp};
 
 /// Fills in the meter, the register and the date of rows that leave them out.
 #[derive(Clone, Debug, Default)]
@@ -19,7 +19,11 @@ pub(crate) struct Fill {
 }
 
 impl Fill {
-    pub(super) fn new(when: &TimeColumns, descriptors: &Descriptors, order: Option<DateOrder>) -> Self {
+    pub(in crate::layout) fn new(
+        when: &TimeColumns,
+        descriptors: &Descriptors,
+        order: Option<DateOrder>,
+    ) -> Self {
         let date_and_time = match when {
             TimeColumns::Between(at, _) | TimeColumns::One(at, _) => at
                 .time

@@ -2,17 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::candidate::Candidate;
-use super::registers::{Registers, RowMeaning, RowType};
-use super::suggest::quoted;
-use super::{Descriptors, Series, TimeColumns, Title, clean};
 use crate::base::error::Error;
+use crate::layout::candidate::Candidate;
+use crate::layout::registers::{Registers, RowMeaning, RowType};
+use crate::layout::suggest::quoted;
+use crate::layout::{Descriptors, Series, TimeColumns, Title, clean};
 
 /// Columns that are examined at most.
 const MOST: usize = 32;
 
 /// The columns of names or codes that vary, and that nothing explains.
-pub(super) fn unread(
+pub(in crate::layout) fn unread(
     table: &Candidate<'_>,
     when: &TimeColumns,
     descriptors: &Descriptors,
@@ -45,7 +45,7 @@ pub(super) fn unread(
 }
 
 /// Asks if the rows would be booked as one meter, although a column seems to name several.
-pub(super) fn ask_about_ids(
+pub(in crate::layout) fn ask_about_ids(
     table: &Candidate<'_>,
     unread: &[usize],
     descriptors: &Descriptors,
@@ -71,7 +71,7 @@ pub(super) fn ask_about_ids(
 }
 
 /// If sampled rows have the same time and type, the question about the column in which they all differ.
-pub(super) fn conflict_question(
+pub(in crate::layout) fn conflict_question(
     table: &Candidate<'_>,
     unread: &[usize],
     when: &TimeColumns,

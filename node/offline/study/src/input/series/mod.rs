@@ -2,6 +2,9 @@
 //!
 //! The meter reader does the parsing, so times and numbers are read exactly as in meter files.
 
+mod column;
+mod unit;
+
 use std::collections::BTreeMap;
 use std::io::Read as _;
 use std::ops::Range;
@@ -12,9 +15,9 @@ use meters::{Clock, IntervalLabel, Layout, Problem, Report};
 
 use crate::input::community::Community;
 use crate::input::community::terms::{Measure, SeriesBlock};
-use crate::input::series_unit::Currency;
-use crate::input::{layout_syntax, series_column, series_unit, sources};
+use crate::input::{layout_syntax, sources};
 use crate::{CommunityError, Error};
+use unit::Currency;
 
 /// A value for each epoch of a study: millionths of the currency per kWh, or grams per kWh. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -174,7 +177,7 @@ impl<'a> SeriesFiles<'a> {
                 format!("{}{what}", path.display()),
             ))
         };
-        let not_found = || about_column(format!(" {}", series_column::explain(&path, &block.column)));
+        let not_found = || about_column(format!(" {}", column::explain(&path, &block.column)));
         let (rows, mut report) = read.map_err(|error| match error {
             meters::Error::NoTable => not_found(),
             meters::Error::NoColumn(name) if name == block.column => not_found(),
@@ -183,7 +186,7 @@ impl<'a> SeriesFiles<'a> {
             }
             error => Error::File(path.clone(), error),
         })?;
-        let guess = series_unit::check(block, &report.captions, &community.currency)?;
+        let guess = unit::check(block, &report.captions, &community.currency)?;
         // Whole days of another time zone look like ends of intervals.
         if report.assumed.iter().any(|one| one.option == "--stamp start") && !has_hour_24(&path) {
             let message = format!(

@@ -3,6 +3,8 @@
 //! Used for the files that a snapshot's receiver lacks, and by [`fetch`], which requests a corrupt or missing file on the
 //! attachment lane.
 
+pub(super) mod repair;
+
 use std::io;
 use std::time::Duration;
 

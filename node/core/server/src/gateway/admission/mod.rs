@@ -3,6 +3,9 @@
 //! An envelope is let through on this node's state, however old: the ledger checks it again. It is turned away only after a read
 //! barrier, because this node may lack a grant, a raised limit, or the envelope's own first attempt.
 
+pub(super) mod archive_budget;
+pub(super) mod resource_guard;
+
 use ledger::base::canonical::Canonical as _;
 use ledger::{Envelope, Ledger, Outcome, PublicKey, Refusal};
 

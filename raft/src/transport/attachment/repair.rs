@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{Context, attachment};
+use crate::transport::{Context, attachment};
 use crate::types::PeerAddr;
 
 /// The pause before a file that no member supplied is requested again.

@@ -11,9 +11,9 @@ use ledger::{Action, Envelope, NodeId};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use super::Gateway;
-use super::peer_protocol::{self, Request};
 use crate::backend::{Backend as _, RequestError};
+use crate::gateway::Gateway;
+use crate::gateway::peer_protocol::{self, Request};
 use crate::runtime::host::Resource;
 
 /// How long a report counts. A node that restarts with enough resources sends none.
@@ -21,11 +21,11 @@ const VALID: Duration = Duration::from_secs(10);
 
 /// The members that are low on a resource, and when they last said so.
 #[derive(Debug, Default)]
-pub(super) struct Shortages(Mutex<BTreeMap<NodeId, (Resource, Instant)>>);
+pub(in crate::gateway) struct Shortages(Mutex<BTreeMap<NodeId, (Resource, Instant)>>);
 
 impl Shortages {
     /// Records a member's report. Returns whether it had a shortage before.
-    pub(super) fn set(&self, node: NodeId, low: Option<Resource>) -> bool {
+    pub(in crate::gateway) fn set(&self, node: NodeId, low: Option<Resource>) -> bool {
         let mut nodes = self.0.lock();
         match low {
             Some(resource) => nodes.insert(node, (resource, Instant::now())).is_some(),
@@ -45,7 +45,7 @@ impl Shortages {
 
 impl Gateway {
     /// Records what this node is low on, and tells the other members.
-    pub(super) fn report_shortage(&self, low: Option<Resource>) {
+    pub(in crate::gateway) fn report_shortage(&self, low: Option<Resource>) {
         let (node, notices) = (self.replica().status().id, &self.inner.notices);
         let was_low = self.inner.peers.shortages.set(node, low);
         notices.set("shortage", low.map(|resource| resource.shortage_of(node)));
@@ -63,7 +63,7 @@ impl Gateway {
     }
 
     /// The reason and the remedy, if the cluster takes no new values.
-    pub(super) fn why_values_are_refused(&self) -> Option<String> {
+    pub(in crate::gateway) fn why_values_are_refused(&self) -> Option<String> {
         let low = self.inner.peers.shortages.current();
         if low.is_empty() {
             return None;
@@ -92,7 +92,7 @@ impl Gateway {
     }
 
     /// Refuses an envelope that adds data during a shortage, unless it is the retry of one that was applied.
-    pub(super) async fn check_resources(&self, envelope: &Envelope) -> Result<(), RequestError> {
+    pub(in crate::gateway) async fn check_resources(&self, envelope: &Envelope) -> Result<(), RequestError> {
         let Some(why) = self
             .why_values_are_refused()
             .filter(|_| adds_data(&envelope.action))

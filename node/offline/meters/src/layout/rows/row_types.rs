@@ -2,17 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Notes;
-use super::candidate::Candidate;
-use super::descriptors::Descriptors;
-use super::registers::{Registers, RowMeaning, RowType};
-use super::series::Series;
-use super::suggest::{self, flow_name, quoted};
 use crate::base::energy::{Flow, Unit};
 use crate::base::error::Error;
 use crate::heading::Heading;
 use crate::heading::exclusions::{BATTERY, is_volume};
 use crate::heading::rank::Measure;
+use crate::layout::Notes;
+use crate::layout::candidate::Candidate;
+use crate::layout::descriptors::Descriptors;
+use crate::layout::registers::{Registers, RowMeaning, RowType};
+use crate::layout::series::Series;
+use crate::layout::suggest::{self, flow_name, quoted};
 
 /// Australian retailers name registers by their NEM12 suffix: `E1` is drawn, `B1` and `10309#B1` are fed in.
 fn flow_of_suffix(register: &str) -> Option<Flow> {
@@ -24,7 +24,7 @@ fn flow_of_suffix(register: &str) -> Option<Flow> {
 }
 
 /// Whether a column of row types names directions.
-pub(super) fn has_directions(table: &Candidate<'_>, descriptors: &Descriptors) -> bool {
+pub(in crate::layout) fn has_directions(table: &Candidate<'_>, descriptors: &Descriptors) -> bool {
     let says =
         |text: &str| Heading::read(text).has_direction_word() || table.options.registers.contains_key(text);
     descriptors
@@ -34,7 +34,7 @@ pub(super) fn has_directions(table: &Candidate<'_>, descriptors: &Descriptors) -
 }
 
 /// What the rows' registers mean. Asks where one of them doesn't say which way its energy flowed, and nothing else does.
-pub(super) fn registers(
+pub(in crate::layout) fn registers(
     table: &Candidate<'_>,
     descriptors: &Descriptors,
     series: &[Series],

@@ -7,7 +7,7 @@ use std::time::Duration;
 use ledger::{Action, Ledger, Settlement};
 use tokio::sync::SemaphorePermit;
 
-use super::{Deadlines, Gateway, RequestError};
+use crate::gateway::{Deadlines, Gateway, RequestError};
 
 /// The number of shares in a node's budget for loading archived epochs.
 pub(crate) const ARCHIVE_SHARES: u32 = 64;
@@ -18,7 +18,7 @@ const BYTES: u64 = 1 << 20;
 ///
 /// # Errors
 /// `TooManyArchived` if the action exceeds the budget.
-pub(super) fn needed(ledger: &Ledger, action: &Action) -> Result<u32, RequestError> {
+pub(in crate::gateway) fn needed(ledger: &Ledger, action: &Action) -> Result<u32, RequestError> {
     let epochs = ledger.needs_of(action);
     let bytes = epochs.iter().filter_map(|epoch| ledger.archived_bytes(*epoch));
     share(bytes).map_err(|most| RequestError::TooManyArchived {
@@ -45,7 +45,7 @@ fn share(epochs: impl Iterator<Item = u64>) -> Result<u32, usize> {
 
 impl Gateway {
     /// Whether any settlement is for an archived epoch. Such requests aren't merged, because the archive budget is per request.
-    pub(super) async fn is_late(&self, settlements: &[Settlement]) -> bool {
+    pub(in crate::gateway) async fn is_late(&self, settlements: &[Settlement]) -> bool {
         let ledger = self.read_ledger().await;
         let is_archived = |settlement: &Settlement| ledger.archived_bytes(settlement.epoch).is_some();
         settlements.iter().any(is_archived)
@@ -55,7 +55,7 @@ impl Gateway {
     ///
     /// # Errors
     /// The action needs too many archived epochs, or too many are already loaded.
-    pub(super) async fn room_for_archived(
+    pub(in crate::gateway) async fn room_for_archived(
         &self,
         action: &Action,
         until: Deadlines,
