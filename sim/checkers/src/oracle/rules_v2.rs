@@ -9,13 +9,13 @@ use super::model::{
 use super::{laws, quantities};
 
 /// Identifies one of an asset's postings in an epoch: the net delivery from one side to the other under one label or contract.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Posting {
+    /// The label, or the contract's id.
+    label_or_id: String,
     from: String,
     to: String,
     kind: &'static str,
-    /// The label, or the contract's id.
-    label_or_id: String,
 }
 
 impl Posting {
@@ -28,10 +28,10 @@ impl Posting {
             label_or_id,
         }
     }
+}
 
-    fn is_trade(&self) -> bool {
-        matches!(self.kind, "contract" | "counter")
-    }
+fn is_trade(kind: &str) -> bool {
+    matches!(kind, "contract" | "counter")
 }
 
 /// Postings with their booked amounts, or with their targets.
@@ -44,14 +44,18 @@ fn amount(s: &Statement) -> Mix {
     }
 }
 
-/// A posting's amount in the list. A missing posting is appended with amount 0.
-fn amount_mut<'a>(postings: &'a mut Postings, posting: &Posting) -> &'a mut Mix {
-    let existing = postings.iter().position(|(existing, _)| existing == posting);
-    let index = existing.unwrap_or_else(|| {
-        postings.push((posting.clone(), Mix::default()));
-        postings.len() - 1
-    });
-    &mut postings[index].1
+/// Adds up signed amounts by posting, in the order of first appearance. A meter may have thousands of labels.
+fn summed(amounts: impl Iterator<Item = (Posting, i128, Mix)>) -> Postings {
+    let mut sums = BTreeMap::new();
+    for (position, (posting, sign, mix)) in amounts.enumerate() {
+        let (_, sum) = sums.entry(posting).or_insert((position, Mix::default()));
+        sum.add(sign, mix);
+    }
+    let mut sums = Vec::from_iter(sums);
+    sums.sort_unstable_by_key(|(_, (first, _))| *first);
+    sums.into_iter()
+        .map(|(posting, (_, sum))| (posting, sum))
+        .collect()
 }
 
 /// Selects all postings, or only the contract and counter postings.
@@ -71,19 +75,20 @@ impl Oracle {
         meter.or_else(|| s.contract.as_ref().and_then(owner))
     }
 
-    /// An asset's postings with their booked amounts, in the order of their first statements.
-    fn postings(&self, asset: &str, epoch: u64) -> Postings {
-        let mut postings = Postings::new();
-        for s in self.of_epoch(epoch).filter(|s| self.booked_by(s) == Some(asset)) {
+    /// An asset's postings with the amounts that the selected statements booked, in the order of their first statements.
+    fn postings(&self, asset: &str, epoch: u64, select: impl Fn(&Statement) -> bool) -> Postings {
+        let own = self
+            .of_epoch(epoch)
+            .filter(|s| select(s) && self.booked_by(s) == Some(asset));
+        summed(own.map(|s| {
             let (from, to, sign) = if s.back {
                 (&s.to, &s.from, -1)
             } else {
                 (&s.from, &s.to, 1)
             };
             let posting = Posting::new(from, to, s.kind, s.contract.as_ref().unwrap_or(&s.label));
-            amount_mut(&mut postings, &posting).add(sign, amount(s));
-        }
-        postings
+            (posting, sign, amount(s))
+        }))
     }
 
     /// The adjustment that brings a posting to its target, or `None` if it is there already.
@@ -107,7 +112,7 @@ impl Oracle {
         let contract = self
             .contracts
             .get(&posting.label_or_id)
-            .filter(|_| posting.is_trade());
+            .filter(|_| is_trade(posting.kind));
         let value = |c: &Contract| match posting.kind {
             "contract" => c.value(target.energy) - c.value(current.energy),
             _ => 0,
@@ -159,11 +164,10 @@ impl Oracle {
             energy: drawn.energy.abs(),
             co2: drawn.co2,
         };
-        let mut existing = self.postings(meter, epoch);
-        existing.retain(|(existing, _)| (existing.kind, existing.label_or_id.as_str()) == ("metered", label));
+        let mut existing = self.postings(meter, epoch, |s| s.label == label && s.kind == "metered");
         let is_first = existing.is_empty();
-        let current = *amount_mut(&mut existing, &posting);
-        existing.retain(|(other, _)| *other != posting);
+        let current = existing.extract_if(.., |(other, _)| *other == posting).next();
+        let current = current.map(|(_, mix)| mix).unwrap_or_default();
         let others = existing
             .iter()
             .map(|(other, current)| (other, *current, Mix::default()));
@@ -336,11 +340,12 @@ impl Oracle {
         let (upstream_from, upstream_to) = self.upstreams(asset, epoch);
         let mut targets = Postings::new();
         if part == Part::All {
-            for (posting, mix) in booked.iter().filter(|(posting, _)| posting.kind == "metered") {
+            let metered = booked.iter().filter(|(posting, _)| posting.kind == "metered");
+            targets = summed(metered.map(|(posting, mix)| {
                 let (from, to) = self.flow(asset, epoch, posting.from == asset);
                 let posting = Posting::new(&from, &to, posting.kind, &posting.label_or_id);
-                amount_mut(&mut targets, &posting).add(1, *mix);
-            }
+                (posting, 1, *mix)
+            }));
             let residual = self.flows(asset, &self.journal(asset, epoch)).residual_postings();
             let residual = [
                 (asset, upstream_from.as_str(), ".net", residual.net_from),
@@ -386,16 +391,15 @@ impl Oracle {
         allocated: &Deliveries,
         part: Part,
     ) -> Result<Vec<Statement>, Refused> {
-        let mut booked = self.postings(asset, epoch);
-        booked.retain(|(posting, _)| part == Part::All || posting.is_trade());
+        let booked = self.postings(asset, epoch, |s| part == Part::All || is_trade(s.kind));
         let targets = self.targets(asset, epoch, allocated, &booked, part);
-        let has_target = |posting: &Posting| targets.iter().any(|(other, _)| other == posting);
-        let obsolete = booked.iter().filter(|(posting, _)| !has_target(posting));
+        let targeted = BTreeSet::from_iter(targets.iter().map(|(posting, _)| posting));
+        let amounts = BTreeMap::from_iter(booked.iter().map(|(posting, mix)| (posting, *mix)));
+        let obsolete = booked.iter().filter(|(posting, _)| !targeted.contains(posting));
         let obsolete = obsolete
             .map(|(posting, current)| self.adjustment(asset, epoch, posting, *current, Mix::default()));
         let others = targets.iter().map(|(posting, target)| {
-            let current = booked.iter().find(|(other, _)| other == posting);
-            let current = current.map(|(_, mix)| *mix).unwrap_or_default();
+            let current = amounts.get(posting).copied().unwrap_or_default();
             self.adjustment(asset, epoch, posting, current, *target)
         });
         let adjustments: Vec<Statement> = obsolete.chain(others).flatten().collect();
