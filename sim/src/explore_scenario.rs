@@ -149,13 +149,8 @@ pub(crate) fn run(file: &Path, args: &ExploreArgs) -> io::Result<bool> {
         let mut arguments = vec![OsString::from("replay"), path.clone().into()];
         arguments.extend(options(seed).split(' ').map(OsString::from));
         let run = child::run_case(&executable, &arguments, Duration::from_secs(args.limit_s))?;
-        if let Some(refusal) = run
-            .outcome
-            .violations
-            .first()
-            .filter(|first| first.checker == child::REFUSED)
-        {
-            return Err(io::Error::other(format!("seed {seed} {}", refusal.what)));
+        if let Some(refusal) = run.outcome.refusal() {
+            return Err(io::Error::other(format!("seed {seed} {refusal}")));
         }
         let mut summary = summary.lock();
         summary.add(&case, seed, &run);

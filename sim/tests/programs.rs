@@ -56,6 +56,32 @@ fn assert_fails(script: &str, settings: &str, checker: &str, message: &str) -> V
 }
 
 #[test]
+fn a_scenario_that_cannot_run_is_not_shrunk() {
+    let folder = tempfile::tempdir().expect("a temporary directory");
+    let scenario = format!("{ONE_NODE}[[program]]\ncommand = ['./absent']");
+    std::fs::write(folder.path().join("test.toml"), scenario).expect("a file");
+    let output = sim(folder.path())
+        .args(["shrink", "test.toml"])
+        .output()
+        .expect("the simulator starts");
+    assert_eq!(output.status.code(), Some(2), "{output:?}");
+    assert!(String::from_utf8_lossy(&output.stderr).contains("can't start the program"));
+    assert_eq!(std::fs::read_dir(folder.path()).expect("a folder").count(), 1);
+}
+
+#[test]
+fn a_run_that_ends_before_the_genesis_names_no_wrong_rules() {
+    let report = report(
+        &run(&format!("rules = 4\n{ONE_NODE}{}", program("exit 3", ""))),
+        1,
+    );
+    assert!(
+        matches!(report["counts"]["rules"].as_u64(), Some(0 | 4)),
+        "{report}"
+    );
+}
+
+#[test]
 fn an_invalid_or_missing_program_is_an_error() {
     for (table, message) in [
         ("command = []", "test.toml:5: `command` is empty"),

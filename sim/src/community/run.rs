@@ -217,7 +217,11 @@ fn simulate(
     }
     world.miss_armed();
     let (mut report, at_ms) = (Report::new(case.seed, &world), world.now_ms());
-    report.add_evidence(observer.evidence());
+    let mut evidence = observer.evidence();
+    for node in &shared.cluster.roster.lock().left {
+        evidence.leave_out(*node, "it is not a member at the end", &["agreement", "liveness"]);
+    }
+    report.add_evidence(evidence);
     report.reached = observer.watch.reached();
     match epochs {
         Some(epochs) => {

@@ -160,6 +160,7 @@ impl ClusterView {
     pub(crate) fn rules(&self) -> u64 {
         let ledgers = self.gateways.values().map(|(_, gateway)| gateway.ledger());
         ledgers
+            .filter(|ledger| ledger.read().genesis().is_some())
             .map(|ledger| ledger.read().rules().into())
             .max()
             .unwrap_or(0)
@@ -344,6 +345,8 @@ impl LastRecorded {
     /// Records changes of role, certified block and alarms in the timeline.
     fn record_changes(&mut self, id: u64, status: &NodeStatus, certified: Option<(u64, u64)>) {
         let role = match status.leader {
+            // A removed leader never hears of its successor.
+            Some(leader) if leader == id && !status.voters.contains(&id) => Role::Seeks,
             Some(leader) if leader == id => Role::Leads,
             Some(_) => Role::Follows,
             None => Role::Seeks,

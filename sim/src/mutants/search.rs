@@ -157,8 +157,9 @@ fn start(binary: &Path, mut args: Vec<OsString>, plant: Option<&str>) -> io::Res
         mut outcome,
         mut unmet,
     } = child::run_case(binary, &args, RUN_TIMEOUT)?;
-    // Some seeds give an expectation nothing to check. That neither detects a bug nor is a failure without one.
-    unmet.retain(|what| !what.contains(": not checked: "));
+    // Some seeds give an expectation nothing to check. That neither detects a bug nor is a failure without one. But a bug can
+    // keep a counter from ever appearing.
+    unmet.retain(|what| !what.contains(": not checked: ") || what.contains("no such counter"));
     outcome
         .violations
         .extend(unmet.into_iter().map(|what| child::Violation {
@@ -166,9 +167,9 @@ fn start(binary: &Path, mut args: Vec<OsString>, plant: Option<&str>) -> io::Res
             checker: EXPECTATION.into(),
             what,
         }));
-    match outcome.violations.first() {
-        Some(first) if first.checker == child::REFUSED => Err(io::Error::other(first.what.clone())),
-        _ => Ok(outcome),
+    match outcome.refusal() {
+        Some(refusal) => Err(io::Error::other(refusal)),
+        None => Ok(outcome),
     }
 }
 

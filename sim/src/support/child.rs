@@ -55,6 +55,14 @@ pub struct Outcome {
     pub bugs: BTreeMap<String, u64>,
 }
 
+impl Outcome {
+    /// Why the child did not run, if it rejected its input.
+    pub(crate) fn refusal(&self) -> Option<&str> {
+        let first = self.violations.first()?;
+        (first.checker == REFUSED).then_some(first.what.as_str())
+    }
+}
+
 /// Runs a simulator with these arguments and `--json`.
 ///
 /// A child that crashes or exceeds `limit` also yields an outcome, with a violation of the guarantee that runs terminate.

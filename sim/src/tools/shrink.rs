@@ -87,6 +87,10 @@ impl ShrinkArgs {
         let budget = Duration::from_secs(self.budget_s);
         eprintln!("running the original case");
         let first = run_candidate(&case, &draft, budget)?;
+        if let Some(refusal) = first.outcome.refusal() {
+            std::fs::remove_file(&draft)?;
+            return Err(io::Error::other(format!("the scenario {refusal}")));
+        }
         let Some(mut goal) = Goal::of(&case, &first) else {
             // Ignore errors, because the draft may never have been written.
             let _ = std::fs::remove_file(&draft);

@@ -125,17 +125,25 @@ pub(super) fn check_at_most(case: &Case, report: &Report, limit: u64, counter: &
     match found.copied().or((is_counted && had_workload).then_some(0)) {
         Some(found) if found <= limit => Verdict::Met(format!("the count is {found}")),
         Some(found) => Verdict::Violated(format!("the count is {found}")),
-        None => unknown_counter(report),
+        None => unknown_counter(report, counter),
     }
 }
 
-pub(super) fn unknown_counter(report: &Report) -> Verdict {
-    let known: Vec<&str> = report
+pub(super) fn unknown_counter(report: &Report, counter: &str) -> Verdict {
+    let mut known: Vec<&str> = report
         .counts
         .keys()
         .chain(report.reached.keys())
         .copied()
         .collect();
+    // Reports shorten the list, so the likeliest names come first.
+    let shared = |name: &str| {
+        name.chars()
+            .zip(counter.chars())
+            .take_while(|(a, b)| a == b)
+            .count()
+    };
+    known.sort_by_key(|name| std::cmp::Reverse(shared(name)));
     Verdict::NotChecked(format!("no such counter; the report has {}", known.join(", ")))
 }
 

@@ -361,7 +361,7 @@ impl Expect {
                 match counts.find(|(what, _)| **what == counter.as_str()) {
                     Some((_, found)) if found >= n => Verdict::Met(format!("the count is {found}")),
                     Some((_, found)) => Verdict::Violated(format!("the count is {found}")),
-                    None => unknown_counter(report),
+                    None => unknown_counter(report, counter),
                 }
             }
         }
