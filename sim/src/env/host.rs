@@ -107,7 +107,10 @@ struct PollCounter {
 
 impl PollCounter {
     fn count(&self) {
-        if self.polls.fetch_add(1, Ordering::Relaxed) >= MAX_POLLS_PER_TICK
+        // Only one thread counts, so the increment needn't be atomic.
+        let polls = self.polls.load(Ordering::Relaxed);
+        self.polls.store(polls + 1, Ordering::Relaxed);
+        if polls >= MAX_POLLS_PER_TICK
             && let Some(waker) = self.waker.lock().take()
         {
             waker.wake();
@@ -189,6 +192,11 @@ impl Host {
     /// Whether a process is running and not paused.
     pub fn is_awake(&self, now_ms: u64) -> bool {
         matches!(&self.state, State::Running(process) if process.paused_until_ms <= now_ms)
+    }
+
+    /// Whether the process's last turn polled a task of its runtime, such as Raft's. Tasks of its `LocalSet` don't count.
+    pub(crate) fn has_polled(&self) -> bool {
+        matches!(&self.state, State::Running(process) if process.poll_counter.polls.load(Ordering::Relaxed) > 0)
     }
 
     /// The result of the process, if it exited on its own.

@@ -394,6 +394,7 @@ async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
     view.lock().gateways.insert(id, (boot, gateway.clone()));
     let mut recorded = LastRecorded::default();
     let sample = async {
+        let mut observed = None;
         loop {
             let status = gateway.status();
             let (applied, state, certified) = {
@@ -401,16 +402,16 @@ async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
                 let certified = ledger
                     .certified()
                     .zip(ledger.head().map(|block| block.header.index));
-                (ledger.applied(), ledger.state().to_string(), certified)
+                (ledger.applied(), ledger.state(), certified)
             };
             recorded.record_changes(id, &status, certified);
             let alarmed = !is_corrupt && !status.alarms.is_empty();
             {
                 let mut view = view.lock();
                 if is_corrupt {
-                    view.observe_corrupt(id, applied, &state, !status.alarms.is_empty());
-                } else {
-                    view.observe(id, applied, state);
+                    view.observe_corrupt(id, applied, &state.to_string(), !status.alarms.is_empty());
+                } else if observed.replace((applied, state)) != Some((applied, state)) {
+                    view.observe(id, applied, state.to_string());
                 }
                 view.leaders.insert(id, (status.term, status.leader));
                 if alarmed {

@@ -159,9 +159,10 @@ impl Observer {
             self.next_retention_ms = now + RETENTION_INTERVAL_MS;
             self.check_retention(world);
         }
-        let shared = std::sync::Arc::clone(&self.cluster_view);
-        let cluster_view = shared.lock();
-        self.check_nodes(world, &cluster_view, full_check);
+        if full_check || world.nodes().iter().any(Host::has_polled) {
+            let shared = std::sync::Arc::clone(&self.cluster_view);
+            self.check_nodes(world, &shared.lock(), full_check);
+        }
         self.check_isolation(world);
         self.trace_violations(self.watch.violations());
         self.violations_traced = self.watch.violations().len();
@@ -273,7 +274,9 @@ impl Observer {
         // The latest ledger time, and the node that has it.
         let mut newest = (0, 0);
         let mut statuses = Vec::new();
-        for host in world.nodes().iter().filter(|host| host.is_running()) {
+        // Only Raft's tasks apply entries.
+        let is_due = |host: &&Host| host.has_polled() || (full_check && host.is_running());
+        for host in world.nodes().iter().filter(is_due) {
             let Some(gateway) = cluster_view.gateway(host.id()) else {
                 continue;
             };
