@@ -22,7 +22,7 @@ pub(super) fn compare(operation: &Operation, month: Month, invoices: &[Invoice])
     let meters = terms.members.iter().flat_map(|member| &member.meters);
     let mut stated: Stated = meters.map(|meter| (meter.id.clone(), Vec::new())).collect();
     let (mut unread, mut warnings) = (Vec::new(), Vec::new());
-    // The files may be with whoever imports them.
+    // The files may exist only on the machine that imports them.
     let files = operation.meter_files().unwrap_or_default();
     for (path, layout) in files.iter().filter(|(path, _)| may_have(path, epochs.start)) {
         let name = path.file_name().unwrap_or_default().to_string_lossy();

@@ -177,7 +177,7 @@ impl Ledger {
         account.stored = (account.stored + stored).saturating_sub(cost.freed);
     }
 
-    /// Frees the shares of the epochs that the action with this outcome has closed, whoever signed it.
+    /// Frees the shares of the epochs that the action with this outcome has closed, for any signer.
     pub(super) fn release_sealed(&mut self, outcome: &Outcome) {
         let mut release = |epoch: Epoch| {
             if !self.budgets.shares.is_empty() && !self.has_unsealed(epoch) {
