@@ -78,7 +78,7 @@ enum Command {
     Replay(WithHistory<commands::ReplayArgs>),
     /// Runs scenario files and reports which expectations are met.
     Scenario(WithHistory<commands::ScenarioArgs>),
-    /// Runs a community's scenario with several seeds, numbers of nodes and grace periods, and compares what the faults cost.
+    /// Runs a community's scenario with several seeds, numbers of nodes, grace periods and gates, and compares what the faults cost.
     Sweep(community::sweep::SweepArgs),
     /// Measures the speed of the simulation.
     Bench(bench::BenchArgs),

@@ -22,7 +22,28 @@ const PROGRAM: (&str, [(&str, &str); 2]) = (
     ],
 );
 
-/// Appended to the example community.
+/// The example with trading agents: its name among the communities, and its programs.
+const AGENTS: (&str, [(&str, &str); 3]) = (
+    "agents",
+    [
+        ("truthful.py", include_str!("../programs/agents/truthful.py")),
+        (
+            "zero_intelligence.py",
+            include_str!("../programs/agents/zero_intelligence.py"),
+        ),
+        ("learning.py", include_str!("../programs/agents/learning.py")),
+    ],
+);
+
+/// Appended to the example community for the agents.
+const MARKET: &str = r#"
+[[variant]]
+name = "market"
+market = { kind = "uniform", price_rule = "last-pair", bids = { random = 1 } }
+sharing = false
+ppa = false
+"#;
+/// Appended to the example community otherwise.
 const AUCTION: &str = "\n[[variant]]\nname = \"auction\"\nmarket = { kind = \"uniform\" }\n";
 
 fn find(examples: &[(&str, &'static str)], name: &str) -> Option<&'static str> {
@@ -45,8 +66,12 @@ fn files(name: &str) -> Option<Vec<(String, String)>> {
         format!("{name}/scenario.toml"),
         find(COMMUNITIES, name)?.to_owned(),
     )];
-    for (file, text) in study::EXAMPLE {
-        let variant = if file == "community.toml" { AUCTION } else { "" };
+    let (variant, programs) = match name == AGENTS.0 {
+        true => (MARKET, &AGENTS.1[..]),
+        false => (AUCTION, &[][..]),
+    };
+    for &(file, text) in study::EXAMPLE.iter().chain(programs) {
+        let variant = if file == "community.toml" { variant } else { "" };
         files.push((format!("{name}/{file}"), format!("{text}{variant}")));
     }
     Some(files)

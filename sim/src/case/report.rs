@@ -113,6 +113,21 @@ impl Report {
         self.add_evidence(evidence);
     }
 
+    /// Adds the programs' reports, and what they are evidence of.
+    pub(crate) fn add_programs(&mut self, programs: Vec<ProgramReport>) {
+        if !programs.is_empty() {
+            let succeeded = programs.iter().filter(|program| program.exit_code == Some(0));
+            let requests = programs.iter().map(|program| program.requests).sum();
+            self.checked(
+                "program",
+                succeeded.count() as u64,
+                "program(s) exited with code 0",
+            );
+            self.checked("lockstep", requests, "request(s) of programs relayed");
+        }
+        self.programs = programs;
+    }
+
     /// Records that the run ended early, so that these checkers could not finish.
     pub(crate) fn end_early(&mut self, unfinished: &[&'static str]) {
         let mut evidence = Evidence::default();

@@ -1,32 +1,38 @@
 //! The community's clients: a gateway per member, which uses one node, and an operator, which uses any.
 //!
-//! The operator creates the assets and contracts, closes each auction's gate, and books what the ledger can't compute.
+//! The operator creates the assets and contracts, and books what the ledger can't compute. It either opens the cluster's market, or
+//! closes the gate of each of the study's auctions.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use checkers::history::market::OrderRequest;
 use futures::future::{try_join, try_join_all};
+use ledger::base::canonical::Canonical as _;
 use serde_json::{Value, json};
 use study::Replay;
 use tokio::sync::watch;
 
-use super::Scenario;
 use super::clock::Clock;
 use super::cluster::Cluster;
+use super::{Scenario, market};
 use crate::env::clock::Time;
 use crate::env::host::Machine;
 use crate::faults::timeline::{self, Attempt, AttemptResult, EventKind};
 use crate::support::rng::Rng;
-use crate::workload::http::Http;
+use crate::workload::http::{Http, outcome_of};
 
-/// A node's request timeout, in virtual milliseconds. The clients' timeout is slightly longer.
+/// A node's request timeout, in virtual milliseconds.
 pub(super) const REQUEST_MS: u64 = 1_000;
+/// The clients' timeout.
+pub(super) const TIMEOUT_MS: u64 = REQUEST_MS + 200;
 /// The asset whose journal records the members' bids and the operator's gate closure.
 const ORDER_BOOK: &str = "order book";
 const GATE: &str = "gate";
 const SET: &str = "balancing.setSettlements";
+const ORDER: &str = "market.setOrders";
 const READ: &str = "balancing.journal";
 /// The maximum number of assets or contracts in one request.
 const BATCH: usize = 1_000;
@@ -39,6 +45,8 @@ pub(super) struct Shared {
     pub(super) cluster: Cluster,
     /// By epoch: the members whose bids missed the gate.
     pub(super) missed: RefCell<BTreeMap<u64, Vec<usize>>>,
+    /// Whether the assets, the contracts and the market exist.
+    pub(super) is_set_up: Cell<bool>,
     /// Whether every value and admin command has been answered.
     pub(super) is_done: Cell<bool>,
     /// Members may report the epochs before this one: their contracts exist and their auctions are cleared.
@@ -51,6 +59,7 @@ impl Shared {
             replay: RefCell::new(scenario.replay.clone()),
             cluster: Cluster::new(&scenario.case),
             missed: RefCell::default(),
+            is_set_up: Cell::new(false),
             is_done: Cell::new(false),
             cleared_until: watch::Sender::new(0),
         }
@@ -81,14 +90,31 @@ impl Client<'_> {
         self.sleep_until(start_ms + delay).await;
     }
 
+    /// Adds a request to the history if it sets orders, and returns its position there.
+    fn record_orders(&self, action: &str, body: &Value) -> Option<usize> {
+        let body = (action == ORDER).then(|| body.to_string())?;
+        let action =
+            server::api::requested_action(action, "application/json", body.into(), self.clock.quarter_ms)?;
+        let request = OrderRequest::of(&action.to_bytes(), self.time.now_ms()).pop()?;
+        let orders = &mut self.cluster.history.lock().services.orders;
+        orders.push(request);
+        Some(orders.len() - 1)
+    }
+
     /// Sends a request once. Returns `None`, after a pause, if it should be sent again; a refusal is an error.
     async fn attempt(&mut self, what: &str, action: &str, body: &Value) -> Result<Option<Value>, String> {
         let (key, asked_ms) = (format!("{}-{what}", self.name), self.time.now_ms());
         let replacement = self.cluster.replacement(self.nodes[0]);
         let node = replacement.map_or(self.nodes[0], |(node, _)| node);
-        let deadline = Duration::from_millis(REQUEST_MS + 200);
+        let deadline = Duration::from_millis(TIMEOUT_MS);
         let nonce = Some(key.as_str()).filter(|_| action != READ);
-        let (outcome, result) = match self.http.call(node, action, nonce, body, deadline).await {
+        let recorded = self.record_orders(action, body);
+        let response = self.http.call(node, action, nonce, body, deadline).await;
+        if let (Some(position), Ok(response)) = (recorded, &response) {
+            let order = &mut self.cluster.history.lock().services.orders[position];
+            (order.outcome, order.index) = (outcome_of(response), response.body["index"].as_u64());
+        }
+        let (outcome, result) = match response {
             Err(_) => (AttemptResult::NoResponse, Ok(None)),
             Ok(response) => {
                 let code = response.body["error"]["code"].as_str().unwrap_or_default();
@@ -99,6 +125,11 @@ impl Client<'_> {
                     status @ (429 | 500..) => (AttemptResult::Unsure(status), Ok(None)),
                     // The clocks may have jumped since the node signed the request, so retry.
                     409 if code == "expired" => (AttemptResult::Refused(409, code.to_owned()), Ok(None)),
+                    // The order was delayed, or the cluster's time differs from the member's. It misses this auction.
+                    409 if action == ORDER && matches!(code, "gate_closed" | "beyond_horizon") => (
+                        AttemptResult::Refused(409, code.to_owned()),
+                        Ok(Some(Value::Null)),
+                    ),
                     status if self.cluster.is_unreliable(node) => {
                         (AttemptResult::Refused(status, code.to_owned()), Ok(None))
                     }
@@ -166,12 +197,14 @@ pub(super) async fn run(
     let operator = |name: &str| client(name.to_owned(), (1..=scenario.case.nodes).collect());
     let members = || scenario.nodes.iter().enumerate();
     let reports = members().map(|(n, node)| report(client(format!("m{}", n + 1), vec![*node]), n, shared));
-    let bids = members().map(|(n, node)| bid(client(format!("b{}", n + 1), vec![*node]), n, shared));
+    let bids =
+        members().map(|(n, node)| bid(client(format!("b{}", n + 1), vec![*node]), n, scenario, shared));
     let work = async {
         let mut pool: Vec<Client> = (0..CONNECTIONS).map(|_| operator("operator")).collect();
-        set_up(&mut pool[0], &scenario.replay).await?;
+        set_up(&mut pool[0], scenario).await?;
+        shared.is_set_up.set(true);
         let members = try_join(try_join_all(reports), try_join_all(bids));
-        try_join(members, operate(pool, shared)).await
+        try_join(members, operate(pool, scenario, shared)).await
     };
     let admin = async {
         let http = Http::new(Arc::clone(&network));
@@ -189,7 +222,8 @@ pub(super) async fn run(
     try_join(work, tick(operator("clock"))).await.map(drop)
 }
 
-async fn set_up(operator: &mut Client<'_>, replay: &Replay) -> Result<(), String> {
+async fn set_up(operator: &mut Client<'_>, scenario: &Scenario) -> Result<(), String> {
+    let replay = &scenario.replay;
     for (action, items) in [
         ("asset.upsertMany", replay.assets()),
         ("contract.addMany", replay.contracts()),
@@ -199,6 +233,13 @@ async fn set_up(operator: &mut Client<'_>, replay: &Replay) -> Result<(), String
                 .send(&format!("{action}-{n}"), action, &json!(batch))
                 .await?;
         }
+    }
+    if let Some(market) = &scenario.market {
+        operator.send("open", "market.open", &market.parameters()).await?;
+        // The order of admission breaks ties, as the order of the members does in a study.
+        let assets = Vec::from_iter((0..scenario.nodes.len()).map(|member| replay.member_asset(member)));
+        let admission = json!({"marketId": market::ID, "assets": assets});
+        operator.send("admit", "market.admit", &admission).await?;
     }
     Ok(())
 }
@@ -253,29 +294,48 @@ fn bid_label(member: usize) -> String {
     format!("bid {}", member + 1)
 }
 
-/// Bids during the quarter-hour before each epoch, and gives up at the gate, which is the epoch's start.
-async fn bid(mut client: Client<'_>, member: usize, shared: &Shared) -> Result<(), String> {
+/// Bids during the quarter-hour before each gate, and then gives up. The gate of the study's auction is the epoch's start.
+async fn bid(
+    mut client: Client<'_>,
+    member: usize,
+    scenario: &Scenario,
+    shared: &Shared,
+) -> Result<(), String> {
     for epoch in client.clock.epochs() {
         if !shared.replay.borrow().has_order(epoch, member) {
             continue;
         }
-        let (gate_ms, body) = (
-            client.clock.start_ms(epoch),
-            order_book_entry(epoch, &bid_label(member)),
-        );
+        let (gate_ms, action, body) = match &scenario.market {
+            None => (
+                client.clock.start_ms(epoch),
+                SET,
+                order_book_entry(epoch, &bid_label(member)),
+            ),
+            Some(market) if market.has_program[member] => break,
+            Some(market) => {
+                let body = json!({
+                    "marketId": market::ID, "assetId": scenario.replay.member_asset(member), "epoch": epoch,
+                    "revision": 1, "orders": scenario.replay.orders(epoch, member),
+                });
+                (market.gate_ms(client.clock, epoch), ORDER, body)
+            }
+        };
         client
             .sleep_until_soon_after(gate_ms - client.clock.quarter_ms)
             .await;
         while client.time.now_ms() < gate_ms
-            && client.attempt(&epoch.to_string(), SET, &body).await?.is_none()
+            && client.attempt(&epoch.to_string(), action, &body).await?.is_none()
         {}
     }
     Ok(())
 }
 
-/// At each epoch's start, clears its auction and books its firm deliveries and the totals that belong to no member.
-async fn operate(mut pool: Vec<Client<'_>>, shared: &Shared) -> Result<(), String> {
-    let (clock, has_auction) = (pool[0].clock, shared.replay.borrow().has_auction());
+/// At each epoch's start, clears the study's auction and books its firm deliveries and the totals that belong to no member.
+async fn operate(mut pool: Vec<Client<'_>>, scenario: &Scenario, shared: &Shared) -> Result<(), String> {
+    let (clock, has_auction) = (
+        pool[0].clock,
+        scenario.replay.has_auction() && scenario.market.is_none(),
+    );
     if !has_auction {
         shared.cleared_until.send_replace(clock.epochs().end);
     }

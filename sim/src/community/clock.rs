@@ -19,6 +19,8 @@ pub(super) struct Clock {
     minutes: Vec<u64>,
     /// The virtual duration of a quarter-hour.
     pub(super) quarter_ms: u64,
+    /// The number of quarter-hours before the first epoch that are reserved for its bids.
+    pub(super) lead_epochs: u64,
 }
 
 impl Clock {
@@ -36,6 +38,7 @@ impl Clock {
             first,
             minutes,
             quarter_ms,
+            lead_epochs: 1,
         }
     }
 
@@ -43,9 +46,9 @@ impl Clock {
         self.first..self.first + self.minutes.len() as u64
     }
 
-    /// Returns the virtual time at which an epoch starts. The quarter-hour before the first epoch is reserved for that epoch's bids.
+    /// Returns the virtual time at which an epoch starts.
     pub(super) fn start_ms(&self, epoch: u64) -> u64 {
-        SETUP_MS + (epoch + 1 - self.first) * self.quarter_ms
+        SETUP_MS + (epoch + self.lead_epochs - self.first) * self.quarter_ms
     }
 
     /// Returns the virtual times of the whole period.
@@ -125,7 +128,7 @@ impl Clock {
             false => Ok(Clock {
                 first: self.first + from,
                 minutes,
-                quarter_ms: self.quarter_ms,
+                ..*self
             }),
         }
     }

@@ -19,7 +19,7 @@ use crate::workload::roster::{self, Roster};
 
 pub(super) struct Cluster {
     pub(super) roster: roster::Shared,
-    /// The admin's counters, and the wrong responses that it got.
+    /// The admin's counters and the wrong responses that it got, the members' orders, and the programs' writes.
     pub(super) history: Arc<Mutex<History>>,
     /// The nodes with a damaged disk or a corrupt ledger, which may never serve again.
     faulty: RefCell<BTreeSet<u64>>,

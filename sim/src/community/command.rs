@@ -61,7 +61,7 @@ pub fn execute(file: &Path, options: &Options, output: &Output) -> io::Result<bo
     let (case, json) = (&scenario.case, output.args.json);
     let folder = (options.out.clone()).or_else(|| (!json).then(|| sibling_folder(file, "results")));
     let html = (output.html.map(Path::to_owned)).or_else(|| Some(folder.as_ref()?.join("report.html")));
-    let names = ["members.csv", "quarters.csv"];
+    let names = ["members.csv", "quarters.csv", "fills.csv"];
     folder.iter().try_for_each(|folder| prepare(folder, &names))?;
     can_write(html.as_deref())?;
     if !json {
@@ -73,10 +73,15 @@ pub fn execute(file: &Path, options: &Options, output: &Output) -> io::Result<bo
         write(path, page::page(&scenario, &report, costs.as_ref()))?;
     }
     if let Some(folder) = &folder {
-        for (name, table) in names.into_iter().zip([tables::members_csv, tables::quarters_csv]) {
+        for (name, table) in
+            names
+                .into_iter()
+                .zip([tables::members_csv, tables::quarters_csv, tables::fills_csv])
+        {
             let path = folder.join(name);
-            match &costs {
-                Some(costs) => write(&path, table(costs)?)?,
+            let content = costs.as_ref().map(table).transpose()?;
+            match content.filter(|content| !content.is_empty()) {
+                Some(content) => write(&path, content)?,
                 // Remove the tables of an earlier run, which would not match this page.
                 None if path.exists() => std::fs::remove_file(&path).map_err(|e| write_error(&path, &e))?,
                 None => {}
@@ -106,6 +111,12 @@ pub fn execute(file: &Path, options: &Options, output: &Output) -> io::Result<bo
             tables::text(&tables::columns(costs)),
             tables::summary(costs).join("\n")
         );
+        if let Some(totals) = &costs.market {
+            outln!(
+                "{}",
+                tables::text(&tables::market_columns(totals, &costs.currency)).trim_end()
+            );
+        }
     }
     if let Some((folder, html)) = folder.zip(html) {
         let tables = costs.map(|_| format!("{} has the tables. ", folder.display()));

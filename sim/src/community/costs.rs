@@ -6,7 +6,10 @@ use serde::Serialize;
 use study::{Bills, MemberBill, Replay, Seals};
 
 use super::Scenario;
-use super::cluster::Cluster;
+use super::clients::Shared;
+use super::market::Market;
+use super::market::clearings::{Clearing, Fill, Position};
+use super::market::comparison::{self, Auction, Both, Run, Totals};
 use crate::faults::timeline::{EventKind, Timeline};
 
 /// The names of the report's counters that hold a run's totals.
@@ -30,6 +33,8 @@ pub(super) struct SealedEpoch {
     pub(super) last: Seals,
     /// By member: the log index of the entry that booked its values.
     pub(super) booked: Vec<u64>,
+    /// Empty without the cluster's market.
+    pub(super) clearing: Clearing,
 }
 
 /// The effect of the faults on one member. Times are on the community's clock.
@@ -42,6 +47,9 @@ pub(super) struct MemberCosts {
     /// The energy in those late values.
     pub(super) late_wh: i64,
     pub(super) missed_bids: u64,
+    /// With the cluster's market: the auctions in which orders that were never acknowledged gave the member a fill.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) unanswered_orders: Option<u64>,
     pub(super) fault_free: MemberBill,
     pub(super) first_seal: MemberBill,
     pub(super) corrected: MemberBill,
@@ -63,6 +71,8 @@ pub(super) struct QuarterCosts {
     pub(super) last_sealed: String,
     /// Watt-hours that members delivered to each other: without faults, at the first seal, and after corrections.
     pub(super) traded_wh: [i64; 3],
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) auction: Option<Auction>,
 }
 
 /// The result of a run.
@@ -70,6 +80,10 @@ pub(super) struct QuarterCosts {
 pub(super) struct Costs {
     pub(super) currency: String,
     pub(super) has_auction: bool,
+    #[serde(skip)]
+    pub(super) has_fixed_trades: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) market: Option<Totals>,
     pub(super) members: Vec<MemberCosts>,
     pub(super) quarters: Vec<QuarterCosts>,
 }
@@ -91,9 +105,8 @@ impl MemberCosts {
     }
 }
 
-/// Returns the bills after all corrections. Fails unless every quantity equals the study's, computed without the excluded bids. If no
-/// bid was excluded, the bills must equal the study's too.
-fn check(replay: &Replay, last: &[Seals], has_all_bids: bool) -> Result<Bills, String> {
+/// Fails unless every quantity equals the study's, computed without the excluded bids.
+fn check_quantities(replay: &Replay, last: &[Seals]) -> Result<(), String> {
     let comparisons = replay
         .epochs()
         .zip(last)
@@ -104,6 +117,12 @@ fn check(replay: &Replay, last: &[Seals], has_all_bids: bool) -> Result<Bills, S
     if let Some(first) = differences.first() {
         return Err(format!("{first} (differences in all: {})", differences.len()));
     }
+    Ok(())
+}
+
+/// Checks the quantities, and returns the bills after all corrections. If no bid was excluded, they must equal the study's too.
+fn check(replay: &Replay, last: &[Seals], has_all_bids: bool) -> Result<Bills, String> {
+    check_quantities(replay, last)?;
     let bills = replay.bills(last)?;
     let pairs = bills.members.iter().zip(&replay.bills_in_study().members);
     let mut members = replay.community().member.iter().zip(pairs);
@@ -114,6 +133,93 @@ fn check(replay: &Replay, last: &[Seals], has_all_bids: bool) -> Result<Bills, S
             member.name,
             checkers::wording::difference(&serde_json::json!(sealed), &serde_json::json!(expected))
         )),
+    }
+}
+
+fn seals(epochs: &[SealedEpoch], select: fn(&SealedEpoch) -> &Seals) -> Vec<Seals> {
+    epochs.iter().map(select).cloned().collect()
+}
+
+/// A run's bills, and what happened in its auctions.
+struct Billed {
+    fault_free: Bills,
+    first: Bills,
+    corrected: Bills,
+    /// By epoch: the members whose bids missed the gate.
+    missed: BTreeMap<u64, Vec<usize>>,
+    /// With the cluster's market: its totals, and each epoch's auction.
+    market: Option<(Totals, Vec<Auction>)>,
+}
+
+impl Billed {
+    /// Compares a run with the study.
+    fn by_study(shared: &Shared, epochs: &[SealedEpoch]) -> Result<Self, String> {
+        let (replay, missed) = (shared.replay.borrow(), shared.missed.borrow().clone());
+        Ok(Billed {
+            corrected: check(&replay, &seals(epochs, |sealed| &sealed.last), missed.is_empty())?,
+            first: replay.bills(&seals(epochs, |sealed| &sealed.first))?,
+            fault_free: replay.bills_in_study().clone(),
+            missed,
+            market: None,
+        })
+    }
+
+    /// Compares a run in which the cluster cleared the auctions with the fault-free run.
+    fn by_market(
+        scenario: &Scenario,
+        market: &Market,
+        shared: &Shared,
+        epochs: Both<&[SealedEpoch]>,
+    ) -> Result<Self, String> {
+        let replay = &scenario.replay;
+        let bill = |epochs: &[SealedEpoch], seals: &[Seals], select: fn(&Position) -> Fill| {
+            let deliveries = epochs.iter().map(|sealed| sealed.clearing.deliveries(select));
+            replay.bills_with_market(seals, &Vec::from_iter(deliveries))
+        };
+        let check_and_bill = |epochs: &[SealedEpoch]| {
+            let last = seals(epochs, |sealed| &sealed.last);
+            check_quantities(replay, &last)?;
+            for (epoch, sealed) in replay.epochs().zip(epochs) {
+                sealed.clearing.check(market, replay, epoch)?;
+            }
+            bill(epochs, &last, |position| position.last)
+        };
+        let own = epochs.with_faults;
+        let corrected = check_and_bill(own)?;
+        let fault_free =
+            check_and_bill(epochs.fault_free).map_err(|what| format!("in the fault-free run, {what}"))?;
+        let first = bill(own, &seals(own, |sealed| &sealed.first), |position| {
+            position.first
+        })?;
+        let without_market = replay.bills_with_market(&seals(own, |sealed| &sealed.last), &[])?;
+        let clearings = epochs.map(|epochs| Vec::from_iter(epochs.iter().map(|sealed| &sealed.clearing)));
+        let runs = Both {
+            fault_free: Run {
+                clearings: clearings.fault_free,
+                bills: &fault_free,
+            },
+            with_faults: Run {
+                clearings: clearings.with_faults,
+                bills: &corrected,
+            },
+        };
+        let auctions = comparison::auctions(
+            scenario,
+            market,
+            &runs,
+            &shared.cluster.history.lock().services.orders,
+        );
+        let totals = Totals::new(scenario, market, &runs, &auctions, &without_market);
+        let missed = |auction: &Auction| {
+            Vec::from_iter((0..auction.members.len()).filter(|n| auction.members[*n].missed))
+        };
+        Ok(Billed {
+            fault_free,
+            first,
+            corrected,
+            missed: replay.epochs().zip(auctions.iter().map(missed)).collect(),
+            market: Some((totals, auctions)),
+        })
     }
 }
 
@@ -135,23 +241,30 @@ fn mean(values: impl Iterator<Item = u64> + Clone) -> u64 {
 }
 
 impl Costs {
-    /// Computes the costs of a run, and fails if the books differ from the study's. `missed` lists, by epoch, the members whose bids
-    /// `replay` has excluded.
+    /// Computes the costs of a run, and fails if the books differ from the study's. Only the cluster's market needs the epochs of
+    /// a `fault_free` run.
     pub(super) fn new(
         scenario: &Scenario,
-        replay: &Replay,
+        shared: &Shared,
         epochs: &[SealedEpoch],
-        missed: &BTreeMap<u64, Vec<usize>>,
-        cluster: &Cluster,
+        fault_free: &[SealedEpoch],
         timeline: &Timeline,
     ) -> Result<Self, String> {
-        let seals =
-            |select: fn(&SealedEpoch) -> &Seals| epochs.iter().map(select).cloned().collect::<Vec<_>>();
-        let corrected = check(replay, &seals(|sealed| &sealed.last), missed.is_empty())?;
-        let (first, fault_free) = (
-            replay.bills(&seals(|sealed| &sealed.first))?,
-            replay.bills_in_study(),
-        );
+        let both = Both {
+            fault_free,
+            with_faults: epochs,
+        };
+        let Billed {
+            fault_free,
+            first,
+            corrected,
+            missed,
+            market,
+        } = match &scenario.market {
+            Some(market) => Billed::by_market(scenario, market, shared, both),
+            None => Billed::by_study(shared, epochs),
+        }?;
+        let (replay, cluster, (market, auctions)) = (&scenario.replay, &shared.cluster, market.unzip());
         let (clock, community) = (&scenario.clock, replay.community());
         let is_late = |sealed: &SealedEpoch, index: u64| sealed.blocks.range(..index).next().is_some();
         let mut members = Vec::new();
@@ -181,6 +294,12 @@ impl Costs {
                 late_values: late.len() as u64,
                 late_wh: late.iter().sum(),
                 missed_bids: missed.values().filter(|members| members.contains(&n)).count() as u64,
+                unanswered_orders: auctions.as_ref().map(|auctions| {
+                    auctions
+                        .iter()
+                        .filter(|auction| auction.members[n].unanswered)
+                        .count() as u64
+                }),
                 fault_free: fault_free.members[n],
                 first_seal: first.members[n],
                 corrected: corrected.members[n],
@@ -202,17 +321,20 @@ impl Costs {
             missed_bids: missed.get(&epoch).map_or(0, Vec::len) as u64,
             first_sealed: format_time(sealed.blocks.values().next()),
             last_sealed: format_time(sealed.blocks.values().next_back()),
-            traded_wh: [fault_free, &first, &corrected].map(|bills| bills.traded[n]),
+            traded_wh: [&fault_free, &first, &corrected].map(|bills| bills.traded[n]),
+            auction: auctions.as_ref().map(|auctions| auctions[n].clone()),
         };
         Ok(Costs {
             currency: community.currency.clone(),
             has_auction: replay.has_auction(),
+            has_fixed_trades: replay.has_fixed_trades(),
+            market,
             quarters: clock.epochs().zip(epochs).enumerate().map(quarter).collect(),
             members,
         })
     }
 
-    /// Returns the [`FIGURES`]. Amounts of money are added up without their signs.
+    /// Returns the [`FIGURES`] and the market's counters. Amounts of money are added up without their signs.
     pub(super) fn figures(&self) -> Vec<(&'static str, u64)> {
         let sum = |select: fn(&MemberCosts) -> u64| self.members.iter().map(select).sum();
         let waits = self
@@ -227,7 +349,8 @@ impl Costs {
             mean(waits.clone()),
             waits.max().unwrap_or(0),
         ];
-        FIGURES.into_iter().zip(values).collect()
+        let of_market = self.market.iter().flat_map(Totals::counters);
+        FIGURES.into_iter().zip(values).chain(of_market).collect()
     }
 }
 

@@ -113,7 +113,7 @@ fn read_relation(text: &str) -> (&str, fn(i64) -> RangeInclusive<i64>) {
     }
 }
 
-fn find_member(name: &str, scenario: &Scenario) -> Result<usize, String> {
+pub(super) fn find_member(name: &str, scenario: &Scenario) -> Result<usize, String> {
     let names = || {
         scenario
             .replay

@@ -22,14 +22,14 @@ const STYLES: [(&str, &str); 6] = [
 /// A line through points with ascending `x`.
 pub(super) struct Line {
     pub(super) name: String,
-    /// Each point is `x` with the minimum, mean and maximum of `y`. No value is negative.
+    /// Each point is `x` with the minimum, mean and maximum of `y`.
     pub(super) points: Vec<(f64, [f64; 3])>,
 }
 
 pub(super) struct Chart {
     pub(super) title: String,
     pub(super) x_title: &'static str,
-    /// The labels of the x axis, in ascending order. Labels that would overlap are omitted.
+    /// The labels that span the x axis, in ascending order. Labels that would overlap are omitted.
     pub(super) x_labels: Vec<(f64, String)>,
     pub(super) lines: Vec<Line>,
 }
@@ -67,17 +67,23 @@ fn step(top: f64) -> u64 {
 impl Chart {
     fn draw(&self, width: f64) -> Vec<String> {
         let points = || self.lines.iter().flat_map(|line| &line.points);
-        let first = points().map(|(x, _)| *x).fold(f64::MAX, f64::min);
-        let last = points().map(|(x, _)| *x).fold(f64::MIN, f64::max);
+        let first = self.x_labels.first().map_or(0.0, |(x, _)| *x);
+        let last = self.x_labels.last().map_or(0.0, |(x, _)| *x);
+        let bottom = points().map(|(_, [min, ..])| *min).fold(0.0, f64::min);
         let top = points().map(|(_, [.., max])| *max).fold(0.01, f64::max);
-        let step = step(top) as f64;
+        let step = step(top - bottom) as f64;
+        let lowest = (bottom * 100.0 / step).floor() as i32;
         let steps = (1..5).find(|n| f64::from(*n) * step >= top * 100.0).unwrap_or(5);
         let (right, floor) = (width - RIGHT, HEIGHT - BOTTOM);
         let x = |value: f64| match last > first {
             true => LEFT + 8.0 + (value - first) / (last - first) * (right - LEFT - 16.0),
             false => (LEFT + right) / 2.0,
         };
-        let y = |value: f64| floor - value * 100.0 / (f64::from(steps) * step) * (floor - TOP);
+        let y = |value: f64| {
+            floor
+                - (value * 100.0 - f64::from(lowest) * step) / (f64::from(steps - lowest) * step)
+                    * (floor - TOP)
+        };
         let mut out = vec![
             format!(
                 "<g font-weight=\"bold\">{}</g>",
@@ -85,7 +91,7 @@ impl Chart {
             ),
             text((LEFT + right) / 2.0, HEIGHT - 6.0, "middle", self.x_title),
         ];
-        for value in (0..=steps).map(|n| f64::from(n) * step / 100.0) {
+        for value in (lowest..=steps).map(|n| f64::from(n) * step / 100.0) {
             out.push(format!(
                 "<path d=\"M{LEFT} {:.1}H{right}\" stroke=\"#e3e6eb\"/>",
                 y(value)

@@ -2,7 +2,7 @@
 //!
 //! `read` parses the file, `clients` report the members' values, `run` drives the cluster, and `costs` bills and checks its seals.
 //! `cluster` follows changes of its nodes, and `expect` adds expectations. `tables` and `page` present the result, and `sweep`
-//! repeats a scenario with other settings.
+//! repeats a scenario with other settings. `market` is the auction that the cluster clears, and `programs` reads who bids in it.
 
 mod clients;
 mod clock;
@@ -11,7 +11,9 @@ mod command;
 mod costs;
 mod expect;
 mod figure;
+mod market;
 mod page;
+mod programs;
 mod read;
 mod run;
 pub mod sweep;
@@ -38,6 +40,7 @@ pub struct Scenario {
     warnings: Vec<String>,
     clock: clock::Clock,
     grace_epochs: u64,
+    market: Option<market::Market>,
     /// By member: the node that it reports through.
     nodes: Vec<u64>,
     /// The expectations about bills and deliveries, each with the quantity to measure for it.
@@ -49,6 +52,18 @@ impl Scenario {
         for warning in &self.warnings {
             eprintln!("warning: {}", warning.replace(char::is_control, " "));
         }
+    }
+
+    /// Returns the same scenario without faults, or `None` if it has none.
+    fn without_faults(&self) -> Option<Scenario> {
+        let case = &self.case;
+        (case.rough || !case.steps.is_empty() || !case.corrupt.is_empty()).then(|| {
+            let mut scenario = self.clone();
+            scenario.case.rough = false;
+            scenario.case.steps.clear();
+            scenario.case.corrupt.clear();
+            scenario
+        })
     }
 
     pub(crate) fn into_case(self) -> Case {

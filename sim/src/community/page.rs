@@ -3,6 +3,7 @@
 use super::Scenario;
 use super::costs::{Costs, MemberCosts};
 use super::figure::{self, Chart, Line};
+use super::market::comparison::{Auction, Both, Totals};
 use super::tables;
 use crate::case::report::Report;
 use crate::tools::html::{self, Additions, escaped};
@@ -12,6 +13,8 @@ const EXPLANATION: &str = "A quarter-hour is sealed once its grace period is ove
     arrive, the cluster corrects the seals. A negative bill is a credit. The time to a certificate runs from the end of a quarter-hour \
     until the member's node has a certified seal with the member's values. \
     A certificate needs the signatures of about two thirds of the nodes.";
+const MARKET_EXPLANATION: &str = "The fault-free run has the same agents and seed. Imbalance is the part of the fills that no meter \
+    backs. Welfare is what the members save against having no market, plus the market's surplus. An auction without trade has no price.";
 
 pub(super) fn page(scenario: &Scenario, report: &Report, costs: Option<&Costs>) -> String {
     let (clock, epochs) = (&scenario.clock, scenario.clock.epochs());
@@ -50,11 +53,63 @@ fn section(costs: &Costs) -> String {
         true => " Bids that miss the gate are left out, and no correction brings them back.",
         false => "",
     };
+    let market = costs
+        .market
+        .map(|totals| market_section(costs, &totals))
+        .unwrap_or_default();
     format!(
-        "<h2 id=\"costs\">Who paid what</h2>\n<p class=\"about\">{EXPLANATION}{auction}</p>\n<div class=\"wide\">{}</div>\n\
+        "{market}<h2 id=\"costs\">Who paid what</h2>\n<p class=\"about\">{EXPLANATION}{auction}</p>\n<div class=\"wide\">{}</div>\n\
          <h2>Energy traded among members</h2>\n<div class=\"wide\">{}</div>",
         table(costs),
         figure::draw(&[chart(costs)], 2.6)
+    )
+}
+
+fn market_section(costs: &Costs, totals: &Totals) -> String {
+    let columns = tables::market_columns(totals, &costs.currency);
+    let mut rows = String::from_iter(columns.iter().map(|(_, name, _)| format!("<th>{name}</th>")));
+    for n in 0..columns[0].2.len() {
+        rows += "</tr>\n<tr>";
+        rows.extend(
+            columns
+                .iter()
+                .map(|(.., cells)| format!("<td>{}</td>", escaped(&cells[n]))),
+        );
+    }
+    let compare = |title: String, unit: f64, select: fn(&Auction) -> Both<Option<i64>>| {
+        let line = |name: &str, pick: fn(Both<Option<i64>>) -> Option<i64>| {
+            let points = costs.quarters.iter().filter_map(|quarter| {
+                let value = pick(select(quarter.auction.as_ref()?))?;
+                Some((quarter.epoch as f64, [value as f64 / unit; 3]))
+            });
+            Line {
+                name: name.to_owned(),
+                points: points.collect(),
+            }
+        };
+        let mut lines = vec![
+            line("fault-free", |both| both.fault_free),
+            line("with faults", |both| both.with_faults),
+        ];
+        lines.retain(|line| !line.points.is_empty());
+        Chart {
+            title,
+            lines,
+            ..chart(costs)
+        }
+    };
+    let charts = [
+        compare("Volume, kWh".into(), 1e3, |auction| {
+            auction.volume_wh.map(|wh| Some(*wh))
+        }),
+        compare(format!("Price, {}/kWh", costs.currency), 1e6, |auction| {
+            auction.price
+        }),
+    ];
+    format!(
+        "<h2 id=\"market\">The market</h2>\n<p class=\"about\">{MARKET_EXPLANATION}</p>\n\
+         <table class=\"costs\">\n<tr>{rows}</tr>\n</table>\n<div class=\"wide\">{}</div>\n",
+        figure::draw(&charts, 1.3)
     )
 }
 

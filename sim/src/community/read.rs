@@ -11,17 +11,22 @@ use study::{Replay, Study};
 use toml::Spanned;
 
 use super::clock::{Clock, read_grace, read_times};
-use super::{Scenario, expect, format_names};
+use super::market::{Market, read_gate};
+use super::{Scenario, expect, format_names, programs};
 use crate::case::{Case, CaseError, Corrupt, Expect, read_corrupt};
 use crate::faults::duration::{DurationText, duration, read_duration};
 use crate::faults::syntax::{self, Step, TimedFault};
 use crate::faults::{Fault, Plan};
+use crate::program::ProgramTable;
 
 /// The members times the days are limited because every node keeps all seals in memory.
 const MAX_MEMBER_DAYS: usize = 500;
 const MAX_DAYS: u8 = 31;
 const DEFAULT_QUARTER_MS: u64 = 4_000;
+const DEFAULT_GATE_MINUTES: u64 = 15;
 const DAY_MS: u64 = 86_400_000;
+const FIXED_TRADES: &str = "faults can't touch the [trades]: they were computed in advance, and are booked even for a member that is cut off. \
+    To test a market under faults, use a variant with a [market], and `market = \"cluster\"`";
 
 /// Settings that replace those in the file.
 #[derive(Args, Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -35,6 +40,9 @@ pub struct Overrides {
     /// With a community: replaces the file's grace period, as in `45m`.
     #[arg(long, value_parser = read_grace)]
     pub grace: Option<u64>,
+    /// With the cluster's market: replaces the file's gate, as in `5m`.
+    #[arg(long, value_parser = read_gate)]
+    pub gate: Option<u64>,
 }
 
 #[derive(Deserialize)]
@@ -57,6 +65,8 @@ struct File {
     faults: Vec<Spanned<Step>>,
     #[serde(default)]
     expect: Vec<Spanned<String>>,
+    #[serde(default, rename = "program")]
+    programs: Vec<Spanned<ProgramTable>>,
 }
 
 #[derive(Deserialize)]
@@ -70,8 +80,18 @@ struct Table {
     hours: Option<Spanned<String>>,
     grace: Option<Spanned<DurationText>>,
     quarter_hour: Option<Spanned<DurationText>>,
+    market: Option<Spanned<Auctioneer>>,
+    gate: Option<Spanned<DurationText>>,
     #[serde(default)]
     members: BTreeMap<String, Spanned<u64>>,
+}
+
+/// Who clears the variant's auction.
+#[derive(Deserialize, PartialEq)]
+#[serde(rename_all = "lowercase")]
+enum Auctioneer {
+    Study,
+    Cluster,
 }
 
 /// An error message with its byte offset in the file.
@@ -109,7 +129,7 @@ pub(super) fn load_each(path: &Path, settings: &[Overrides]) -> Result<Vec<Scena
             .read(path.parent().unwrap_or(Path::new("")), &text)?;
         settings
             .iter()
-            .map(|overrides| file.complete(base.clone(), *overrides))
+            .map(|overrides| file.complete(base.clone(), *overrides, path))
             .collect::<Result<Vec<_>, _>>()
     };
     let line = |byte| 1 + text.bytes().take(byte).filter(|byte| *byte == b'\n').count();
@@ -169,18 +189,63 @@ impl Table {
                 .map_err(|e| error_at(&self.file, e))?
                 .warnings_of(variant..variant + 1),
         );
+        let name = study.variants[variant].0.name.clone();
+        let period = format!("{} to {}", study.moment(epochs.start), study.moment(epochs.end));
+        let replay = match self.cluster_market() {
+            Some(_) => Replay::with_cluster_market(study, variant, epochs),
+            None => Replay::new(study, variant, epochs),
+        };
+        let replay = replay.map_err(|e| error_at(&self.file, e))?;
+        warnings.extend(replay.has_fixed_trades().then(|| FIXED_TRADES.to_owned()));
         Ok(Scenario {
             warnings,
             case: Case::default(),
             text: text.to_owned(),
-            variant: study.variants[variant].0.name.clone(),
-            period: format!("{} to {}", study.moment(epochs.start), study.moment(epochs.end)),
-            replay: Replay::new(study, variant, epochs).map_err(|e| error_at(&self.file, e))?,
+            variant: name,
+            period,
+            replay,
+            market: None,
             clock,
             grace_epochs,
             nodes: Vec::new(),
             quantities: Vec::new(),
         })
+    }
+
+    /// Returns the setting `market` if it selects the cluster's.
+    fn cluster_market(&self) -> Option<&Spanned<Auctioneer>> {
+        self.market
+            .as_ref()
+            .filter(|market| *market.get_ref() == Auctioneer::Cluster)
+    }
+
+    /// Adds the cluster's market, if the scenario uses it. `gate` replaces the file's.
+    fn add_market(&self, scenario: &mut Scenario, gate: Option<u64>) -> Result<(), Located> {
+        let Some(setting) = self.cluster_market() else {
+            let what = "a gate needs `market = \"cluster\"` in [community]";
+            return match (&self.gate, gate) {
+                (Some(given), _) => Err(error_at(given, what)),
+                (None, Some(_)) => Err(error_at(&self.file, what)),
+                (None, None) => Ok(()),
+            };
+        };
+        let in_file = self.gate.as_ref().map_or(Ok(DEFAULT_GATE_MINUTES), |text| {
+            read_gate(&text.get_ref().0).map_err(|e| error_at(text, e))
+        })?;
+        let unsuitable = |why| {
+            error_at(
+                setting,
+                format!("the cluster can't clear {:?}: {why}", scenario.variant),
+            )
+        };
+        let market = Market {
+            terms: scenario.replay.market_terms().map_err(unsuitable)?,
+            gate_minutes: gate.unwrap_or(in_file),
+            has_program: vec![false; scenario.replay.community().member.len()],
+        };
+        scenario.clock.lead_epochs += market.lead_epochs();
+        scenario.market = Some(market);
+        Ok(())
     }
 
     fn days(&self) -> Result<u8, Located> {
@@ -248,13 +313,7 @@ impl Table {
             }
             .map_err(|what| error_at(hours, format!("`hours`: {what}")))?;
         }
-        match clock.origin_ms() {
-            Some(_) => Ok(clock),
-            None => Err(error_at(
-                &self.file,
-                "the meter values start in 1970; choose a later `day`",
-            )),
-        }
+        Ok(clock)
     }
 
     /// Returns each member's node. Members that the file doesn't assign are distributed round-robin.
@@ -282,8 +341,18 @@ impl Table {
 }
 
 impl File {
-    /// Adds the cluster and the faults.
-    fn complete(&self, mut scenario: Scenario, overrides: Overrides) -> Result<Scenario, Located> {
+    /// Adds the cluster, its market, the faults and the programs.
+    fn complete(
+        &self,
+        mut scenario: Scenario,
+        overrides: Overrides,
+        path: &Path,
+    ) -> Result<Scenario, Located> {
+        self.community.add_market(&mut scenario, overrides.gate)?;
+        if scenario.clock.origin_ms().is_none() {
+            let what = "the meter values start in 1970; choose a later `day`";
+            return Err(error_at(&self.community.file, what));
+        }
         let nodes = match &self.nodes {
             Some(nodes) if !(1..=9).contains(nodes.get_ref()) => {
                 return Err(error_at(
@@ -361,6 +430,10 @@ impl File {
             expect: expectations,
             ..Case::default()
         };
+        for table in &self.programs {
+            programs::add(&mut scenario, table.get_ref(), path, is_known)
+                .map_err(|what| error_at(table, what))?;
+        }
         Ok(scenario)
     }
 }

@@ -17,6 +17,7 @@ use super::Scenario;
 use super::clients::{self, REQUEST_MS, Shared};
 use super::cluster::corrupt_ledgers;
 use super::costs::{Costs, SealedEpoch};
+use super::market::clearings::Clearing;
 use crate::case::report::Report;
 use crate::env::host::Machine;
 use crate::env::world::{Setup, World};
@@ -25,10 +26,14 @@ use crate::faults::timeline::{Event, EventKind};
 use crate::harness::cluster::{self, ClusterSetup, ClusterView};
 use crate::harness::observer::Observer;
 use crate::harness::run::OutputArgs;
-use crate::support::trace::Origin;
+use crate::program::{self, Programs};
+use crate::support::history_file;
+use crate::support::trace::{self, Origin};
 
 /// Everything must be certified within this much virtual time after the last grace period.
 const CERTIFY_TIMEOUT_MS: u64 = 60_000;
+/// Programs must end within this much virtual time after the last grace period.
+const PROGRAM_TIMEOUT_MS: u64 = 30_000;
 /// How often the run checks for new blocks and for completion.
 const POLL_MS: u64 = 20;
 
@@ -40,13 +45,18 @@ pub(super) fn run(scenario: &Scenario, output: &OutputArgs) -> io::Result<(Repor
     let Some(epochs) = epochs else {
         return Ok((report, None));
     };
-    let (replay, missed) = (shared.replay.borrow(), shared.missed.borrow());
+    let mut fault_free = None;
+    if let Some(calm) = scenario.market.as_ref().and_then(|_| scenario.without_faults()) {
+        fault_free = run_fault_free(&calm, output, &mut report)?;
+        if fault_free.is_none() {
+            return Ok((report, None));
+        }
+    }
     let costs = Costs::new(
         scenario,
-        &replay,
+        &shared,
         &epochs,
-        &missed,
-        &shared.cluster,
+        fault_free.as_ref().unwrap_or(&epochs),
         &report.timeline,
     );
     match &costs {
@@ -62,11 +72,17 @@ pub(super) fn run(scenario: &Scenario, output: &OutputArgs) -> io::Result<(Repor
     }
     let has_missed_bids = |costs: &Costs| costs.members.iter().any(|member| member.missed_bids > 0);
     let qualifier = match costs.as_ref().is_ok_and(has_missed_bids) {
+        _ if scenario.market.is_some() => " in meter values and agreements",
         true => ", without the missed bids",
         false => "",
     };
     let equal = format!("quarter-hour(s) equal to the study's to the watt-hour{qualifier}");
     report.checked("books", epochs.len() as u64, equal);
+    let same_books = scenario.clock.epochs().zip(&epochs).filter(|(epoch, sealed)| {
+        sealed.clearing.cleared_ms.is_some() && sealed.clearing.has_orders_of(&scenario.replay, *epoch)
+    });
+    let same = "book(s) with the study's orders, fills and payments";
+    report.checked("books", same_books.count() as u64, same);
     report.ok = report.violations.is_empty();
     if let Ok(costs) = &costs {
         let (at_ms, who) = (report.end_ms(), Origin::World);
@@ -93,6 +109,32 @@ pub(super) fn run(scenario: &Scenario, output: &OutputArgs) -> io::Result<(Repor
     }
     report.timeline.events.sort_by_key(|event| event.at_ms);
     Ok((report, costs.ok()))
+}
+
+/// Runs the scenario that `report` is compared with. If that fails, so does `report`.
+fn run_fault_free(
+    scenario: &Scenario,
+    output: &OutputArgs,
+    report: &mut Report,
+) -> io::Result<Option<Vec<SealedEpoch>>> {
+    let (shared, mut epochs) = (Rc::new(Shared::new(scenario)), None);
+    let run = || simulate(scenario, &shared, &mut epochs);
+    let own = history_file::suspended(|| OutputArgs::with_json(output.json).run(scenario.case.seed, run))?;
+    report.wall_s += own.wall_s;
+    if own.ok {
+        return Ok(epochs);
+    }
+    report.ok = false;
+    report.end_early(&["books"]);
+    for mut violation in own.violations {
+        violation.what.insert_str(0, "in the fault-free run, ");
+        report.violations.push(violation);
+    }
+    for mut program in own.programs {
+        program.name.push_str(", fault-free");
+        report.programs.push(program);
+    }
+    Ok(None)
 }
 
 /// Configures a cluster with the product's defaults, except for compressed time and an archive that stays empty.
@@ -171,15 +213,34 @@ fn simulate(
         Fault::Clock(_, ms) => ms.unsigned_abs(),
         _ => 0,
     });
-    let limit_ms =
-        clock.start_ms(clock.epochs().end + scenario.grace_epochs) + jumps.sum::<u64>() + CERTIFY_TIMEOUT_MS;
+    let due_ms = clock.start_ms(clock.epochs().end + scenario.grace_epochs) + jumps.sum::<u64>();
+    let limit_ms = due_ms + CERTIFY_TIMEOUT_MS;
+    let for_programs = program::Cluster {
+        seed: case.seed,
+        genesis: setup.genesis.clone(),
+        origin_ms,
+        end_ms: due_ms + PROGRAM_TIMEOUT_MS,
+        history: Arc::clone(&shared.cluster.history),
+    };
+    let mut programs = Programs::new(&case.programs, for_programs);
+    // Programs start when the next gate is that of the first epoch.
+    let first = clock.epochs().start;
+    let first_gate_ms = scenario
+        .market
+        .as_ref()
+        .map_or(clock.start_ms(first), |market| market.gate_ms(clock, first));
+    let programs_from_ms = first_gate_ms - clock.quarter_ms + POLL_MS;
     // By log index: when a node first had that block or a later one.
     let mut created_ms = BTreeMap::new();
     let mut failure = None;
     while epochs.is_none() && failure.is_none() && !observer.watch.is_broken() {
         world.step()?;
-        observer.look(&world);
         let now = world.now_ms();
+        if shared.is_set_up.get() && now >= programs_from_ms {
+            let failures = programs.step(&world, || true)?;
+            view.lock().violations.extend(failures);
+        }
+        observer.look(&world);
         if !now.is_multiple_of(POLL_MS) {
             continue;
         }
@@ -201,6 +262,7 @@ fn simulate(
             );
             failure = Some(("liveness", what));
         } else if shared.is_done.get()
+            && programs.have_ended()
             && let healthy = shared.cluster.healthy()
             && is_settled(&world, &view, &healthy, scenario)
             && let Some(gateway) = healthy.first().and_then(|node| view.gateway(*node))
@@ -217,12 +279,22 @@ fn simulate(
     }
     world.miss_armed();
     let (mut report, at_ms) = (Report::new(case.seed, &world), world.now_ms());
-    let mut evidence = observer.evidence();
+    report.add_programs(programs.finish(at_ms));
+    let history = shared.cluster.history.lock();
+    let (violations, mut evidence);
+    if scenario.market.is_some() || !case.programs.is_empty() {
+        // Orders and the programs' writes are checked against a replay of the log.
+        trace::enter(at_ms, Origin::World);
+        let (conclusion, examined) = observer.conclude_with_evidence(at_ms, &history, epochs.is_some());
+        (violations, report.reached, evidence) = (conclusion.violations, conclusion.reached, examined);
+    } else {
+        violations = [observer.watch.violations(), &checkers::check(&history)].concat();
+        (report.reached, evidence) = (observer.watch.reached(), observer.evidence());
+    }
     for node in &shared.cluster.roster.lock().left {
         evidence.leave_out(*node, "it is not a member at the end", &["agreement", "liveness"]);
     }
     report.add_evidence(evidence);
-    report.reached = observer.watch.reached();
     match epochs {
         Some(epochs) => {
             let values = epochs.iter().map(|epoch| epoch.booked.len() as u64).sum();
@@ -237,19 +309,10 @@ fn simulate(
     }
     report.count("rules", view.lock().rules());
     report.violations = std::mem::take(&mut view.lock().violations);
-    report
-        .violations
-        .extend(observer.watch.violations().iter().cloned());
+    report.violations.extend(violations);
     report
         .violations
         .extend(failure.map(|(checker, what)| Violation { at_ms, checker, what }));
-    let history = shared.cluster.history.lock();
-    let wrong_responses = history.oddities.iter().map(|(at_ms, what)| Violation {
-        at_ms: *at_ms,
-        checker: "honest answers",
-        what: what.clone(),
-    });
-    report.violations.extend(wrong_responses);
     for (what, n) in &history.counts {
         report.count(what, *n);
     }
@@ -294,7 +357,7 @@ fn figures(seal: &Seal) -> SealFigures {
     }
 }
 
-/// Reads every epoch's seals. Fails if an acknowledged value is missing.
+/// Reads every epoch's seals and clearing. Fails if an acknowledged value is missing.
 fn read(
     ledger: &Ledger,
     replay: &Replay,
@@ -333,6 +396,7 @@ fn read(
                 || format!("the acknowledged value of {meter} for epoch {number} is not in the ledger");
             sealed.booked.push(value.ok_or_else(lost)?.id.index);
         }
+        sealed.clearing = Clearing::read(ledger, replay, epoch, &sealed.first, created_ms)?;
         Ok(sealed)
     };
     replay.epochs().map(read_epoch).collect()

@@ -1,4 +1,4 @@
-//! Runs a community's scenario for every combination of seeds, numbers of nodes and grace periods, one child process each.
+//! Runs a community's scenario for every combination of seeds, numbers of nodes, grace periods and gates, one child process each.
 
 use std::ffi::OsString;
 use std::io;
@@ -13,8 +13,10 @@ use super::clock::{grace, read_grace};
 use super::command::{prepare, sibling_folder, write};
 use super::costs::FIGURES;
 use super::figure::{self, Chart, Line};
+use super::market::comparison::Totals;
+use super::market::read_gate;
 use super::read::{Overrides, is_scenario, load_each};
-use super::tables::{self, Column, cell, decimal};
+use super::tables::{self, Column, cell, cells, exact};
 use crate::support::{child, program};
 use crate::tools::explore::read_range;
 
@@ -34,6 +36,9 @@ pub struct SweepArgs {
     /// The grace periods, as in `15m,1h`. By default the file's.
     #[arg(long, value_delimiter = ',', value_parser = read_grace)]
     pub grace: Vec<u64>,
+    /// With the cluster's market: the gates, as in `5m,1h`. By default the file's.
+    #[arg(long, value_delimiter = ',', value_parser = read_gate)]
+    pub gate: Vec<u64>,
     /// Number of parallel runs; by default one per core.
     #[arg(long, default_value_t = child::cores(), value_parser = clap::value_parser!(u64).range(1..=256))]
     pub jobs: u64,
@@ -49,15 +54,22 @@ pub struct SweepArgs {
 struct Run {
     nodes: u64,
     grace: u64,
+    /// In minutes, with the cluster's market.
+    gate: Option<u64>,
     seed: u64,
     /// See [`FIGURES`].
     figures: [u64; 6],
+    market: Totals,
 }
 
 impl Run {
     fn options(&self) -> String {
+        let gate = self
+            .gate
+            .map(|gate| format!(" --gate {gate}m"))
+            .unwrap_or_default();
         format!(
-            "--seed {} --nodes {} --grace {}",
+            "--seed {} --nodes {} --grace {}{gate}",
             self.seed,
             self.nodes,
             grace(self.grace)
@@ -83,12 +95,15 @@ pub fn run(args: &SweepArgs) -> io::Result<bool> {
             "has no [community] whose costs to compare; `explore FILE --seeds 0..50` runs it with many seeds";
         return Err(io::Error::other(format!("{} {what}", args.file.display())));
     }
-    // The file must be valid for every number of nodes before the first run.
-    let with = |nodes| Overrides {
-        nodes: Some(nodes).filter(|_| !args.nodes.is_empty()),
-        ..Overrides::default()
-    };
-    let settings: Vec<Overrides> = sorted(&args.nodes, 0).into_iter().map(with).collect();
+    // The file must be valid for every number of nodes and every gate before the first run.
+    let mut settings = Vec::new();
+    for nodes in sorted(&args.nodes, 0) {
+        settings.extend(sorted(&args.gate, 0).into_iter().map(|gate| Overrides {
+            nodes: Some(nodes).filter(|_| !args.nodes.is_empty()),
+            gate: Some(gate).filter(|_| !args.gate.is_empty()),
+            ..Overrides::default()
+        }));
+    }
     let scenarios = load_each(&args.file, &settings).map_err(io::Error::other)?;
     let first = &scenarios[0];
     first.print_warnings();
@@ -107,6 +122,7 @@ pub fn run(args: &SweepArgs) -> io::Result<bool> {
         .clone()
         .unwrap_or_else(|| sibling_folder(&args.file, "sweep"));
     prepare(&folder, &["sweep.csv", "sweep.svg"])?;
+    first.case.programs.iter().for_each(crate::program::announce);
     let mut runs = Vec::new();
     for (scenario, &grace) in scenarios
         .iter()
@@ -115,19 +131,25 @@ pub fn run(args: &SweepArgs) -> io::Result<bool> {
         runs.extend(seeds.clone().map(|seed| Run {
             nodes: scenario.case.nodes,
             grace,
+            gate: scenario.market.as_ref().map(|market| market.gate_minutes),
             seed,
             figures: [0; 6],
+            market: Totals::default(),
         }));
     }
+    runs.sort_by_key(|run| (run.nodes, run.grace));
     let (executable, jobs) = (std::env::current_exe()?, usize::try_from(args.jobs).unwrap_or(1));
     let outcomes = child::each(runs.iter().enumerate(), jobs, |(n, run)| {
         eprintln!("run {} of {count}: {}", n + 1, run.options());
         let mut arguments = vec![OsString::from("replay"), std::path::absolute(&args.file)?.into()];
         arguments.extend(run.options().split(' ').map(OsString::from));
-        child::run(&executable, &arguments, Duration::from_secs(args.limit_s))
+        child::run_case(&executable, &arguments, Duration::from_secs(args.limit_s))
     })?;
     let mut ok = true;
-    for (run, outcome) in runs.iter_mut().zip(outcomes) {
+    for (run, child::CaseOutcome { outcome, costs, .. }) in runs.iter_mut().zip(outcomes) {
+        if let Some(totals) = costs.and_then(|costs| costs.market) {
+            run.market = serde_json::from_value(totals)?;
+        }
         run.figures = FIGURES.map(|name| outcome.counts.get(name).copied().unwrap_or(0));
         if let Some(violation) = outcome.violations.first() {
             let file = program::quoted(&args.file.display().to_string());
@@ -143,10 +165,14 @@ pub fn run(args: &SweepArgs) -> io::Result<bool> {
     if ok {
         let (currency, has_auction) = (&first.replay.community().currency, first.replay.has_auction());
         let points: Vec<&[Run]> = runs
-            .chunk_by(|a, b| (a.nodes, a.grace) == (b.nodes, b.grace))
+            .chunk_by(|a, b| (a.nodes, a.grace, a.gate) == (b.nodes, b.grace, b.gate))
             .collect();
         write(&folder.join("sweep.csv"), csv(&runs)?)?;
-        write(&folder.join("sweep.svg"), draw(&points, currency, has_auction))?;
+        let figure = match runs.iter().any(|run| run.gate != runs[0].gate) {
+            true => draw_by_gate(&points, currency),
+            false => draw(&points, currency, has_auction),
+        };
+        write(&folder.join("sweep.svg"), figure)?;
         outln!("{}", tables::text(&columns(&points, currency, has_auction)));
         outln!(
             "All checks passed in {count} runs. {} has the table and the figure.",
@@ -158,16 +184,20 @@ pub fn run(args: &SweepArgs) -> io::Result<bool> {
 
 /// Returns the minimum, mean and maximum of a figure over the seeds, divided by `unit`.
 fn spread(runs: &[Run], figure: usize, unit: f64) -> [f64; 3] {
-    let values = || runs.iter().map(|run| run.figures[figure] as f64 / unit);
+    spread_of(runs, |run| run.figures[figure] as f64 / unit)
+}
+
+fn spread_of(runs: &[Run], value: impl Fn(&Run) -> f64) -> [f64; 3] {
+    let values = || runs.iter().map(&value);
     let mean = values().sum::<f64>() / runs.len() as f64;
     [
         values().fold(f64::MAX, f64::min),
         mean,
-        values().fold(0.0, f64::max),
+        values().fold(f64::MIN, f64::max),
     ]
 }
 
-/// Returns a row per number of nodes and grace period, with the means over the seeds.
+/// Returns a row per number of nodes, grace period and gate, with the means over the seeds.
 fn columns(points: &[&[Run]], currency: &str, has_auction: bool) -> Vec<Column> {
     let column = |group: &str, name, cell: &dyn Fn(&[Run]) -> String| {
         (
@@ -193,24 +223,100 @@ fn columns(points: &[&[Run]], currency: &str, has_auction: bool) -> Vec<Column> 
     columns.push(column(wait, "longest", &|runs| {
         format!("{:.0}", spread(runs, 5, 60.0)[2])
     }));
+    if points[0][0].gate.is_some() {
+        let mean = |value: fn(&Totals) -> f64, places: usize| {
+            move |runs: &[Run]| format!("{:.places$}", spread_of(runs, |run| value(&run.market))[1])
+        };
+        let welfare = format!("welfare, {currency}");
+        columns.insert(2, column("", "gate", &gate));
+        columns.extend([
+            column("auctions", "missed", &mean(|m| m.missed_auctions as f64, 1)),
+            column("auctions", "late", &mean(|m| m.late_auctions as f64, 1)),
+            column(
+                &welfare,
+                "fault-free",
+                &mean(|m| m.welfare.fault_free as f64 / 1e6, decimals),
+            ),
+            column(&welfare, "lost", &mean(lost_welfare, decimals)),
+        ]);
+    }
     columns
 }
 
 fn csv(runs: &[Run]) -> io::Result<Vec<u8>> {
     tables::csv(runs.iter().map(|run| {
         let [late, missed, corrected, changed, mean_s, longest_s] = run.figures;
-        vec![
+        let mut row = vec![
             cell("nodes", run.nodes),
             cell("grace_minutes", run.grace * 15),
             cell("seed", run.seed),
             cell("late_values", late),
             cell("missed_bids", missed),
-            cell("corrected", decimal(corrected.cast_signed(), 1_000_000, 6)),
-            cell("changed_for_good", decimal(changed.cast_signed(), 1_000_000, 6)),
+            cell("corrected", exact(corrected.cast_signed())),
+            cell("changed_for_good", exact(changed.cast_signed())),
             cell("mean_certificate_s", mean_s),
             cell("longest_certificate_s", longest_s),
-        ]
+        ];
+        if let (Some(gate), market) = (run.gate, &run.market) {
+            row.push(cell("gate_minutes", gate));
+            row.extend(cells("volume_wh", market.volume_wh));
+            row.extend(cells(
+                "mean_price",
+                market
+                    .mean_price
+                    .map(|price| price.map(exact).unwrap_or_default()),
+            ));
+            row.extend(cells("imbalance_wh", market.imbalance_wh));
+            row.extend(cells("welfare", market.welfare.map(|amount| exact(*amount))));
+            row.extend(
+                market
+                    .counters()
+                    .map(|(name, count)| cell(&name.replace(' ', "_"), count)),
+            );
+            row.push(cell("cleared_after_start", market.cleared_after_start));
+        }
+        row
     }))
+}
+
+fn gate(runs: &[Run]) -> String {
+    format!("{}m", runs[0].gate.unwrap_or(0))
+}
+
+fn lost_welfare(market: &Totals) -> f64 {
+    (market.welfare.fault_free - market.welfare.with_faults) as f64 / 1e6
+}
+
+fn draw_by_gate(points: &[&[Run]], currency: &str) -> String {
+    let settings = || points.chunk_by(|a, b| (a[0].nodes, a[0].grace) == (b[0].nodes, b[0].grace));
+    let x = |runs: &[Run]| runs[0].gate.unwrap_or(0) as f64;
+    let chart = |title: String, value: fn(&Totals) -> f64| {
+        let point = |runs: &&[Run]| (x(runs), spread_of(runs, |run| value(&run.market)));
+        let line = |points: &[&[Run]]| Line {
+            name: format!("{} nodes, {}", points[0][0].nodes, grace(points[0][0].grace)),
+            points: points.iter().map(point).collect(),
+        };
+        Chart {
+            title,
+            x_title: "gate before delivery",
+            x_labels: settings()
+                .take(1)
+                .flatten()
+                .map(|runs| (x(runs), gate(runs)))
+                .collect(),
+            lines: settings().map(line).collect(),
+        }
+    };
+    let charts = [
+        chart(format!("Welfare, {currency}"), |m| {
+            m.welfare.with_faults as f64 / 1e6
+        }),
+        chart(format!("Welfare lost to the faults, {currency}"), lost_welfare),
+        chart("Late clearings after delivery began".into(), |m| {
+            m.cleared_after_start as f64
+        }),
+    ];
+    figure::draw(&charts, 1.0)
 }
 
 fn draw(points: &[&[Run]], currency: &str, has_auction: bool) -> String {

@@ -3,6 +3,7 @@
 use std::io;
 
 use super::costs::{Costs, MemberCosts};
+use super::market::comparison::{Both, Totals};
 use super::{Scenario, clock};
 
 /// Formats `amount / unit`, rounded half away from zero.
@@ -42,8 +43,11 @@ fn counted(n: u64, noun: &str) -> String {
 
 /// Describes what was simulated.
 pub(super) fn setting(scenario: &Scenario) -> String {
+    let market = scenario.market.as_ref().map_or_else(String::new, |market| {
+        format!("; the cluster's market, gate {}m", market.gate_minutes)
+    });
     format!(
-        "{}, {}; {}; {}, grace period {}",
+        "{}, {}; {}; {}, grace period {}{market}",
         scenario.replay.community().name,
         scenario.variant,
         scenario.period,
@@ -102,6 +106,9 @@ pub(super) fn summary(costs: &Costs) -> Vec<String> {
     }
     let [(losers, lost), (winners, won)] = sides(MemberCosts::loss);
     lines.push(match members.iter().all(|member| member.loss() == 0) {
+        true if costs.has_fixed_trades => {
+            "In the end, every bill equals the fault-free one, but faults can't touch the trades.".to_owned()
+        }
         true => "In the end, every bill equals the fault-free one.".to_owned(),
         false => format!("In the end, the faults cost {losers} {lost} and saved {winners} {won}."),
     });
@@ -110,7 +117,72 @@ pub(super) fn summary(costs: &Costs) -> Vec<String> {
         "The longest wait for a certificate was {} min.",
         minutes(longest.unwrap_or(0))
     ));
+    lines.extend(
+        costs
+            .market
+            .iter()
+            .flat_map(|totals| market_summary(totals, costs)),
+    );
     lines
+}
+
+fn market_summary(totals: &Totals, costs: &Costs) -> Vec<String> {
+    let mut lines = vec![
+        format!(
+            "Of {}, {} lost all trade and {} cleared late ({} after delivery began).",
+            counted(costs.quarters.len() as u64, "auction"),
+            totals.missed_auctions,
+            totals.late_auctions,
+            totals.cleared_after_start
+        ),
+        format!(
+            "{} bound a member who never got an answer.",
+            counted(totals.unanswered_orders, "order")
+        ),
+    ];
+    // The study and the ledger round different amounts, which can add two millionths in each quarter-hour.
+    lines.extend(totals.difference_from_study.map(|difference| match difference <= 2 * costs.quarters.len() as u64 {
+        true => "The fault-free bills agree with the study's.".to_owned(),
+        false => format!(
+            "The fault-free bills differ from the study's by up to {} {}, because the cluster settles imbalance differently.",
+            exact(difference.cast_signed()),
+            costs.currency
+        ),
+    }));
+    lines
+}
+
+/// Returns the table that compares the market's totals in the two runs.
+pub(super) fn market_columns(totals: &Totals, currency: &str) -> Vec<Column> {
+    let price = |price: &Option<i64>| price.map_or("none".to_owned(), |price| decimal(price, 1_000_000, 4));
+    let rows = [
+        ("volume, kWh".to_owned(), totals.volume_wh.map(|wh| kwh(*wh))),
+        (
+            format!("mean price, {currency}/kWh"),
+            totals.mean_price.map(price),
+        ),
+        (
+            "imbalance, kWh".to_owned(),
+            totals.imbalance_wh.map(|wh| kwh(*wh)),
+        ),
+        (
+            format!("welfare, {currency}"),
+            totals.welfare.map(|amount| money(*amount, currency)),
+        ),
+    ];
+    let rows = rows.map(|(name, both)| [name, both.fault_free, both.with_faults]);
+    let column = |(n, name): (usize, &'static str)| {
+        (
+            String::new(),
+            name,
+            rows.iter().map(|row| row[n].clone()).collect(),
+        )
+    };
+    ["market", "fault-free", "with faults"]
+        .into_iter()
+        .enumerate()
+        .map(column)
+        .collect()
 }
 
 /// A table column: the heading of its group, its own heading, and its cells.
@@ -134,6 +206,8 @@ pub(super) fn columns(costs: &Costs) -> Vec<Column> {
             .has_auction
             .then(|| column("missed", "bids", &|m| m.missed_bids.to_string())),
     );
+    let unanswered = |m: &MemberCosts| m.unanswered_orders.unwrap_or(0).to_string();
+    columns.extend(costs.market.map(|_| column("unanswered", "orders", &unanswered)));
     columns.extend([
         column(&bill, "fault-free", &|m| money(m.fault_free.amount)),
         column(&bill, "first seal", &|m| money(m.first_seal.amount)),
@@ -194,6 +268,19 @@ pub(super) fn cell(name: &str, value: impl ToString) -> (String, String) {
     (name.to_owned(), value.to_string())
 }
 
+/// Formats millionths without rounding.
+pub(super) fn exact(millionths: i64) -> String {
+    decimal(millionths, 1_000_000, 6)
+}
+
+/// Returns the cells `fault_free_NAME` and `NAME`.
+pub(super) fn cells(name: &str, both: Both<impl ToString>) -> [(String, String); 2] {
+    [
+        cell(&format!("fault_free_{name}"), both.fault_free),
+        cell(name, both.with_faults),
+    ]
+}
+
 const STAGES: [&str; 3] = ["fault_free", "first_seal", "final"];
 
 pub(super) fn members_csv(costs: &Costs) -> io::Result<Vec<u8>> {
@@ -206,20 +293,25 @@ pub(super) fn members_csv(costs: &Costs) -> io::Result<Vec<u8>> {
             cell("missed_bids", member.missed_bids),
             cell("mean_certificate_s", member.mean_wait_s),
             cell("longest_certificate_s", member.longest_wait_s),
-            cell("correction", decimal(member.correction(), 1_000_000, 6)),
+            cell("correction", exact(member.correction())),
         ];
         for (stage, bill) in STAGES
             .iter()
             .zip([member.fault_free, member.first_seal, member.corrected])
         {
             row.extend([
-                cell(&format!("{stage}_bill"), decimal(bill.amount, 1_000_000, 6)),
+                cell(&format!("{stage}_bill"), exact(bill.amount)),
                 cell(&format!("{stage}_from_community_wh"), bill.bought),
                 cell(&format!("{stage}_to_community_wh"), bill.sold),
                 cell(&format!("{stage}_from_grid_wh"), bill.from_grid),
                 cell(&format!("{stage}_to_grid_wh"), bill.to_grid),
             ]);
         }
+        row.extend(
+            member
+                .unanswered_orders
+                .map(|count| cell("unanswered_orders", count)),
+        );
         row
     }))
 }
@@ -236,7 +328,42 @@ pub(super) fn quarters_csv(costs: &Costs) -> io::Result<Vec<u8>> {
         ];
         let traded = STAGES.iter().zip(quarter.traded_wh);
         row.extend(traded.map(|(stage, wh)| cell(&format!("{stage}_traded_wh"), wh)));
+        if let Some(auction) = &quarter.auction {
+            row.extend(cells("volume_wh", auction.volume_wh));
+            row.extend(cells(
+                "price",
+                auction.price.map(|price| price.map(exact).unwrap_or_default()),
+            ));
+            row.push(cell(
+                "clearing_delay_s",
+                auction.delay_s.map(|s| s.to_string()).unwrap_or_default(),
+            ));
+        }
         row
+    }))
+}
+
+/// Returns a row for each auction and member, and nothing without the cluster's market.
+pub(super) fn fills_csv(costs: &Costs) -> io::Result<Vec<u8>> {
+    csv(costs.quarters.iter().flat_map(|quarter| {
+        let parts = quarter.auction.iter().flat_map(|auction| &auction.members);
+        parts.zip(&costs.members).map(move |(part, member)| {
+            let mut row = vec![
+                cell("epoch", quarter.epoch),
+                cell("start", &quarter.start),
+                cell("member", study::spreadsheet_text(&member.name)),
+                cell("missed", part.missed),
+                cell("unanswered", part.unanswered),
+            ];
+            row.extend(cells("fill_wh", part.fill.map(|fill| fill.fill_wh)));
+            row.extend(cells("payment", part.fill.map(|fill| exact(fill.payment))));
+            row.extend(cells("imbalance_wh", part.fill.map(|fill| fill.imbalance_wh)));
+            row.extend(cells(
+                "imbalance_payment",
+                part.fill.map(|fill| exact(fill.imbalance_payment)),
+            ));
+            row
+        })
     }))
 }
 

@@ -156,6 +156,7 @@ fn start(binary: &Path, mut args: Vec<OsString>, plant: Option<&str>) -> io::Res
     let child::CaseOutcome {
         mut outcome,
         mut unmet,
+        ..
     } = child::run_case(binary, &args, RUN_TIMEOUT)?;
     // Some seeds give an expectation nothing to check. That neither detects a bug nor is a failure without one. But a bug can
     // keep a counter from ever appearing.

@@ -77,7 +77,7 @@ impl fmt::Display for Ending {
                 "closed a connection before its response; replace timeouts in real time with the header GridSeal-Sim-Timeout",
             ),
             Ending::Overran => f.write_str(
-                "was still running at the scenario's end; make it stop earlier, or raise `duration`",
+                "was still running at the scenario's end; make it stop earlier, or raise `duration` (with a community, `hours`)",
             ),
         }
     }
@@ -112,11 +112,14 @@ impl Running {
         cluster: &Cluster,
         world: &World,
     ) -> io::Result<Self> {
-        let loopback = Loopback::bind(&Vec::from_iter(world.nodes().iter().map(Host::id)))?;
+        let loopback = match spec.community.as_ref().and_then(|role| role.node) {
+            Some(node) => Loopback::bind(&[node]),
+            None => Loopback::bind(&Vec::from_iter(world.nodes().iter().map(Host::id))),
+        }?;
         let addresses = loopback.addresses()?;
         let nodes = Vec::from_iter(addresses[1..].iter().map(|(_, address)| address.as_str()));
         let mut process = Process::prepare(cluster.seed, &cluster.genesis)?;
-        let variables = [
+        let mut variables = vec![
             ("GRIDSEAL_SIM", addresses[0].1.clone()),
             ("GRIDSEAL_NODES", nodes.join(" ")),
             ("GRIDSEAL_SEED", cluster.seed.to_string()),
@@ -126,6 +129,7 @@ impl Running {
             ("PYTHONUNBUFFERED", "1".to_owned()),
             ("PYTHONHASHSEED", "0".to_owned()),
         ];
+        variables.extend(spec.community.iter().flat_map(|role| role.variables.clone()));
         let pipe = process.start(spec, &variables)?;
 
         let name_of = |node: Option<u64>| node.map_or("$GRIDSEAL_SIM".to_owned(), |node| format!("n{node}"));
@@ -153,8 +157,10 @@ impl Running {
             service: Service {
                 nonces: Rng::fork(cluster.seed, &format!("nonces of program {position}")),
                 epoch_ms: cluster.genesis.epoch_ms,
+                origin_ms: cluster.origin_ms,
                 end_ms: cluster.end_ms,
                 default_timeout_ms: spec.timeout_ms,
+                caps_timeouts: spec.community.is_some(),
             },
             relay,
             host,

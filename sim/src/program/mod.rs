@@ -32,7 +32,7 @@ use parking_lot::Mutex;
 use self::lockstep::Running;
 pub use self::report::{OutputLine, ProgramReport};
 pub use self::spec::ProgramSpec;
-pub(crate) use self::spec::ProgramTable;
+pub(crate) use self::spec::{CommunityRole, ProgramTable};
 use crate::env::world::World;
 use crate::support::trace::{self, Origin};
 
@@ -43,6 +43,8 @@ const LATEST_START_MS: u64 = 1_000;
 pub(crate) struct Cluster {
     pub(crate) seed: u64,
     pub(crate) genesis: Genesis,
+    /// The Unix time at virtual time 0, in milliseconds.
+    pub(crate) origin_ms: u64,
     /// The virtual time by which every program must have ended.
     pub(crate) end_ms: u64,
     pub(crate) history: Arc<Mutex<History>>,
@@ -96,6 +98,13 @@ impl Programs {
             }
         }
         Ok(failures)
+    }
+
+    /// Whether all programs have ended.
+    pub(crate) fn have_ended(&self) -> bool {
+        self.programs
+            .iter()
+            .all(|(_, state)| matches!(state, State::Ended(_)))
     }
 
     /// Kills the programs that are still running, and returns the reports of all.

@@ -90,6 +90,8 @@ impl Process {
             // These would belong to a real cluster.
             .env_remove("GRIDSEAL_KEY")
             .env_remove("GRIDSEAL_TOKEN")
+            .env_remove("GRIDSEAL_MARKET")
+            .env_remove("GRIDSEAL_MEMBER")
             .env("GRIDSEAL_DATA", &self.data)
             .envs(variables.iter().cloned())
             .stdin(Stdio::null())

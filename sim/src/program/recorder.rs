@@ -1,9 +1,11 @@
 //! Records a program's writes in the history and the timeline, whichever encoding they use.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use checkers::clients::exactly_once;
+use checkers::history::market::OrderRequest;
 use checkers::history::{History, Outcome, ProgramWrite, Reported};
 use hyper::{Request, Response};
 use ledger::base::canonical::Canonical as _;
@@ -32,6 +34,8 @@ pub(super) struct Recorder {
 pub(super) struct OpenWrite {
     /// Its position in [`History::program_writes`].
     position: usize,
+    /// The positions of its lists of orders in the history.
+    orders: Range<usize>,
     node: u64,
     line: Option<history_file::Request>,
 }
@@ -97,9 +101,18 @@ impl Recorder {
             outcome: Outcome::Unknown,
             index: None,
         });
+        let orders = &mut history.services.orders;
+        let first = orders.len();
+        orders.extend(
+            requested
+                .iter()
+                .flat_map(|action| OrderRequest::of(&action.to_bytes(), now_ms)),
+        );
+        let orders = first..orders.len();
         self.write_count += 1;
         Some(OpenWrite {
             position: history.program_writes.len() - 1,
+            orders,
             node,
             line,
         })
@@ -127,8 +140,12 @@ impl Recorder {
                 write.settles.clear();
             }
         }
+        let (outcome, index) = (write.outcome.clone(), write.index);
         let name = format!("{} #{}", self.program, self.write_count);
         record_attempt(&name, open.node, &write.action, write.asked_ms, &response);
+        for order in &mut history.services.orders[open.orders] {
+            (order.outcome, order.index) = (outcome.clone(), index);
+        }
         if let Some(line) = open.line {
             http::end_history_line(line, &response);
         }

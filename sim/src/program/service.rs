@@ -7,7 +7,6 @@ use hyper::{Method, Request, Response, StatusCode};
 use serde_json::json;
 
 use super::relay::{Outgoing, TIMEOUT_HEADER};
-use crate::env::clock::EPOCH_MS;
 use crate::support::rng::Rng;
 
 /// The longest sleep or timeout, which is the longest scenario.
@@ -24,9 +23,12 @@ pub(super) enum Decision {
 pub(super) struct Service {
     pub(super) nonces: Rng,
     pub(super) epoch_ms: u64,
+    pub(super) origin_ms: u64,
     /// The virtual time by which the program must have ended.
     pub(super) end_ms: u64,
     pub(super) default_timeout_ms: u64,
+    /// Whether the default also limits a request's own timeout. In a community's compressed time, a client's usual one takes hours.
+    pub(super) caps_timeouts: bool,
 }
 
 impl Service {
@@ -43,11 +45,16 @@ impl Service {
             Some(value) => milliseconds(value.as_bytes()),
             None => Some(self.default_timeout_ms),
         };
+        let max_ms = if self.caps_timeouts {
+            self.default_timeout_ms
+        } else {
+            MAX_MS
+        };
         match timeout_ms {
             Some(ms) => Decision::Forward(Outgoing {
                 node,
                 request,
-                timeout: Duration::from_millis(ms),
+                timeout: Duration::from_millis(ms.min(max_ms)),
             }),
             None => invalid("the header GridSeal-Sim-Timeout"),
         }
@@ -78,7 +85,7 @@ impl Service {
 
     /// The response that tells the time.
     pub(super) fn time(&self, now_ms: u64) -> Response<Bytes> {
-        let now = EPOCH_MS + now_ms;
+        let now = self.origin_ms + now_ms;
         let remaining_ms = self.end_ms.saturating_sub(now_ms);
         let time = json!({"now": now, "epoch": now / self.epoch_ms, "elapsed_ms": now_ms, "remaining_ms": remaining_ms});
         response(StatusCode::OK, "application/json", time.to_string())

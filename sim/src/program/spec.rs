@@ -28,6 +28,16 @@ pub struct ProgramSpec {
     pub(super) timeout_ms: u64,
     /// The real time for which it may keep virtual time from advancing.
     pub(super) patience_ms: u64,
+    pub(super) community: Option<CommunityRole>,
+}
+
+/// How a program takes part in a scenario with a community.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct CommunityRole {
+    /// The only node that it uses.
+    pub(crate) node: Option<u64>,
+    /// Further environment variables.
+    pub(crate) variables: Vec<(&'static str, String)>,
 }
 
 /// A `[[program]]` table, before validation.
@@ -37,7 +47,8 @@ pub(crate) struct ProgramTable {
     command: Vec<String>,
     name: Option<String>,
     directory: Option<PathBuf>,
-    site: Option<u64>,
+    pub(crate) site: Option<u64>,
+    pub(crate) member: Option<String>,
     timeout: Option<DurationText>,
     patience: Option<DurationText>,
 }
@@ -50,6 +61,21 @@ impl ProgramTable {
         earlier: &[ProgramSpec],
         is_node: impl Fn(u64) -> bool,
     ) -> Result<ProgramSpec, String> {
+        match self.member {
+            Some(_) => Err("`member` needs a [community] with `market = \"cluster\"`".to_owned()),
+            None => self.read_with(file, earlier, is_node, DEFAULT_TIMEOUT_MS, None),
+        }
+    }
+
+    /// Like [`Self::read`], for a scenario that may have a community.
+    pub(crate) fn read_with(
+        &self,
+        file: &Path,
+        earlier: &[ProgramSpec],
+        is_node: impl Fn(u64) -> bool,
+        default_timeout_ms: u64,
+        community: Option<CommunityRole>,
+    ) -> Result<ProgramSpec, String> {
         if self.command.first().is_none_or(String::is_empty) {
             return Err("`command` is empty; expected a list such as [\"sh\", \"client.sh\"]".to_owned());
         }
@@ -59,7 +85,8 @@ impl ProgramTable {
         if let Some(site) = self.site.filter(|site| !is_node(*site)) {
             return Err(format!("`site` is {site}; expected one of the scenario's nodes"));
         }
-        let name = self.name.clone().unwrap_or_else(|| shell_words(&self.command));
+        let name = self.name.as_ref().or(self.member.as_ref());
+        let name = name.cloned().unwrap_or_else(|| shell_words(&self.command));
         if earlier.iter().any(|other| other.name == name) {
             return Err(format!(
                 "two programs are called `{name}`; give each its own `name`"
@@ -73,8 +100,9 @@ impl ProgramTable {
             command: self.command.clone(),
             directory,
             site: self.site,
-            timeout_ms: read_limit("timeout", self.timeout.as_ref(), DEFAULT_TIMEOUT_MS)?,
+            timeout_ms: read_limit("timeout", self.timeout.as_ref(), default_timeout_ms)?,
             patience_ms: read_limit("patience", self.patience.as_ref(), DEFAULT_PATIENCE_MS)?,
+            community,
         })
     }
 }

@@ -78,6 +78,13 @@ pub(crate) struct CaseOutcome {
     /// The expectations that failed, each as `sentence: reason`.
     #[serde(default)]
     pub(crate) unmet: Vec<String>,
+    pub(crate) costs: Option<Costs>,
+}
+
+/// The part of a community's costs that isn't among the counters.
+#[derive(Deserialize)]
+pub(crate) struct Costs {
+    pub(crate) market: Option<serde_json::Value>,
 }
 
 /// [`run`], with the failed expectations.
@@ -152,6 +159,7 @@ pub(crate) fn run_case(program: &Path, args: &[OsString], limit: Duration) -> io
     Ok(CaseOutcome {
         outcome,
         unmet: Vec::new(),
+        costs: None,
     })
 }
 

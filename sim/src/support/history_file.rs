@@ -28,6 +28,14 @@ pub(crate) fn record<T>(path: Option<&Path>, command: impl FnOnce() -> io::Resul
     result
 }
 
+/// Runs `work` without recording its requests.
+pub(crate) fn suspended<T>(work: impl FnOnce() -> T) -> T {
+    let file = CURRENT.take();
+    let result = work();
+    CURRENT.set(file);
+    result
+}
+
 /// Whether a history is being written.
 pub(crate) fn is_recording() -> bool {
     CURRENT.with_borrow(Option::is_some)

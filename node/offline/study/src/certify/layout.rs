@@ -57,6 +57,8 @@ pub(crate) struct Shape {
     has_imbalance: bool,
     /// Sharing has assets of its own, because it gets something else than what the ledger's agreements leave.
     has_pool: bool,
+    /// The cluster clears the auction. A member is then a single asset with its net draw, because it orders on either side.
+    has_cluster_market: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -119,7 +121,21 @@ impl Layout {
                         || community.has_market()
                         || record.firm_agreements
                         || record.has_shortfall),
+                has_cluster_market: false,
             },
+        }
+    }
+
+    /// Leaves fills and imbalance to a market in the cluster.
+    pub(crate) fn use_cluster_market(&mut self) {
+        // A single asset would pass on what it buys, which a member's two assets don't.
+        let buys = |member: usize| self.agreements().any(|(_, terms)| terms.buyer == member);
+        let has_chain = self.agreements().any(|(seller, _)| buys(seller));
+        let shape = &mut self.shape;
+        shape.firm_agreements |= has_chain;
+        (shape.has_cluster_market, shape.has_auction, shape.has_imbalance) = (true, false, false);
+        for member in &mut shape.members {
+            member.has_battery = false;
         }
     }
 
@@ -130,7 +146,11 @@ impl Layout {
 
     /// Returns the id of one of a member's assets.
     fn of(&self, member: usize, part: &str) -> String {
-        format!("{} / {} / {part}", self.id, self.shape.members[member].short)
+        let name = &self.shape.members[member].short;
+        match part {
+            "drawn" | "fed in" | "trading" if self.shape.has_cluster_market => name.clone(),
+            _ => format!("{} / {name} / {part}", self.id),
+        }
     }
 
     /// Returns the ids under which a member may report values.
@@ -186,6 +206,15 @@ impl Layout {
         assets.extend(self.own_parts().map(|part| asset(&self.own(part), None, top)));
         for (index, member) in shape.members.iter().enumerate() {
             let [drawn, fed_in, house] = ["drawn", "fed in", "house"].map(|part| self.of(index, part));
+            if shape.has_cluster_market {
+                assets.push(asset(&drawn, top, top));
+                assets.extend(
+                    member
+                        .meters_production
+                        .then(|| asset(&self.of(index, "produced"), top, None)),
+                );
+                continue;
+            }
             assets.push(asset(&drawn, None, top));
             if member.feeds_in {
                 assets.push(asset(&fed_in, None, top));
@@ -257,7 +286,7 @@ impl Layout {
         }
         for (index, member) in energy.members.iter().enumerate() {
             for (owner, amount) in [("auction", member.fill), ("imbalance", member.imbalance)] {
-                if amount != 0 {
+                if amount != 0 && !self.shape.has_cluster_market {
                     let direction = if amount > 0 { "to" } else { "from" };
                     let id = self.delivery(owner, epoch, direction, index);
                     add(self.own(owner), id, index, direction, amount.abs(), 0);
@@ -279,7 +308,9 @@ impl Layout {
         for (index, (member, now)) in self.shape.members.iter().zip(&energy.members).enumerate() {
             let mut add =
                 |part: &str, drawn: i64, co2: i64| totals.insert(self.of(index, part), (drawn, co2));
-            if member.has_battery {
+            if self.shape.has_cluster_market {
+                add("drawn", now.drawn - now.fed_in, now.drawn_co2);
+            } else if member.has_battery {
                 add("house", now.drawn - now.fed_in - now.battery, 0);
                 add("battery", now.battery, 0);
                 add("fed in", 0, 0);
@@ -329,7 +360,10 @@ impl Layout {
         let mut energy = Energy::default();
         for (index, member) in self.shape.members.iter().enumerate() {
             let mut now = MemberEnergy::default();
-            if member.has_battery {
+            if self.shape.has_cluster_market {
+                let drawn = net(index, "drawn")?;
+                (now.drawn, now.fed_in) = (drawn.max(0), (-drawn).max(0));
+            } else if member.has_battery {
                 let standing = figure(self.of(index, "house"), &|seal| seal.standing)?;
                 (now.drawn, now.fed_in) = ((-standing).max(0), standing.max(0));
                 now.battery = net(index, "battery")?;
@@ -397,9 +431,10 @@ impl Layout {
         let shape = &self.shape;
         // The ledger knows the footprints if the CO2 travels with the energy, and nobody sells energy from the grid.
         let mut sellers = energy.members.iter().zip(self.traded(energy));
-        let has_co2 = !(shape.has_pool || shape.has_auction || shape.firm_agreements)
-            && shape.members.iter().all(|member| !member.has_battery)
-            && sellers.all(|(member, (_, sold))| sold <= member.fed_in);
+        let has_co2 =
+            !(shape.has_pool || shape.has_auction || shape.has_cluster_market || shape.firm_agreements)
+                && shape.members.iter().all(|member| !member.has_battery)
+                && sellers.all(|(member, (_, sold))| sold <= member.fed_in);
         for (member, now) in shape.members.iter().zip(&energy.members) {
             let all = [
                 (true, "drew, Wh", now.drawn),

@@ -116,6 +116,33 @@ impl<'a> Billing<'a> {
         self.agreements(epoch, energy, &mut trades);
         self.auction(epoch, &energy.members, book, &mut trades)?;
         self.table(epoch, &energy.members, &mut trades)?;
+        self.settle(epoch, energy, trades)
+    }
+
+    /// Like [`Self::add`], with each member's delivery from the cluster's market and what it owes for fills and imbalance.
+    pub(crate) fn add_with_market(
+        &mut self,
+        epoch: u64,
+        energy: &Energy,
+        deliveries: &[(i64, i64)],
+    ) -> Result<[i128; 3], String> {
+        let mut trades = vec![Position::default(); self.bills.len()];
+        self.agreements(epoch, energy, &mut trades);
+        for (trades, &(delivered, amount)) in trades.iter_mut().zip(deliveries) {
+            trades.bought += delivered.max(0);
+            trades.sold -= delivered.min(0);
+            trades.amount += i128::from(amount);
+        }
+        self.settle(epoch, energy, trades)
+    }
+
+    /// Adds sharing, the supplier and the fees to a quarter-hour's trades.
+    fn settle(
+        &mut self,
+        epoch: u64,
+        energy: &Energy,
+        mut trades: Vec<Position>,
+    ) -> Result<[i128; 3], String> {
         let given = self.sharing(epoch, &energy.members, &mut trades)?;
         let mut sums = [0; 3];
         for (index, (member, trades)) in energy.members.iter().zip(&trades).enumerate() {

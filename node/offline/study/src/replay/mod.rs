@@ -2,6 +2,8 @@
 //!
 //! The assets and contracts are those of `certify`, and the bills those of `verify`. The simulator uses this (docs/faults/outages.md).
 
+mod cluster_market;
+
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -60,6 +62,20 @@ pub struct Replay {
 impl Replay {
     /// Trades `epochs` again under the variant with this index. Fails if the study has no such variant or period.
     pub fn new(study: Arc<Study>, variant: usize, epochs: Range<u64>) -> Result<Self, Error> {
+        Self::with_layout(study, variant, epochs, |_| ())
+    }
+
+    /// Like [`Self::new`], but each member is one asset, and the auction is left to a market with [these terms](Self::market_terms).
+    pub fn with_cluster_market(study: Arc<Study>, variant: usize, epochs: Range<u64>) -> Result<Self, Error> {
+        Self::with_layout(study, variant, epochs, Layout::use_cluster_market)
+    }
+
+    fn with_layout(
+        study: Arc<Study>,
+        variant: usize,
+        epochs: Range<u64>,
+        adapt: fn(&mut Layout),
+    ) -> Result<Self, Error> {
         let is_within = study.values.first <= epochs.start && epochs.end <= study.values.end;
         let found = study.variants.get(variant);
         let Some((chosen, outcome)) = found.filter(|_| is_within && !epochs.is_empty()) else {
@@ -84,6 +100,7 @@ impl Replay {
             3,
         );
         group.name();
+        adapt(&mut group.layout);
         let mut by_age: Vec<_> = community
             .agreement_ages()
             .into_iter()
@@ -135,6 +152,11 @@ impl Replay {
     /// Whether the variant has an auction.
     pub fn has_auction(&self) -> bool {
         self.community().terms.market.is_some()
+    }
+
+    /// Whether the variant has a table of trades.
+    pub fn has_fixed_trades(&self) -> bool {
+        self.community().terms.trades.is_some()
     }
 
     /// Returns the parameters of `asset.upsert`, each asset after its upstreams.
@@ -220,6 +242,29 @@ impl Replay {
 
     /// Computes the bills from the seals of each epoch. An asset or a fill that isn't sealed counts as 0 Wh.
     pub fn bills(&self, seals: &[Seals]) -> Result<Bills, String> {
+        self.bill_each(seals, |billing, epoch, energy| {
+            billing.add(epoch, energy, &self.books[self.index(epoch)])
+        })
+    }
+
+    /// Like [`Self::bills`], with the cluster's market in place of the auction. `deliveries` has, by epoch and member, the watt-hours
+    /// that the market delivered to it and what it owes the market. Missing entries count as 0.
+    pub fn bills_with_market(
+        &self,
+        seals: &[Seals],
+        deliveries: &[Vec<(i64, i64)>],
+    ) -> Result<Bills, String> {
+        self.bill_each(seals, |billing, epoch, energy| {
+            let deliveries = deliveries.get(self.index(epoch)).map(Vec::as_slice);
+            billing.add_with_market(epoch, energy, deliveries.unwrap_or_default())
+        })
+    }
+
+    fn bill_each(
+        &self,
+        seals: &[Seals],
+        add: impl Fn(&mut Billing, u64, &Energy) -> Result<[i128; 3], String>,
+    ) -> Result<Bills, String> {
         if seals.len() != self.energy.len() {
             return Err(format!("expected the seals of {} epochs", self.energy.len()));
         }
@@ -228,12 +273,12 @@ impl Replay {
         billing.is_provisional = true;
         let narrow = |amount: i128| i64::try_from(amount).map_err(|_| "an amount is too large".to_owned());
         let (assets, mut bills) = (self.sealed_assets(), Bills::default());
-        for ((epoch, seals), book) in self.epochs().zip(seals).zip(&self.books) {
+        for (epoch, seals) in self.epochs().zip(seals) {
             let mut seals = seals.clone();
             for asset in &assets {
                 seals.entry(asset.clone()).or_default();
             }
-            let sums = billing.add(epoch, &self.layout.read(epoch, &seals)?, book);
+            let sums = add(&mut billing, epoch, &self.layout.read(epoch, &seals)?);
             let [traded, ..] = sums.map_err(|why| format!("epoch {epoch}: {why}"))?;
             bills.traded.push(narrow(traded)?);
         }

@@ -1,5 +1,7 @@
 //! Tests scenarios with a community through the built binary, on four houses of the example and about an hour.
 
+mod market;
+
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -520,6 +522,7 @@ fn the_studys_warnings_are_shown_for_the_simulated_variant() {
     ] {
         let output = folder.sim(command, 0);
         assert!(output.contains(STALE), "{output}");
+        assert!(output.contains("faults can't touch the [trades]"), "{output}");
     }
     assert!(folder.read("noon-results/report.html").contains(STALE));
 }

@@ -1,0 +1,140 @@
+//! Reads the clearings and their settlement from the healed cluster's ledger, and checks them against the study.
+
+use std::collections::BTreeMap;
+
+use ledger::{AssetId, Epoch, Ledger};
+use serde::Serialize;
+use serde_json::{Value, json};
+use study::{Replay, Seals};
+
+use super::{ID, Market};
+
+/// A member's fill, settled by one of its seals. Energy that it sold and money that it receives are negative.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+pub(crate) struct Fill {
+    pub(crate) fill_wh: i64,
+    pub(crate) payment: i64,
+    /// The part of the fill that the member's meter doesn't back.
+    pub(crate) imbalance_wh: i64,
+    pub(crate) imbalance_payment: i64,
+}
+
+/// A member's part in a clearing.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Position {
+    /// 0 if the book has no list of the member.
+    pub(crate) revision: u64,
+    pub(crate) orders: Vec<Value>,
+    /// By the epoch's first seals.
+    pub(crate) first: Fill,
+    /// By its newest seals.
+    pub(crate) last: Fill,
+}
+
+/// The result of an epoch's auction.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Clearing {
+    /// The virtual time at which a node first had it. A book without orders doesn't clear.
+    pub(crate) cleared_ms: Option<u64>,
+    pub(crate) price: Option<i64>,
+    pub(crate) volume: i64,
+    pub(crate) surplus: i64,
+    /// By member.
+    pub(crate) positions: Vec<Position>,
+}
+
+impl Clearing {
+    /// `created_ms` has, by log index, the time at which a node first had that block or a later one.
+    pub(crate) fn read(
+        ledger: &Ledger,
+        replay: &Replay,
+        epoch: Epoch,
+        first_seals: &Seals,
+        created_ms: &BTreeMap<u64, u64>,
+    ) -> Result<Self, String> {
+        let id = |id: &str| AssetId::try_from(id).map_err(|_| format!("invalid asset id {id:?}"));
+        let (market, mut positions) = (
+            id(ID)?,
+            vec![Position::default(); replay.community().member.len()],
+        );
+        let Some(record) = ledger.clearing(&market, epoch) else {
+            return Ok(Clearing {
+                positions,
+                ..Clearing::default()
+            });
+        };
+        let clearing = &record.cleared.clearing;
+        for (member, position) in positions.iter_mut().enumerate() {
+            let asset = id(&replay.member_asset(member))?;
+            let Some(found) = ledger.position(&market, &asset, epoch) else {
+                continue;
+            };
+            let fill_wh = found.fill.bought - found.fill.sold;
+            let settle = |backed: Option<i64>| {
+                let imbalance = clearing.terms.imbalance(&found.fill, backed.unwrap_or(0));
+                let (unbacked, imbalance_payment) = imbalance
+                    .ok_or_else(|| format!("a seal of {asset} for epoch {epoch} backs more than its fill"))?;
+                Ok::<_, String>(Fill {
+                    fill_wh,
+                    payment: found.fill.payment,
+                    imbalance_wh: fill_wh.signum() * unbacked,
+                    imbalance_payment,
+                })
+            };
+            let is_in_first = first_seals.contains_key(asset.as_str());
+            *position = Position {
+                revision: found.placed.revision,
+                orders: found.placed.orders.iter().map(|order| json!(order)).collect(),
+                first: settle(ledger.backed(&asset, epoch, Some(0)).filter(|_| is_in_first))?,
+                last: settle(ledger.backed(&asset, epoch, None))?,
+            };
+        }
+        Ok(Clearing {
+            cleared_ms: created_ms.range(record.index..).map(|(_, at_ms)| *at_ms).min(),
+            price: clearing.price,
+            volume: clearing.volume,
+            surplus: clearing.surplus,
+            positions,
+        })
+    }
+
+    /// Returns, by member, the energy that the market delivered to it and all that it owes the market.
+    pub(crate) fn deliveries(&self, select: fn(&Position) -> Fill) -> Vec<(i64, i64)> {
+        let delivery = |fill: Fill| {
+            (
+                fill.fill_wh - fill.imbalance_wh,
+                fill.payment + fill.imbalance_payment,
+            )
+        };
+        self.positions.iter().map(select).map(delivery).collect()
+    }
+
+    /// Whether the book has exactly the study's orders.
+    pub(crate) fn has_orders_of(&self, replay: &Replay, epoch: u64) -> bool {
+        let mut positions = self.positions.iter().enumerate();
+        positions.all(|(member, position)| position.orders == replay.orders(epoch, member))
+    }
+
+    /// Fails if a member without a program has other orders than in the study, or if the study's book has other results.
+    pub(crate) fn check(&self, market: &Market, replay: &Replay, epoch: u64) -> Result<(), String> {
+        let (is_same_book, in_study) = (self.has_orders_of(replay, epoch), replay.fills_in_study(epoch)?);
+        for (member, (position, (energy, paid))) in self.positions.iter().zip(in_study).enumerate() {
+            let name = &replay.community().member[member].name;
+            if !market.has_program[member]
+                && position.revision > 0
+                && position.orders != replay.orders(epoch, member)
+            {
+                return Err(format!(
+                    "epoch {epoch}: {name} has other orders than in the study; a program that places them needs `member`"
+                ));
+            }
+            let Fill { fill_wh, payment, .. } = position.last;
+            if is_same_book && (fill_wh, payment) != (energy, paid) {
+                return Err(format!(
+                    "epoch {epoch}: {name} buys {energy} Wh for {paid} millionths in the study, but {fill_wh} Wh for {payment} in the cluster"
+                ));
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,195 @@
+//! Compares the market of a run with that of a fault-free run of the same agents and seed.
+
+use std::collections::BTreeMap;
+
+use checkers::history::Outcome;
+use checkers::history::market::OrderRequest;
+use serde::{Deserialize, Serialize};
+use study::Bills;
+
+use super::clearings::{Clearing, Fill};
+use super::{ID, Market};
+use crate::community::Scenario;
+
+/// An auction is late if it clears more than this many seconds after its gate, on the community's clock.
+const LATE_S: u64 = 120;
+
+/// A result of both runs.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Both<T> {
+    pub(crate) fault_free: T,
+    pub(crate) with_faults: T,
+}
+
+impl<T> Both<T> {
+    pub(crate) fn map<'a, U>(&'a self, convert: impl Fn(&'a T) -> U) -> Both<U> {
+        Both {
+            fault_free: convert(&self.fault_free),
+            with_faults: convert(&self.with_faults),
+        }
+    }
+}
+
+/// What the comparison needs of a run.
+pub(crate) struct Run<'a> {
+    /// By epoch.
+    pub(crate) clearings: Vec<&'a Clearing>,
+    /// By the newest seals.
+    pub(crate) bills: &'a Bills,
+}
+
+/// The whole period. Money is in millionths of the currency, and prices are per kWh.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Totals {
+    pub(crate) volume_wh: Both<i64>,
+    /// Weighted by volume.
+    pub(crate) mean_price: Both<Option<i64>>,
+    /// Both directions added up.
+    pub(crate) imbalance_wh: Both<i64>,
+    /// What the members save against having no market, plus the market's surplus.
+    pub(crate) welfare: Both<i64>,
+    /// The auctions that trade only without faults.
+    pub(crate) missed_auctions: u64,
+    pub(crate) late_auctions: u64,
+    /// The late auctions that cleared after their delivery had begun.
+    pub(crate) cleared_after_start: u64,
+    /// The orders that were filled although no request for them was acknowledged.
+    pub(crate) unanswered_orders: u64,
+    /// The largest difference between a fault-free bill and the study's, unless programs place orders.
+    pub(crate) difference_from_study: Option<u64>,
+}
+
+/// One member in one auction.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Participation {
+    #[serde(flatten)]
+    pub(crate) fill: Both<Fill>,
+    /// Whether it had orders to place, and none reached the book.
+    pub(crate) missed: bool,
+    /// Whether it has a fill from orders that were never acknowledged.
+    pub(crate) unanswered: bool,
+}
+
+/// One quarter-hour's auction.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Auction {
+    pub(crate) volume_wh: Both<i64>,
+    pub(crate) price: Both<Option<i64>>,
+    /// The seconds from the gate to the clearing, on the community's clock.
+    pub(crate) delay_s: Option<u64>,
+    /// By member.
+    pub(crate) members: Vec<Participation>,
+}
+
+/// Compares each auction. `requests` are those of the run with faults.
+pub(crate) fn auctions(
+    scenario: &Scenario,
+    market: &Market,
+    runs: &Both<Run>,
+    requests: &[OrderRequest],
+) -> Vec<Auction> {
+    let (clock, replay) = (&scenario.clock, &scenario.replay);
+    let mut by_list: BTreeMap<(u64, String), Vec<&OrderRequest>> = BTreeMap::new();
+    for request in requests.iter().filter(|request| request.placed.market == ID) {
+        let key = (request.placed.epoch, request.placed.asset.clone());
+        by_list.entry(key).or_default().push(request);
+    }
+    let auction = |(n, epoch): (usize, u64)| {
+        let clearings = runs.map(|run| run.clearings[n]);
+        let participation = |member: usize| {
+            let positions = clearings.map(|clearing| &clearing.positions[member]);
+            let (position, key) = (positions.with_faults, (epoch, replay.member_asset(member)));
+            let sent = || by_list.get(&key).into_iter().flatten();
+            // An agent that can't read the market sends nothing, so the fault-free run shows whether it would have.
+            let has_orders = !positions.fault_free.orders.is_empty()
+                || sent().any(|request| !request.placed.orders.is_empty());
+            let is_answered = sent().any(|request| {
+                request.placed.revision == position.revision && request.outcome == Outcome::Done
+            });
+            Participation {
+                fill: positions.map(|position| position.last),
+                missed: has_orders && position.revision == 0,
+                unanswered: position.last.fill_wh != 0 && !is_answered,
+            }
+        };
+        let delay_s =
+            |at_ms: u64| clock.to_community(at_ms.saturating_sub(market.gate_ms(clock, epoch))) / 1_000;
+        Auction {
+            volume_wh: clearings.map(|clearing| clearing.volume),
+            price: clearings.map(|clearing| clearing.price),
+            delay_s: clearings.with_faults.cleared_ms.map(delay_s),
+            members: (0..scenario.nodes.len()).map(participation).collect(),
+        }
+    };
+    clock.epochs().enumerate().map(auction).collect()
+}
+
+impl Run<'_> {
+    fn sum(&self, select: fn(&Clearing) -> i64) -> i64 {
+        self.clearings.iter().copied().map(select).sum()
+    }
+
+    fn mean_price(&self) -> Option<i64> {
+        let value =
+            |clearing: &&Clearing| i128::from(clearing.volume) * i128::from(clearing.price.unwrap_or(0));
+        let (total, volume): (i128, _) = (
+            self.clearings.iter().map(value).sum(),
+            self.sum(|clearing| clearing.volume),
+        );
+        total.checked_div(volume.into())?.try_into().ok()
+    }
+}
+
+impl Totals {
+    /// `without_market` are the bills for the same meter values and agreements, but no fills.
+    pub(crate) fn new(
+        scenario: &Scenario,
+        market: &Market,
+        runs: &Both<Run>,
+        auctions: &[Auction],
+        without_market: &Bills,
+    ) -> Self {
+        let owed = |bills: &Bills| bills.members.iter().map(|bill| bill.amount).sum::<i64>();
+        let imbalance = |clearing: &Clearing| {
+            let positions = clearing.positions.iter();
+            positions
+                .map(|position| position.last.imbalance_wh.abs())
+                .sum::<i64>()
+        };
+        let later_than = |seconds: u64| {
+            auctions
+                .iter()
+                .filter(|auction| auction.delay_s > Some(seconds))
+                .count() as u64
+        };
+        let volumes = auctions.iter().map(|auction| auction.volume_wh);
+        let members = auctions.iter().flat_map(|auction| &auction.members);
+        let in_study = scenario.replay.bills_in_study().members.iter();
+        let differences = in_study
+            .zip(&runs.fault_free.bills.members)
+            .map(|(a, b)| a.amount.abs_diff(b.amount));
+        Totals {
+            volume_wh: runs.map(|run| run.sum(|clearing| clearing.volume)),
+            mean_price: runs.map(Run::mean_price),
+            imbalance_wh: runs.map(|run| run.sum(imbalance)),
+            welfare: runs
+                .map(|run| owed(without_market) - owed(run.bills) + run.sum(|clearing| clearing.surplus)),
+            missed_auctions: volumes
+                .filter(|wh| wh.fault_free > 0 && wh.with_faults == 0)
+                .count() as u64,
+            late_auctions: later_than(LATE_S),
+            cleared_after_start: later_than(LATE_S.max(market.gate_minutes * 60)),
+            unanswered_orders: members.filter(|member| member.unanswered).count() as u64,
+            difference_from_study: differences.max().filter(|_| !market.has_program.contains(&true)),
+        }
+    }
+
+    /// Returns the counters that expectations can name.
+    pub(crate) fn counters(&self) -> [(&'static str, u64); 3] {
+        [
+            ("missed auctions", self.missed_auctions),
+            ("late auctions", self.late_auctions),
+            ("unanswered orders", self.unanswered_orders),
+        ]
+    }
+}
