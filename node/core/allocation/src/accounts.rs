@@ -42,6 +42,27 @@ impl Account {
         self.flows.standing() + self.own
     }
 
+    /// Returns up to `energy` with its CO2, from the foreign inflow and then from the generation.
+    pub(crate) fn supply(&self, energy: i128) -> EnergyCo2 {
+        let (mut got, mut made) = (self.flows.got + self.own_known, self.flows.made);
+        got.energy -= self.unknown;
+        if self.flows.gave.energy < 0 {
+            got -= self.flows.gave;
+        }
+        if got.energy < 0 {
+            made += got;
+            got = EnergyCo2::default();
+        }
+        let from_got = energy.min(got.energy);
+        got.part(from_got) + made.part((energy - from_got).min(made.energy).max(0))
+    }
+
+    /// Returns what it consumes and passes downstream.
+    pub(crate) fn demand(&self) -> EnergyCo2 {
+        let flows = self.flows.normalised();
+        flows.used + flows.gave
+    }
+
     fn passes_on(&self) -> Passed {
         if self.detached {
             return Passed::default();

@@ -250,27 +250,13 @@ impl Allocator<'_> {
         if !trade.between_leaves {
             self.accounts.propagate();
         }
-        let seller = self.accounts.of(trade.seller);
-        let (mut got, mut made) = (seller.flows.got + seller.own_known, seller.flows.made);
-        got.energy -= seller.unknown;
-        if seller.flows.gave.energy < 0 {
-            got -= seller.flows.gave;
-        }
-        if got.energy < 0 {
-            made += got;
-            got = EnergyCo2::default();
-        }
-        let from_got = energy.min(got.energy);
-        let from_made = (energy - from_got).min(made.energy).max(0);
-        let buyer = self.accounts.of(trade.buyer).flows.normalised();
-        let buyer_demand = buyer.used + buyer.gave;
-        [
-            got.of(from_got),
-            made.of(from_made),
-            buyer_demand.of(energy - from_got - from_made),
-        ]
-        .into_iter()
-        .fold(0, i128::wrapping_add)
+        let supplied = self.accounts.of(trade.seller).supply(energy);
+        let rest = self
+            .accounts
+            .of(trade.buyer)
+            .demand()
+            .of(energy - supplied.energy);
+        supplied.co2.wrapping_add(rest)
     }
 
     /// Ends the owner's turn and reattaches it. Each contract's counter carries the change that the contract makes to the CO2 of
@@ -304,6 +290,6 @@ impl Allocator<'_> {
 }
 
 /// Saturates at 64 bits, which is beyond the ledger's limits.
-fn saturate(value: i128) -> i64 {
+pub(crate) fn saturate(value: i128) -> i64 {
     i64::try_from(value).unwrap_or(if value < 0 { i64::MIN } else { i64::MAX })
 }

@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use crate::allocator;
+use crate::backing::{Backing, Fill};
 use crate::components::Components;
 use crate::network::InputError;
 use crate::types::{Delivered, Flow, Rules, Terms, Values};
@@ -34,6 +35,7 @@ pub struct IncrementalAllocation {
     ready: VecDeque<usize>,
     released: bool,
     delivered: Vec<Delivered>,
+    backing: Option<Box<Backing>>,
 }
 
 impl IncrementalAllocation {
@@ -90,6 +92,7 @@ impl IncrementalAllocation {
             ready: VecDeque::new(),
             released: false,
             delivered: vec![Delivered::default(); contracts],
+            backing: None,
         })
     }
 
@@ -100,20 +103,44 @@ impl IncrementalAllocation {
         self.states.iter_mut().for_each(|state| state.stale = true);
         self.stale = self.states.len();
         self.changed = (0..self.stale).collect();
+        if let Some(backing) = &mut self.backing {
+            backing.backed = None;
+        }
         self
+    }
+
+    /// Also computes what is [backed](Self::backed) of these fills, by the values that are [added](Self::add_metered) from now on.
+    /// Among members of equal depth, earlier fills go first.
+    ///
+    /// # Errors
+    /// A fill's asset doesn't exist, or the upstreams form a cycle.
+    pub fn with_fills(mut self, fills: Vec<Fill>) -> Result<IncrementalAllocation, InputError> {
+        if !fills.is_empty() {
+            self.backing = Some(Box::new(Backing::new(self.components.terms(), fills)?));
+        }
+        Ok(self)
+    }
+
+    /// Returns the backed part of each fill, once the allocation [is current](Self::is_current).
+    pub fn backed(&self) -> &[Flow] {
+        let backed = self
+            .backing
+            .as_ref()
+            .and_then(|backing| backing.backed.as_deref());
+        backed.unwrap_or_default()
     }
 
     /// Adds to an asset's metered generation and consumption.
     pub fn add_metered(&mut self, asset: u32, made: Flow, used: Flow) {
+        if let Some(backing) = &mut self.backing {
+            add(&mut backing.values, asset as usize, made, used);
+            backing.backed = None;
+        }
         let Some((component, index)) = self.components.locate(asset) else {
             return;
         };
         let state = &mut self.states[component];
-        for (column, more) in [(&mut state.values.made, made), (&mut state.values.used, used)] {
-            let flow = &mut column[index];
-            flow.energy = flow.energy.saturating_add(more.energy);
-            flow.co2 = flow.co2.saturating_add(more.co2);
-        }
+        add(&mut state.values, index, made, used);
         if !std::mem::replace(&mut state.stale, true) {
             self.stale += 1;
             self.changed.push(component);
@@ -129,6 +156,10 @@ impl IncrementalAllocation {
     /// Whether [`Self::delivered`] reflects every change.
     pub fn is_current(&self) -> bool {
         self.stale == 0
+            && self
+                .backing
+                .as_ref()
+                .is_none_or(|backing| backing.backed.is_some())
     }
 
     /// Reallocates the components that changed.
@@ -136,6 +167,9 @@ impl IncrementalAllocation {
         self.ready.clear();
         for component in std::mem::take(&mut self.changed) {
             self.allocate(component);
+        }
+        if let Some(backing) = self.backing.as_mut().filter(|backing| backing.backed.is_none()) {
+            backing.backed = Some(backing.run(&self.components.terms().contracts, &self.delivered));
         }
     }
 
@@ -176,6 +210,14 @@ impl IncrementalAllocation {
     /// Returns what each contract delivers, as of the last time that its component was allocated.
     pub fn delivered(&self) -> &[Delivered] {
         &self.delivered
+    }
+}
+
+fn add(values: &mut Values, index: usize, made: Flow, used: Flow) {
+    for (column, more) in [(&mut values.made, made), (&mut values.used, used)] {
+        let flow = &mut column[index];
+        flow.energy = flow.energy.saturating_add(more.energy);
+        flow.co2 = flow.co2.saturating_add(more.co2);
     }
 }
 

@@ -6,10 +6,14 @@
 //! Contract owners take turns (`turn_order`). In its turn an owner serves its contracts in merit order (`allocator`), and every
 //! asset's flows are updated incrementally (`accounts`). Under rules 2 the turns determine energy and CO2. Under rules 3 the energy
 //! is determined beforehand, priority by priority (`quantities`), and the turns only add the CO2.
+//!
+//! Markets clear by [`auction`]. What the meters back of their fills is computed after the contracts (`backing`).
 
 mod accounts;
 mod allocator;
 mod apportion;
+pub mod auction;
+mod backing;
 mod compat;
 mod components;
 pub mod flows;
@@ -23,6 +27,7 @@ mod turn_order;
 mod types;
 
 pub use apportion::apportion;
+pub use backing::Fill;
 #[doc(hidden)]
 pub use compat::*;
 pub use components::Components;

@@ -1,8 +1,10 @@
-//! The algorithms of a study that the ledger doesn't need: battery schedules, auctions and fair shares of a bill.
+//! The algorithms of a study: battery schedules, fair shares of a bill, and the auction, which the ledger also runs.
 //!
 //! Energy is in watt-hours, prices in millionths of the currency per kWh, and fractions in millionths. All arithmetic is in integers,
 //! so results are the same on every machine. The crate has no I/O and knows no names.
 
-pub mod auction;
 pub mod battery;
 pub mod fairness;
+
+#[doc(inline)]
+pub use allocation::auction;

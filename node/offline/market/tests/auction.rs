@@ -136,7 +136,7 @@ fn naive(book: &[Order], pricing: Pricing, epoch: u64) -> Option<Cleared> {
         }
     }
     let value = |energy: i64, price: i64| (energy * price + 500 * price.signum()) / 1_000;
-    let Pricing::Uniform { k } = pricing else {
+    let (Pricing::Uniform { k } | Pricing::LastPair { k }) = pricing else {
         for (i, order) in book.iter().enumerate() {
             payments[i] = value(fills[i], order.price) * if order.side == Bid { 1 } else { -1 };
         }
@@ -152,7 +152,7 @@ fn naive(book: &[Order], pricing: Pricing, epoch: u64) -> Option<Cleared> {
             if o.side == served {
                 fills[i] > 0
             } else {
-                fills[i] < o.energy
+                fills[i] < o.energy && pricing == Pricing::Uniform { k }
             }
         })
     };
@@ -195,11 +195,7 @@ fn random_books_match_the_definition() {
             })
             .collect();
         let k = below(1_000_001) as u32;
-        let pricing = if below(3) == 0 {
-            Pricing::PayAsBid
-        } else {
-            Pricing::Uniform { k }
-        };
+        let pricing = [Pricing::PayAsBid, Pricing::Uniform { k }, Pricing::LastPair { k }][below(3) as usize];
         match (auction.clear(&book, pricing, epoch), naive(&book, pricing, epoch)) {
             (Ok(found), Some(expected)) => {
                 assert_eq!(

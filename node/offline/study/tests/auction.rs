@@ -55,6 +55,17 @@ fn k_places_the_price_between_offers_and_bids() {
 }
 
 #[test]
+fn under_last_pair_k_also_moves_the_price_of_an_unbalanced_book() {
+    let rest = format!("{UNIFORM}k = '25 %'\n[sweep]\n'market.price_rule' = ['range', 'last-pair']");
+    let study = run("", &rest, [-2000, 600, 400], "");
+    assert_eq!(
+        column(&study, "quarters", "auction_price"),
+        ["", "0.060000", "0.120000"]
+    );
+    assert_bills(&study, &[[-120, 36, 24], [-180, 72, 48]]);
+}
+
+#[test]
 fn the_surplus_of_pay_as_bid_balances_the_flows() {
     let study = run("", "[market]\nkind = 'pay-as-bid'", [-1000, 600, 400], "");
     assert_bills(&study, &[[-60, 180, 120]]);

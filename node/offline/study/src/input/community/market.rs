@@ -17,6 +17,8 @@ pub(crate) struct MarketBlock {
     kind: Kind,
     /// Pay-as-bid ignores it, so that a variant can change `kind` alone.
     k: Option<Share>,
+    #[serde(default)]
+    price_rule: PriceRule,
     #[serde(default, deserialize_with = "bids")]
     pub(crate) bids: Bids,
     #[serde(default, deserialize_with = "forecast")]
@@ -28,6 +30,15 @@ pub(crate) struct MarketBlock {
 enum Kind {
     Uniform,
     PayAsBid,
+}
+
+/// The prices between which `k` chooses.
+#[derive(Clone, Copy, Debug, Default, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum PriceRule {
+    #[default]
+    Range,
+    LastPair,
 }
 
 /// Where orders come from.
@@ -64,11 +75,11 @@ fn forecast<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Forecast, D::E
 
 impl MarketBlock {
     pub(crate) fn pricing(&self) -> Pricing {
-        match self.kind {
-            Kind::Uniform => Pricing::Uniform {
-                k: self.k.map_or(500_000, |k| k.0),
-            },
-            Kind::PayAsBid => Pricing::PayAsBid,
+        let k = self.k.map_or(500_000, |k| k.0);
+        match (self.kind, self.price_rule) {
+            (Kind::Uniform, PriceRule::Range) => Pricing::Uniform { k },
+            (Kind::Uniform, PriceRule::LastPair) => Pricing::LastPair { k },
+            (Kind::PayAsBid, _) => Pricing::PayAsBid,
         }
     }
 }

@@ -6,7 +6,7 @@
 use std::fmt;
 use std::hint::select_unpredictable;
 
-use allocation::apportion;
+use crate::apportion::apportion;
 
 /// The most orders in a book. Members are numbered below it, too.
 pub const MAX_ORDERS: usize = 1_000_000;
@@ -52,6 +52,11 @@ pub enum Pricing {
     },
     /// Buyers pay their bids and sellers get their offers. The market keeps the difference.
     PayAsBid,
+    /// Like `Uniform`, but unfilled orders don't bound the price.
+    LastPair {
+        /// Where the price lies: 0 is the highest filled offer, 1,000,000 the lowest filled bid.
+        k: u32,
+    },
 }
 
 /// A cleared book.
@@ -144,7 +149,7 @@ impl Auction {
     /// # Errors
     /// If a member's orders cross each other or a number is out of range.
     pub fn clear(&mut self, book: &[Order], pricing: Pricing, epoch: u64) -> Result<Clearing<'_>, Error> {
-        if matches!(pricing, Pricing::Uniform { k } if k > MILLION) {
+        if matches!(pricing, Pricing::Uniform { k } | Pricing::LastPair { k } if k > MILLION) {
             return Err(Error::K);
         }
         let summary = Summary::of(book)?;
@@ -164,7 +169,8 @@ impl Auction {
             return Err(Error::TooMuchMoney);
         }
         let price = (volume > 0).then(|| match pricing {
-            Pricing::Uniform { k } => self.pay_uniform(book, k, epoch),
+            Pricing::Uniform { k } => self.pay_uniform(book, k, true, epoch),
+            Pricing::LastPair { k } => self.pay_uniform(book, k, false, epoch),
             Pricing::PayAsBid => self.pay_as_bid(book, volume),
         });
         Ok(Clearing {
@@ -269,10 +275,11 @@ impl Auction {
     }
 
     /// Sets the payments and returns the price.
-    fn pay_uniform(&mut self, book: &[Order], k: u32, epoch: u64) -> i64 {
+    fn pay_uniform(&mut self, book: &[Order], k: u32, counts_unfilled: bool, epoch: u64) -> i64 {
         let (mut low, mut high) = (-MAX_PRICE, MAX_PRICE);
         for (order, fill) in book.iter().zip(&self.fills) {
-            let (is_bid, served, short) = (order.side == Side::Bid, *fill > 0, *fill < order.energy);
+            let (is_bid, served) = (order.side == Side::Bid, *fill > 0);
+            let short = counts_unfilled & (*fill < order.energy);
             let is_floor = select_unpredictable(is_bid, short, served);
             let is_ceiling = select_unpredictable(is_bid, served, short);
             low = low.max(select_unpredictable(is_floor, order.price, -MAX_PRICE));
