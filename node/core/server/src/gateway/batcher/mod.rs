@@ -8,6 +8,7 @@
 
 mod duplicates;
 mod entry_builder;
+mod gate_timer;
 mod signature_buffer;
 
 use std::collections::VecDeque;
@@ -24,6 +25,7 @@ use tokio::time::{Instant, MissedTickBehavior};
 
 use self::duplicates::Duplicates;
 use self::entry_builder::BodyKind;
+use self::gate_timer::GateTimer;
 use self::signature_buffer::Signatures;
 use super::offer::{Answers, NotProposed, Offer};
 use super::peer_prober::PeerProber;
@@ -83,6 +85,9 @@ impl Batcher {
         // Signatures may wait at the leader, and must not hold up what clients wait for.
         let mut signing: FuturesUnordered<Flight> = FuturesUnordered::new();
         let mut signatures = Signatures::default();
+        // At most one entry for a gate is in flight, and it doesn't wait for a free batch.
+        let mut clearing: FuturesUnordered<Flight> = FuturesUnordered::new();
+        let mut gate_timer = GateTimer::default();
         let mut duplicates = Duplicates::default();
         let mut leading: Option<Stamper> = None;
         // When [`Batcher::begin`] was last tried.
@@ -92,10 +97,14 @@ impl Batcher {
         loop {
             duplicates.forget_answered();
             let mut ticked = false;
+            let gate_at = gate_timer.wake_at.take();
             tokio::select! {
                 biased;
                 Some((answers, result)) = flights.next() => tell(answers, result),
                 Some((answers, result)) = signing.next() => tell(answers, result),
+                Some((_, result)) = clearing.next() => {
+                    if result.is_err() { gate_timer.back_off(Instant::now()); }
+                }
                 changed = status.changed() => {
                     if changed.is_err() { return; }
                 }
@@ -104,6 +113,7 @@ impl Batcher {
                     self.gather(offer, &mut queue, &mut signatures, &mut duplicates);
                 }
                 () = tokio::time::sleep_until(signatures.wait_until()), if leading.is_some() && !signatures.is_empty() => {}
+                () = tokio::time::sleep_until(gate_at.unwrap_or(began)), if gate_at.is_some() => {}
                 _ = look.tick() => ticked = true,
                 () = tokio::time::sleep_until(began + AGAIN), if flights.is_empty() && leading.is_some_and(|stamper| !self.serves(&stamper)) => {}
             }
@@ -113,8 +123,19 @@ impl Batcher {
             };
             let leads = role == Role::Leader && leader == Some(id) && !*self.alarmed.borrow();
             if let Some(stamper) = &mut leading {
-                let now = status::read(&self.ledger).now();
+                let (now, gate) = {
+                    let ledger = status::read(&self.ledger);
+                    (ledger.now(), ledger.next_gate())
+                };
                 stamper.look(self.prober.policy(now), now, Instant::now());
+                if let Some(gate) = gate
+                    && leads
+                    && clearing.is_empty()
+                    && stamper.policy().serves()
+                    && gate_timer.is_due(gate, stamper.stamp(), Instant::now())
+                {
+                    clearing.push(self.tick_at(stamper.stamp()));
+                }
             }
             match &leading {
                 Some(_) if !leads => leading = None,
@@ -215,19 +236,12 @@ impl Batcher {
     fn tick(&self, stamper: &Stamper) -> Option<Flight> {
         let at = stamper.stamp();
         let lag = Duration::from_millis(at.get().saturating_sub(status::read(&self.ledger).now().get()));
-        (lag >= TICK).then(|| {
-            self.entries(
-                vec![
-                    Entry {
-                        at,
-                        body: Body::Tick {},
-                    }
-                    .encode()
-                    .into(),
-                ],
-                Vec::new(),
-            )
-        })
+        (lag >= TICK).then(|| self.tick_at(at))
+    }
+
+    fn tick_at(&self, at: ledger::Timestamp) -> Flight {
+        let body = Body::Tick {};
+        self.entries(vec![Entry { at, body }.encode().into()], Vec::new())
     }
 
     fn propose(&self, stamper: &Stamper, offers: Vec<Offer>) -> Flight {
