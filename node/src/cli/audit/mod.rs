@@ -55,6 +55,8 @@ struct Run {
     replay: Replay,
     chunks: usize,
     bytes: usize,
+    /// The log index from which the nodes withhold the log, because it has orders of open books.
+    withheld_from: Option<u64>,
 }
 
 impl Run {
@@ -104,22 +106,35 @@ impl Audit {
             replay: Replay::new(genesis.clone(), scratch_file()?, Archiving::default().policy()),
             chunks: 0,
             bytes: 0,
+            withheld_from: None,
         };
         let claimed = match &self.from {
             Some(from) => Vec::from_iter(read_disk(from, &genesis, &mut run).await?),
             None => self.read_nodes(&mut run).await?,
         };
-        let billing_runs = run.replay.billing_runs();
+        let (billing_runs, clearings) = (run.replay.billing_runs(), run.replay.clearings());
         let report = run.replay.finish(&claimed)?;
         if self.json {
             let mut all = json!(report);
             (all["cluster"], all["log_bytes"]) = (json!(genesis.cluster()), json!(run.bytes));
             all["billing_runs"] = json!(billing_runs);
+            all["clearings"] = json!(clearings);
+            if let Some(index) = run.withheld_from {
+                all["withheld_from"] = json!(index);
+            }
             return client::print(&all, false);
         }
         outln!("{}", describe(&report, run.bytes));
+        if clearings > 0 {
+            outln!("The blocks also have {clearings} market clearing(s), which were computed again.");
+        }
         if billing_runs > 0 {
             outln!("All {billing_runs} billing run(s) were computed again, and match.");
+        }
+        if let Some(index) = run.withheld_from {
+            outln!(
+                "Not audited: the entries from {index} on, which the nodes withhold because they have orders of open books. Audit again after their gates, or audit a backup."
+            );
         }
         Ok(())
     }
@@ -156,6 +171,20 @@ impl Audit {
                     .and_then(base64url_decode)
                     .ok_or_else(malformed)?,
             )?;
+            run.withheld_from = body["withheld_from"].as_u64();
+            if run.withheld_from.is_some() {
+                // The nodes' newest blocks are out of reach, so compare their versions of the newest replayed one.
+                let Some(newest) = run.replay.certified() else {
+                    return Ok(Vec::new());
+                };
+                let request = ApiRequest::new("cluster.blocks", &json!({ "from": newest, "limit": 1 }));
+                let responses = client.request_all(&request).await?;
+                return Ok(responses
+                    .iter()
+                    .flatten()
+                    .filter_map(|blocks| certified(&blocks.body[0]))
+                    .collect());
+            }
             if body["last"] != false {
                 let newest: Option<(u64, Digest)> =
                     serde_json::from_value(body["certified"].clone()).map_err(|_| malformed())?;

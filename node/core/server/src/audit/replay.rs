@@ -119,6 +119,19 @@ impl Replay {
             .sum()
     }
 
+    /// The number of order books cleared so far.
+    pub fn clearings(&self) -> usize {
+        self.ledger
+            .markets()
+            .map(|(_, market)| market.clearings().len())
+            .sum()
+    }
+
+    /// The index of the newest block that is certified so far.
+    pub fn certified(&self) -> Option<u64> {
+        self.ledger.certified()
+    }
+
     /// Ends the audit. `claimed` are certified blocks according to the log's source or to proofs, which the replay must have certified.
     ///
     /// # Errors
@@ -196,7 +209,9 @@ impl Replay {
         }
         if let Some(header) = &applied.block {
             report.blocks += 1;
-            report.seals += u64::from(header.count);
+            let is_clearing = |event: &&ledger::Event| matches!(event, ledger::Event::Cleared(_));
+            let clearings = applied.events.iter().take_while(is_clearing).count();
+            report.seals += u64::from(header.count) - clearings as u64;
         }
         report.certified += applied.certified.len() as u64;
         if let Some(block) = applied

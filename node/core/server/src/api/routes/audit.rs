@@ -3,6 +3,7 @@
 //! The rule and the approvals are in the log; the auditing itself is external. An auditor inspects the open balance at any time and
 //! approves it, and nodes never call auditors. An approval applies to the next seal only.
 
+use bytes::Bytes;
 use ledger::{Action, PublicKey, Role};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -14,6 +15,9 @@ use crate::api::http::spec::{ASSET, ASSET_AND_EPOCH, ReadScope, optional, requir
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Route};
 use crate::api::wire::sealed::audit_id;
 use crate::api::wire::{Object, outcome};
+use crate::audit::kept_log::Part;
+use crate::audit::record;
+use crate::backend::RequestError;
 
 const AUDITORS: &str = "a list of Ed25519 public keys, in hexadecimal or base64url";
 
@@ -90,17 +94,36 @@ struct LogChunk {
     last: bool,
     /// The index and digest of the newest certified block. The last chunk includes its signatures.
     certified: Option<(u64, String)>,
+    /// Where reads are private, the log ends before the first order of a book that is still open: at this index. `certified` is then null.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    withheld_from: Option<u64>,
+}
+
+/// Ends the log before the index `end`. Returns whether that removed anything from this chunk.
+fn truncate(part: &mut Part, end: u64) -> std::io::Result<bool> {
+    let records = record::unpack(&part.content)?;
+    let kept = records.partition_point(|(index, _)| *index < end);
+    if kept < records.len() {
+        let encoded: Vec<Bytes> = records[..kept]
+            .iter()
+            .map(|(index, record)| record.encode(*index).into())
+            .collect();
+        (part.content, part.last) = (record::pack(&encoded)?, true);
+    }
+    Ok(kept < records.len())
 }
 
 async fn log_chunk(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let number = request.params.required("chunk", whole(0, u32::MAX.into()))?;
-    let (kept, certified) = {
+    let (kept, certified, first_open_order, applied) = {
         let ledger = request.ledger();
         let certified = ledger.certified().and_then(|index| ledger.block(index));
         let certified = certified.map(|block| (block.header.index, block.digest.to_string()));
         (
             ledger.genesis().is_some_and(|genesis| genesis.keeps_log()),
             certified,
+            ledger.first_open_order(),
+            ledger.applied().unwrap_or(0),
         )
     };
     let part = request
@@ -108,12 +131,21 @@ async fn log_chunk(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         .kept_log(usize::try_from(number).unwrap_or(usize::MAX))
         .await?;
     let (code, message) = match (part, kept) {
-        (Some(part), _) => {
+        (Some(mut part), _) => {
+            let mut withheld_from = None;
+            if request.backend.is_private() && request.ledger().markets().next().is_some() {
+                // Entries that were applied meanwhile may have orders, too.
+                let end = first_open_order.unwrap_or(applied + 1);
+                let is_cut = raft::block_in_place(|| truncate(&mut part, end))
+                    .map_err(|why| RequestError::Damaged { why: why.to_string() })?;
+                withheld_from = first_open_order.filter(|_| is_cut);
+            }
             let (content, last) = (ledger::crypto::jws::base64url(&part.content), part.last);
             return Ok(ApiResponse::json(LogChunk {
                 content,
                 last,
-                certified,
+                certified: certified.filter(|_| withheld_from.is_none()),
+                withheld_from,
             }));
         }
         (None, true) => ("unknown_chunk", format!("the log has no chunk {number} yet")),
