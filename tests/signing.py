@@ -20,6 +20,10 @@ STRUCTS = {
     "contract": "terms:terms status:str priority:int",
     "limit": "name:str value:int",
     "allowance": "meter:str first:int last:int count:int old_drawn:int old_fed_in:int drawn:int fed_in:int",
+    "market_terms": "kind:str price_rule:str k:int gate:int horizon:int max_energy:int min_price:int max_price:int "
+    "imbalance_buy:int imbalance_sell:int",
+    "order": "side:str energy:int price:int",
+    "order_list": "market:str asset:str epoch:int revision:int orders:order*",
     "voter": "node:int key:raw?",
     "document": "name:text version:int valid_from:int content:bytes",
     "run": "number:int previous:raw first:int last:int entry:int root:raw content:bytes signatures:raw*",
@@ -65,6 +69,10 @@ ACTIONS = {
     37: "action:raw",
     38: "asset:str record:record",
     39: "key:raw? reset:bool limits:limit*",
+    40: "market:str terms:market_terms",
+    41: "market:str",
+    42: "market:str assets:str*",
+    43: "lists:order_list*",
 }
 
 

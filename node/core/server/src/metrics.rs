@@ -81,10 +81,10 @@ impl Chain {
             .map_or(0, |certified| certified.saturating_add(1));
         self.certified = ledger.certified().unwrap_or(0);
         self.uncertified = ledger.blocks(first, usize::MAX).count() as u64;
-        for block in ledger.blocks(self.next, usize::MAX) {
-            self.next = block.header.index.saturating_add(1);
+        for (index, leaves) in ledger.block_sizes(self.next) {
+            self.next = index.saturating_add(1);
             self.blocks += 1;
-            self.seals += u64::from(block.header.count);
+            self.seals += u64::from(leaves);
         }
         self
     }
@@ -116,6 +116,9 @@ struct Gauges {
     alarms: Number,
     pending: Number,
     backlog: Number,
+    actor_seals: Counter,
+    actor_clearings: Counter,
+    actor_mismatch: Number,
     syncs: Total,
     written: Total,
     blocks: Number,
@@ -205,8 +208,13 @@ impl Metrics {
                 "Log entries awaiting verification",
                 &gauges.backlog,
             ),
+            (
+                "actor_mismatch",
+                "1 if a recomputed result has differed from the ledger's",
+                &gauges.actor_mismatch,
+            ),
             ("blocks", "Seal blocks in the chain", &gauges.blocks),
-            ("seals", "Seals in the chain", &gauges.seals),
+            ("seals", "Seals and market clearings in the chain", &gauges.seals),
             ("held_assets", "Assets that can't be sealed", &gauges.held_assets),
             ("held_epochs", "Epochs with held assets", &gauges.held_epochs),
             (
@@ -244,6 +252,13 @@ impl Metrics {
             Unit::Seconds,
             gauges.time.clone(),
         );
+        for (name, what, counter) in [
+            ("actor_seals", "Seals", &gauges.actor_seals),
+            ("actor_clearings", "Clearings", &gauges.actor_clearings),
+        ] {
+            let help = format!("{what} that the actors recomputed and found equal to the ledger's");
+            registry.register(name, help, counter.clone());
+        }
         // OpenMetrics names a counter without its `_total`, so a counter can't take its gauge's name.
         for (name, old_name, help, total) in [
             (
@@ -348,6 +363,15 @@ impl Metrics {
         gauges.alarms.set(status.alarms.len() as u64);
         gauges.pending.set(status.pending as u64);
         gauges.backlog.set(status.backlog);
+        for (counter, count) in [
+            (&gauges.actor_seals, health.actors.seals),
+            (&gauges.actor_clearings, health.actors.clearings),
+        ] {
+            counter.inner().fetch_max(count, Ordering::Relaxed);
+        }
+        gauges
+            .actor_mismatch
+            .set(health.actors.mismatch_at.is_some().into());
         gauges.syncs.set(status.disk.syncs);
         gauges.written.set(status.disk.bytes);
         let archive = backend.archive();

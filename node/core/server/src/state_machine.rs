@@ -11,19 +11,26 @@ use bytes::Bytes;
 use ed25519_dalek::SigningKey;
 use ledger::{Action, Applied, Body, Digest, Entry, Event, Ledger, NodeId, Outcome, Refusal};
 use parking_lot::RwLock;
-use raft::{Attachments, BoxFuture, Capture, Committed, Payload, RestoreError, StateMachine};
+use raft::{
+    Attachments, BoxFuture, Capture, Committed, Payload, Position, RestoreError, SnapshotVerifier,
+    StateMachine,
+};
 use tokio::sync::{mpsc, watch};
 
-use crate::archive::{Archive, attachment};
-use crate::audit::kept_log::{Contents, KeptLog};
+use crate::archive::Archive;
+use crate::audit::kept_log::KeptLog;
 use crate::audit::record::Record;
 use crate::backend::Receipt;
 use crate::backend::waiters::{Completion, Waiters};
 use crate::byzantine::{self, ByzantineConfig, Misbehaviour};
+use crate::checkpoint::certifier::Certifier;
+use crate::checkpoint::snapshot::{self, Snapshot};
+use crate::checkpoint::verifier::Verifier;
 use crate::keys::peer_keys::PeerKeys;
 use crate::limits::rate::RateLimiter;
 use crate::runtime::alarm::Alarms;
-use crate::runtime::events::Events;
+use crate::runtime::checkpoints;
+use crate::runtime::events::{Events, cleared_bytes};
 use crate::runtime::feed::{ApplyEvent, Backlog, RestorePoint};
 use crate::runtime::read_view::ReadView;
 use crate::runtime::status::StatusCell;
@@ -68,6 +75,10 @@ pub(crate) struct Machine {
     /// The nodes that signed a header different from this node's, by block index.
     pub(crate) contradicted: BTreeMap<u64, BTreeSet<NodeId>>,
     pub(crate) peer_keys: PeerKeys,
+    pub(crate) certifier: Arc<Certifier>,
+    pub(crate) verifier: Arc<Verifier>,
+    /// For demonstrations: changes the snapshots that this node sends.
+    pub(crate) forger: Option<Arc<dyn raft::Forger>>,
     /// For demonstrations: the fault to inject into this ledger, and the gateway's key.
     pub(crate) falsify: Option<(ByzantineConfig, SigningKey)>,
 }
@@ -107,6 +118,13 @@ impl Machine {
                 true => self.view.with_copy(ledger, |ledger| ledger.apply(index, &entry)),
                 false => ledger.apply(index, &entry),
             }),
+            // Nor behind the clearing of a large book.
+            _ if ledger
+                .next_gate()
+                .is_some_and(|gate| gate <= entry.at.max(ledger.now())) =>
+            {
+                raft::block_in_place(|| ledger.apply(index, &entry))
+            }
             _ => ledger.apply(index, &entry),
         };
         self.status_cell.update(ledger);
@@ -118,7 +136,8 @@ impl Machine {
             | Body::GenesisWithRules { .. }
             | Body::Attestations { .. }
             | Body::Tick {}
-            | Body::Jump {} => &[],
+            | Body::Jump {}
+            | Body::Checkpoint {} => &[],
         };
         for ((position, answer), envelope) in (0..).zip(&applied.answers).zip(envelopes) {
             self.rates.applied(ledger, envelope, &answer.outcome);
@@ -138,12 +157,13 @@ impl Machine {
         let certified = !applied.certified.is_empty();
         let seals = applied.block.as_ref().map_or(0, |header| u64::from(header.count));
         self.sealing_work += (seals + booked_by_sealing(&applied)) * SEAL_BYTES;
+        let cleared = cleared_bytes(&applied) as u64;
         let applied = Arc::new(applied);
         self.events.put_entry(Arc::clone(&applied), ledger.state());
         self.feed(ApplyEvent::Applied {
             entry: Arc::new(entry),
             applied,
-            bytes: bytes.len() as u64 + seals * SEAL_BYTES,
+            bytes: bytes.len() as u64 + seals * SEAL_BYTES + cleared,
         });
         certified
     }
@@ -274,6 +294,8 @@ impl StateMachine for Machine {
         self.status_cell.update(&ledger);
         self.archive.applied(&mut ledger, certified);
         prepare_sealing(&mut ledger, &self.view);
+        self.certifier.follow(&ledger);
+        self.verifier.applied(ledger.applied());
     }
 
     fn take_extra_work(&mut self) -> u64 {
@@ -288,7 +310,28 @@ impl StateMachine for Machine {
 
     fn snapshot(&mut self) -> Capture {
         let kept = self.kept_log.as_ref().map(|log| log.contents());
-        capture(&self.ledger.read(), kept)
+        snapshot::uncertified(&self.ledger.read(), kept)
+    }
+
+    /// The replica asks a machine that isn't settled only when the snapshot is overdue.
+    fn request_checkpoint(&mut self) -> bool {
+        self.certifier.request(!self.is_settled())
+    }
+
+    fn is_checkpoint(&self, entry: &Committed) -> bool {
+        matches!(&entry.payload, Payload::App(bytes) if *bytes == *checkpoints::ENTRY)
+    }
+
+    fn checkpoint(&mut self, position: Position) {
+        self.certifier.capture(position);
+    }
+
+    fn verifier(&self) -> Option<Arc<dyn SnapshotVerifier>> {
+        Some(Arc::<Verifier>::clone(&self.verifier))
+    }
+
+    fn forger(&self) -> Option<Arc<dyn raft::Forger>> {
+        self.forger.clone()
     }
 
     fn attachments(&self) -> Option<Attachments> {
@@ -305,29 +348,23 @@ impl StateMachine for Machine {
             .collect()
     }
 
-    fn restore(&mut self, snapshot: Bytes, index: u64) -> Result<(), RestoreError> {
-        let (restored, kept) = decode(&snapshot).map_err(RestoreError)?;
-        let (cluster, reached) = (restored.cluster(), restored.applied());
-        if restored.genesis().is_some() && cluster != self.cluster {
-            return Err(RestoreError(format!(
-                "the snapshot is of cluster {cluster}, not {}",
-                self.cluster
-            )));
+    fn restore(&mut self, _: Bytes, _: u64) -> Result<(), RestoreError> {
+        Err(RestoreError(
+            "a snapshot can't be checked without its position".to_owned(),
+        ))
+    }
+
+    fn restore_at(&mut self, snapshot: Bytes, position: &Position) -> Result<(), RestoreError> {
+        let index = position.index();
+        let Snapshot {
+            ledger: restored,
+            kept,
+            ..
+        } = self.verifier.open(&snapshot, position).map_err(RestoreError)?;
+        if let (Some(log), Some(kept)) = (&self.kept_log, kept) {
+            log.replace(kept);
         }
-        if reached != Some(index) {
-            return Err(RestoreError(format!(
-                "the snapshot's ledger has applied {reached:?}, not {index}"
-            )));
-        }
-        match (&self.kept_log, kept) {
-            (Some(log), Some(kept)) => log.replace(kept),
-            (Some(_), None) => {
-                return Err(RestoreError(
-                    "the snapshot lacks the log that this cluster keeps".to_owned(),
-                ));
-            }
-            (None, _) => {}
-        }
+        self.certifier.follow(&restored);
         let origin = RestorePoint::of(&restored);
         let shared = Arc::clone(&self.ledger);
         let mut ledger = shared.write();
@@ -356,27 +393,6 @@ impl StateMachine for Machine {
         self.feed(ApplyEvent::Restored(origin));
         self.archive.restored(&mut ledger);
         Ok(())
-    }
-}
-
-/// The ledger and the kept log in a snapshot.
-pub(crate) fn decode(snapshot: &[u8]) -> Result<(Ledger, Option<Contents>), String> {
-    let (kept, ledger) =
-        Contents::split(snapshot).map_err(|error| format!("the snapshot's kept log: {error}"))?;
-    Ok((Ledger::restore(ledger).map_err(|error| error.to_string())?, kept))
-}
-
-/// A ledger's state, the kept log and the files that they refer to, for a snapshot.
-pub(crate) fn capture(ledger: &Ledger, kept: Option<Contents>) -> Capture {
-    let captured = ledger.capture();
-    let files = ledger.snapshot_files();
-    let capture = Capture {
-        encode: Box::new(move |give| captured.encode(&mut |piece| give(Bytes::from(piece)))),
-        attachments: files.map(attachment).collect(),
-    };
-    match kept {
-        Some(kept) => kept.add_to(capture),
-        None => capture,
     }
 }
 
@@ -422,12 +438,14 @@ fn seals_epoch(entry: &Entry) -> bool {
 mod tests {
     use ed25519_dalek::Signer as _;
     use ledger::base::canonical::Canonical as _;
+    use ledger::checkpoint::Anchor;
     use ledger::log::block::{Attestation, Header};
     use ledger::{Genesis, PublicKey, Timestamp};
     use raft::FileDisk;
 
     use super::*;
     use crate::base::config::Archiving;
+    use crate::checkpoint::verifier::Local;
     use crate::gateway::sign_envelope;
 
     /// Creates an empty state machine and the receiver of its events.
@@ -445,7 +463,18 @@ mod tests {
             actors.downgrade(),
             Arc::clone(&backlog),
         );
+        let local = Arc::new(Local {
+            node: 1,
+            anchor: Anchor::new(genesis(), Default::default()),
+            ledger: Arc::clone(&ledger),
+            kept_log: None,
+            checkpoints: Arc::default(),
+            replica: Default::default(),
+        });
         let machine = Machine {
+            certifier: Arc::new(Certifier::new(Arc::clone(&local), archive.attachments().clone())),
+            verifier: Arc::new(Verifier::new(local, BTreeSet::new(), None)),
+            forger: None,
             ledger,
             view,
             status_cell: StatusCell::new(),
@@ -499,6 +528,10 @@ mod tests {
         }
     }
 
+    fn position(index: u64) -> Position {
+        Position::seed(index, [(1, "n1:1".into())].into()).expect("a voter")
+    }
+
     fn snapshot(machine: &mut Machine) -> Bytes {
         let mut snapshot = Vec::new();
         (machine.snapshot().encode)(&mut |piece| snapshot.extend_from_slice(&piece));
@@ -516,7 +549,9 @@ mod tests {
         one.apply(vec![committed(0, Body::Genesis { genesis: genesis() }), garbage]);
         assert_eq!(one.ledger.read().applied(), Some(1));
         let (mut other, _feed) = machine(cluster);
-        other.restore(snapshot(&mut one), 1).expect("it covers both");
+        other
+            .restore_at(snapshot(&mut one), &position(1))
+            .expect("it covers both");
     }
 
     #[test]
@@ -642,7 +677,7 @@ mod tests {
         };
         let (mut done, mut open) = (wait(ask(1)), wait(ask(2)));
         behind
-            .restore(snapshot(&mut ahead), 1)
+            .restore_at(snapshot(&mut ahead), &position(1))
             .expect("a snapshot of this cluster");
         let receipt = done.receipt.try_recv().expect("it is in the snapshot");
         assert!(receipt.duplicate, "{receipt:?}");

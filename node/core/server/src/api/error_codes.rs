@@ -79,7 +79,7 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
     (
         409,
         "beyond_horizon",
-        "the epoch is further ahead than the key may book; see access.limits",
+        "the epoch is further ahead than the key may book (see access.limits), or than the market takes orders",
     ),
     (
         409,

@@ -251,6 +251,7 @@ pub(crate) fn restrict(backend: &dyn Backend, envelope: &[u8], mut receipt: Rece
         | Outcome::Asset { .. }
         | Outcome::AssetFrom { .. }
         | Outcome::Batch { .. }
+        | Outcome::Market { .. }
         | Outcome::Roster { .. }
         | Outcome::AuditRule { .. }
         | Outcome::Approved { .. }

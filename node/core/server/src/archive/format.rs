@@ -6,7 +6,7 @@
 //! file's SHA-256. All nodes of one release that archive an epoch in the same state write the same bytes.
 //!
 //! Statements, in booking order: `index`, `position` (together the id), `from`, `to`, `epoch`, `energy_wh`, `co2eq_g`, `kind`
-//! (metered, residual, contract, counter), and where they apply `label`, `meter`, `contract_id`, `value_micro`. A reversal has
+//! (metered, residual, contract, counter, market), and where they apply `label`, `meter`, `contract_id`, `value_micro`. A reversal has
 //! negative amounts, so sums give what was delivered.
 //!
 //! Seals, by asset (in order of first use) and version: every figure of the seal; `digest`, `previous` and `root` (32 bytes); the

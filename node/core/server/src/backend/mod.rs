@@ -30,7 +30,9 @@ use crate::bill::{Draft, Period, Proof, Query, TooLarge};
 use crate::community::{self, Finished, Progress, Resident, RunError, RunStatus};
 use crate::fault_injection::ParentChannel;
 use crate::runtime::admin_command::{AdminCommand, AdminError, AdminOutcome};
+use crate::runtime::checkpoints::CheckpointStatus;
 use crate::runtime::events::Events;
+use crate::runtime::feed::ActorResults;
 use crate::runtime::host::HostStatus;
 use crate::runtime::status::{self, LedgerStatus};
 
@@ -143,6 +145,11 @@ pub trait Backend: Send + Sync + 'static {
     /// Messages for the operator; the node keeps working.
     fn notices(&self) -> Vec<String> {
         Vec::new()
+    }
+
+    /// The timestamp that an entry would get now. An idle ledger's time lags behind it.
+    fn clock(&self) -> Timestamp {
+        self.glance().now
     }
 
     /// The status of the archive.
@@ -366,12 +373,16 @@ pub struct Health {
     pub refusing_values: Option<String>,
     /// The number of refusals by key and error code.
     pub(crate) refused_keys: Vec<(String, &'static str, u64)>,
+    /// What the balancing actors have recomputed.
+    pub(crate) actors: ActorResults,
     /// The status of the node's host.
     pub host: HostStatus,
     /// The age of the oldest unfinished sync or other disk operation.
     pub disk_wait: Duration,
     /// The number of voter or admin sets that lack an endorsement.
     pub unendorsed: usize,
+    /// The certification of snapshots.
+    pub(crate) checkpoints: CheckpointStatus,
     /// The `[seal]` settings that this node runs with.
     pub sealing: Sealing,
     /// The time that a majority's clocks have reached minus the ledger's time, in milliseconds; `None` while too few are known.

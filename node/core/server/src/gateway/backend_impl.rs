@@ -160,6 +160,10 @@ impl Backend for Gateway {
         self.inner.status_cell.get()
     }
 
+    fn clock(&self) -> ledger::Timestamp {
+        self.prober().estimated_time()
+    }
+
     fn is_private(&self) -> bool {
         self.inner.is_private
     }
@@ -172,8 +176,10 @@ impl Backend for Gateway {
             timing: self.inner.timing,
             refusing_values: self.why_values_are_refused(),
             refused_keys: self.inner.refusal_counts.list(),
+            actors: *self.inner.backlog.results.lock(),
             host: *self.inner.host.lock(),
             disk_wait: self.inner.disk_watchdog.wait(),
+            checkpoints: self.inner.peers.checkpoints.current(),
             unendorsed: self.inner.unendorsed.count(&self.inner.ledger),
             ..self.prober().health()
         }
@@ -266,7 +272,7 @@ impl Backend for Gateway {
                 return Err(AdminError::Repeated);
             }
             tracing::info!(task = ?order.order, nonce = order.nonce, "executing an admin command");
-            admin_commands::execute(&self.inner.replica, order.order).await
+            admin_commands::execute(&self.inner.replica, &self.inner.peers.checkpoints, order.order).await
         })
     }
 

@@ -379,6 +379,15 @@ impl PeerProber {
         self.clocks().policy(now)
     }
 
+    /// The majority's time, or without a majority this node's. It is never before the ledger's.
+    pub(super) fn estimated_time(&self) -> Timestamp {
+        let clocks = self.clocks();
+        clocks
+            .majority
+            .unwrap_or(clocks.own)
+            .max(self.status_cell.get().now)
+    }
+
     /// Whether this node, as the leader, may serve clients at its ledger's present time.
     pub(super) fn is_on_time(&self) -> bool {
         self.policy(self.status_cell.get().now).serves()

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use axum::http::header::{ACCEPT_ENCODING, ALLOW, CONNECTION, RETRY_AFTER, UPGRADE, WWW_AUTHENTICATE};
 use axum::http::{HeaderName, HeaderValue, Method, StatusCode};
+use ledger::market::MarketRefusal;
 use ledger::{ContractId, ROOT, Refusal, Timestamp};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -96,6 +97,13 @@ pub(crate) enum ApiError {
         message: String,
         field: &'static str,
     },
+    /// The ledger's state rules out a read.
+    #[error("{message}")]
+    Conflict {
+        code: &'static str,
+        message: String,
+        field: &'static str,
+    },
     #[error("{0}")]
     CannotBill(String),
     #[error("this node has an alarm and serves no seals; use another node: {reason}")]
@@ -150,6 +158,8 @@ pub(crate) enum Denial {
          ask the asset's operator"
     )]
     Moved(u64),
+    #[error("until the gate, only a key with the role `operator` on a member may read its orders")]
+    OpenBook,
     #[error("this is not available in a jointly founded cluster")]
     Closed,
 }
@@ -260,6 +270,7 @@ impl ApiError {
             } => (StatusCode::SERVICE_UNAVAILABLE, "alarm"),
             ApiError::Refused { refusal, .. } => (refused(refusal), refusal.code()),
             ApiError::RefusedRow { refused, .. } => refused.status(),
+            ApiError::Conflict { code, .. } => (StatusCode::CONFLICT, code),
             ApiError::CannotBill(_) => (StatusCode::CONFLICT, "cannot_bill"),
             ApiError::NotAdopted => (StatusCode::CONFLICT, "rules_too_old"),
             ApiError::KeyReused { .. } => (StatusCode::CONFLICT, "nonce_reused"),
@@ -269,7 +280,9 @@ impl ApiError {
                 Denial::Token(_) => (StatusCode::UNAUTHORIZED, "token_invalid"),
                 Denial::Unknown => (StatusCode::FORBIDDEN, "reader_unknown"),
                 Denial::Revoked => (StatusCode::FORBIDDEN, "reader_revoked"),
-                Denial::NoParty(_) | Denial::Moved(_) => (StatusCode::FORBIDDEN, "missing_role"),
+                Denial::NoParty(_) | Denial::Moved(_) | Denial::OpenBook => {
+                    (StatusCode::FORBIDDEN, "missing_role")
+                }
                 Denial::Closed => (StatusCode::FORBIDDEN, "route_closed"),
             },
             ApiError::Admin(why) => match why {
@@ -326,7 +339,7 @@ impl ApiError {
                 Some(hint) => json!({ "field": field, "known": known, "hint": hint }),
                 None => json!({ "field": field, "known": known }),
             },
-            ApiError::NotFound { field, .. } => json!({ "field": field }),
+            ApiError::NotFound { field, .. } | ApiError::Conflict { field, .. } => json!({ "field": field }),
             ApiError::NotAdopted => {
                 json!({ "needed": 2, "command": ADOPT })
             }
@@ -496,6 +509,7 @@ fn refused(refusal: &Refusal) -> StatusCode {
         | Refusal::KeyWithoutLimits {}
         | Refusal::UnknownPending { .. }
         | Refusal::UnknownBlock { .. } => StatusCode::NOT_FOUND,
+        Refusal::Market { refusal } if refusal.code() == "unknown_market" => StatusCode::NOT_FOUND,
         Refusal::NotAdmin {}
         | Refusal::NotAuditor { .. }
         | Refusal::UnknownSigner {}
@@ -509,6 +523,19 @@ fn refused(refusal: &Refusal) -> StatusCode {
         }
         _ if refusal.retry_after_seconds().is_some() => StatusCode::TOO_MANY_REQUESTS,
         _ => StatusCode::CONFLICT,
+    }
+}
+
+/// The parameter that a market's refusal is about.
+fn market_field(refusal: &MarketRefusal) -> Option<&str> {
+    match refusal {
+        MarketRefusal::UnknownMarket { .. } | MarketRefusal::AssetExists { .. } => Some("marketId"),
+        MarketRefusal::NotAdmitted { .. } => Some("assetId"),
+        MarketRefusal::MarketClosed { .. }
+        | MarketRefusal::GateClosed { .. }
+        | MarketRefusal::BeyondHorizon { .. } => Some("epoch"),
+        MarketRefusal::StaleRevision { .. } => Some("revision"),
+        other => other.field(),
     }
 }
 
@@ -530,6 +557,9 @@ fn refusal_data(refusal: &Refusal) -> Value {
         | Refusal::ForeignId { contract, .. }
         | Refusal::RepeatedContract { contract } => json!({ "contractId": contract }),
         Refusal::NeedsBothSides { contract, other } => json!({ "contractId": contract, "assetId": other }),
+        Refusal::Market { refusal } => {
+            market_field(refusal).map_or(json!({}), |field| json!({ "field": field }))
+        }
         Refusal::UnknownRoster { roster } => json!({ "roster": roster }),
         Refusal::RulesGoForward { rules } => json!({ "rules": rules }),
         Refusal::RulesUnknownTo { rules, nodes } => json!({ "rules": rules, "nodes": nodes }),
@@ -575,6 +605,8 @@ fn refusal_data(refusal: &Refusal) -> Value {
                 Refusal::ContractExists { .. } => format!("[{item}].contractId"),
                 Refusal::SameParty { .. } => format!("[{item}].partnerId"),
                 Refusal::OutOfRange { figure } => format!("[{item}].{figure}"),
+                Refusal::Market { refusal } =>
+                    market_field(refusal).map_or(format!("[{item}]"), |field| format!("[{item}].{field}")),
                 _ => format!("[{item}]"),
             });
             data

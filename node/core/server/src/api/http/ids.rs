@@ -29,7 +29,7 @@ impl Kind {
     fn of(parameter: &str) -> Option<Kind> {
         match parameter {
             "assetId" | "partnerId" | "meterId" | "under" | "balancerule" | "scope" | "community"
-            | "member" => Some(Kind::Asset),
+            | "member" | "marketId" | "assets" => Some(Kind::Asset),
             "contractId" | "mol" => Some(Kind::Contract),
             "q" => Some(Kind::Search),
             _ => None,
@@ -163,6 +163,7 @@ fn first_unnormalized(
             })
         }
         Action::Grant { grant } => check(Kind::Asset, &grant.scope.to_string(), &|| name("scope")),
+        Action::OpenMarket { market, .. } => asset(market, "marketId"),
         Action::UpdateReading { meter, .. } => asset(meter, "meterId"),
         Action::AddRoster { meters } => meters.iter().enumerate().find_map(|(place, meter)| {
             let field = || format!("meters[{place}]");

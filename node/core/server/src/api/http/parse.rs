@@ -5,6 +5,7 @@
 //! `undefined` that JavaScript writes into a query.
 
 use std::fmt::Display;
+use std::ops::RangeInclusive;
 
 use ledger::base::units::{DecimalError, EPOCHS, MAX_FIGURE, MAX_SETTLEMENT, round_decimal};
 use ledger::model::asset::AssetId;
@@ -55,21 +56,20 @@ impl ParseError {
     }
 
     /// The same error, located in `part` of the parameter, which is `value`.
-    fn within(self, part: String, value: &Json) -> ParseError {
+    pub(crate) fn within(self, part: String, value: &Json) -> ParseError {
         let (got, invalid) = (value.excerpt(), Box::new(self));
         ParseError::Within { part, got, invalid }
     }
 
     pub(crate) fn into_api_error(self, field: String, got: &Json) -> ApiError {
-        let (field, got, invalid) = match self {
-            ParseError::Within { part, got, invalid } => (field + &part, got, *invalid),
-            whole => (field, got.excerpt(), whole),
-        };
-        match invalid {
+        self.at(field, got.excerpt())
+    }
+
+    fn at(self, field: String, got: String) -> ApiError {
+        match self {
             ParseError::Expected(expected) => ApiError::Invalid { field, got, expected },
             ParseError::Range(expected) => ApiError::OutOfRange { field, got, expected },
-            // Parts don't have parts; the outer name would do if they had.
-            ParseError::Within { invalid, got, .. } => ApiError::invalid(field, got, invalid.expectation()),
+            ParseError::Within { part, got, invalid } => invalid.at(field + &part, got),
         }
     }
 }
@@ -209,18 +209,28 @@ fn is_fraction(text: &str) -> bool {
 /// Parses a share and returns it in millionths.
 pub(crate) fn share(json: &Json) -> Result<u32, ParseError> {
     const WHAT: &str = "a number above 0 and at most 1, with up to six decimals: 0.25 is a quarter";
-    let Some(text) = number(json) else {
-        return expected(WHAT);
-    };
-    let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
-    let millionths = exponent
-        .parse::<i32>()
-        .ok()
-        .and_then(|exponent| round_decimal(&format!("{mantissa}e{}", exponent.saturating_add(6))).ok());
-    match millionths.map(u32::try_from) {
-        Some(Ok(share @ 1..=WHOLE_SHARE)) => Ok(share),
-        Some(_) => Err(ParseError::Range(WHAT.to_owned())),
-        None => expected(WHAT),
+    millionths(1..=WHOLE_SHARE, WHAT)(json)
+}
+
+/// Parses a decimal number and returns it in millionths, which must be within `range`.
+pub(crate) fn millionths<T: TryFrom<i64> + PartialOrd>(
+    range: RangeInclusive<T>,
+    what: &'static str,
+) -> impl Fn(&Json) -> Result<T, ParseError> {
+    move |json| {
+        let Some(text) = number(json) else {
+            return expected(what);
+        };
+        let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
+        let millionths = exponent
+            .parse::<i32>()
+            .ok()
+            .and_then(|exponent| round_decimal(&format!("{mantissa}e{}", exponent.saturating_add(6))).ok());
+        match millionths.map(T::try_from) {
+            Some(Ok(value)) if range.contains(&value) => Ok(value),
+            Some(_) => Err(ParseError::Range(what.to_owned())),
+            None => expected(what),
+        }
     }
 }
 

@@ -119,7 +119,11 @@ impl ApiResponse {
             Content::Streamed { bytes, write } => (bytes, write),
             Content::Document { media, bytes, make } => {
                 let permit = budget.acquire_timeout(bytes).await?;
-                return Ok(document(media, make.await?, permit, now()));
+                let mut response = document(media, make.await?, permit, now());
+                response
+                    .headers_mut()
+                    .extend(self.next.map(|next| (NEXT, HeaderValue::from(next))));
+                return Ok(response);
             }
         };
         let permit = match done {

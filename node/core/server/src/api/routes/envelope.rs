@@ -7,11 +7,13 @@ use ledger::crypto::jws::base64url_decode;
 use ledger::{Envelope, Outcome};
 
 use super::contract;
+use super::market::orders;
 use crate::api::guard;
 use crate::api::http::parse::ParseError;
 use crate::api::http::request::{accepted, admit};
 use crate::api::http::spec::{Body, ReadScope, optional, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Route, batch_errors, parse};
+use crate::api::reader::Reader;
 use crate::api::wire::outcome::{self, Detail, Submitted};
 
 pub(crate) const ROUTES: &[Route] = &[Route {
@@ -81,6 +83,11 @@ async fn submit(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     };
     let brief = request.params.optional("brief", parse::flag)?.unwrap_or(false);
     let contracts = contract::new_ids(&envelope.action);
+    let members = orders::ordering_members(&envelope.action);
+    let reader = match request.reader {
+        Reader::Unrestricted => Reader::Unrestricted,
+        _ => Reader::Key(envelope.signer),
+    };
     admit(&*request.backend, request.limits, &envelope.action).await?;
     let receipt = accepted(request.backend.submit_envelope(envelope).await?).map_err(|error| {
         let again = || Envelope::from_bytes(&bytes).ok().map(|envelope| envelope.action);
@@ -90,6 +97,7 @@ async fn submit(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     match receipt.outcome {
         Outcome::EpochSealed { .. } if brief => outcome::epoch_sealed(&request, receipt, Detail::Brief).await,
         _ if !contracts.is_empty() => contract::created(&request, receipt, contracts).await,
+        _ if !members.is_empty() => orders::response(&request, reader, receipt, &members).await,
         _ => outcome::settlement_response(&request, receipt, settled).await,
     }
 }

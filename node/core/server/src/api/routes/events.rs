@@ -24,6 +24,7 @@ use axum::response::Response;
 use bytes::Bytes;
 use futures::channel::mpsc;
 use futures::{FutureExt as _, SinkExt as _, StreamExt as _, stream};
+use ledger::market::Clearing;
 use ledger::model::seal::Seal;
 use ledger::{Applied, AssetId, Epoch, Event, Ledger, Statement};
 use serde::Serialize;
@@ -60,12 +61,12 @@ pub(crate) const ROUTE: Route = Route {
     scope: ReadScope::Filtered,
     about: "Server-sent events from now on, or from the id in the header Last-Event-ID.",
     params: &[
-        optional("assetId", schema::ID, "only statements and seals of this asset"),
-        optional("epoch", schema::EPOCH, "only statements and seals of this epoch"),
+        optional("assetId", schema::ID, "only events of this asset or market"),
+        optional("epoch", schema::EPOCH, "only events of this epoch"),
         optional(
             "kinds",
             schema::STRING,
-            "a comma-separated list of: statement, seal, certificate, leader, alarm, epochs; the first five if not given",
+            "a comma-separated list of: statement, seal, certificate, leader, alarm, epochs, cleared; the first five if not given",
         ),
     ],
     ..Route::LOCAL
@@ -88,18 +89,20 @@ enum Kind {
     Leader,
     Alarm,
     Epochs,
+    Cleared,
     Gap,
     Denied,
     Unavailable,
 }
 
-const KINDS: [(&str, Kind); 6] = [
+const KINDS: [(&str, Kind); 7] = [
     ("statement", Kind::Statement),
     ("seal", Kind::Seal),
     ("certificate", Kind::Certificate),
     ("leader", Kind::Leader),
     ("alarm", Kind::Alarm),
     ("epochs", Kind::Epochs),
+    ("cleared", Kind::Cleared),
 ];
 
 fn kinds(given: &Json) -> Result<Vec<Kind>, ParseError> {
@@ -180,7 +183,10 @@ fn authorize(backend: &dyn Backend, token: &Token, filter: &EventFilter) -> Resu
     let session = token.verify(backend)?;
     let ledger = backend.query();
     let reader = session.reader(&ledger)?;
-    if let Some(asset) = &filter.asset {
+    // A market's statements and seals are still checked one by one.
+    if let Some(asset) = &filter.asset
+        && ledger.market(asset).is_none()
+    {
         guard::require(&ledger, reader, Part::Values, asset)?;
     }
     Ok(session)
@@ -425,6 +431,7 @@ impl EventWriter {
                     }
                     self.seal(&sealed.seal, &sealed.digest, applied.index);
                 }
+                Event::Cleared(cleared) => self.cleared(&cleared.clearing, applied.index),
                 _ => {}
             }
             self.flush_if_full().await?;
@@ -467,6 +474,16 @@ impl EventWriter {
                 "in": seal.energy_in, "out": seal.energy_out,
             });
             self.event(Kind::Seal, &data);
+        }
+    }
+
+    /// Every known key may read a clearing's price and volume.
+    fn cleared(&mut self, clearing: &Clearing, block: u64) {
+        if self.filter.is_of(clearing.epoch) && self.filter.has(&clearing.market) {
+            let data = json!({
+                "marketId": clearing.market, "epoch": clearing.epoch, "price": clearing.price, "volume": clearing.volume, "block": block,
+            });
+            self.event(Kind::Cleared, &data);
         }
     }
 

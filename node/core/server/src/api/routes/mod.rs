@@ -16,6 +16,7 @@ mod envelope;
 pub(super) mod events;
 pub(super) mod fault_injection;
 pub(super) mod health;
+mod market;
 mod meritorder;
 mod metering;
 mod parties;
@@ -42,6 +43,10 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Route> {
         balancing::bill::ROUTES,
         balancing::upstream::ROUTES,
         balancing::epoch::ROUTES,
+        market::terms::ROUTES,
+        market::orders::ROUTES,
+        market::book::ROUTES,
+        market::clearings::ROUTES,
         community::records::ROUTES,
         community::runs::ROUTES,
         audit::ROUTES,

@@ -68,6 +68,16 @@ pub(super) fn good(action: &str) -> Value {
         | "balancing.peers"
         | "balancing.getUpstream" => json!({ "assetId": "a" }),
         "balancing.bill" => json!({ "assetId": "a", "from": 1, "to": 1 }),
+        "market.open" => super::market::terms("m"),
+        "market.list" => json!({}),
+        "market.close" | "market.get" | "market.members" | "market.clearings" => json!({ "marketId": "m" }),
+        "market.admit" => json!({ "marketId": "m", "assets": ["a"] }),
+        "market.book" | "market.clearing" => json!({ "marketId": "m", "epoch": 1 }),
+        "market.fills" => json!({ "marketId": "m", "assetId": "a" }),
+        "market.orders" => json!({ "marketId": "m", "assetId": "a", "epoch": 1 }),
+        "market.setOrders" => {
+            json!({ "marketId": "m", "assetId": "a", "epoch": 1, "revision": 1, "orders": [] })
+        }
         "community.list" => json!({}),
         "community.record" => {
             json!({ "community": "a", "record": "AAAAAARub3RlAAAAAAAAAAEAAAAAAAAABwAAAAPA_-4" })

@@ -8,6 +8,7 @@ mod events;
 mod gzip;
 mod ids;
 mod long_responses;
+mod market;
 mod metering;
 mod methods;
 mod node;

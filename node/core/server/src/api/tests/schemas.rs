@@ -76,7 +76,7 @@ fn holds(schema: &Value, value: &Value, document: &Value, at: &str) -> Result<()
     Ok(())
 }
 
-fn check(client: &Client, action: &str, body: Value) -> Value {
+pub(super) fn check(client: &Client, action: &str, body: Value) -> Value {
     let answer = client.done(action, body);
     assert_promised(action, &answer);
     answer
@@ -268,8 +268,8 @@ fn every_answer_is_as_promised() {
         self::check(&client, action, body);
         seen.push(action);
     }
-    // The tests of communities check their responses.
-    for route in routes::all().filter(|route| route.service() != "community") {
+    // The tests of communities and markets check their responses.
+    for route in routes::all().filter(|route| !["community", "market"].contains(&route.service())) {
         // These need a signature or a kept log, and are checked with the signing and audit tests.
         assert!(
             seen.contains(&route.name)

@@ -40,7 +40,7 @@ fn body(vector: &Value) -> (&'static str, Vec<u8>) {
     }
 }
 
-fn parse(call: &str, (content_type, body): (&str, Vec<u8>), idempotency_key: &str) -> Signable {
+pub(super) fn parse(call: &str, (content_type, body): (&str, Vec<u8>), idempotency_key: &str) -> Signable {
     let write = Write::find(call).expect(call);
     write
         .parse(

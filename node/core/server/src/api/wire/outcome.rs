@@ -94,6 +94,9 @@ pub(crate) struct Accepted<'a> {
     accepted: u32,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     autoseals: Vec<AutosealResult<'a>>,
+    /// Only for orders; see market.setOrders.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    note: Option<String>,
 }
 
 // `AnyWritten` covers this as `Accepted`.
@@ -101,6 +104,17 @@ pub(crate) struct Accepted<'a> {
 pub(crate) struct AcceptedItems {
     index: u64,
     accepted: u32,
+}
+
+// `AnyWritten` covers this as `Accepted`, too.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct AcceptedOrders {
+    pub(crate) index: u64,
+    /// The number of order lists.
+    pub(crate) accepted: u32,
+    /// A warning if a contract may leave nothing to back a fill.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) note: Option<String>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -278,6 +292,7 @@ pub(crate) async fn settlement_response(
         | Outcome::AssetFrom { .. }
         | Outcome::AuditRule { .. }
         | Outcome::Access { .. }
+        | Outcome::Market { .. }
         | Outcome::Node { .. } => {
             let valid_from = valid_from.map(Epoch::get);
             ApiResponse::json(Written { index, valid_from })
@@ -374,6 +389,7 @@ pub(crate) async fn settlement_response(
                 index,
                 accepted: *count,
                 autoseals: autoseals.iter().map(autoseal).collect(),
+                note: None,
             }),
         },
         Outcome::Sealed { seal, .. } => {
@@ -398,6 +414,7 @@ fn changed_from(outcome: &Outcome) -> Option<Epoch> {
         Outcome::AssetFrom { valid_from, .. }
         | Outcome::ContractFrom { valid_from, .. }
         | Outcome::Deferred { valid_from, .. }
+        | Outcome::Market { valid_from, .. }
         | Outcome::MeritOrderFrom { valid_from, .. } => Some(*valid_from),
         _ => None,
     }

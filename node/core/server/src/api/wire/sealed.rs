@@ -43,6 +43,38 @@ pub(crate) struct Sealed<'a> {
     /// The asset's surplus (negative: deficit) over the whole journal, in Wh. Present only where epochs are allocated as a whole.
     #[serde(skip_serializing_if = "Option::is_none")]
     standing: Option<i64>,
+    /// The asset's fill in a market, if it has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    market: Option<MarketDelivery<'a>>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+#[serde(rename_all = "camelCase")]
+struct MarketDelivery<'a> {
+    market_id: &'a str,
+    bought: i64,
+    sold: i64,
+    /// The Wh of the fill that were delivered under this seal.
+    backed: i64,
+}
+
+fn market_delivery<'a>(ledger: &'a Ledger, record: &SealRecord) -> Option<MarketDelivery<'a>> {
+    let seal = &record.seal;
+    ledger
+        .clearings_in(seal.epoch)
+        .filter(|clearing| clearing.index <= record.index)
+        .find_map(|clearing| {
+            let market = &clearing.cleared.clearing.market;
+            let fill = &ledger.position(market, &seal.asset, seal.epoch)?.fill;
+            let backed = ledger.backed(&seal.asset, seal.epoch, Some(seal.version))?;
+            (fill.bought + fill.sold > 0).then_some(MarketDelivery {
+                market_id: market.as_str(),
+                bought: fill.bought,
+                sold: fill.sold,
+                backed,
+            })
+        })
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -125,6 +157,7 @@ pub(crate) fn render(ledger: &Ledger, record: &SealRecord) -> UnsignedSeal {
         block: record.index,
         index: record.index,
         standing: seal.standing.map(Wh::get),
+        market: market_delivery(ledger, record),
     };
     let watermark = usize::try_from(seal.watermark).unwrap_or(usize::MAX);
     let statements = JournalPrefix::of(ledger, &seal.asset, seal.epoch, watermark);

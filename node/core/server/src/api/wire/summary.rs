@@ -206,6 +206,23 @@ pub fn summary(action: &Action) -> String {
             let changes: Vec<String> = dropped.into_iter().chain(set).collect();
             format!("Change the limits of {whose}: {}", changes.join(", "))
         }
+        Action::OpenMarket { market, terms } => format!(
+            "Open the {} market {} for prices from {} to {} per kWh",
+            terms.kind,
+            quoted_id(market),
+            millionths(terms.min_price),
+            millionths(terms.max_price)
+        ),
+        Action::CloseMarket { market } => format!("Close the market {}", quoted_id(market)),
+        Action::AdmitMembers { market, assets } => format!(
+            "Admit {} to the market {}",
+            quoted(assets.iter()),
+            quoted_id(market)
+        ),
+        Action::SetOrders { lists } => format!(
+            "Replace the orders of {}",
+            quoted(lists.iter().map(|list| &list.asset))
+        ),
         Action::Withdraw { action } => format!("Withdraw the signature of the pending action {action}"),
         Action::Cosign { action } => format!("Consent to the pending action {action}"),
         Action::SetMeterDirection { meter, fed_in } => format!(

@@ -302,6 +302,7 @@ fn the_files_say_in_words_what_the_ledger_says() {
                     (contract, value) = (text(id), figure(of.get()));
                     "contract"
                 }
+                Kind::Market { .. } => "market",
                 Kind::Counter { contract: id } => {
                     contract = text(id);
                     "counter"

@@ -109,6 +109,10 @@ impl Gateway {
 
 /// Whether an action adds data that sealing, billing, ending a contract and administration can do without.
 fn adds_data(action: &Action) -> bool {
+    if let Action::SetOrders { lists } = action {
+        // A member must always be able to cancel.
+        return lists.iter().any(|list| !list.orders.is_empty());
+    }
     action.has_values()
         || matches!(
             action,
@@ -121,6 +125,8 @@ fn adds_data(action: &Action) -> bool {
                 | Action::SetMeritOrder { .. }
                 | Action::SetMeritOrderFrom { .. }
                 | Action::AddRoster { .. }
+                | Action::OpenMarket { .. }
+                | Action::AdmitMembers { .. }
                 | Action::Record {
                     record: Record::Document { .. },
                     ..

@@ -8,7 +8,7 @@ mod id;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use ledger::{Applied, Digest, NodeId};
+use ledger::{Applied, Digest, Event, NodeId};
 use parking_lot::Mutex;
 use raft::{Replica, Status};
 use tokio::sync::watch;
@@ -25,6 +25,8 @@ const MOST: usize = 16 << 20;
 /// The estimated bytes of an entry, and of each of its events.
 const ENTRY: usize = 512;
 const EVENT: usize = 512;
+/// The estimated bytes of a cleared order, or of a member's fill.
+const ORDER: usize = 128;
 
 /// An event on this node.
 #[derive(Clone, Debug)]
@@ -45,10 +47,20 @@ pub enum NodeEvent {
 impl NodeEvent {
     fn bytes(&self) -> usize {
         match self {
-            NodeEvent::Applied(applied) => ENTRY + applied.events.len() * EVENT,
+            NodeEvent::Applied(applied) => ENTRY + applied.events.len() * EVENT + cleared_bytes(applied),
             NodeEvent::Leader { .. } | NodeEvent::Alarm(_) => ENTRY,
         }
     }
+}
+
+/// The estimated memory of the books that an entry cleared, in bytes.
+pub(crate) fn cleared_bytes(applied: &Applied) -> usize {
+    // Clearings are an entry's first events.
+    let weights = applied.events.iter().map_while(|event| match event {
+        Event::Cleared(cleared) => Some(cleared.weight()),
+        _ => None,
+    });
+    weights.sum::<usize>() * ORDER
 }
 
 /// An item yielded by a subscription.

@@ -342,8 +342,31 @@ fn administration() -> Vec<(Action, Expected)> {
     ]
 }
 
+fn markets() -> Vec<(Action, Expected)> {
+    const BY_ITS_OPERATOR: Expected = (&[(&[FarOperator, Joiner, OperatorOfAll], "done")], "missing_role");
+    let (market, assets) = (id(market::MARKET), vec![id("city/plant")]);
+    vec![
+        (market::open("coop/market"), BY_OPERATOR),
+        (
+            Action::CloseMarket {
+                market: market.clone(),
+            },
+            BY_ITS_OPERATOR,
+        ),
+        (Action::AdmitMembers { market, assets }, BY_ITS_OPERATOR),
+        (market::order("coop/roof", "offer", 5), BY_OPERATOR),
+    ]
+}
+
 fn table() -> Vec<(Action, Expected)> {
-    [assets(), contracts(), values_and_seals(), administration()].concat()
+    [
+        assets(),
+        contracts(),
+        values_and_seals(),
+        administration(),
+        markets(),
+    ]
+    .concat()
 }
 
 #[test]
@@ -356,7 +379,7 @@ fn every_kind_of_action_has_a_row() {
 
 #[test]
 fn every_action_with_every_key() {
-    let client = Client::joint();
+    let client = Client::joint().with_market();
     let (snapshot, index) = (
         client.solo.ledger.read().snapshot(),
         client.solo.state.lock().index,

@@ -6,6 +6,7 @@
 mod actions;
 mod community;
 mod events;
+mod market;
 mod moves;
 mod reads;
 mod routes;

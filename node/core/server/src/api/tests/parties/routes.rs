@@ -10,7 +10,7 @@ use crate::runtime::admin_command::AdminTask;
 
 /// The actors that get a response.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Who {
+pub(super) enum Who {
     Anybody,
     KnownKeys,
     Only(&'static [&'static [Actor]]),
@@ -56,6 +56,11 @@ const WRITES: &[&str] = &[
     "access.setLimits",
     "access.withdraw",
     "community.record",
+    "market.open",
+    "market.close",
+    "market.admit",
+    "market.setOrders",
+    "market.setOrdersMany",
 ];
 
 fn reads(client: &Client) -> Vec<(&'static str, Value, Who)> {
@@ -176,7 +181,7 @@ fn reads(client: &Client) -> Vec<(&'static str, Value, Who)> {
     ]
 }
 
-fn expected(actor: Actor, who: Who) -> (u16, &'static str) {
+pub(super) fn expected(actor: Actor, who: Who) -> (u16, &'static str) {
     match (actor, who) {
         (_, Who::Anybody) => (200, "done"),
         (NoKey, _) => (401, "token_missing"),
@@ -189,7 +194,10 @@ fn expected(actor: Actor, who: Who) -> (u16, &'static str) {
 
 #[test]
 fn every_route_has_a_row() {
-    let reads = reads(&Client::joint()).into_iter().map(|(name, ..)| name);
+    let reads = reads(&Client::joint())
+        .into_iter()
+        .chain(market::reads())
+        .map(|(name, ..)| name);
     // These have tests of their own: in `actions`, in `community`, and below.
     let special = [
         "envelope.submit",

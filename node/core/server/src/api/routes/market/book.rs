@@ -1,0 +1,172 @@
+//! `market.book`: a cleared book's orders, and its supply and demand curves.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use ledger::Timestamp;
+use ledger::market::{Cleared, Position, Side};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::orders::LimitOrder;
+use super::{DELIVERY, MARKET, market_and_epoch, require_market};
+use crate::api::http::paging::OFFSET;
+use crate::api::http::spec::{ReadScope, limit_param, schema};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route};
+use crate::api::reader::Part;
+
+/// The orders on a page at most. The curves of a larger book are computed off the async executor.
+const MAX_PAGE: usize = 10_000;
+/// The memory that a response needs for each order of the book, in bytes.
+const ORDER_BYTES: usize = 128;
+
+pub(crate) const ROUTES: &[Route] = &[Route {
+    name: "market.book",
+    scope: ReadScope::Filtered,
+    about: "A cleared book: all of it for a reader of the market's asset, else the orders of members that the key may read. \
+            Until it clears, it shows no orders to anybody.",
+    params: &[
+        MARKET,
+        DELIVERY,
+        limit_param("maximum number of orders; default 1000, at most 10000"),
+        OFFSET,
+    ],
+    response: schema::of::<OrderBook>,
+    refusals: &["unknown_market"],
+    handler: |request| Box::pin(book(request)),
+    ..Route::READ_SEALED
+}];
+
+#[derive(Serialize, JsonSchema)]
+struct OrderBook {
+    #[serde(rename = "marketId")]
+    market: String,
+    epoch: u64,
+    /// As in market.orders.
+    state: &'static str,
+    gate_at: Option<u64>,
+    price: Option<i64>,
+    volume: i64,
+    /// Whether the pages have the orders of all members.
+    complete: bool,
+    orders: Vec<FilledOrder>,
+    /// The `offset` of the next page; null on the last one.
+    next: Option<usize>,
+    /// The energy ordered at each price, best price first. Only on the first page of a complete book.
+    curves: Option<Curves>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct FilledOrder {
+    #[serde(rename = "assetId")]
+    asset: String,
+    #[serde(flatten)]
+    order: LimitOrder,
+    filled: i64,
+    payment: i64,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct Curves {
+    demand: Vec<PriceLevel>,
+    supply: Vec<PriceLevel>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct PriceLevel {
+    price: i64,
+    energy: i64,
+}
+
+fn curves(cleared: &Cleared) -> Curves {
+    let levels = |side: Side| {
+        let mut levels = BTreeMap::<i64, i64>::new();
+        let orders = cleared
+            .positions
+            .iter()
+            .flat_map(|position| &position.placed.orders);
+        for order in orders.filter(|order| order.side == side) {
+            *levels.entry(order.price).or_default() += order.energy;
+        }
+        levels
+            .into_iter()
+            .map(|(price, energy)| PriceLevel { price, energy })
+    };
+    Curves {
+        demand: levels(Side::Bid).rev().collect(),
+        supply: levels(Side::Offer).collect(),
+    }
+}
+
+/// One page of these members' orders, and the offset of the next.
+fn orders<'a>(
+    positions: impl Iterator<Item = &'a Position>,
+    page: Page,
+) -> (Vec<FilledOrder>, Option<usize>) {
+    let (rows, next) = page.take(positions.flat_map(|position| {
+        position
+            .placed
+            .orders
+            .iter()
+            .zip(&position.results)
+            .zip(std::iter::repeat(&position.placed.asset))
+    }));
+    let rows = rows
+        .into_iter()
+        .map(|((order, &(filled, payment)), asset)| FilledOrder {
+            asset: asset.to_string(),
+            order: order.into(),
+            filled,
+            payment,
+        });
+    (rows.collect(), next)
+}
+
+async fn book(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let (market, epoch) = market_and_epoch(&request, &request.params)?;
+    let page = Page::within(&request.params, 1000, MAX_PAGE)?;
+    let ledger = request.ledger_at(epoch).await?;
+    require_market(&ledger, &market)?;
+    let mut book = OrderBook {
+        market: market.to_string(),
+        epoch: epoch.get(),
+        state: ledger.book_state(&market, epoch).as_str(),
+        gate_at: ledger.gate_at(&market, epoch).map(Timestamp::get),
+        price: None,
+        volume: 0,
+        complete: false,
+        orders: Vec::new(),
+        next: None,
+        curves: None,
+    };
+    let Some(cleared) = ledger
+        .clearing(&market, epoch)
+        .map(|record| Arc::clone(&record.cleared))
+    else {
+        return Ok(ApiResponse::json(book));
+    };
+    let readable = request.reader.readable(&ledger, Part::Whole);
+    drop(ledger);
+
+    let complete = readable.has(&market);
+    let visible = cleared
+        .positions
+        .iter()
+        .filter(|position| complete || readable.has(&position.placed.asset));
+    (book.orders, book.next) = orders(visible, page);
+    (book.price, book.volume, book.complete) = (cleared.clearing.price, cleared.clearing.volume, complete);
+    let (next, size) = (book.next, cleared.weight());
+    if !complete || page.offset_and_limit().0 > 0 {
+        return Ok(ApiResponse::json(book).with_next(next));
+    }
+    let with_curves = async move {
+        Ok(raft::block_in_place_if(size > MAX_PAGE, || {
+            book.curves = Some(curves(&cleared));
+            // Strings and integers always serialize.
+            serde_json::to_string(&book).unwrap_or_default()
+        }))
+    };
+    Ok(ApiResponse::document("application/json", size * ORDER_BYTES, with_curves).with_next(next))
+}

@@ -1,0 +1,259 @@
+//! The results of clearings: prices over time, certificates, and a member's fills and imbalance.
+
+use std::ops::RangeInclusive;
+
+use ledger::log::generation::GenerationProof;
+use ledger::market::{BookState, ClearingSummary};
+use ledger::query::certificate::ClearingProof;
+use ledger::state::markets::Market;
+use ledger::{AssetId, Epoch, Ledger, Timestamp};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::{DELIVERY, MARKET, market_and_epoch, require_market, require_member};
+use crate::api::guard;
+use crate::api::http::epochs::{DayEdge, dated};
+use crate::api::http::spec::{ASSET, Param, ReadScope, limit_param, optional, schema};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
+use crate::api::reader::Part;
+use crate::api::wire::Object;
+use crate::base::id_text::quoted_id;
+
+const FROM: Param = optional("from", schema::DATED, "the first epoch, or a date");
+const TO: Param = optional(
+    "to",
+    schema::DATED,
+    "the last epoch, or a date; lower it for older results",
+);
+const LIMIT: Param = limit_param("maximum number of epochs; default 100, at most 1000");
+
+pub(crate) const ROUTES: &[Route] = &[
+    Route {
+        name: "market.clearings",
+        scope: ReadScope::KnownKey,
+        about: "Prices and volumes, newest first. An epoch without orders has no clearing.",
+        params: &[MARKET, FROM, TO, LIMIT],
+        response: schema::of::<Vec<Summary>>,
+        refusals: &["unknown_market"],
+        handler: |request| Box::pin(clearings(request)),
+        ..Route::READ_SEALED
+    },
+    Route {
+        name: "market.clearing",
+        scope: ReadScope::Filtered,
+        about: "A clearing with its proof, for `gridseal verify`. It waits a few seconds for the certificate.",
+        params: &[
+            MARKET,
+            DELIVERY,
+            optional("assetId", schema::ID, "also prove this member's fill"),
+        ],
+        response: schema::of::<ProvedClearing>,
+        refusals: &["unknown_market", "not_admitted", "not_cleared"],
+        handler: |request| Box::pin(clearing(request)),
+        ..Route::READ_SEALED
+    },
+    Route {
+        name: "market.fills",
+        scope: ReadScope::Asset,
+        about: "A member's fill and imbalance in each clearing, newest first. Payments are in millionths, and negative if received.",
+        params: &[MARKET, ASSET, FROM, TO, LIMIT],
+        response: schema::of::<Vec<MemberFill>>,
+        refusals: &["unknown_market", "not_admitted"],
+        handler: |request| Box::pin(fills(request)),
+        ..Route::READ_SEALED
+    },
+];
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "ClearingSummary")]
+struct Summary<'a> {
+    #[serde(rename = "marketId")]
+    market: &'a str,
+    epoch: u64,
+    /// Millionths per kWh; null if nothing was traded.
+    price: Option<i64>,
+    volume: i64,
+    /// The sum of all payments.
+    surplus: i64,
+    /// The number of members in the book.
+    members: u32,
+    gate_at: u64,
+    cleared_at: u64,
+    block: u64,
+    certified: bool,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct ProvedClearing<'a> {
+    #[serde(flatten)]
+    summary: Summary<'a>,
+    /// As balancing.proof, with `clearing` instead of `seal`, and `member` if the asset is in the book.
+    #[schemars(with = "Object")]
+    proof: Proof,
+}
+
+#[derive(Serialize)]
+struct Proof {
+    #[serde(flatten)]
+    proof: ClearingProof,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    generation: Option<GenerationProof>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct MemberFill {
+    epoch: u64,
+    price: Option<i64>,
+    /// The revision of the orders that cleared; 0 if there were none.
+    revision: u64,
+    bought: i64,
+    sold: i64,
+    payment: i64,
+    /// Whether the clearing is certified.
+    certified: bool,
+    /// Whether the member's epoch is sealed. Until then `backed` and the imbalance are null.
+    sealed: bool,
+    /// The Wh of the fill that meter values back, by the newest seal.
+    backed: Option<i64>,
+    /// The rest of the fill, in Wh.
+    imbalance: Option<i64>,
+    imbalance_payment: Option<i64>,
+}
+
+/// The clearings that a request asks for.
+struct Selection {
+    epochs: RangeInclusive<Epoch>,
+    limit: usize,
+}
+
+impl Selection {
+    fn of(request: &ApiRequest) -> Result<Selection, ApiError> {
+        let (params, epoch_ms) = (&request.params, request.limits.epoch_ms);
+        let from = params
+            .optional("from", dated(epoch_ms, DayEdge::First))?
+            .unwrap_or_default();
+        let last = Epoch::new(parse::LAST_EPOCH.unsigned_abs()).unwrap_or(from);
+        let to = params
+            .optional("to", dated(epoch_ms, DayEdge::Last))?
+            .unwrap_or(last);
+        if to < from {
+            return Err(params.invalid("to", format_args!("an epoch that isn't before `from`, {from}")));
+        }
+        let limit = params.optional("limit", parse::page(1000))?.unwrap_or(100);
+        Ok(Selection {
+            epochs: from..=to,
+            limit,
+        })
+    }
+
+    fn newest_first(self, market: &Market) -> Vec<(Epoch, ClearingSummary)> {
+        let selected = market.clearings().range(self.epochs).rev().take(self.limit);
+        selected.map(|(epoch, cleared)| (*epoch, *cleared)).collect()
+    }
+}
+
+fn summary<'a>(ledger: &Ledger, market: &'a AssetId, epoch: Epoch, cleared: ClearingSummary) -> Summary<'a> {
+    Summary {
+        market: market.as_str(),
+        epoch: epoch.get(),
+        price: cleared.price,
+        volume: cleared.volume,
+        surplus: cleared.surplus,
+        members: cleared.members,
+        gate_at: ledger.gate_at(market, epoch).map_or(0, Timestamp::get),
+        cleared_at: cleared.cleared_at.get(),
+        block: cleared.block,
+        certified: ledger.certified() >= Some(cleared.block),
+    }
+}
+
+async fn clearings(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let market = request.params.required("marketId", parse::asset)?;
+    let selection = Selection::of(&request)?;
+    let ledger = request.ledger();
+    let selected = selection
+        .newest_first(require_market(&ledger, &market)?)
+        .into_iter();
+    Ok(ApiResponse::list(selected.map(|(epoch, cleared)| {
+        summary(&ledger, &market, epoch, cleared)
+    })))
+}
+
+fn not_cleared(ledger: &Ledger, market: &AssetId, epoch: Epoch) -> ApiError {
+    let why = match (ledger.book_state(market, epoch), ledger.gate_at(market, epoch)) {
+        (_, None) => "the market has no terms for it".to_owned(),
+        (BookState::Void, _) => "a recovery voided its book".to_owned(),
+        (_, Some(gate)) if gate > ledger.now() => {
+            format!("its gate is at {gate}, and the ledger's time is {}", ledger.now())
+        }
+        _ => "it had no orders, or waits for earlier books to clear".to_owned(),
+    };
+    ApiError::Conflict {
+        code: "not_cleared",
+        message: format!("epoch {epoch} of {} has no clearing: {why}", quoted_id(market)),
+        field: "epoch",
+    }
+}
+
+async fn clearing(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let (market, epoch) = market_and_epoch(&request, &request.params)?;
+    let member = request.params.optional("assetId", parse::asset)?;
+    let cleared = {
+        let ledger = request.ledger();
+        if let Some(member) = &member {
+            guard::require(&ledger, request.reader, Part::Whole, member)?;
+            require_member(&ledger, &market, member)?;
+        }
+        let cleared = require_market(&ledger, &market)?.clearings().get(&epoch).copied();
+        cleared.ok_or_else(|| not_cleared(&ledger, &market, epoch))?
+    };
+    request.backend.certified(cleared.block).await;
+    let ledger = request.ledger_at(epoch).await?;
+    let proof = ledger.clearing_proof(&market, epoch, member.as_ref());
+    Ok(ApiResponse::json(ProvedClearing {
+        summary: summary(&ledger, &market, epoch, cleared),
+        proof: Proof {
+            proof: proof.ok_or_else(|| not_cleared(&ledger, &market, epoch))?,
+            generation: ledger.generation_proof(cleared.block),
+        },
+    }))
+}
+
+async fn fills(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let market = request.params.required("marketId", parse::asset)?;
+    let asset = request.params.required("assetId", parse::asset)?;
+    let selection = Selection::of(&request)?;
+    let selected = selection.newest_first(require_member(&request.ledger(), &market, &asset)?);
+    let mut fills = Vec::with_capacity(selected.len());
+    for (epoch, cleared) in selected {
+        let ledger = request.ledger_at(epoch).await?;
+        let (position, terms) = (
+            ledger.position(&market, &asset, epoch),
+            require_market(&ledger, &market)?.terms(epoch),
+        );
+        // Without a fill here, what the seal backs belongs to another market.
+        let fill = position
+            .map(|position| &position.fill)
+            .filter(|fill| fill.bought + fill.sold > 0);
+        let sealed = ledger
+            .backed(&asset, epoch, None)
+            .map(|backed| fill.map_or(0, |_| backed));
+        let backed = sealed.filter(|_| !request.reader.is_withheld(&ledger, &asset, epoch));
+        let imbalance =
+            backed.and_then(|backed| fill.map_or(Some((0, 0)), |fill| terms?.imbalance(fill, backed)));
+        fills.push(MemberFill {
+            epoch: epoch.get(),
+            price: cleared.price,
+            revision: position.map_or(0, |position| position.placed.revision),
+            bought: fill.map_or(0, |fill| fill.bought),
+            sold: fill.map_or(0, |fill| fill.sold),
+            payment: fill.map_or(0, |fill| fill.payment),
+            certified: ledger.certified() >= Some(cleared.block),
+            sealed: sealed.is_some(),
+            backed,
+            imbalance: imbalance.map(|(energy, _)| energy),
+            imbalance_payment: imbalance.map(|(_, payment)| payment),
+        });
+    }
+    Ok(ApiResponse::json(fills))
+}
