@@ -168,6 +168,11 @@ pub struct Parties {
 impl Parties {
     /// Exchanges cards and makes each party's genesis. `options` are further tables of every cluster file. Starts nothing.
     pub fn found(options: &str) -> Parties {
+        Parties::found_with(options, &[])
+    }
+
+    /// Likewise, with further flags of `keys genesis`.
+    pub fn found_with(options: &str, flags: &[&str]) -> Parties {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let all = [0, 1, 2].map(|place| Party::new(dir.path().join(NAMES[place]), place as u64 + 1));
         let mut cards = NAMES.map(|name| format!("../{name}.card"));
@@ -180,7 +185,7 @@ impl Parties {
         }
         for party in &all {
             cards.rotate_left(1);
-            party.ok(&["keys", "genesis", &cards[0], &cards[1], &cards[2]]);
+            party.ok(&[&["keys", "genesis", &cards[0], &cards[1], &cards[2]], flags].concat());
             let file = party.dir.join("cluster.toml");
             std::fs::write(
                 &file,

@@ -83,6 +83,11 @@ fn three_parties_get_from_nothing_to_a_verified_bill() {
 }
 
 #[test]
+fn three_parties_trade_and_verify_their_bills() {
+    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/cluster/market.md"));
+}
+
+#[test]
 fn the_example_community_gets_from_its_study_to_verified_invoices() {
     Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/community/getting-started.md"));
 }

@@ -47,6 +47,9 @@ pub(super) struct MakeGenesis {
     /// The length of an epoch. All parties must give the same.
     #[arg(long, value_name = "N", default_value_t = 15, value_parser = clap::value_parser!(u64).range(1..=1440))]
     epoch_minutes: u64,
+    /// The length of an epoch in seconds instead, to try out a market.
+    #[arg(long, value_name = "N", conflicts_with = "epoch_minutes", value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    epoch_seconds: Option<u64>,
     /// Don't keep the whole log, which saves disk space and rules out `gridseal audit`. All parties must give this, or none.
     #[arg(long)]
     no_log: bool,
@@ -123,7 +126,10 @@ impl MakeGenesis {
             );
         }
         let founders = Founders::new(cards).map_err(Failure::Usage)?;
-        let (data, epoch_ms) = (&self.place.data, self.epoch_minutes * 60_000);
+        let (data, epoch_ms) = (
+            &self.place.data,
+            self.epoch_seconds.unwrap_or(self.epoch_minutes * 60) * 1000,
+        );
         let genesis = founders.genesis(epoch_ms, rules).keeping_log(!self.no_log);
         let file = self.cluster_file();
         let text = founders.cluster_file(epoch_ms);

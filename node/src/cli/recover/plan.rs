@@ -36,6 +36,11 @@ pub(super) fn describe(
         "\nMay be lost: every value, contract and seal that the cluster accepted after entry {cut}.\n  \
          Clients must send these again. Certificates of blocks after {cut} are abandoned.\n  {REVOCATIONS}"
     ));
+    if ledger.next_gate().is_some() {
+        lines.push(
+            "  The order books that were open at that entry become void: nobody trades in them.".to_owned(),
+        );
+    }
     lines.extend(warnings.iter().map(|line| format!("  {line}")));
     lines.push("\nVoters of the new generation:".to_owned());
     lines.extend(voters(ledger, members).iter().map(|line| format!("  {line}")));

@@ -1,6 +1,7 @@
 //! `gridseal verify`: checks proofs of seals, a bill, invoices, or the results of a study, offline, against trusted keys.
 
 pub(super) mod bill;
+mod clearing;
 mod conflicts;
 mod invoice;
 pub(super) mod results;
@@ -9,6 +10,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use ledger::log::block::Header;
 use ledger::log::generation::{GenerationProof, Lineage};
 use ledger::query::certificate::{self, Proof, Verdict, VerifyError};
 use ledger::query::consistency::History;
@@ -28,7 +30,7 @@ use server::outln;
 /// A bill's proof needs only --genesis. The bill is recomputed from it and printed; any other files must be that bill as text, CSV or HTML.
 /// Likewise for a community's invoice: name its proof and its page, or the folder of a whole run.
 ///
-/// For seals, trust comes from your own lists of node keys only: a JWK set (--keys, as `gridseal keys voters` prints it for someone you
+/// For seals, and for one response of market.clearing, trust comes from your own lists of node keys only: a JWK set (--keys, as `gridseal keys voters` prints it for someone you
 /// trust) or a genesis.json that you hold (--genesis). One of the lists must be that of the voters when the proof was signed, which
 /// `gridseal keys voters --proof FILE` prints after a change of members or keys. No node is contacted.
 ///
@@ -128,6 +130,17 @@ impl Verify {
                 .inspect(|text| held += text.len() as u64)
         });
         let texts = texts.collect::<Result<Vec<_>, _>>()?;
+        if texts.iter().any(|text| clearing::is_proof(text)) {
+            let [text] = &texts[..] else {
+                return Err(Failure::Usage(
+                    "a clearing is verified by itself; name nothing else".to_owned(),
+                ));
+            };
+            return self.print(
+                clearing::check(text, &trusted).map_err(text::printable_failure),
+                &[],
+            );
+        }
         if let Some(place) = texts.iter().position(|text| bill::is_proof(text)) {
             return self.check_bill(&texts, place);
         }
@@ -346,27 +359,43 @@ struct InGeneration {
 /// Verifies a proof against what is trusted, and returns it with its generation.
 fn verify_one(text: &str, trusted: &TrustedKeys) -> Result<(Proof, Verdict, Lineage), Failure> {
     let proof = read_proof(text)?;
-    let of = proof.header.cluster;
+    let InGeneration { generation } = serde_json::from_str(text).map_err(|error| broken(&error))?;
+    let (verdict, lineage) = verify_leaf(&proof.header, generation, trusted, |keys| {
+        certificate::verify(&proof, keys)
+    })?;
+    Ok((proof, verdict, lineage))
+}
+
+fn broken(why: &dyn std::fmt::Display) -> Failure {
+    Failure::Refused(format!("the proof is invalid: {why}"))
+}
+
+/// Checks the cluster and generation of a proof's block, and that `verify` accepts one of the trusted lists.
+fn verify_leaf(
+    header: &Header,
+    generation: Option<GenerationProof>,
+    trusted: &TrustedKeys,
+    verify: impl Fn(&[(u64, PublicKey)]) -> Result<Verdict, VerifyError>,
+) -> Result<(Verdict, Lineage), Failure> {
+    let of = header.cluster;
     if let Some(cluster) = trusted.cluster.filter(|cluster| *cluster != of) {
         return Err(Failure::Refused(format!(
             "the proof belongs to cluster {of}, but the genesis belongs to cluster {cluster}"
         )));
     }
-    let broken = |why: &dyn std::fmt::Display| Failure::Refused(format!("the proof is invalid: {why}"));
     let is_wrong_list = |result: &Result<_, _>| {
         matches!(
             result,
             Err(VerifyError::Untrusted { .. } | VerifyError::Listed { .. })
         )
     };
-    let results = trusted.lists.iter().map(|keys| certificate::verify(&proof, keys));
+    let results = trusted.lists.iter().map(|keys| verify(keys));
     let result = results.min_by_key(|result| (result.is_err(), is_wrong_list(result)));
     let verdict = result
         .ok_or_else(|| broken(&"no keys are trusted"))?
         .map_err(|error| broken(&error))?;
-    let InGeneration { generation } = serde_json::from_str(text).map_err(|error| broken(&error))?;
     let lineage = match generation {
-        Some(generation) if generation.opens(&proof.header) => generation.lineage,
+        Some(generation) if generation.opens(header) => generation.lineage,
         Some(_) => {
             return Err(broken(
                 &"its `generation` is not the one that the block's header commits to",
@@ -374,7 +403,7 @@ fn verify_one(text: &str, trusted: &TrustedKeys) -> Result<(Proof, Verdict, Line
         }
         None => Lineage::default(),
     };
-    Ok((proof, verdict, lineage))
+    Ok((verdict, lineage))
 }
 
 /// The verdict in words: what is proved, by whom, and what is not.

@@ -1,0 +1,108 @@
+//! Verifies a response of `market.clearing`.
+
+use ledger::AssetId;
+use ledger::query::certificate::{ClearingProof, verify_clearing};
+use serde::Deserialize;
+use serde::de::{DeserializeOwned, IgnoredAny};
+
+use super::{InGeneration, TrustedKeys, broken, conflicts, verify_leaf};
+use crate::cli::{Failure, text};
+
+#[derive(Deserialize)]
+struct Response<T> {
+    proof: T,
+}
+
+/// The figures beside the proof. No signature covers them, so they are compared with it.
+#[derive(Deserialize, PartialEq)]
+struct Summary {
+    #[serde(rename = "marketId")]
+    market: AssetId,
+    epoch: u64,
+    price: Option<i64>,
+    volume: i64,
+    surplus: i64,
+    members: u32,
+    gate_at: u64,
+    cleared_at: u64,
+    block: u64,
+}
+
+fn parse<T: DeserializeOwned>(json: &str) -> Result<T, Failure> {
+    serde_json::from_str(json)
+        .map_err(|error| Failure::Refused(format!("not a single response of market.clearing: {error}")))
+}
+
+/// Whether a file begins with a clearing's proof.
+pub(super) fn is_proof(json: &str) -> bool {
+    #[derive(Deserialize)]
+    struct Leaf {
+        clearing: Option<IgnoredAny>,
+    }
+    Response::<Leaf>::deserialize(&mut serde_json::Deserializer::from_str(json))
+        .is_ok_and(|response| response.proof.clearing.is_some())
+}
+
+/// What the response proves, in words.
+pub(super) fn check(json: &str, trusted: &TrustedKeys) -> Result<String, Failure> {
+    let proof = parse::<Response<ClearingProof>>(json)?.proof;
+    let generation = parse::<Response<InGeneration>>(json)?.proof.generation;
+    let (verdict, lineage) = verify_leaf(&proof.header, generation, trusted, |keys| {
+        verify_clearing(&proof, keys)
+    })?;
+    let clearing = &proof.clearing;
+    let proved = Summary {
+        market: clearing.market.clone(),
+        epoch: clearing.epoch.get(),
+        price: clearing.price,
+        volume: clearing.volume,
+        surplus: clearing.surplus,
+        members: clearing.members,
+        gate_at: clearing.gate_at.get(),
+        cleared_at: clearing.cleared_at.get(),
+        block: proof.header.index,
+    };
+    if parse::<Summary>(json)? != proved {
+        return Err(broken(
+            &"the figures beside `proof` differ from the certified ones in it",
+        ));
+    }
+    let result = match proved.price {
+        Some(price) => format!("{} Wh at {} per kWh", proved.volume, amount(price)),
+        None => "no trade".to_owned(),
+    };
+    let mut lines = vec![format!(
+        "VALID: {} cleared epoch {} with {result}.",
+        proved.market, proved.epoch
+    )];
+    if let Some(fill) = proof.member.as_ref().map(|member| &member.fill) {
+        let (verb, energy, value) = match fill.sold {
+            0 => ("bought", fill.bought, fill.payment),
+            sold => ("sold", sold, fill.payment.saturating_neg()),
+        };
+        lines.push(format!(
+            "{} {verb} {energy} Wh for {}.",
+            fill.asset,
+            amount(value)
+        ));
+    }
+    lines.push(format!(
+        "{} certified block {} of cluster {}, generation {}, with keys on your list.",
+        conflicts::nodes(&verdict.signers),
+        proved.block,
+        proof.header.cluster,
+        lineage.number()
+    ));
+    lines.push("Not proved: what was delivered. A bill shows that.".to_owned());
+    Ok(lines
+        .iter()
+        .map(|line| text::printable(line))
+        .collect::<Vec<_>>()
+        .join("\n"))
+}
+
+/// Formats millionths with six decimals.
+fn amount(millionths: i64) -> String {
+    let (sign, size) = (if millionths < 0 { "-" } else { "" }, millionths.unsigned_abs());
+    format!("{sign}{}.{:06}", size / 1_000_000, size % 1_000_000)
+}
