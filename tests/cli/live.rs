@@ -1,4 +1,4 @@
-//! `gridseal up --live` and `/api/live`: resuming, faults, the size limit and refusals.
+//! `gridseal up --live` and `/api/live`: resuming, faults, the size limit and refusals. Also `gridseal up --market`.
 
 use std::time::Duration;
 
@@ -191,4 +191,57 @@ fn a_cluster_with_its_own_data_is_refused_and_left_alone() {
         code == 2 && error.contains("only a development cluster"),
         "{code} {error}"
     );
+}
+
+#[test]
+fn the_market_demonstration_settles_an_interrupted_run_and_leaves_an_agents_orders_alone() {
+    let place = UpDirectory::new();
+    let text = std::fs::read_to_string(place.path("cluster.toml")).expect("the cluster file");
+    std::fs::write(place.path("cluster.toml"), text.replace("900000", "2000")).expect("written");
+    let arguments = ["--market", "--agent", "House_07"];
+    // When a clearing is printed, its epoch hasn't been metered yet.
+    place.start(&arguments).until("19 members ordered");
+    let mut up = place.start(&[&arguments[..], &["--live-epochs", "1"]].concat());
+    up.until("has stopped trading at its limit");
+
+    let fills = |house: &str| {
+        let fills = call(
+            &place,
+            1,
+            "market.fills",
+            &json!({"marketId": "street", "assetId": house}),
+        );
+        fills.as_array().expect("a list").clone()
+    };
+    // It has the highest bid.
+    let buyer = fills("House_18");
+    assert!(
+        buyer.iter().any(|fill| fill["bought"].as_u64() > Some(0)),
+        "{buyer:?}"
+    );
+    assert!(
+        buyer.iter().all(|fill| fill["backed"] == fill["bought"]),
+        "{buyer:?}"
+    );
+    let agent = fills("House_07");
+    assert!(
+        agent
+            .iter()
+            .all(|fill| fill["revision"] == 0 && fill["sealed"] == true),
+        "{agent:?}"
+    );
+}
+
+#[test]
+fn the_market_demonstration_refuses_an_unknown_house_and_a_cluster_with_long_epochs() {
+    let place = UpDirectory::new();
+    assert_eq!(place.up(&["--no-demo", "--once"]).0, 0);
+    for (more, reason) in [
+        ("--agent=House_21", "expected House_01 to House_20"),
+        ("--rules=3", "rules 4 or later"),
+        ("--once", "has 900 s; choose a new directory with --data"),
+    ] {
+        let (code, _, error) = place.up(&["--market", more]);
+        assert!(code == 2 && error.contains(reason), "{error}");
+    }
 }

@@ -284,6 +284,10 @@ mod tests {
         let cli = Cli::try_parse_from(["gridseal", "--once", "--data", "d"]).expect("it parses");
         assert!(cli.command.is_none() && cli.up.once);
         assert_eq!(cli.up.place.data, PathBuf::from("d"));
+        for (option, data) in [("--once", "data"), ("--market", "data-market")] {
+            let cli = Cli::try_parse_from(["gridseal", option]).expect("it parses");
+            assert_eq!(cli.up.place.data, PathBuf::from(data));
+        }
         assert!(
             Cli::try_parse_from(["gridseal", "--once", "status"]).is_err(),
             "options of up belong to up"

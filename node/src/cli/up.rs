@@ -13,6 +13,7 @@ use tokio::time::{Instant, sleep};
 
 use super::children::{Children, Recipe};
 use super::demo::live::{self, Live, LiveSwitch};
+use super::demo::market::{self, StreetMarket};
 use super::fault_controller::FaultController;
 use super::support::program_name::{as_called, quoted};
 use super::support::wait_notice::WaitNotice;
@@ -42,6 +43,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// A restart resumes from the existing data and books nothing twice. Each node logs to DATA/node-<id>/log; the previous run's log
 /// is kept as log.old.
 #[derive(Debug, Args)]
+#[command(mut_arg("data", |data| data.default_value_if("market", "true", "data-market")))]
 pub(super) struct Up {
     #[command(flatten)]
     pub(super) place: ClusterPaths,
@@ -52,7 +54,14 @@ pub(super) struct Up {
     /// page has a switch for the same.
     #[arg(long)]
     live: bool,
-    /// Exit when the demonstration is done; with --live, when live trading has reached its limit.
+    /// Demonstrate a market instead: twenty houses trade an epoch every five seconds, up to 1 344 epochs, each through its own
+    /// node. The default of --data becomes data-market. A cluster file's epoch length is kept if it is at most a minute.
+    #[arg(long, conflicts_with_all = ["live", "no_demo"])]
+    market: bool,
+    /// Leave the orders of this house, such as House_07, to your own agent; may be given several times.
+    #[arg(long, value_name = "HOUSE", requires = "market", value_parser = market::house)]
+    agent: Vec<usize>,
+    /// Exit when the demonstration is done; with --live or --market, when trading has reached its limit.
     #[arg(long)]
     pub(super) once: bool,
     #[command(flatten)]
@@ -63,7 +72,7 @@ pub(super) struct Up {
     /// Use only the first N quarter-hours of the week.
     #[arg(long, value_name = "N", hide = true)]
     demo_epochs: Option<usize>,
-    /// Lower the limit of live trading to N epochs.
+    /// Lower the limit of --live or --market to N epochs.
     #[arg(long, value_name = "N", hide = true, default_value_t = live::LIMIT)]
     live_epochs: u16,
 }
@@ -79,12 +88,20 @@ impl Up {
             let message = "--live continues the demonstration, which only a development cluster can run";
             return Err(Failure::Usage(format!("{}: {message}", cluster.source)));
         }
+        if self.market && (!cluster.development || self.rules.number() < 4) {
+            let message = "--market needs a development cluster with rules 4 or later";
+            return Err(Failure::Usage(format!("{}: {message}", cluster.source)));
+        }
         if !cluster.development && !self.no_demo {
             let message = "the demonstration makes unsigned calls, which only a development cluster accepts: use --no-demo";
             return Err(Failure::Usage(format!("{}: {message}", cluster.source)));
         }
         let data = &self.place.data;
         let _lock = lock(data)?;
+        let (cluster, file) = match self.market {
+            true => market::with_short_epochs(cluster, file, data)?,
+            false => (cluster, file),
+        };
         outln!("Cluster file: {}. Data: {}.", cluster.source, data.display());
         let genesis = self.rules.init(data, &cluster)?;
         outln!("Cluster {}.", genesis.cluster());
@@ -143,8 +160,12 @@ impl Up {
         if self.live {
             live.check_before_demo().await?;
         }
+        let street = match self.market {
+            true => Some(StreetMarket::open(&client, cluster).await?),
+            false => None,
+        };
         let mut shown = false;
-        if !self.no_demo {
+        if !self.no_demo && !self.market {
             let waiting = WaitNotice::new();
             let client = Client::new(ready.clone(), PATIENCE).with_progress(move |what| waiting.on(what));
             match demo::run(&client, &self.place.data, self.demo_epochs).await {
@@ -155,9 +176,10 @@ impl Up {
             }
         }
         if self.once {
-            return match self.live {
-                true => live.run(live.prepare().await?, true).await,
-                false => Ok(()),
+            return match street {
+                Some(street) => street.run(self.live_epochs, &self.agent).await,
+                None if self.live => live.run(live.prepare().await?, true).await,
+                None => Ok(()),
             };
         }
         // Without --live, a refusal concerns only whoever tries the switch.
@@ -172,12 +194,17 @@ impl Up {
              Try, in another terminal, from this directory:\n{1}\
              Ctrl-C stops the nodes.",
             urls.first().map_or("", String::as_str),
-            self.hints(shown),
+            self.hints(shown, &ids),
         );
         if let Some(next) = next
             && let Err(failure) = live.run(next, self.live).await
         {
             errln!("{failure}");
+        }
+        if let Some(street) = street
+            && let Err(failure) = street.run(self.live_epochs, &self.agent).await
+        {
+            errln!("The street has stopped trading: {failure}");
         }
         std::future::pending().await
     }
@@ -203,7 +230,7 @@ impl Up {
     }
 
     /// Commands that work as they stand; `shown` says that the demonstration has left something to look at.
-    fn hints(&self, shown: bool) -> String {
+    fn hints(&self, shown: bool, nodes: &[u64]) -> String {
         let path = |path: &Path| quoted(&path.display().to_string());
         // The other commands need to be told of a cluster file that they wouldn't find by themselves.
         let of = match &self.place.cluster {
@@ -222,6 +249,10 @@ impl Up {
                 path(&proof),
                 path(&genesis)
             ));
+        } else if self.market
+            && let [_, .., last] = nodes
+        {
+            hints.extend(["cut", "mend"].map(|fault| format!("gridseal break {fault} {last}{of}")));
         } else {
             hints.push(format!("gridseal call asset.find{of}"));
         }

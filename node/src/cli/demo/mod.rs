@@ -7,6 +7,7 @@ mod figures;
 mod history;
 pub(super) mod live;
 mod load;
+pub(super) mod market;
 mod proof;
 mod random;
 mod street;

@@ -1,0 +1,287 @@
+//! `gridseal up --market`: the study's example street trades short epochs of the present.
+//!
+//! Each house reaches only its site's node. While that node has no majority, the house misses auctions and buffers its meter values.
+
+mod houses;
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use futures::future::join_all;
+use serde_json::{Value, json};
+use tokio::time::{sleep, timeout};
+
+use crate::cli::Failure;
+use crate::cli::support::local_nodes::at;
+use crate::cli::support::sealing::seal_some;
+use houses::{CENT, GATE, HOUSES, Houses, MARKET, name};
+use server::base::config::{Cluster, SHIPPED};
+use server::base::seams::{Clock as _, SystemClock};
+use server::client::{ApiRequest, Client};
+use server::keys::identity;
+use server::{errln, outln};
+
+/// The epoch length, unless the cluster file has one of at most [`LONGEST_EPOCH_MS`].
+const EPOCH_MS: u32 = 5_000;
+const LONGEST_EPOCH_MS: u64 = 60_000;
+/// The most epochs that one request books or seals.
+const CATCH_UP: usize = 48;
+
+/// Parses the name of a house.
+pub(in crate::cli) fn house(text: &str) -> Result<usize, String> {
+    let found = (0..HOUSES).find(|house| name(*house) == text);
+    found.ok_or_else(|| format!("expected {} to {}", name(0), name(HOUSES - 1)))
+}
+
+/// The cluster and its file if its epochs are short, or else a copy in `data` that has short ones.
+pub(in crate::cli) fn with_short_epochs(
+    cluster: Cluster,
+    file: Option<PathBuf>,
+    data: &Path,
+) -> Result<(Cluster, Option<PathBuf>), Failure> {
+    if let Ok(genesis) = identity::load_genesis(data)
+        && genesis.epoch_ms > LONGEST_EPOCH_MS
+    {
+        return Err(Failure::Usage(format!(
+            "--market needs epochs of at most {} s, but the cluster in {} has {} s; choose a new directory with --data DIR",
+            LONGEST_EPOCH_MS / 1000,
+            data.display(),
+            genesis.epoch_ms / 1000
+        )));
+    }
+    if cluster.epoch_ms <= LONGEST_EPOCH_MS {
+        return Ok((cluster, file));
+    }
+    let text = match &file {
+        Some(file) => std::fs::read_to_string(file).map_err(at(file))?,
+        None => SHIPPED.to_owned(),
+    };
+    let mut options: toml::Table = toml::from_str(&text).map_err(at(Path::new(&cluster.source)))?;
+    options.insert("epoch_ms".to_owned(), EPOCH_MS.into());
+    let copy = data.join("market.toml");
+    let text = format!("# Every `gridseal up --market` rewrites this copy of the cluster file.\n{options}");
+    std::fs::write(&copy, text).map_err(at(&copy))?;
+    Ok((Cluster::read(&copy)?, Some(copy)))
+}
+
+/// The houses at one node.
+struct Site {
+    node: u64,
+    /// It knows only that node.
+    client: Client,
+    houses: Vec<usize>,
+    /// The epochs whose meter values the node hasn't acknowledged.
+    unreported: BTreeSet<u64>,
+}
+
+impl Site {
+    /// Orders for an epoch, except for the houses that have agents.
+    async fn order(&self, street: &Houses, agents: &[usize], epoch: u64) -> Result<(), Failure> {
+        let own = self.houses.iter().filter(|house| !agents.contains(house));
+        let lists: Vec<Value> = own.map(|house| street.orders(*house, epoch)).collect();
+        if lists.is_empty() {
+            return Ok(());
+        }
+        let action = "market.setOrdersMany";
+        let answer = self
+            .client
+            .call(0, &ApiRequest::new(action, &json!(lists)))
+            .await?;
+        if !answer.is_ok() && answer.code() != "gate_closed" {
+            // The user may have ordered for one house, which must not keep its neighbours out.
+            let singly = lists
+                .into_iter()
+                .map(|list| call(&self.client, "market.setOrders", list));
+            for result in join_all(singly).await {
+                result?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Books the buffered values of epochs before `current`, and returns those epochs.
+    async fn report(&mut self, street: &Houses, current: u64) -> Result<Vec<u64>, Failure> {
+        let epochs: Vec<u64> = self.unreported.range(..current).take(CATCH_UP).copied().collect();
+        let mut values = Vec::new();
+        for epoch in &epochs {
+            values.extend(self.houses.iter().map(|house| street.value(*house, *epoch)));
+        }
+        if !values.is_empty() {
+            call(&self.client, "balancing.setSettlements", json!(values)).await?;
+        }
+        self.unreported.retain(|epoch| !epochs.contains(epoch));
+        Ok(epochs)
+    }
+}
+
+/// The street's market on one cluster.
+pub(in crate::cli) struct StreetMarket<'a> {
+    client: &'a Client,
+    epoch_ms: u64,
+    sites: Vec<Site>,
+    /// The epochs with values that aren't sealed yet.
+    unsealed: BTreeSet<u64>,
+    /// The first epoch whose clearing hasn't been printed.
+    unprinted: u64,
+}
+
+impl<'a> StreetMarket<'a> {
+    /// Creates what is missing of the houses and their market. `client` has the nodes of `cluster`, in order.
+    pub(in crate::cli) async fn open(client: &'a Client, cluster: &Cluster) -> Result<Self, Failure> {
+        let known = ApiRequest::new("market.get", &json!({"marketId": MARKET}));
+        if !client.call(0, &known).await?.is_ok() {
+            call(client, "market.open", houses::terms()).await?;
+        }
+        let names: Vec<String> = (0..HOUSES).map(name).collect();
+        let assets = names.iter().map(|id| json!({"assetId": id, "type": "household"}));
+        call(client, "asset.upsertMany", assets.collect()).await?;
+        call(
+            client,
+            "market.admit",
+            json!({"marketId": MARKET, "assets": names}),
+        )
+        .await?;
+
+        let epoch = Duration::from_millis(cluster.epoch_ms);
+        outln!(
+            "\n{HOUSES} houses trade in the market `{MARKET}`. Every {} s they replay a sunny quarter-hour, derived from SimBench\n\
+             (https://simbench.de, Open Database License). Each house reaches only its own node:",
+            epoch.as_secs_f64()
+        );
+        let mut sites = Vec::new();
+        for (first, node) in cluster.nodes.iter().enumerate().take(HOUSES) {
+            let houses: Vec<usize> = (first..HOUSES).step_by(cluster.nodes.len()).collect();
+            let listed: Vec<String> = houses.iter().copied().map(name).collect();
+            outln!("  node {}: {}", node.id, listed.join(" "));
+            // An earlier run was stopped between its last orders and their delivery.
+            let fills = call(
+                client,
+                "market.fills",
+                json!({"marketId": MARKET, "assetId": name(first)}),
+            )
+            .await?;
+            let unsealed = fills
+                .as_array()
+                .into_iter()
+                .flatten()
+                .filter(|fill| fill["sealed"] == false);
+            sites.push(Site {
+                node: node.id,
+                client: Client::new([node.api.clone()], epoch),
+                houses,
+                unreported: unsealed.filter_map(|fill| fill["epoch"].as_u64()).collect(),
+            });
+        }
+        Ok(Self {
+            client,
+            epoch_ms: cluster.epoch_ms,
+            sites,
+            unsealed: BTreeSet::new(),
+            unprinted: SystemClock.now().get() / cluster.epoch_ms,
+        })
+    }
+
+    /// Trades this many epochs, and then waits until all are sealed. The houses in `agents` only report their meter values.
+    ///
+    /// # Errors
+    /// If the nodes refuse a meter value or a seal.
+    pub(in crate::cli) async fn run(mut self, epochs: u16, agents: &[usize]) -> Result<(), Failure> {
+        let (street, length) = (&Houses::example(), Duration::from_millis(self.epoch_ms));
+        let (mut left, mut next) = (epochs, self.unprinted + 1);
+        while left > 0
+            || !self.unsealed.is_empty()
+            || self.sites.iter().any(|site| !site.unreported.is_empty())
+        {
+            sleep(self.until(next)).await;
+            let current = next.max(SystemClock.now().get() / self.epoch_ms);
+            next = current + 1;
+            let until_gate = self.until(next).saturating_sub(length.mul_f64(GATE));
+            let rounds = self.sites.iter_mut().map(|site| {
+                within(until_gate, async move {
+                    if left > 0 {
+                        site.unreported.insert(next);
+                        if let Err(Failure::Refused(why)) = site.order(street, agents, next).await {
+                            errln!("Node {}: {why}", site.node);
+                        }
+                    }
+                    site.report(street, current).await
+                })
+            });
+            let reports = join_all(rounds).await;
+            left = left.saturating_sub(1);
+            let mut reachable = None;
+            for (place, report) in reports.into_iter().enumerate() {
+                match report? {
+                    Some(reported) => {
+                        self.unsealed.extend(reported);
+                        reachable = Some(place);
+                    }
+                    None => outln!(
+                        "The houses at node {} got no answer before the gate of epoch {next}.",
+                        self.sites[place].node
+                    ),
+                }
+            }
+            if let Some(node) = reachable {
+                within(length, self.seal_and_print(node)).await?;
+            }
+        }
+        outln!(
+            "The street has stopped trading at its limit of {epochs} epochs. Start `up --market` again to continue."
+        );
+        Ok(())
+    }
+
+    /// The time until an epoch begins.
+    fn until(&self, epoch: u64) -> Duration {
+        Duration::from_millis((epoch * self.epoch_ms).saturating_sub(SystemClock.now().get()))
+    }
+
+    async fn seal_and_print(&mut self, node: usize) -> Result<(), Failure> {
+        let epochs: Vec<u64> = self.unsealed.iter().take(CATCH_UP).copied().collect();
+        if !epochs.is_empty() {
+            let key = format!("market-seal-{}", SystemClock.now().get());
+            let count = seal_some(self.client, node, &epochs, &key).await?.len();
+            self.unsealed.retain(|epoch| !epochs[..count].contains(epoch));
+        }
+        let body = json!({"marketId": MARKET, "from": self.unprinted});
+        let clearings = call(&self.sites[node].client, "market.clearings", body).await?;
+        for clearing in clearings.as_array().into_iter().flatten().rev() {
+            let traded = match (clearing["volume"].as_f64(), clearing["price"].as_f64()) {
+                (Some(wh), Some(price)) => {
+                    format!("{:.3} kWh at {:.1} ct/kWh", wh / 1000.0, price / CENT as f64)
+                }
+                _ => "nothing".to_owned(),
+            };
+            outln!(
+                "Epoch {}: {} members ordered, and traded {traded}.",
+                clearing["epoch"],
+                clearing["members"]
+            );
+            self.unprinted = clearing["epoch"]
+                .as_u64()
+                .map_or(self.unprinted, |epoch| epoch + 1);
+        }
+        Ok(())
+    }
+}
+
+/// Makes a call that is safe to repeat.
+async fn call(client: &Client, action: &str, body: Value) -> Result<Value, Failure> {
+    Ok(client
+        .call(0, &ApiRequest::new(action, &body))
+        .await?
+        .ok(action)?)
+}
+
+/// The result of a step, or `None` if no node answered in time.
+async fn within<T>(
+    limit: Duration,
+    step: impl Future<Output = Result<T, Failure>>,
+) -> Result<Option<T>, Failure> {
+    match timeout(limit, step).await {
+        Err(_) | Ok(Err(Failure::Unavailable(_))) => Ok(None),
+        Ok(result) => result.map(Some),
+    }
+}
