@@ -39,6 +39,15 @@ fn external_the_page_warns_of_a_bill_that_is_not_final() {
 }
 
 #[test]
+#[ignore = "needs Chromium: run by `.ci/run`"]
+fn external_the_page_shows_the_market_and_what_a_cut_does_to_it() {
+    let place = UpDirectory::new();
+    let mut up = place.start(&["--market"]);
+    up.until("Ctrl-C stops the nodes");
+    walk("browser_market.py", &[&format!("http://{}", place.api(1))]);
+}
+
+#[test]
 #[ignore = "slow: run by `.ci/release sim`"]
 fn live_trading_shows_a_cut_and_the_recovery() {
     let place = UpDirectory::new();

@@ -1,10 +1,10 @@
 // An asset: its balances, one journal, its contracts in merit order, late values, and the seal with its certificate.
 
-import { ROOT, assetLink, energy, flow, genesis, h, name, plural, read, section, span, table, to, write } from './base.js'
+import { ROOT, assetLink, clock, energy, flow, genesis, h, name, plural, read, section, span, table, to, write } from './base.js'
 import { billOffer } from './bill.js'
 import { course as draw } from './chart.js'
 import { PRICE_COLUMNS, partnerContracts, priced } from './money.js'
-import { able, keys, verify } from './verify.js'
+import { proofCheck } from './proof.js'
 
 /** Statements that are shown. */
 const SHOWN = 200
@@ -21,7 +21,7 @@ const REASONS = {
 
 /** Why a statement was booked. */
 function why({ kind, label, contractId }) {
-  return { metered: `measured, ${label}`, residual: 'passed upstream', contract: `contract ${contractId}`, counter: `not passed upstream: sold or bought under ${contractId}` }[kind] ?? kind
+  return { metered: `measured, ${label}`, residual: 'passed upstream', market: 'traded in the market', contract: `contract ${contractId}`, counter: `not passed upstream: sold or bought under ${contractId}` }[kind] ?? kind
 }
 
 function upstream({ balancerule: rule }) {
@@ -75,52 +75,13 @@ function lateValues(asset, epoch, late, development) {
     development && h('div', { class: 'actions' }, h('button', { id: 'correct', onclick: correct }, 'Correct the seal')), said)
 }
 
-/** The keys that the reader trusts, once he has chosen a file. They hold for all seals that he looks at. */
-let trusted
-
 /** A seal, one of so many versions, with what proves it. */
 function check({ assetId, epoch, version, watermark }, count) {
-  const which = { assetId, epoch, version }
-  const said = h('p', { role: 'status', id: 'verdict' })
-  const choose = async event => {
-    const [file] = event.target.files
-    try {
-      trusted = file && { name: file.name, keys: keys(JSON.parse(await file.text())) }
-      say(trusted ? `Seals are checked against the keys in ${trusted.name}.` : '', '')
-    } catch (error) {
-      trusted = undefined
-      say(`${file.name}: ${error.message}.`, 'bad')
-    }
-  }
-  const given = h('input', { type: 'file', accept: '.json,application/json', id: 'keys', onchange: choose })
-  const say = (text, kind) => { said.textContent = text; said.className = kind }
-  const run = async () => {
-    try {
-      if (!await able()) {
-        offline.open = true
-        return say('This browser can’t check signatures here: that needs HTTPS or localhost. Check the proof file instead, as shown below.', 'warn')
-      }
-      const proof = await read('balancing.proof', which)
-      const signed = proof.chain?.at(-1) ?? proof.header
-      const { signers, voters } = await verify(proof, trusted?.keys ?? keys(await read('cluster.voters', { block: signed.index })))
-      const proved = `${signers.length} of ${voters} nodes (${signers.join(', ')}) each computed this seal and signed it.`
-      say(trusted ? `Verified against the keys in ${trusted.name}. ${proved}` : `Verified against the keys supplied by this node. ${proved} To verify the nodes’ identity too, choose a key file from a source you trust.`, 'good')
-    } catch (error) {
-      say(`Not verified: ${error.message.replace(/\.$/, '')}.`, 'bad')
-    }
-  }
-  const offline = h('details', { id: 'offline' }, h('summary', {}, 'Check it without this page'),
-    h('p', {}, 'A compromised node could serve a page that fakes this check. ', h('a', { href: `/api/balancing/proof?${new URLSearchParams(which)}`, download: 'proof.json' }, 'Download proof.json'),
-      ' and check it on the command line. Get keys.json from a source you trust; ', h('code', {}, 'gridseal keys voters'), ' prints it.'),
-    h('pre', {}, 'gridseal verify proof.json --keys keys.json'))
   const versions = Array.from({ length: count }, (_, at) => at)
   return section('The seal',
     h('p', {}, `It covers the first ${plural(watermark, 'statement')} of the journal below, and can’t be changed. `,
       count > 1 && ['Versions: ', versions.map(at => [at === version ? h('b', {}, `${at}`) : h('a', { href: to.asset(assetId, epoch, at) }, `${at}`), ' '])]),
-    h('div', { class: 'steps' },
-      h('button', { class: 'main', id: 'check', onclick: run }, 'Check this seal'),
-      h('label', { for: 'keys' }, 'against this node’s keys, or those in'), given),
-    said, offline)
+    proofCheck('seal', 'balancing.proof', { assetId, epoch, version }))
 }
 
 export async function asset(id, given, version) {
@@ -147,7 +108,7 @@ export async function asset(id, given, version) {
       h('h1', {}, id),
       h('p', {}, ...upstream(about), about.type ? ` Type: ${about.type}.` : ''),
       at === undefined ? h('p', {}, 'Nothing is booked to this asset yet.') : [
-        epochs.length > 0 && section('Energy from and to others', chart(id, epochs, at), h('details', { id: 'course' }, h('summary', {}, 'As a table'),
+        epochs.length > 0 && section('Energy from and to others', chart(id, epochs, at, ms), h('details', { id: 'course' }, h('summary', {}, 'As a table'),
           table(['epoch', '#received', '#delivered'], epochs.map(one => [h('a', { href: to.asset(id, one.epoch) }, span(one.epoch, ms)), energy(one.got), energy(one.gave)])))),
         h('h2', {}, span(at, ms)),
         h('p', {}, `Epoch ${at}. `, h('a', { href: to.epoch(at) }, 'All deliveries in this epoch')),
@@ -173,10 +134,10 @@ export async function asset(id, given, version) {
   return { title: name(id), data: [about, epochs, journal, seals.length, order.map(terms), late], draw: show }
 }
 
-function chart(id, epochs, at) {
+function chart(id, epochs, at, ms) {
   const shown = [...epochs].reverse()
   const element = h('div', { class: 'chart', role: 'img', 'aria-label': 'Energy received and delivered per epoch; the table below has the same data' })
-  const label = one => new Date(one.time).toLocaleString(undefined, { day: 'numeric', month: 'short', hour: '2-digit', minute: '2-digit' })
+  const label = one => new Date(one.time).toLocaleString(undefined, { day: 'numeric', month: 'short', ...clock(ms) })
   // Equal labels would share a bar: the hour that repeats when the clocks go back, for one.
   const labels = shown.map(label).map((text, place, all) => all.indexOf(text) < place ? `${text} (${shown[place].epoch})` : text)
   const chosen = shown.findIndex(one => one.epoch === at)

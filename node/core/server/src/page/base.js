@@ -102,10 +102,12 @@ const parted = text => text.split(/(?<=[_.:/])/).map((part, at) => [at > 0 && h(
 /** The time zone of all times on the page: the browser's. */
 export const ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone ?? 'UTC'
 const CLOCK = { hour: '2-digit', minute: '2-digit' }
+/** The format of a time of day, with seconds if epochs of this length need them. */
+export const clock = epochMs => epochMs % 60000 ? { ...CLOCK, second: '2-digit' } : CLOCK
 /** A time in milliseconds, for people. */
-export const moment = ms => new Date(ms).toLocaleString(undefined, { weekday: 'short', day: 'numeric', month: 'short', year: 'numeric', ...CLOCK })
+export const moment = (ms, epochMs = 0) => new Date(ms).toLocaleString(undefined, { weekday: 'short', day: 'numeric', month: 'short', year: 'numeric', ...clock(epochMs) })
 /** When an epoch was. */
-export const span = (epoch, ms) => `${moment(epoch * ms)} – ${new Date((epoch + 1) * ms).toLocaleTimeString(undefined, { ...CLOCK, timeZoneName: 'short' })}`
+export const span = (epoch, ms) => `${moment(epoch * ms, ms)} – ${new Date((epoch + 1) * ms).toLocaleTimeString(undefined, { ...clock(ms), timeZoneName: 'short' })}`
 
 /** How far an epoch is, in a word, a letter and a sentence. */
 export function state(epoch) {

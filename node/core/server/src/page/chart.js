@@ -39,6 +39,7 @@ async function draw(element, make, layout) {
     return Plotly.react(element, make(dark.matches), {
       paper_bgcolor: 'rgba(0,0,0,0)', plot_bgcolor: 'rgba(0,0,0,0)', font: { color: css('color') || getComputedStyle(document.body).color, family: 'system-ui, sans-serif', size: 13 },
       margin: { l: 8, r: 8, t: 8, b: 14 }, height: 300, ...layout, xaxis: { ...axis, ...layout.xaxis }, yaxis: { ...axis, ...layout.yaxis },
+      ...layout.yaxis2 && { yaxis2: { ...axis, ...layout.yaxis2 } },
     }, { responsive: true, displayModeBar: false })
   }
   // Live trading replaces a chart every two seconds; the library holds on to each until it is purged.
@@ -105,4 +106,50 @@ export function stacked(element, labels, series, unit) {
     barmode: 'relative', bargap: labels.length < 6 ? 0.7 : 0.15, showlegend: false,
     xaxis: { type: 'category', nticks: element.clientWidth < 500 ? 4 : 12 }, yaxis: { title: { text: unit } },
   })
+}
+
+const LEGEND = { orientation: 'h', y: 1.02, yanchor: 'bottom', itemclick: false, itemdoubleclick: false }
+const ink = dark => dark ? '#e7edf2' : '#17212b'
+
+/** Prices above traded energy. Each auction, newest first, has its `time` and `width` in ms, `ct`, `kwh`, a `note`, and `isThin` if members were absent. */
+export async function prices(element, auctions, open) {
+  // The library has no time zones.
+  const x = ({ time }) => new Date(time - new Date(time).getTimezoneOffset() * 60000).toISOString().slice(0, -1)
+  const points = (list, field) => ({
+    x: list.map(x), y: list.map(one => one[field]), customdata: list.map(one => one.epoch), hovertext: list.map(one => one.note), hoverinfo: 'text',
+  })
+  const bars = (name, color, list) => ({ type: 'bar', name, ...points(list, 'kwh'), width: list.map(one => one.width * 0.8), marker: { color } })
+  // No line crosses epochs without an auction.
+  const line = auctions.flatMap((one, at) => at > 0 && auctions[at - 1].epoch - one.epoch > 1 ? [{ ...one, ct: null }, one] : [one])
+  // Long pauses are shortened, or the bars would be too thin to see.
+  const rangebreaks = auctions.slice(1).flatMap(({ epoch, time, width }, at) =>
+    auctions[at].epoch - epoch > 48 ? [{ bounds: [x({ time: time + 2 * width }), x({ time: auctions[at].time - 2 * width })] }] : [])
+  const ticks = rangebreaks.length > 0 && { tickvals: auctions.filter((_, at) => at % Math.ceil(auctions.length / 4) === 0).map(x), tickformat: '%X<br>%e %b' }
+  await draw(element, dark => [
+    { type: 'scatter', mode: 'lines+markers', name: 'price', ...points(line, 'ct'), yaxis: 'y2', line: { color: ink(dark), width: 1.5 } },
+    bars('energy traded', '#2a9d8f', auctions.filter(one => !one.isThin)),
+    bars('energy traded while fewer members ordered', '#d97706', auctions.filter(one => one.isThin)),
+  ], {
+    barmode: 'overlay', legend: LEGEND, xaxis: { type: 'date', rangebreaks, ...ticks }, yaxis: { title: { text: 'kWh' }, domain: [0, 0.42], rangemode: 'tozero' },
+    yaxis2: { title: { text: 'ct/kWh' }, domain: [0.52, 1] },
+  })
+  element.on('plotly_click', event => open(event.points[0].customdata))
+}
+
+/** Supply and demand, each a list of `{ ct, kwh }` with the best price first, and the `result` with a `note` if there was a trade. */
+export function curves(element, supply, demand, result) {
+  const steps = (name, color, levels, said) => {
+    let sum = 0
+    const x = levels.flatMap(({ kwh }) => { sum += kwh; return [sum - kwh, sum] })
+    return { type: 'scatter', mode: 'lines', name, x, y: levels.flatMap(({ ct }) => [ct, ct]), line: { color, width: 3 }, hovertemplate: `${said}<extra></extra>` }
+  }
+  const mark = dark => ({
+    type: 'scatter', mode: 'lines+markers', name: result.note, x: [0, result.kwh, result.kwh], y: [result.ct, result.ct, 0], hoverinfo: 'skip',
+    line: { color: ink(dark), width: 1, dash: 'dot' }, marker: { size: [0, 11, 0], opacity: 1 },
+  })
+  return draw(element, dark => [
+    steps('supply: offers to sell', '#d97706', supply, '%{x:.3f} kWh offered for %{y} ct/kWh or less'),
+    steps('demand: bids to buy', '#2a9d8f', demand, '%{x:.3f} kWh wanted at %{y} ct/kWh or more'),
+    ...result ? [mark(dark)] : [],
+  ], { showlegend: true, legend: LEGEND, xaxis: { title: { text: 'kWh' }, rangemode: 'tozero' }, yaxis: { title: { text: 'ct/kWh' }, rangemode: 'tozero' } })
 }

@@ -3,6 +3,7 @@
 
 import { ROOT, assetLink, h, number, read, section, table } from './base.js'
 import { communityLinks, readCommunities } from './community.js'
+import { marketSections, readMarkets } from './market.js'
 import { memberView } from './member.js'
 import { overview } from './overview.js'
 import { signedIn } from './signin.js'
@@ -19,7 +20,7 @@ const readsAll = () => read('asset.get', { assetId: ROOT }).then(() => true, err
 })
 
 async function ownAssets() {
-  const assets = await read('asset.find', { limit: SHOWN + 1 })
+  const [assets, markets] = await Promise.all([read('asset.find', { limit: SHOWN + 1 }), readMarkets()])
   const rows = () => assets.slice(0, SHOWN).map(asset => [assetLink(asset.assetId), asset.type ?? ''])
   const draw = () => [
     h('h1', {}, 'Your view of the ledger'),
@@ -27,8 +28,9 @@ async function ownAssets() {
       assets.length > 0 ? table(['asset', 'type'], rows())
         : h('p', {}, 'This key may read no asset. An asset’s operator or the admins can grant it the role “reader”.'),
       assets.length > SHOWN && h('p', { class: 'soft' }, `Showing the first ${number(SHOWN)}. Use the search to find others.`)),
+    marketSections(markets),
   ]
-  return { title: 'Your assets', data: assets, draw, onlyAsset: assets.length === 1 && assets[0].assetId }
+  return { title: 'Your assets', data: [assets, markets], draw, onlyAsset: assets.length === 1 && assets[0].assetId }
 }
 
 export async function home() {

@@ -1,5 +1,5 @@
 // Addresses, and what moves: `#/`, `#/before/EPOCH`, `#/epoch/EPOCH/GROUP`, `#/asset/ID/EPOCH/VERSION`, `#/find/TEXT`,
-// `#/community/ID/MONTH`, `#/member/COMMUNITY/ID/MONTH`.
+// `#/community/ID/MONTH`, `#/member/COMMUNITY/ID/MONTH`, `#/market/ID/LAST_EPOCH`, `#/clearing/MARKET/EPOCH`.
 
 import { ZONE, cluster, h, number, time } from './base.js'
 import { asset } from './asset.js'
@@ -8,12 +8,13 @@ import { isInGesture } from './gesture.js'
 import { find, health, overview } from './overview.js'
 import { subscribe } from './events.js'
 import { home } from './home.js'
+import { clearingView, marketView } from './market.js'
 import { memberView } from './member.js'
 import { treasurer } from './treasurer.js'
 import { signIn } from './signin.js'
 import { needsToken } from './token.js'
 
-const views = { '': home, before: overview, epoch, asset, find, community: treasurer, member: memberView }
+const views = { '': home, before: overview, epoch, asset, find, community: treasurer, member: memberView, market: marketView, clearing: clearingView }
 const element = id => document.getElementById(id)
 const view = element('view')
 
@@ -103,10 +104,10 @@ let events
 function listen() {
   events?.close()
   if (document.hidden) return
-  events = subscribe('/api/events?kinds=epochs,certificate,leader,alarm')
+  events = subscribe('/api/events?kinds=epochs,certificate,cleared,leader,alarm')
   // Who leads is also told at the beginning.
   events.addEventListener('leader', status)
-  for (const kind of ['epochs', 'certificate', 'alarm', 'gap', 'denied']) events.addEventListener(kind, soon)
+  for (const kind of ['epochs', 'certificate', 'cleared', 'alarm', 'gap', 'denied']) events.addEventListener(kind, soon)
   for (const kind of ['epochs', 'certificate', 'gap']) events.addEventListener(kind, () => dispatchEvent(new Event('booked')))
 }
 // Nodes that fall silent say nothing. Only the overview shows them all. Billing runs send no event either.

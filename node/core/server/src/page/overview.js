@@ -4,6 +4,7 @@ import { ROOT, STATES, cluster, genesis, h, moment, name, named, number, plural,
 import { diagram, moved, trades } from './epoch.js'
 import { controls, faults as ask } from './break.js'
 import { certifiedEpochs, certifiedLines, horizon, liveStatus, liveSwitch, suggestLive } from './live.js'
+import { marketSections, readMarkets } from './market.js'
 
 /** What is wrong comes first, in a sentence, with what to do. */
 export function health({ nodes, agreed, agreement }) {
@@ -29,6 +30,15 @@ export function health({ nodes, agreed, agreement }) {
   return { bad: false, text: `Healthy: ${nodes.length === 1 ? 'the node is ready' : `all ${nodes.length} nodes are ready`}${leader && nodes.length > 1 ? `, and node ${leader.node} leads` : ''}.` }
 }
 
+/** What a node's actors have recomputed since it started. */
+function actorLines({ seals, clearings, lag, matched, mismatch_at }) {
+  const [kind, verdict] = !matched ? ['bad', `Mismatch at log entry ${mismatch_at}`] : seals + clearings > 0 ? ['good', 'All matched'] : ['soft', 'Nothing compared yet']
+  return h('div', { class: 'actors' },
+    h('p', {}, 'Its actors recomputed'),
+    h('p', {}, `${plural(seals, 'seal')} and ${plural(clearings, 'clearing')}`),
+    h('p', { class: 'soft' }, h('span', { class: kind }, verdict), `; ${lag > 0 ? `${plural(lag, 'entry', 'entries')} to go` : 'no lag'}`))
+}
+
 function card({ node, api, status }, newest, all, faults, { certified, live, ms }) {
   const role = !status ? ['bad', 'unreachable'] : status.alarms.length ? ['bad', 'alarm'] : status.disk_hung ? ['bad', 'disk hung'] : !status.majority ? ['warn', 'cut off']
     : status.missing.length ? ['warn', 'starting'] : status.leader === node ? ['good', 'leader'] : ['good', 'follower']
@@ -37,6 +47,7 @@ function card({ node, api, status }, newest, all, faults, { certified, live, ms 
     h('h3', {}, `Node ${node} `, h('span', { class: role[0] }, role[1])),
     h('p', { class: 'soft' }, !status ? 'no response' : status.alarms.length ? 'stopped signing' : (behind > 0 ? `${plural(behind, 'log entry', 'log entries')} behind` : 'up to date')),
     certifiedLines(node, certified, ms),
+    status?.actors && actorLines(status.actors),
     h('p', {}, h('a', { href: api.startsWith('https://') ? `${api}/` : `http://${api}/` }, api)),
     faults && controls(node, all, faults),
     suggestLive(node, faults, live))
@@ -73,8 +84,8 @@ async function look(epoch) {
 }
 
 export async function overview(before) {
-  const [{ epoch_ms: ms, development }, nodes, epochs] =
-    await Promise.all([genesis(), cluster(), read('balancing.epochs', { before, limit: 96 })])
+  const [{ epoch_ms: ms, development }, nodes, epochs, markets] =
+    await Promise.all([genesis(), cluster(), read('balancing.epochs', { before, limit: 96 }), readMarkets()])
   const [faults, live] = development ? await Promise.all([ask(), liveStatus()]) : []
   const end = horizon(live)
   const newest = Math.max(...nodes.nodes.map(node => node.status?.applied ?? 0))
@@ -82,29 +93,33 @@ export async function overview(before) {
   const oldest = epochs.at(-1)?.epoch
   const [latest, certified] = await Promise.all([
     look(epochs.find(epoch => (epoch.seals || epoch.archived) && !epoch.open && epoch.epoch < (end ?? Infinity)) ?? epochs[0]), certifiedEpochs(end)])
+  const lastEpoch = () => latest && section(`${latest.seals || latest.archived ? 'Last sealed' : 'Last measured'}: ${span(latest.epoch, ms)}`,
+    latest.contracts ? h('div', { class: live?.traded > 0 && 'steady' }, trades(latest), h('p', {}, moved(latest))) : diagram(latest),
+    h('p', {}, h('a', { href: to.epoch(latest.epoch) }, 'All deliveries in this epoch')))
   const draw = () => [
     h('h1', {}, 'Who delivered energy to whom, agreed by all nodes'),
     h('p', { class: 'soft' }, 'Meters report their measurements. Each node computes who delivered to whom and signs only its own result. ',
       'A result signed by enough nodes is certified and can’t be changed.'),
-    latest && section(`${latest.seals || latest.archived ? 'Last sealed' : 'Last measured'}: ${span(latest.epoch, ms)}`,
-      latest.contracts ? h('div', { class: live?.traded > 0 && 'steady' }, trades(latest), h('p', {}, moved(latest))) : diagram(latest),
-      h('p', {}, h('a', { href: to.epoch(latest.epoch) }, 'All deliveries in this epoch'))),
+    // Next to the nodes, where a fault's effect on it is in view.
+    markets.length > 0 ? marketSections(markets) : lastEpoch(),
     section('Nodes',
-      h('p', { class: 'soft' }, 'Each node holds the whole ledger. The leader orders incoming requests; if it fails, another node takes over.'),
+      h('p', { class: 'soft' }, 'Each node holds the whole ledger. The leader orders incoming requests; if it fails, another node takes over. ',
+        'Before a node signs a result, its actors compute it a second time; they count from the node’s start.'),
       liveSwitch(live),
       h('div', { class: 'cards' }, nodes.nodes.map(node => card(node, newest, all, faults, { certified, live, ms }))),
       h('p', { id: 'agreement' }, nodes.agreement),
       faults && h('p', { class: 'soft' }, 'This is a development cluster: cut a node off, stop it or make it miscalculate, and see that the sealed results still agree. ',
         'From a shell: ', h('code', {}, 'gridseal break --help'))),
+    markets.length > 0 && lastEpoch(),
     section('Epochs',
-      h('p', {}, epochs.length ? `Each square is an epoch of ${number(ms / 60000)} minutes, from ${moment(oldest * ms)} to ${moment((epochs[0].epoch + 1) * ms)}. Select one to see who delivered to whom.` : ['Nothing is booked yet. Start with ', h('code', {}, `gridseal call balancing.addSettlement meterId=roof epoch=${Math.floor(Date.now() / ms)} consumption=-500 label=solar`)]),
+      h('p', {}, epochs.length ? `Each square is an epoch of ${ms % 60000 ? plural(ms / 1000, 'second') : plural(ms / 60000, 'minute')}, from ${moment(oldest * ms, ms)} to ${moment((epochs[0].epoch + 1) * ms, ms)}. Select one to see who delivered to whom.` : ['Nothing is booked yet. Start with ', h('code', {}, `gridseal call balancing.addSettlement meterId=roof epoch=${Math.floor(Date.now() / ms)} consumption=-500 label=solar`)]),
       h('ol', { class: 'band', onkeydown: walk, 'aria-label': 'Epochs, oldest first' }, [...epochs].reverse().map((epoch, at) => cell(epoch, ms, at))),
       epochs.length > 0 && h('ul', { class: 'legend' }, Object.entries(STATES).map(([word, [letter, label]]) => h('li', {}, h('b', { class: `state-${word}`, 'aria-hidden': 'true' }, letter), label))),
       h('div', { class: 'actions' },
         epochs.length === 96 && h('a', { class: 'button', href: `#/before/${oldest}` }, 'Earlier'),
         before && h('a', { class: 'button', href: '#/' }, 'Newest'))),
   ]
-  return { title: 'Overview', data: [nodes, epochs, faults, latest, live, certified], draw }
+  return { title: 'Overview', data: [nodes, epochs, faults, latest, live, certified, markets], draw }
 }
 
 export async function find(text) {

@@ -1,4 +1,4 @@
-// Verifies a seal's proof in the browser, as `gridseal verify` does, and step by step as node/core/ledger/src/query/certificate.rs says.
+// Verifies the proof of a seal or a clearing in the browser, as `gridseal verify` does, and step by step as node/core/ledger/src/query/certificate.rs says.
 
 const utf8 = new TextEncoder()
 const bytes = (...parts) => {
@@ -33,6 +33,13 @@ function sealDigest(seal) {
     unhex(seal.cluster), text(seal.asset), int(seal.epoch), int(seal.version), int(seal.watermark), unhex(seal.previous), unhex(seal.root),
     text(seal.upstream_from), text(seal.upstream_to), int(seal.residual), int(seal.position), two ? int(seal.standing) : bytes(),
     int(seal.energy_in), int(seal.energy_out), int(seal.co2_in), int(seal.co2_out), list(seal.contracts, served), list(seal.approvals, unhex)))
+}
+
+function clearingDigest({ cluster, market, epoch, terms, gate_at, cleared_at, price, volume, surplus, members, root }) {
+  const numbers = [terms.k, terms.gate, terms.horizon, terms.max_energy, terms.min_price, terms.max_price, terms.imbalance_buy, terms.imbalance_sell]
+  return digest('clearing', 1, bytes(
+    unhex(cluster), text(market), int(epoch), text(terms.kind), text(terms.price_rule), ...numbers.map(int),
+    int(gate_at), int(cleared_at), optional(price, int), int(volume), int(surplus), int(members), unhex(root)))
 }
 
 const headerJson = ({ cluster, count, index, previous, root, state, voters }) => JSON.stringify({ cluster, count, index, previous, root, state, voters })
@@ -83,9 +90,10 @@ export async function able() {
 /** Verifies a proof against the keys that the reader trusts. Returns who signed; throws with the reason if it doesn't hold. */
 export async function verify(proof, trusted) {
   const fail = why => { throw new Error(why) }
-  const { seal, header, chain = [], certificate, voters } = proof
-  if (await rootOf(await sealDigest(seal), proof.path, header.count) !== header.root) fail('the seal’s figures differ from the signed ones')
-  if (header.cluster !== seal.cluster) fail('the signed block belongs to another cluster')
+  const { seal, clearing, header, chain = [], certificate, voters } = proof
+  const [what, leaf] = clearing ? ['clearing', await clearingDigest(clearing)] : ['seal', await sealDigest(seal)]
+  if (await rootOf(leaf, proof.path, header.count) !== header.root) fail(`the ${what}’s figures differ from the signed ones`)
+  if (header.cluster !== (clearing ?? seal).cluster) fail('the signed block belongs to another cluster')
   let signed = header
   for (const next of chain) {
     if (next.cluster !== signed.cluster || next.previous !== await headerDigest(signed) || next.index <= signed.index) {
@@ -116,7 +124,7 @@ export async function verify(proof, trusted) {
   if (!voters.length) fail('the voter list is empty')
   for (const config of voters) {
     const count = config.filter(one => one.key && signers.get(one.node) === one.key).length
-    if (count < quorum(config.length)) fail(`${count} of ${config.length} nodes have signed, but the quorum is ${quorum(config.length)}; if the seal is new, try again in a moment`)
+    if (count < quorum(config.length)) fail(`${count} of ${config.length} nodes have signed, but the quorum is ${quorum(config.length)}; if the ${what} is new, try again in a moment`)
   }
   return { signers: [...signers.keys()].sort((a, b) => a - b), voters: voters.at(-1).length }
 }

@@ -27,6 +27,8 @@ const FILES: &[(&str, &str, &str)] = &[
     ("icon.svg", "image/svg+xml", include_str!("../../page/icon.svg")),
     ("live.js", SCRIPT, include_str!("../../page/live.js")),
     ("main.js", SCRIPT, include_str!("../../page/main.js")),
+    ("market.js", SCRIPT, include_str!("../../page/market.js")),
+    ("proof.js", SCRIPT, include_str!("../../page/proof.js")),
     ("money.js", SCRIPT, include_str!("../../page/money.js")),
     ("overview.js", SCRIPT, include_str!("../../page/overview.js")),
     (
