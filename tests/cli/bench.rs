@@ -101,6 +101,10 @@ fn the_import_experiment_compares_every_value() {
     assert_eq!(code, 0, "{error}");
     let result: Value = serde_json::from_str(&out).expect("JSON");
     assert_eq!(result["experiments"]["import"]["compared"], 200 * 96);
+    assert!(
+        result["experiments"]["import"]["snapshot"]["digest_us"].is_u64(),
+        "{result}"
+    );
     let (code, _, error) = run("no-such-program");
     assert!(
         code == 2 && error.contains("--program no-such-program"),
@@ -169,6 +173,24 @@ fn the_billing_experiment_checks_its_run_and_says_that_the_loop_is_sampled() {
     let size = |of: &Value| of["proof_bytes"].as_u64().expect("a size");
     assert!((1..size(&billing["loop"])).contains(&size(billing)), "{billing}");
     assert!(billing["shared_wh"].as_u64() > Some(0), "{billing}");
+}
+
+#[test]
+fn the_market_experiment_compares_every_clearing() {
+    let (code, out, error) = gridseal(&[
+        "bench",
+        "--market=6",
+        "--market-rounds=1",
+        "--market-auctions=3",
+        "--json",
+    ]);
+    assert_eq!(code, 0, "{error}");
+    let report: Value = serde_json::from_str(&out).expect("JSON and nothing else");
+    let market = &report["experiments"]["market"];
+    assert_eq!(market["books"][0]["orders"], 6);
+    assert_eq!(market["books"][1]["orders"], 600);
+    assert_eq!(market["memory"]["auctions"], 3);
+    assert_eq!(market["memory"]["compared"], 6, "with the warm-up");
 }
 
 #[test]

@@ -290,7 +290,7 @@ async fn lead(client: &Client, data: &Path, id: u64, json: bool) -> Result<(), F
 }
 
 /// Signs an order and gives it to the node that it is for.
-async fn order(client: &Client, data: &Path, id: u64, task: AdminTask) -> Result<Value, Failure> {
+pub(super) async fn order(client: &Client, data: &Path, id: u64, task: AdminTask) -> Result<Value, Failure> {
     let genesis = identity::load_genesis(data)?;
     let key = identity::read_key(&identity::admin_key_path(data))?;
     let ask = ApiRequest::new("cluster.status", &json!({}));

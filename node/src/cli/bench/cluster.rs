@@ -108,6 +108,15 @@ impl Cluster {
 
     /// Like [`Cluster::start`], with another layout.
     pub(super) async fn start_as(setup: &Setup, layout: &Layout) -> Result<Self, Failure> {
+        Self::start_with_epochs(setup, layout, 900_000).await
+    }
+
+    /// Like [`Cluster::start_as`], with another epoch length.
+    pub(super) async fn start_with_epochs(
+        setup: &Setup,
+        layout: &Layout,
+        epoch_ms: u64,
+    ) -> Result<Self, Failure> {
         let name = format!("cluster-{}", super::super::call::random_key()?);
         let temp = TempDir(setup.dir.join(name));
         let broken = |error: std::io::Error| Failure::Broken(format!("{}: {error}", temp.0.display()));
@@ -122,7 +131,11 @@ impl Cluster {
         } else {
             ""
         };
-        std::fs::write(&file, cluster_file(900_000, true, &nodes) + tls + &layout.options).map_err(broken)?;
+        std::fs::write(
+            &file,
+            cluster_file(epoch_ms, true, &nodes) + tls + &layout.options,
+        )
+        .map_err(broken)?;
         let cluster = File::read(&file)?;
         let data = temp.0.join("data");
         identity::init_shaped(

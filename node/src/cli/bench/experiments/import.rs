@@ -1,6 +1,7 @@
 //! Measures `gridseal import --seal` of a generated meter file, and the same import again, which must book nothing.
 //!
 //! The import is a child process. Afterwards all nodes are killed with -9 and restarted, and every epoch is compared with the file.
+//! Last, it times a checkpoint of that history, and a restart from it.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write as _};
@@ -8,6 +9,7 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
+use futures::future::try_join_all;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use meters::EPOCH_SECONDS;
 use serde::Deserialize;
@@ -20,9 +22,10 @@ use super::super::super::table::thousands;
 use super::super::cluster::{Cluster, Setup};
 use super::super::population::mixed;
 use super::Finding;
+use crate::cli::member;
 use server::client::{ApiRequest, Client};
+use server::runtime::admin_command::AdminTask;
 
-const METERS: u64 = 200;
 pub(super) const EPOCHS_A_DAY: u64 = 96;
 /// 1 January 2015, 00:00 UTC, so that the longest file ends in the past.
 pub(super) const FIRST_EPOCH: u64 = 1_577_856;
@@ -37,15 +40,15 @@ fn meter(number: u64) -> String {
 }
 
 /// What a meter drew, in Wh.
-fn drawn(epoch: u64, meter: u64) -> u64 {
-    1 + mixed(epoch * METERS + meter) % 999
+fn drawn(epoch: u64, meter: u64, meters: u64) -> u64 {
+    1 + mixed(epoch * meters + meter) % 999
 }
 
-pub(super) async fn run(setup: &Setup, days: u64) -> Result<Finding, Failure> {
+pub(super) async fn run(setup: &Setup, days: u64, meters: u64) -> Result<Finding, Failure> {
     let mut cluster = Cluster::start(setup).await?;
     let (epochs, file) = (days * EPOCHS_A_DAY, cluster.path("meters.csv"));
-    write(&file, epochs).map_err(|error| Failure::Broken(format!("{}: {error}", file.display())))?;
-    let values = epochs * METERS;
+    write(&file, epochs, meters).map_err(|error| Failure::Broken(format!("{}: {error}", file.display())))?;
+    let values = epochs * meters;
 
     let cpu = || Ok::<f64, Failure>(cluster.cpu_s()?.iter().sum());
     let idle = cpu()?;
@@ -55,43 +58,77 @@ pub(super) async fn run(setup: &Setup, days: u64) -> Result<Finding, Failure> {
     let peak_rss = cluster.peak_rss()?;
     let repeat = import(setup, &cluster, &file, [0, values, 0]).await?;
 
-    cluster.crash().await?;
+    let restart_s = cluster.crash().await?.as_secs_f64();
     cluster.agreed().await?;
     stream::iter((FIRST_EPOCH..FIRST_EPOCH + epochs).enumerate())
-        .map(|(turn, epoch)| compare(&cluster.client, turn, epoch))
+        .map(|(turn, epoch)| compare(&cluster.client, turn, epoch, meters))
         .buffer_unordered(AT_ONCE)
         .try_collect::<()>()
         .await?;
+    let snapshot = time_snapshot(&mut cluster).await?;
     let rate = (values as f64 / seconds).round();
     Ok(Finding {
         json: json!({
-            "meters": METERS, "days": days, "values": values, "seconds": seconds, "values_per_s": rate, "node_cpu_s": cpu_s,
+            "meters": meters, "days": days, "values": values, "seconds": seconds, "values_per_s": rate, "node_cpu_s": cpu_s,
             "repeat_seconds": repeat, "disk_bytes": stored, "archive_files": files, "compared": values, "peak_rss_bytes": peak_rss,
+            "restart_s": restart_s, "snapshot": snapshot.json,
         }),
         text: format!(
             "{} values booked and sealed in {seconds:.1} s ({} a second, {cpu_s:.1} CPU seconds on the nodes), imported again in \
-             {repeat:.1} s; a node has {} MB and {} archive files, and needed {} MiB of memory; all values compared after kill -9",
+             {repeat:.1} s; a node has {} MB and {} archive files, and needed {} MiB of memory; all values compared after kill -9, \
+             and ready {restart_s:.2} s after it; {}",
             thousands(values.into()),
             thousands(rate as i128),
             stored / 1_000_000,
             thousands(files.into()),
-            peak_rss >> 20
+            peak_rss >> 20,
+            snapshot.text
         ),
     })
 }
 
+/// Times a snapshot, which from rules 4 on needs a certified checkpoint, and a restart that has no log to replay.
+async fn time_snapshot(cluster: &mut Cluster) -> Result<Finding, Failure> {
+    archived(cluster).await?;
+    // Without a new entry, the last snapshot might do.
+    let entry = ApiRequest::new("asset.upsert", &json!({"assetId": "snapshot"}));
+    cluster.client.call(0, &entry).await?.ok(&entry.action)?;
+    cluster.agreed().await?;
+    let (data, begun) = (cluster.path("data"), Instant::now());
+    let nodes = 1..=cluster.client.len() as u64;
+    try_join_all(nodes.map(|id| member::order(&cluster.client, &data, id, AdminTask::Snapshot {}))).await?;
+    let seconds = begun.elapsed().as_secs_f64();
+    let checkpoints = cluster.status(0).await?["checkpoints"].clone();
+    let digest_us = checkpoints["certified"]
+        .as_u64()
+        .and(checkpoints["digest_us"].as_u64());
+    let kind = match digest_us {
+        Some(us) => format!(
+            "a certified snapshot (captured and hashed in {:.1} ms)",
+            us as f64 / 1_000.0
+        ),
+        None => "an uncertified snapshot".to_owned(),
+    };
+    let restart_s = cluster.crash().await?.as_secs_f64();
+    cluster.agreed().await?;
+    Ok(Finding {
+        json: json!({"seconds": seconds, "digest_us": digest_us, "restart_s": restart_s}),
+        text: format!("all nodes store {kind} in {seconds:.2} s, and restart from it in {restart_s:.2} s"),
+    })
+}
+
 /// Writes a row for each epoch and a column for each meter.
-fn write(path: &Path, epochs: u64) -> io::Result<()> {
+fn write(path: &Path, epochs: u64, meters: u64) -> io::Result<()> {
     let mut out = BufWriter::new(File::create(path)?);
     write!(out, "start")?;
-    for number in 0..METERS {
+    for number in 0..meters {
         write!(out, ",{} {LABEL} [kWh]", meter(number))?;
     }
     for epoch in FIRST_EPOCH..FIRST_EPOCH + epochs {
         let start = jiff::Timestamp::from_second(epoch.cast_signed() * EPOCH_SECONDS);
         write!(out, "\n{}", start.map_err(io::Error::other)?)?;
-        for number in 0..METERS {
-            write!(out, ",0.{:03}", drawn(epoch, number))?;
+        for number in 0..meters {
+            write!(out, ",0.{:03}", drawn(epoch, number, meters))?;
         }
     }
     writeln!(out)?;
@@ -153,7 +190,7 @@ struct Statement {
 }
 
 /// Compares an epoch's journal with the file: each meter has its value once, and there is nothing else.
-async fn compare(client: &Client, node: usize, epoch: u64) -> Result<(), Failure> {
+async fn compare(client: &Client, node: usize, epoch: u64, meters: u64) -> Result<(), Failure> {
     let root = ledger::ROOT.to_string();
     let ask = ApiRequest::new("balancing.journal", &json!({"assetId": root, "epoch": epoch}));
     let reply = client.send(node, &ask).await?.map_err(Failure::Unavailable)?;
@@ -161,18 +198,18 @@ async fn compare(client: &Client, node: usize, epoch: u64) -> Result<(), Failure
         let status = reply.status;
         Failure::Broken(format!("epoch {epoch}: no journal (status {status}): {error}"))
     })?;
-    let expected = (0..METERS).map(|number| Statement {
+    let expected = (0..meters).map(|number| Statement {
         kind: "metered".to_owned(),
         label: LABEL.to_owned(),
         from: root.clone(),
         to: meter(number),
-        energy: drawn(epoch, number),
+        energy: drawn(epoch, number, meters),
     });
     let (mut found, mut expected) = (journal.statements, expected.collect::<Vec<_>>());
     found.sort_unstable();
     expected.sort_unstable();
     match (0..found.len().max(expected.len())).find(|place| found.get(*place) != expected.get(*place)) {
-        None => check_sealed(client, node, epoch).await,
+        None => check_sealed(client, node, epoch, meters).await,
         Some(place) => Err(Failure::Broken(format!(
             "epoch {epoch}: the ledger has {:?} where the file implies {:?}",
             found.get(place),
@@ -181,12 +218,12 @@ async fn compare(client: &Client, node: usize, epoch: u64) -> Result<(), Failure
     }
 }
 
-async fn check_sealed(client: &Client, node: usize, epoch: u64) -> Result<(), Failure> {
+async fn check_sealed(client: &Client, node: usize, epoch: u64, meters: u64) -> Result<(), Failure> {
     let ask = ApiRequest::new("balancing.epochs", &json!({"before": epoch + 1, "limit": 1})).local();
     let listed = client.call(node, &ask).await?.ok(&ask.action)?;
     let state = &listed[0];
     // Only an epoch that is sealed completely is archived.
-    match state["archived"] == true || (state["seals"] == METERS && state["open"] == 0) {
+    match state["archived"] == true || (state["seals"] == meters && state["open"] == 0) {
         true => Ok(()),
         false => Err(Failure::Broken(format!("epoch {epoch} is not sealed: {state}"))),
     }

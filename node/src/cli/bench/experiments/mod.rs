@@ -7,6 +7,7 @@ mod failover;
 mod history;
 mod hostile_key;
 mod import;
+mod market;
 mod memory;
 mod sealing;
 mod study;
@@ -49,11 +50,16 @@ pub(super) struct Experiments {
     /// Settle, seal and archive this many settlements; measure memory, disk use, restart time, latency, and reads of old epochs.
     #[arg(long, value_name = "SETTLEMENTS")]
     history: Option<u64>,
-    /// Import and seal a file of 200 meters, twice; measure the time, disk use and archive files. By default it has 30 days.
+    /// Import and seal a meter file, twice; measure the time, disk use, archive files, restarts and a checkpoint. By default it has 30 days.
     #[arg(long, value_name = "DAYS", num_args = 0..=1, default_missing_value = "30", value_parser = clap::value_parser!(u64).range(1..=3_660))]
     import: Option<u64>,
+    /// The meters in that file.
+    #[arg(long, value_name = "N", default_value_t = 200, requires = "import", value_parser = clap::value_parser!(u64).range(1..=1_000))]
+    import_meters: u64,
     #[command(flatten)]
     billing: billing::BillingOptions,
+    #[command(flatten)]
+    auctions: market::MarketOptions,
 }
 
 /// An answer, for programs and for people.
@@ -75,6 +81,7 @@ impl Experiments {
             || self.history.is_some()
             || self.import.is_some()
             || self.billing.members.is_some()
+            || self.auctions.market.is_some()
             || self.study.homes.is_some()
     }
 
@@ -122,10 +129,13 @@ impl Experiments {
             take("history", history::run(setup, settlements).await)?;
         }
         if let Some(days) = self.import {
-            take("import", import::run(setup, days).await)?;
+            take("import", import::run(setup, days, self.import_meters).await)?;
         }
         if let Some(members) = self.billing.members {
             take("billing", billing::run(setup, members, &self.billing).await)?;
+        }
+        if let Some(members) = self.auctions.market {
+            take("market", market::run(setup, members, &self.auctions).await)?;
         }
         Ok(found)
     }
