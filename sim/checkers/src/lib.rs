@@ -14,6 +14,7 @@ pub mod coverage;
 pub mod evidence;
 mod examined;
 pub mod history;
+pub mod market;
 pub mod monitor;
 pub mod oracle;
 pub mod services;

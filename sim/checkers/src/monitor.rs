@@ -15,6 +15,7 @@ use super::consensus::recovery::{Recovery, View};
 use super::consensus::replay::{self, Files, Snapshots};
 use super::consensus::states::States;
 use super::coverage;
+use super::market;
 use super::oracle::invariants;
 use super::services;
 use super::signatures::attestation::Attestations;
@@ -440,7 +441,9 @@ impl Monitor {
         examined::history(history, &mut self.evidence);
         let mut evidence = self.evidence();
         if is_complete {
-            for node in self.disks.keys().filter(|node| !history.shown.contains_key(node)) {
+            // A community's run reads no final state through the API.
+            let has_left = |node: &&u64| !history.shown.is_empty() && !history.shown.contains_key(node);
+            for node in self.disks.keys().filter(has_left) {
                 evidence.leave_out(*node, "it is not a member at the end", OF_FINAL_STATE);
             }
         } else {
@@ -468,6 +471,7 @@ impl Monitor {
             .map(|((_, name), content)| (name.as_str(), content))
             .collect();
         examined::replay(history, &comparison, &mut self.evidence);
+        market::examined(&comparison.markets, &mut self.evidence);
         self.evidence
             .add("archive", tables.len() as u64, "file(s) compared with the log");
         for (checker, findings) in [
@@ -482,6 +486,7 @@ impl Monitor {
             ("answers", answers::check(history, book)),
             ("certificates", certificates::check::<S>(history, book)),
             ("tokens", tokens::check(history, book)),
+            (market::CHECKER, market::check::<S>(&comparison.markets, history)),
         ] {
             self.record_violations(at_ms, findings.into_iter().map(|what| (checker, what)));
         }

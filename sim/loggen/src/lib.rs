@@ -9,6 +9,7 @@
 
 pub mod actions;
 pub mod archiving;
+mod auctions;
 mod batches;
 pub mod cluster;
 pub mod log;

@@ -122,7 +122,7 @@ impl Log {
         }
     }
 
-    fn seal_epoch(&mut self) -> Action {
+    pub(crate) fn seal_epoch(&mut self) -> Action {
         Action::SealEpoch {
             epoch: self.generator.epoch(&mut self.rng),
             under: None,

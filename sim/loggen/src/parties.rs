@@ -19,28 +19,38 @@ use crate::rng::Rng;
 const DAY_MS: u64 = 24 * 3_600_000;
 /// This and the following constants are the seeds of keys.
 const ADMINS: [u8; 5] = [ADMIN, 3, 4, 5, 6];
-const OPERATORS: [u8; 3] = [11, 12, 13];
+pub(crate) const OPERATORS: [u8; 3] = [11, 12, 13];
 const METERING: u8 = 21;
 /// These keys start without any rights.
 const SPARE: [u8; 4] = [31, 32, 33, 34];
 const NODES: [u8; 2] = [101, 102];
 
 /// A log under construction, and every key that may sign in it.
-struct Parties {
-    log: Log,
+pub(crate) struct Parties {
+    pub(crate) log: Log,
     keys: Vec<SigningKey>,
-    assets: u64,
+    pub(crate) assets: u64,
     epoch_ms: u64,
     /// Every action that was ever pending, so that it can also be signed after it was executed or has expired.
     ever_pending: Vec<Action>,
 }
 
-fn epoch(number: u64) -> Epoch {
+pub(crate) fn epoch(number: u64) -> Epoch {
     Epoch::new(number).expect("in range")
 }
 
-fn asset(name: &str) -> AssetId {
+pub(crate) fn asset(name: &str) -> AssetId {
     name.parse().expect("a name")
+}
+
+pub(crate) fn grant(holder: u8, role: Role, scope: &str) -> Action {
+    Action::Grant {
+        grant: Grant {
+            key: public(&key(holder)),
+            role,
+            scope: scope.parse().expect("a scope"),
+        },
+    }
 }
 
 fn one_of<T: Clone>(rng: &mut Rng, all: &[T]) -> Option<T> {
@@ -67,21 +77,7 @@ impl Log {
         let assets = 5 + rng.below(8);
         let mut generator = ActionGenerator::community(assets);
         generator.rules = 2;
-        let bytes = [
-            &ADMINS[..],
-            &OPERATORS,
-            &[METERING, GATEWAY, AUDITORS[0]],
-            &SPARE,
-            &NODES,
-        ]
-        .concat();
-        let mut parties = Parties {
-            log: Log::new(genesis, rng, generator),
-            keys: bytes.into_iter().map(key).collect(),
-            assets,
-            epoch_ms,
-            ever_pending: Vec::new(),
-        };
+        let mut parties = Parties::new(Log::new(genesis, rng, generator), assets, epoch_ms);
         parties.log.cluster.now = epoch_ms * 5;
         if !joint {
             // Rules 1 have no roles, so this grant is refused.
@@ -121,15 +117,26 @@ impl Log {
 }
 
 impl Parties {
-    /// Divides the assets among the operators, and adds the first rules, contracts and values.
-    fn set_up(&mut self) {
-        let grant = |holder: u8, role, scope: &str| Action::Grant {
-            grant: Grant {
-                key: public(&key(holder)),
-                role,
-                scope: scope.parse().expect("a scope"),
-            },
-        };
+    pub(crate) fn new(log: Log, assets: u64, epoch_ms: u64) -> Parties {
+        let bytes = [
+            &ADMINS[..],
+            &OPERATORS,
+            &[METERING, GATEWAY, AUDITORS[0]],
+            &SPARE,
+            &NODES,
+        ]
+        .concat();
+        Parties {
+            log,
+            keys: bytes.into_iter().map(key).collect(),
+            assets,
+            epoch_ms,
+            ever_pending: Vec::new(),
+        }
+    }
+
+    /// Divides the assets among the operators, and adds the first rules.
+    pub(crate) fn set_up_assets(&mut self) {
         let mut grants = vec![
             grant(METERING, Role::Metering, "*"),
             grant(OPERATORS[0], Role::Operator, "p/"),
@@ -163,6 +170,11 @@ impl Parties {
                 self.submit(rule);
             }
         }
+    }
+
+    /// Adds the assets, and the first contracts and values.
+    fn set_up(&mut self) {
+        self.set_up_assets();
         for _ in 0..self.log.rng.pick(&[1, 3, 5, 9]) {
             for make in [Self::proposal, Self::confirmation] {
                 let action = make(self);
@@ -175,7 +187,7 @@ impl Parties {
         }
     }
 
-    fn step(&mut self) {
+    pub(crate) fn step(&mut self) {
         let action = match self.log.rng.below(100) {
             0..24 => return self.cosign(),
             24..36 => self.log.generator.action(&mut self.log.rng).0,
@@ -364,12 +376,12 @@ impl Parties {
             .expect("there are keys")
     }
 
-    fn submit(&mut self, action: Action) {
+    pub(crate) fn submit(&mut self, action: Action) {
         let signer = self.signer(&action);
         self.submit_by(&signer, action);
     }
 
-    fn submit_by(&mut self, signer: &SigningKey, action: Action) {
+    pub(crate) fn submit_by(&mut self, signer: &SigningKey, action: Action) {
         let envelope = self.log.cluster.signed(signer, action.clone());
         self.log.sent.push(envelope.clone());
         let outcome = self.log.cluster.submit(envelope);
@@ -483,7 +495,7 @@ impl Parties {
     }
 
     /// Generates a rule, or a contract that is often between one operator's assets, dated from one of the epochs in use.
-    fn backdated(&mut self) -> Action {
+    pub(crate) fn backdated(&mut self) -> Action {
         if self.log.rng.chance(40) {
             let rule = self.log.rule_change();
             return self.log.generator.to_rules_2(&mut self.log.rng, rule);

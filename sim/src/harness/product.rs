@@ -1,16 +1,19 @@
 //! Adapts the product's ledger to the checkers' [`Subject`] interface.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use checkers::oracle::answer::Answer;
 use checkers::oracle::digest::Hash;
 use checkers::oracle::entry::{Key, Nonce};
 use checkers::oracle::model::{self, Reading};
+use checkers::oracle::orders::{Clearing, Filled, MarketTerms, Order, Placed, Position};
 use checkers::subject::{Applied, EnvelopeResult, Subject};
 use checkers::wording::{difference, or_none};
+use ledger::market::{Cleared, Side};
 use ledger::query::certificate::{self, Proof};
 use ledger::{EnvelopeRef, Event, Ledger, Outcome, PublicKey, Refusal, Statement};
+use market::auction::{self, Auction, Pricing};
 use parquet::file::reader::{FileReader as _, SerializedFileReader};
 use parquet::record::Field;
 use serde_json::{Value, json};
@@ -69,7 +72,7 @@ impl Subject for Product {
 
     fn apply(&mut self, index: u64, bytes: &[u8]) -> Applied {
         let applied = self.0.apply_raw(index, bytes);
-        convert_applied(&self.0, &applied)
+        convert_applied(&self.0, index, &applied)
     }
 
     fn state(&self) -> Hash {
@@ -178,6 +181,42 @@ impl Subject for Product {
         .collect()
     }
 
+    fn imbalances(&self, epoch: u64) -> BTreeMap<String, Filled> {
+        let (epoch, mut all) = (ledger::Epoch::new(epoch).unwrap_or_default(), BTreeMap::new());
+        for record in self.0.clearings_in(epoch) {
+            let fills = record.cleared.positions.iter().map(|position| &position.fill);
+            for fill in fills.filter(|fill| fill.bought + fill.sold > 0) {
+                let backed = self.0.backed(&fill.asset, epoch, None).unwrap_or(0);
+                let imbalance = record.cleared.clearing.terms.imbalance(fill, backed);
+                all.extend(imbalance.map(|imbalance| (fill.asset.to_string(), filled(imbalance))));
+            }
+        }
+        all
+    }
+
+    fn clear_as_study(clearing: &Clearing) -> Vec<Filled> {
+        let (terms, k) = (&clearing.terms, clearing.terms.k as u32);
+        let pricing = match (terms.kind.as_str(), terms.price_rule.as_str()) {
+            ("pay-as-bid", _) => Pricing::PayAsBid,
+            (_, "last-pair") => Pricing::LastPair { k },
+            _ => Pricing::Uniform { k },
+        };
+        let book = clearing.positions.iter().zip(0..).flat_map(|(position, member)| {
+            position.placed.orders.iter().map(move |order| auction::Order {
+                member,
+                side: [auction::Side::Offer, auction::Side::Bid][usize::from(order.is_bid)],
+                energy: order.energy as i64,
+                price: order.price as i64,
+            })
+        });
+        let mut auction = Auction::default();
+        let Ok(cleared) = auction.clear(&Vec::from_iter(book), pricing, clearing.epoch) else {
+            return Vec::new();
+        };
+        let results = cleared.fills.iter().zip(cleared.payments);
+        results.map(|(fill, payment)| filled((*fill, *payment))).collect()
+    }
+
     fn verify(proof: &Value, keys: &[(u64, Key)]) -> Result<Hash, String> {
         let proof: Proof = serde_json::from_value(proof.clone()).map_err(|error| error.to_string())?;
         let keys: Vec<_> = keys.iter().map(|(node, key)| (*node, PublicKey(*key))).collect();
@@ -199,7 +238,7 @@ fn value(field: &Field) -> Value {
 }
 
 /// Converts the result of applying an entry to the checkers' type.
-fn convert_applied(ledger: &Ledger, applied: &ledger::Applied) -> Applied {
+fn convert_applied(ledger: &Ledger, block: u64, applied: &ledger::Applied) -> Applied {
     let mut converted = Applied {
         answers: applied
             .answers
@@ -241,6 +280,7 @@ fn convert_applied(ledger: &Ledger, applied: &ledger::Applied) -> Applied {
             } => ledger
                 .booked(*epoch, *index, *first, *count)
                 .for_each(|statement| book(&statement)),
+            Event::Cleared(cleared) => converted.clearings.push(to_oracle_clearing(cleared, block)),
             Event::Sealed(sealed) => {
                 sealed.statements().for_each(&mut book);
                 converted.seals.push(sealed.digest.0);
@@ -289,6 +329,7 @@ fn answer_of(outcome: &Outcome) -> String {
         Outcome::Approved { approvals, .. } => format!("approved: {approvals}"),
         Outcome::AssetFrom { valid_from, .. }
         | Outcome::ContractFrom { valid_from, .. }
+        | Outcome::Market { valid_from, .. }
         | Outcome::MeritOrderFrom { valid_from, .. } => format!("done from {valid_from}"),
         Outcome::Totals {
             count, booked, late, ..
@@ -321,6 +362,56 @@ fn answer_of(outcome: &Outcome) -> String {
     }
 }
 
+fn filled((energy, payment): (i64, i64)) -> Filled {
+    let (energy, payment) = (energy.into(), payment.into());
+    Filled { energy, payment }
+}
+
+/// A clearing in the oracle's type.
+pub(crate) fn to_oracle_clearing(cleared: &Cleared, block: u64) -> Clearing {
+    let (clearing, terms) = (&cleared.clearing, cleared.clearing.terms);
+    let order = |order: &ledger::market::Order| Order {
+        is_bid: order.side == Side::Bid,
+        energy: order.energy.into(),
+        price: order.price.into(),
+    };
+    let positions = cleared.positions.iter().map(|position| Position {
+        placed: Placed {
+            market: clearing.market.to_string(),
+            asset: position.placed.asset.to_string(),
+            epoch: clearing.epoch.get(),
+            revision: position.placed.revision,
+            orders: position.placed.orders.iter().map(order).collect(),
+        },
+        results: position.results.iter().copied().map(filled).collect(),
+        bought: (position.fill.bought - position.fill.sold).into(),
+        payment: position.fill.payment.into(),
+    });
+    Clearing {
+        market: clearing.market.to_string(),
+        epoch: clearing.epoch.get(),
+        block,
+        terms: MarketTerms {
+            kind: terms.kind.to_string(),
+            price_rule: terms.price_rule.to_string(),
+            k: terms.k.into(),
+            gate: terms.gate,
+            horizon: terms.horizon,
+            max_energy: terms.max_energy.into(),
+            min_price: terms.min_price.into(),
+            max_price: terms.max_price.into(),
+            imbalance_buy: terms.imbalance_buy.into(),
+            imbalance_sell: terms.imbalance_sell.into(),
+        },
+        gate_at: clearing.gate_at.get(),
+        cleared_at: clearing.cleared_at.get(),
+        price: clearing.price.map(i128::from),
+        volume: clearing.volume.into(),
+        surplus: clearing.surplus.into(),
+        positions: positions.collect(),
+    }
+}
+
 /// A statement in the oracle's type.
 pub(crate) fn to_oracle_statement(s: &Statement) -> model::Statement {
     model::Statement {
@@ -333,7 +424,7 @@ pub(crate) fn to_oracle_statement(s: &Statement) -> model::Statement {
         kind: s.kind_name().as_str(),
         label: s.label().to_owned(),
         meter: s.meter().map(ToString::to_string),
-        closing: s.closing().map(ToString::to_string),
+        closing: s.closing().or(s.member()).map(ToString::to_string),
         contract: s.contract().map(ToString::to_string),
         value: s.value().map(|value| value.wide()),
     }

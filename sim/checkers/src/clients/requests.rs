@@ -7,6 +7,7 @@ use crate::oracle::entry::{Action, Settlement};
 
 /// Describes how a logged action differs from its request. Contracts are compared through their responses instead
 /// ([`crate::history::write_response`]). Actions on nodes are skipped, because the admin signs them directly.
+/// [`crate::market`] compares orders.
 pub fn differs(request: &Value, action: &Action) -> Option<String> {
     match action {
         Action::UpsertAsset {
@@ -118,6 +119,7 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
         | Action::Allow(_)
         | Action::Cosign(_)
         | Action::Record(..)
+        | Action::Market(_)
         | Action::AdoptRules { .. } => None,
     }
 }

@@ -1,5 +1,6 @@
 //! The client history of a run: requests, responses and their times.
 
+pub mod market;
 pub mod services;
 pub mod write_response;
 

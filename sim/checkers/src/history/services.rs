@@ -1,9 +1,10 @@
-//! What clients received from the services that build on the ledger: bills, the event stream, audits and billing runs.
+//! What clients received from the services that build on the ledger: bills, the event stream, audits, billing runs and markets.
 
 use std::ops::RangeInclusive;
 
 use serde_json::Value;
 
+use super::market::{MarketRead, OrderRequest};
 use crate::oracle::comparison::Payload;
 
 /// The responses of the services, each list in order of arrival. Meter readings are ordinary [operations](super::Operation).
@@ -17,6 +18,10 @@ pub struct Services {
     pub billing_runs: Vec<BillingRun>,
     /// The responses to `community.runs`, by node, after the last run was recorded.
     pub run_lists: Vec<(u64, Value)>,
+    /// In the order in which they were sent.
+    pub orders: Vec<OrderRequest>,
+    /// Each with the node that answered.
+    pub market_reads: Vec<(u64, MarketRead)>,
 }
 
 /// A response to `balancing.bill`.

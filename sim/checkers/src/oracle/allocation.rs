@@ -80,7 +80,7 @@ impl Mix {
     }
 
     /// The CO2 of `energy` at this flow's intensity, or 0 if the flow's energy is not positive.
-    fn co2_of(self, energy: i128) -> i128 {
+    pub(super) fn co2_of(self, energy: i128) -> i128 {
         if self.energy <= 0 {
             return 0;
         }
@@ -137,6 +137,13 @@ impl Flows {
             self.got = Mix::default();
         }
         self
+    }
+
+    /// The sum of `used` and `gave`, after normalising.
+    fn demand(self) -> Mix {
+        let mut sum = self.used;
+        sum.add(1, self.normalised().gave);
+        sum
     }
 
     pub(super) fn residual_postings(self) -> Residual {
@@ -215,6 +222,8 @@ pub(super) struct Allocator<'a> {
     state: Vec<ContractState>,
     /// Under rules 3, the quantities of non-firm contracts, before `load_min` is applied.
     given: Option<Vec<i128>>,
+    /// Markets' deliveries: the member, 1 for a purchase or −1 for a sale, and the amount.
+    pub(super) from_markets: Vec<(usize, i128, Mix)>,
 }
 
 pub(super) fn seller(c: &Contract) -> usize {
@@ -290,8 +299,19 @@ impl<'a> Allocator<'a> {
             community,
             order,
             given: None,
+            from_markets: Vec::new(),
             state: community.contracts.iter().map(state).collect(),
         }
+    }
+
+    /// The state after an allocation with this result.
+    pub(super) fn finished(community: &'a Community, delivered: &[Delivered]) -> Allocator<'a> {
+        let mut allocator = Allocator::new(community);
+        for (state, delivered) in allocator.state.iter_mut().zip(delivered) {
+            (state.energy, state.co2) = (delivered.trade.energy, Some(delivered.trade.co2));
+            (state.counter, state.counter_co2) = (true, delivered.counter_co2);
+        }
+        allocator
     }
 
     /// Sets a contract's energy, with its counter. From then on it doesn't add to its seller's demand.
@@ -355,6 +375,9 @@ impl<'a> Allocator<'a> {
         let mut all: Vec<Flows> = metered.collect();
         for (number, c) in self.contracts() {
             all[c.partner].got.add(sign(c), self.state[number].trade());
+        }
+        for (member, sign, amount) in &self.from_markets {
+            all[*member].got.add(*sign, *amount);
         }
         for asset in &self.order {
             if detached.contains(asset) {
@@ -628,9 +651,21 @@ impl<'a> Allocator<'a> {
     // CO2.
 
     fn co2(&self, c: &Contract, energy: i128) -> i128 {
-        let (seller, buyer) = (seller(c), buyer(c));
-        let detached = Set::from([c.owner]);
-        let flows = self.flows(&detached);
+        let flows = self.flows(&Set::from([c.owner]));
+        self.sale_co2(&flows, seller(c), energy, flows[buyer(c)].demand())
+    }
+
+    /// The CO2 of a sale to a market, or the provisional CO2 of a purchase.
+    pub(super) fn market_co2(&self, member: usize, buys: bool, energy: i128) -> i128 {
+        let flows = self.flows(&Set::new());
+        match buys {
+            true => flows[member].demand().co2_of(energy),
+            false => self.sale_co2(&flows, member, energy, Mix::default()),
+        }
+    }
+
+    /// What the seller doesn't have is delivered at the intensity of `buyer_mix`.
+    fn sale_co2(&self, flows: &[Flows], seller: usize, energy: i128, buyer_mix: Mix) -> i128 {
         let mut seller_flows = flows[seller];
         for (number, other) in self.contracts() {
             let state = self.state[number];
@@ -649,9 +684,6 @@ impl<'a> Allocator<'a> {
         }
         let from_got = energy.min(seller_flows.got.energy);
         let from_made = (energy - from_got).min(seller_flows.made.energy).max(0);
-        let buyer_flows = flows[buyer].normalised();
-        let mut buyer_mix = buyer_flows.used;
-        buyer_mix.add(1, buyer_flows.gave);
         let parts = [
             seller_flows.got.co2_of(from_got),
             seller_flows.made.co2_of(from_made),

@@ -145,7 +145,7 @@ fn refused(code: &str) -> Answer {
     Answer::Refused(code.to_owned())
 }
 
-/// Executes an action and returns its answer. Batches and actions on nodes, keys and proposals are handled by [`super::book`].
+/// Executes an action and returns its answer. Batches and actions on nodes, keys, proposals and markets are handled by [`super::book`].
 pub(super) fn answer(oracle: &mut Oracle, action: &Action, signer: &Key) -> Answer {
     let has_dated_terms = oracle.in_force >= Rules::Two;
     let changed = |result: Result<u64, String>| match result {
@@ -287,6 +287,7 @@ pub(super) fn answer(oracle: &mut Oracle, action: &Action, signer: &Key) -> Answ
         | Action::Allow(_)
         | Action::Cosign(_)
         | Action::Record(..)
+        | Action::Market(_)
         | Action::AdoptRules { .. } => Answer::Done,
     }
 }

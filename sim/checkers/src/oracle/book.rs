@@ -10,6 +10,7 @@ use super::digest::{self, Hash};
 use super::entry::{self, Action, Attestation, Body, Envelope, Genesis, Key, Nonce, Record};
 use super::grant::AccessChange;
 use super::model::{Oracle, Rules, Seal, Statement};
+use super::orders::Clearing;
 use super::parties::{Allowed, Decision, Parties, Past, View};
 
 /// How far ahead `not_after` may be, in milliseconds.
@@ -118,6 +119,10 @@ pub struct Applied {
     pub overtaken: u64,
     /// The cases of section 8 that the entry exercised, for coverage counters.
     pub reached: Vec<&'static str>,
+    /// Whether this kind of entry clears books.
+    pub may_clear: bool,
+    /// The cleared books, in order.
+    pub clearings: Vec<Clearing>,
 }
 
 impl Book {
@@ -137,6 +142,15 @@ impl Book {
         let now = self.now;
         self.nonces.retain(|_, remembered| remembered.not_after >= now);
         self.oracle.clock.0 = now;
+        applied.may_clear = matches!(entry.body, Body::Envelopes(_) | Body::Tick | Body::Jump);
+        let mut leaves = Vec::new();
+        if applied.may_clear {
+            for (clearing, leaf) in self.oracle.clear_due(index, &self.cluster.unwrap_or_default()) {
+                self.parties.usage.cleared(clearing.epoch, &self.oracle);
+                applied.clearings.push(clearing);
+                leaves.push(leaf);
+            }
+        }
         match entry.body {
             Body::Genesis(genesis) => self.apply_genesis(genesis),
             Body::Envelopes(envelopes) => {
@@ -151,9 +165,6 @@ impl Book {
                     applied.answers.push(answered);
                 }
                 applied.asked = envelopes.into_iter().map(|envelope| envelope.action).collect();
-                if !applied.seals.is_empty() {
-                    self.create_block(index, applied.seals.clone(), state);
-                }
             }
             Body::Attestations(attestations) => {
                 applied.attested = attestations
@@ -173,6 +184,10 @@ impl Book {
                     .extend(applied.certified.last().map(|block| (index, *block)));
             }
             Body::Tick | Body::Jump => {}
+        }
+        leaves.extend_from_slice(&applied.seals);
+        if !leaves.is_empty() {
+            self.create_block(index, &leaves, applied.seals.clone(), state);
         }
         applied
     }
@@ -387,9 +402,15 @@ impl Book {
         );
         let has_metering = self.parties.grants.iter().any(|grant| grant.role == "metering");
         self.oracle.fixes_directions = rules > Rules::Two && (self.parties.joint || has_metering);
-        let mut answer = self.execute_with_deferral(index, &allowed, applied);
+        let mut answer = match &allowed.action {
+            Action::Market(action) => self
+                .oracle
+                .execute_market(action, &envelope.signature, &self.parties),
+            action if self.view().misuses_market(action) => Answer::Refused("market_asset".into()),
+            _ => self.execute_with_deferral(index, &allowed, applied),
+        };
         if answer.code().is_none() {
-            self.parties.usage.settle(quote, &self.oracle);
+            self.parties.usage.settle(quote, &self.oracle, &answer.seals());
             self.parties.after_execution(
                 &envelope.action,
                 &lapsing,
@@ -790,7 +811,7 @@ impl Book {
         })
     }
 
-    fn create_block(&mut self, index: u64, seals: Vec<Hash>, state: Hash) {
+    fn create_block(&mut self, index: u64, leaves: &[Hash], seals: Vec<Hash>, state: Hash) {
         let previous = self
             .blocks
             .last_key_value()
@@ -806,9 +827,9 @@ impl Book {
         let header = format!(
             r#"{{"cluster":"{}","count":{},"index":{index},"previous":"{}","root":"{}","state":"{}","voters":"{}"}}"#,
             hex(&self.cluster.unwrap_or_default()),
-            seals.len(),
+            leaves.len(),
             hex(&previous),
-            hex(&digest::root(&seals)),
+            hex(&digest::root(leaves)),
             hex(&state),
             hex(&digest::voters(&voters)),
         );

@@ -8,7 +8,9 @@ use super::answer::Answer;
 use super::book::{self, Book};
 use super::digest::hex;
 use super::entry::{Action, Nonce};
+use super::market::results::Results;
 use super::model::Statement;
+use super::orders::{Clearing, TRADED};
 use super::parties::Parties;
 use crate::oracle::subject::{Applied, Subject};
 use crate::wording::{list, or_none};
@@ -89,6 +91,8 @@ pub struct Comparison<S> {
     pub rights: BTreeMap<u64, Parties>,
     /// The effects of the newest entry on the ledger.
     pub newest: Applied,
+    /// What the ledger's markets did.
+    pub markets: Results,
     /// The differences, in log order.
     pub differences: Vec<Difference>,
     /// The outcomes of all admitted envelopes, whether executed or refused, excluding retries.
@@ -107,6 +111,7 @@ impl<S: Subject> Comparison<S> {
             times: BTreeMap::new(),
             rights: BTreeMap::new(),
             newest: Applied::default(),
+            markets: Results::default(),
             differences: Vec::new(),
             first_answers: Vec::new(),
             seen: BTreeMap::new(),
@@ -142,6 +147,8 @@ impl<S: Subject> Comparison<S> {
                 let seals_before = self.book.oracle.seals.len();
                 let expected = self.book.apply(index, bytes, self.ledger.state());
                 self.compare(index, &actual, &expected);
+                self.markets
+                    .record(index, (&self.ledger, &actual), (&self.book.oracle, &expected));
                 let changes_access = |asked: &Action| matches!(asked, Action::Access(_));
                 if self.rights.is_empty() || expected.asked.iter().any(changes_access) {
                     self.rights.insert(index, self.book.parties.clone());
@@ -196,6 +203,15 @@ impl<S: Subject> Comparison<S> {
                     format!("{who} is answered \"{actual_answer}\"; the oracle says \"{expected_answer}\""),
                 );
             }
+        }
+        let (ledger, oracle) = (&actual.clearings, &expected.clearings);
+        if let Some(at) = (0..=ledger.len()).find(|at| ledger.get(*at) != oracle.get(*at)) {
+            let [ledger, oracle] = [ledger, oracle].map(|all| or_none(all.get(at).map(Clearing::describe)));
+            self.report(
+                index,
+                Kind::Result,
+                format!("the ledger makes {ledger}; the oracle makes {oracle}"),
+            );
         }
         self.compare_bookings(index, actual, expected);
         self.compare_blocks(index, actual, expected);
@@ -277,6 +293,12 @@ impl<S: Subject> Comparison<S> {
     /// Records an entry's first answers and updates the coverage counters. `seals_before` is the number of seals before the entry.
     fn record_entry(&mut self, index: u64, applied: book::Applied, seals_before: usize) {
         applied.reached.iter().for_each(|what| self.count(what));
+        for clearing in applied.clearings.iter().filter(|clearing| clearing.volume > 0) {
+            self.count(TRADED);
+            if clearing.cleared_at > clearing.gate_at + 1_000 {
+                self.count("a clearing over a second late");
+            }
+        }
         for (answered, asked) in applied.answers.iter().zip(applied.asked) {
             if answered.duplicate {
                 self.count("a retry that was a duplicate");
@@ -331,6 +353,8 @@ impl<S: Subject> Comparison<S> {
                 _ => {}
             }
             match answered.answer.code() {
+                Some("gate_closed") => self.count("an order after the gate refused"),
+                Some("stale_revision") => self.count("an older revision of orders refused"),
                 Some("expired") => self.count("an expired envelope"),
                 Some("nonce_reused") => self.count("a nonce used twice"),
                 Some("missing_role") => self.count("an action refused for a missing role"),
@@ -344,6 +368,11 @@ impl<S: Subject> Comparison<S> {
             }
         }
         for (_, s) in &applied.booked {
+            match (s.kind, s.back) {
+                ("market", false) => self.count("a fill backed"),
+                ("market", true) => self.count("a backed fill corrected"),
+                _ => {}
+            }
             let before = &self.book.oracle.seals[..seals_before];
             let late = |meter: &String| {
                 before

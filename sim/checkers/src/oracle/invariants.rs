@@ -163,7 +163,7 @@ fn flows<'a>(
     let (mut passed, mut expected) = (0, 0);
     for s in statements {
         let (from, to) = (members.contains(&s.from), members.contains(&s.to));
-        if s.kind != "contract" {
+        if !matches!(s.kind, "contract" | "market") {
             if from && s.to == head {
                 passed += s.energy;
             }
@@ -175,8 +175,8 @@ fn flows<'a>(
             ("metered", Some(meter)) if members.contains(meter) => {
                 expected += if s.from == *meter { s.energy } else { -s.energy };
             }
-            ("contract", _) if to && !from => expected += s.energy,
-            ("contract", _) if from && !to => expected -= s.energy,
+            ("contract" | "market", _) if to && !from => expected += s.energy,
+            ("contract" | "market", _) if from && !to => expected -= s.energy,
             _ => {}
         }
     }

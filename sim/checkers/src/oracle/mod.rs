@@ -2,8 +2,8 @@
 //!
 //! It shares no code with the ledger. [`entry`] decodes log entries, and [`model`] holds assets, statements and seals. Rules 1 are in
 //! `rules_v1`; sections 3 to 6 in `rules_v2`, [`allocation`], [`quantities`] and [`reading`]; section 8 in [`book`] and [`parties`];
-//! section 7 in [`digest`] and [`proof`]. [`comparison`] applies one committed log to both the oracle and a ledger, and reports the
-//! differences.
+//! section 7 in [`digest`] and [`proof`]; section 12 in [`market`]. [`comparison`] applies one committed log to both the oracle and a
+//! ledger, and reports the differences.
 
 pub mod allocation;
 pub mod answer;
@@ -15,7 +15,9 @@ pub mod entry;
 pub mod grant;
 pub mod invariants;
 pub mod laws;
+pub mod market;
 pub mod model;
+pub mod orders;
 pub mod parties;
 pub mod proof;
 pub mod quantities;

@@ -4,8 +4,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::allocation::{Delivered, round_div};
+use super::allocation::{Delivered, Mix, round_div};
 use super::by_epoch::ByEpoch;
+use super::orders::{BookId, Clearing, Market, OpenBook};
 
 /// The root of the upstream relation.
 pub const ROOT: &str = "eaf_generic_balancegroup";
@@ -43,13 +44,13 @@ pub struct Statement {
     pub co2: i128,
     /// Whether it reverses an amount that was booked in the opposite direction.
     pub back: bool,
-    /// `metered`, `residual`, `contract` or `counter`.
+    /// `metered`, `residual`, `contract`, `counter` or `market`.
     pub kind: &'static str,
-    /// The meter operator's label, or `.end`, `.net` or `.ppa`.
+    /// The meter operator's label, or `.end`, `.net`, `.ppa` or `.market`.
     pub label: String,
     /// The meter, for a metered statement.
     pub meter: Option<String>,
-    /// The asset whose sealing booked it, for a residual under rules 2 or later.
+    /// The asset whose sealing booked it, for a residual under rules 2 or later; the member, for a market statement.
     pub closing: Option<String>,
     /// The contract's id, for a contract or counter statement.
     pub contract: Option<String>,
@@ -283,8 +284,16 @@ pub type Refused = String;
 /// The result of sealing a whole epoch: the seals in order, and the held assets with their refusal codes.
 pub type Sealed = (Vec<Seal>, Vec<(String, String)>);
 
-/// An epoch's deliveries by contract id. It is `None` under rules 1, which compute deliveries as each asset is sealed.
-pub(super) type Allocation = Option<BTreeMap<String, Delivered>>;
+/// An epoch's deliveries. It is `None` under rules 1, which compute deliveries as each asset is sealed.
+pub(super) type Allocation = Option<Deliveries>;
+
+#[derive(Default)]
+pub(super) struct Deliveries {
+    /// By contract id.
+    pub(super) contracts: BTreeMap<String, Delivered>,
+    /// The backed part of each member's fill.
+    pub(super) backed: BTreeMap<String, Mix>,
+}
 
 /// A meter's last accepted reading.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -316,6 +325,9 @@ pub struct Oracle {
     pub rules: BTreeMap<String, ByEpoch<Rule>>,
     /// The contracts, by id.
     pub contracts: BTreeMap<String, Contract>,
+    pub(super) markets: BTreeMap<String, Market>,
+    pub(super) books: BTreeMap<BookId, OpenBook>,
+    pub(crate) clearings: BTreeMap<BookId, Clearing>,
     /// Lists of meters, by their digest.
     pub rosters: BTreeMap<[u8; 32], Vec<String>>,
     /// The last reading of each meter.

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::allocation::{self, Community, Delivered, Delivery, Flows, Mix};
+use super::allocation::{self, Community, Delivery, Flows, Mix};
 use super::model::{
-    Allocation, Contract, LIMIT, Oracle, ROOT, Refused, Rules, Seal, Sealed, Served, Statement,
+    Allocation, Contract, Deliveries, LIMIT, Oracle, ROOT, Refused, Rules, Seal, Sealed, Served, Statement,
 };
 use super::{laws, quantities};
 
@@ -58,14 +58,23 @@ fn summed(amounts: impl Iterator<Item = (Posting, i128, Mix)>) -> Postings {
         .collect()
 }
 
-/// Selects all postings, or only the contract and counter postings.
+/// Selects all postings, only the contract and counter postings, or only those with a market.
 #[derive(Clone, Copy, PartialEq)]
 enum Part {
     All,
     Trades,
+    Market,
 }
 
-type Deliveries = BTreeMap<String, Delivered>;
+impl Part {
+    fn includes(self, kind: &str) -> bool {
+        match self {
+            Part::All => true,
+            Part::Trades => is_trade(kind),
+            Part::Market => kind == "market",
+        }
+    }
+}
 
 impl Oracle {
     /// The asset that booked a statement: the meter, or the asset whose sealing booked it.
@@ -134,7 +143,7 @@ impl Oracle {
                 .map_or(posting.label_or_id.as_str(), |_| ".ppa")
                 .to_owned(),
             meter: (posting.kind == "metered").then(|| by.to_owned()),
-            closing: (posting.kind == "residual").then(|| by.to_owned()),
+            closing: matches!(posting.kind, "residual" | "market").then(|| by.to_owned()),
             contract: contract.map(|c| c.terms.id.clone()),
             value: contract.map(value),
         }
@@ -197,7 +206,7 @@ impl Oracle {
                 continue;
             }
             let is_incoming = s.to == asset;
-            if s.kind == "contract" {
+            if matches!(s.kind, "contract" | "market") {
                 let sign = if is_incoming { 1 } else { -1 };
                 flows.got.add(sign, amount(s));
                 continue;
@@ -223,15 +232,18 @@ impl Oracle {
             return None;
         }
         let valid = self.valid_contracts(epoch);
-        if valid.is_empty() {
-            return Some(Deliveries::new());
+        if valid.is_empty() && self.fills(epoch).next().is_none() {
+            return Some(Deliveries::default());
         }
         let community = self.community(epoch, &valid);
         let delivered = match self.rules_of(epoch) {
             Rules::One | Rules::Two => allocation::deal(&community),
             Rules::Three | Rules::Four => quantities::allocate(&community),
         };
-        Some(valid.iter().map(|c| c.terms.id.clone()).zip(delivered).collect())
+        Some(Deliveries {
+            backed: self.backed(&community, &delivered),
+            contracts: valid.iter().map(|c| c.terms.id.clone()).zip(delivered).collect(),
+        })
     }
 
     fn valid_contracts(&self, epoch: u64) -> Vec<&Contract> {
@@ -339,6 +351,10 @@ impl Oracle {
     ) -> Postings {
         let (upstream_from, upstream_to) = self.upstreams(asset, epoch);
         let mut targets = Postings::new();
+        let backed = allocated.backed.get(asset).copied().unwrap_or_default();
+        let fill = self
+            .fills(epoch)
+            .find(|fill| backed.energy > 0 && fill.placed.asset == asset);
         if part == Part::All {
             let metered = booked.iter().filter(|(posting, _)| posting.kind == "metered");
             targets = summed(metered.map(|(posting, mix)| {
@@ -346,7 +362,9 @@ impl Oracle {
                 let posting = Posting::new(&from, &to, posting.kind, &posting.label_or_id);
                 (posting, 1, *mix)
             }));
-            let residual = self.flows(asset, &self.journal(asset, epoch)).residual_postings();
+            let mut flows = self.flows(asset, &self.journal(asset, epoch));
+            flows.got.add(fill.map_or(0, |fill| fill.bought.signum()), backed);
+            let residual = flows.residual_postings();
             let residual = [
                 (asset, upstream_from.as_str(), ".net", residual.net_from),
                 (asset, &upstream_to, ".end", residual.end_to),
@@ -360,7 +378,11 @@ impl Oracle {
         }
         for c in self.valid_merit_order(asset, epoch) {
             let (id, partner) = (c.terms.id.as_str(), c.terms.partner.as_str());
-            let Some(delivered) = allocated.get(id).filter(|delivered| delivered.trade.energy != 0) else {
+            let Some(delivered) = allocated
+                .contracts
+                .get(id)
+                .filter(|delivered| delivered.trade.energy != 0)
+            else {
                 continue;
             };
             let counter = Mix {
@@ -380,6 +402,16 @@ impl Oracle {
                 counter,
             ));
         }
+        targets.extend(fill.map(|fill| {
+            let market = fill.placed.market.as_str();
+            let (from, to) = if fill.bought > 0 {
+                (market, asset)
+            } else {
+                (asset, market)
+            };
+            (Posting::new(from, to, "market", ".market"), backed)
+        }));
+        targets.retain(|(posting, _)| part.includes(posting.kind));
         targets
     }
 
@@ -391,7 +423,7 @@ impl Oracle {
         allocated: &Deliveries,
         part: Part,
     ) -> Result<Vec<Statement>, Refused> {
-        let booked = self.postings(asset, epoch, |s| part == Part::All || is_trade(s.kind));
+        let booked = self.postings(asset, epoch, |s| part.includes(s.kind));
         let targets = self.targets(asset, epoch, allocated, &booked, part);
         let targeted = BTreeSet::from_iter(targets.iter().map(|(posting, _)| posting));
         let amounts = BTreeMap::from_iter(booked.iter().map(|(posting, mix)| (posting, *mix)));
@@ -444,7 +476,7 @@ impl Oracle {
         }
         let mut contracts: Vec<Served> = Vec::new();
         for c in self.valid_merit_order(asset, epoch) {
-            let delivered = allocated.get(&c.terms.id);
+            let delivered = allocated.contracts.get(&c.terms.id);
             contracts.push(Served {
                 contract: c.terms.id.clone(),
                 energy: booked.remove(&c.terms.id).unwrap_or(0),
@@ -511,7 +543,7 @@ impl Oracle {
         }
     }
 
-    /// Step 1 of sealing an epoch: books each owner's trades, in order of the age of its oldest contract.
+    /// Step 1 of sealing an epoch: books each owner's trades, in order of the age of its oldest contract, and then the fills.
     fn book_trades(&mut self, epoch: u64, under: Option<&str>, allocated: &Allocation) {
         let mut by_age: Vec<&Contract> = self.contracts.values().collect();
         by_age.sort_by_key(|c| c.age);
@@ -521,7 +553,12 @@ impl Oracle {
                 owners.push(c.terms.asset.clone());
             }
         }
-        for owner in owners {
+        let mut steps = Vec::from_iter(owners.into_iter().map(|owner| (owner, Part::Trades)));
+        let members = self
+            .fills(epoch)
+            .map(|fill| (fill.placed.asset.clone(), Part::Market));
+        steps.extend(members.filter(|(member, _)| self.is_inside(member, under, epoch)));
+        for (owner, part) in steps {
             let Some(allocated) = allocated
                 .as_ref()
                 .filter(|_| self.approved(&owner, epoch).is_ok())
@@ -529,7 +566,7 @@ impl Oracle {
                 continue;
             };
             // If an adjustment is out of range, nothing is booked here, and the owner is held when its turn to be sealed comes.
-            let adjustments = self.adjustments(&owner, epoch, allocated, Part::Trades);
+            let adjustments = self.adjustments(&owner, epoch, allocated, part);
             self.book_all(adjustments.unwrap_or_default());
         }
     }

@@ -2,7 +2,7 @@
 //!
 //! This crate doesn't depend on the product, so the caller implements [`Subject`] and reports each entry's effects in the oracle's types.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use serde_json::Value;
@@ -10,6 +10,7 @@ use serde_json::Value;
 use crate::oracle::digest::Hash;
 use crate::oracle::entry::{Key, Nonce};
 use crate::oracle::model::Statement;
+use crate::oracle::orders::{Clearing, Filled};
 
 /// The effects of an entry on the ledger under test.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -18,6 +19,8 @@ pub struct Applied {
     pub answers: Vec<EnvelopeResult>,
     /// The booked statements in order, each with its position in the entry.
     pub booked: Vec<(u64, Statement)>,
+    /// The cleared books, in order.
+    pub clearings: Vec<Clearing>,
     /// The digests of the created seals, in order.
     pub seals: Vec<Hash>,
     /// The header of the created block, in the form that is signed.
@@ -87,6 +90,16 @@ pub trait Subject: Sized {
     /// Returns the reason if the table is invalid.
     fn rows(table: &Bytes) -> Result<Vec<Value>, String> {
         Err(format!("this ledger cannot read tables ({} bytes)", table.len()))
+    }
+
+    /// The imbalance of each member with a fill in an epoch, under its newest seal, and what it pays for that.
+    fn imbalances(&self, _epoch: u64) -> BTreeMap<String, Filled> {
+        BTreeMap::new()
+    }
+
+    /// The result that a study gives each order of a cleared book.
+    fn clear_as_study(_clearing: &Clearing) -> Vec<Filled> {
+        Vec::new()
     }
 
     /// Verifies a proof against a list of trusted keys with the ledger's own verifier, and returns the seal's digest.

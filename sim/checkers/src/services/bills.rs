@@ -54,7 +54,7 @@ fn check_figures(issued: &IssuedBill, book: &Book, seals: &[LoggedSeal<'_>]) -> 
         .filter(|seal| seal.asset == issued.asset && issued.epochs.contains(&seal.epoch));
     // A later version replaces an earlier one.
     let watermarks = own.map(|seal| (seal.epoch, seal.watermark)).collect();
-    let (billed, sealed) = (billed(&issued.bill), sealed(book, &issued.asset, watermarks));
+    let (billed, sealed) = (billed(&issued.bill), sealed(book, issued, as_of, watermarks));
     let names: BTreeSet<&String> = billed.keys().chain(sealed.keys()).collect();
     let Some(name) = names
         .into_iter()
@@ -83,8 +83,9 @@ fn billed(bill: &Value) -> Figures {
     figures(totals.map(|total| text(total).to_owned()), contracts)
 }
 
-/// The sums of an asset's journals, each up to its watermark.
-fn sealed(book: &Book, asset: &str, mut watermarks: BTreeMap<u64, usize>) -> Figures {
+/// The sums of an asset's journals, each up to its watermark, and of its fills up to the block `as_of`.
+fn sealed(book: &Book, issued: &IssuedBill, as_of: u64, mut watermarks: BTreeMap<u64, usize>) -> Figures {
+    let (asset, mut backed) = (issued.asset.as_str(), BTreeMap::new());
     let (mut drawn, mut fed_in, mut due) = (0, 0, 0);
     let mut contracts: BTreeMap<(&str, &str), [i128; 2]> = BTreeMap::new();
     for statement in &book.oracle.statements {
@@ -103,7 +104,23 @@ fn sealed(book: &Book, asset: &str, mut watermarks: BTreeMap<u64, usize>) -> Fig
                 *sums = [sums[0] + energy, sums[1] + amount];
                 due += amount;
             }
+            ("market", _) => {
+                *backed
+                    .entry((statement.epoch, statement.closing.as_ref()))
+                    .or_insert(0) += energy
+            }
             _ => {}
+        }
+    }
+    let clearings = book.oracle.clearings.values();
+    for clearing in
+        clearings.filter(|clearing| clearing.block <= as_of && issued.epochs.contains(&clearing.epoch))
+    {
+        for fill in clearing.fills() {
+            let member = &fill.placed.asset;
+            let backed = backed.get(&(clearing.epoch, Some(member))).unwrap_or(&0);
+            let sign = i128::from(member == asset) - i128::from(clearing.market == asset);
+            due += sign * fill.due(&clearing.terms, *backed);
         }
     }
     let contracts = contracts

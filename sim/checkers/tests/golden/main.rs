@@ -19,6 +19,7 @@ mod invariants;
 mod limits;
 mod liveness;
 mod log;
+mod market;
 mod metrics;
 mod monitor;
 mod oracle;

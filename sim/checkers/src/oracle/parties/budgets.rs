@@ -8,7 +8,8 @@ use super::usage::Usage;
 use crate::oracle::digest::Key;
 use crate::oracle::entry::{Action, Record};
 use crate::oracle::grant::{AccessChange, Scope};
-use crate::oracle::model::{Oracle, ROOT, Refused, Rules};
+use crate::oracle::model::{Oracle, ROOT, Refused, Rules, Seal};
+use crate::oracle::orders::MarketAction;
 
 const DAY_MS: u64 = 86_400_000;
 
@@ -26,6 +27,8 @@ pub(in crate::oracle) struct Quote {
     approves: bool,
     /// Each named epoch's size, and the price of opening it.
     epochs: BTreeMap<u64, (usize, usize)>,
+    /// What orders add to the key's share of each epoch.
+    orders: BTreeMap<u64, usize>,
 }
 
 fn labels(oracle: &Oracle, epoch: u64) -> BTreeSet<&String> {
@@ -53,13 +56,24 @@ fn has_unsealed(oracle: &Oracle, epoch: u64) -> bool {
         .any(|asset| asset != ROOT && oracle.is_open(asset, epoch))
 }
 
+fn has_book(oracle: &Oracle, epoch: u64) -> bool {
+    oracle.books.keys().any(|(open, _)| *open == epoch)
+}
+
 fn is_closed(oracle: &Oracle, epoch: u64) -> bool {
     oracle.seals.iter().any(|seal| seal.epoch == epoch) && !has_unsealed(oracle, epoch)
 }
 
 impl Usage {
-    /// Charges an executed action if its author is limited, and frees closed epochs.
-    pub(in crate::oracle) fn settle(&mut self, quote: Option<Quote>, oracle: &Oracle) {
+    /// Frees the shares of an epoch in which a book has cleared, unless something else holds them.
+    pub(in crate::oracle) fn cleared(&mut self, epoch: u64, oracle: &Oracle) {
+        if !has_book(oracle, epoch) && !has_unsealed(oracle, epoch) {
+            self.shares.retain(|(_, held, _)| *held != epoch);
+        }
+    }
+
+    /// Charges an executed action if its author is limited, and frees closed epochs. `seals` are those that it made.
+    pub(in crate::oracle) fn settle(&mut self, quote: Option<Quote>, oracle: &Oracle, seals: &[&Seal]) {
         if let Some(mut quote) = quote {
             for (epoch, (before, opening)) in quote.epochs {
                 let after = size(oracle, epoch);
@@ -74,11 +88,16 @@ impl Usage {
                     self.shares.push((quote.key, epoch, opening + growth));
                 }
             }
+            for (epoch, bytes) in quote.orders {
+                self.shares.push((quote.key, epoch, bytes));
+            }
             let stored = self.stored.entry(quote.key).or_default();
             *stored = (*stored + quote.added).saturating_sub(quote.removed);
         }
         let mut epochs: BTreeSet<u64> = self.shares.iter().map(|(_, epoch, _)| *epoch).collect();
-        epochs.retain(|epoch| !is_closed(oracle, *epoch));
+        let is_sealed_now = |epoch: u64| seals.iter().any(|seal| seal.epoch == epoch);
+        epochs
+            .retain(|&epoch| !is_closed(oracle, epoch) || (has_book(oracle, epoch) && !is_sealed_now(epoch)));
         self.shares.retain(|(_, epoch, _)| epochs.contains(epoch));
     }
 }
@@ -94,7 +113,8 @@ impl View<'_> {
     /// Whether a refusal with this code leaves the nonce unused.
     pub(in crate::oracle) fn forgets(&self, key: &Key, action: &Action, code: &str) -> bool {
         let is_appointed = self.parties.admins.contains(key) || self.parties.is_taken(key, Rules::Four);
-        ["beyond_horizon", "over_budget", "budget_busy"].contains(&code)
+        ["over_budget", "budget_busy"].contains(&code)
+            || (code == "beyond_horizon" && !matches!(action, Action::Market(_)))
             || (self.is_limited(key, action) && !is_appointed)
     }
 
@@ -132,6 +152,11 @@ impl View<'_> {
             };
             needed += opening + estimate;
             epochs.insert(epoch, (size, opening));
+        }
+        let mut orders = self.order_bytes(action);
+        for (epoch, bytes) in &mut orders {
+            *bytes += 2560 * usize::from(held(&|own| own == *epoch) == 0);
+            needed += *bytes;
         }
         if let Action::Allow(new) = action {
             let is_own = |meter: &&String| {
@@ -172,7 +197,24 @@ impl View<'_> {
             removed,
             approves,
             epochs,
+            orders,
         }))
+    }
+
+    /// The bytes by which an action's orders enlarge the books of each epoch.
+    fn order_bytes(&self, action: &Action) -> BTreeMap<u64, usize> {
+        let mut by_epoch = BTreeMap::new();
+        if let Action::Market(MarketAction::SetOrders(lists)) = action {
+            for list in lists {
+                let old = self.oracle.open_list(&list.market, &list.asset, list.epoch);
+                *by_epoch.entry(list.epoch).or_insert(0) += match old {
+                    Some(old) => 64 * list.orders.len().saturating_sub(old.orders.len()),
+                    None => 512 + 64 * list.orders.len(),
+                };
+            }
+        }
+        by_epoch.retain(|_, bytes| *bytes > 0);
+        by_epoch
     }
 
     /// The epochs that an action names, with the estimate of their growth.
@@ -278,6 +320,14 @@ impl View<'_> {
                 }
                 Action::Record(_, Record::Document { bytes, .. }) => added += 1024 + 2 * bytes,
                 Action::Record(_, Record::Run(run)) => added += 1024 + 2 * run.bytes,
+                Action::Market(MarketAction::SetTerms(market, Some(_))) => {
+                    assets.insert(market.clone());
+                    added += 256 + (usize::from(!oracle.markets.contains_key(market)) << 20);
+                }
+                Action::Market(MarketAction::Admit(market, listed)) => {
+                    let members = oracle.markets.get(market).cloned().unwrap_or_default().members;
+                    added += 256 * listed.iter().filter(|asset| !members.contains(asset)).count();
+                }
                 _ => {}
             }
         }

@@ -230,7 +230,7 @@ impl View<'_> {
         ))
     }
 
-    /// The sides of contracts that a chain of links reaches.
+    /// The sides of contracts and fills that a chain of links reaches.
     fn counterparties(&self, start: Start, since: u64) -> BTreeSet<String> {
         if start.alone.is_empty() && start.with_downstream.is_empty() {
             return BTreeSet::new();
@@ -266,6 +266,12 @@ impl View<'_> {
                 }
             }
             if reached.len() + heads.len() == before {
+                let clearings = self.oracle.clearings.range((since, String::new())..);
+                for fill in clearings.flat_map(|(_, clearing)| clearing.fills()) {
+                    if reached.contains(&fill.placed.asset) {
+                        sides.extend([&fill.placed.asset, &fill.placed.market]);
+                    }
+                }
                 return sides.into_iter().cloned().collect();
             }
         }

@@ -14,7 +14,12 @@ use crate::oracle::entry::Action;
 pub(in crate::oracle) struct Past(BTreeMap<u64, BTreeMap<String, i128>>);
 
 fn deliveries(view: &View<'_>, epoch: u64) -> BTreeMap<String, i128> {
-    let all = view.oracle.allocated(epoch).into_iter().flatten();
+    let all = view
+        .oracle
+        .allocated(epoch)
+        .unwrap_or_default()
+        .contracts
+        .into_iter();
     let energies = all.map(|(contract, delivered)| (contract, delivered.trade.energy));
     energies.filter(|(_, energy)| *energy != 0).collect()
 }

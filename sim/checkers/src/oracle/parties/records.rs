@@ -9,6 +9,11 @@ use crate::oracle::model::Refused;
 pub(in crate::oracle) struct Records(Vec<(String, u64, Record)>);
 
 impl Records {
+    /// The asset of each record.
+    pub(in crate::oracle) fn assets(&self) -> impl Iterator<Item = &String> {
+        self.0.iter().map(|(asset, ..)| asset)
+    }
+
     fn runs(&self, asset: &str) -> Vec<&Run> {
         let runs = self.0.iter().filter_map(|(owner, _, record)| match record {
             Record::Run(run) if owner == asset => Some(run),

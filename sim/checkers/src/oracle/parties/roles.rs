@@ -7,6 +7,7 @@ use crate::oracle::digest::{Key, hex};
 use crate::oracle::entry::Action;
 use crate::oracle::grant::{AccessChange, Scope};
 use crate::oracle::model::{Contract, Oracle, ROOT, Refused, Terms};
+use crate::oracle::orders::{MarketAction, check_lists};
 
 /// The state that authorization depends on.
 pub(in crate::oracle) struct View<'a> {
@@ -84,6 +85,12 @@ impl View<'_> {
                 on("operator", &terms.asset)
             }
             Action::AddContract { terms, .. } => both(terms),
+            Action::Market(MarketAction::SetTerms(market, _) | MarketAction::Admit(market, _)) => {
+                on("operator", market)
+            }
+            Action::Market(MarketAction::SetOrders(lists)) => {
+                check_lists(lists, |list, _| on("operator", &list.asset))
+            }
             Action::Propose { .. } => Ok(()),
             Action::ChangeContract { contract, .. } | Action::Confirm { contract, .. } => {
                 let terms = &self.contract(contract)?.terms;
@@ -166,6 +173,19 @@ impl View<'_> {
             }
             _ => Vec::new(),
         }
+    }
+
+    /// Whether an action names a market as a meter, an upstream or a side of a new contract.
+    pub(in crate::oracle) fn misuses_market(&self, action: &Action) -> bool {
+        let is_market = |id: &String| self.oracle.markets.contains_key(id);
+        action.items().iter().any(|item| match item {
+            Action::UpsertAsset { rule, .. } => rule.iter().flatten().flatten().any(is_market),
+            Action::AddContract { terms, .. } | Action::Propose { terms, .. } => {
+                is_market(&terms.asset) || is_market(&terms.partner)
+            }
+            Action::UpdateReading { meter, .. } => is_market(meter),
+            _ => self.values(item).iter().any(|(meter, _)| is_market(meter)),
+        })
     }
 
     pub(super) fn contract(&self, id: &str) -> Result<&Contract, Refused> {

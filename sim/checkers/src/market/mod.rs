@@ -1,0 +1,81 @@
+//! The ten laws of a market (docs/faults/guarantees.md), checked on the ledger's results and the clients' history. Nothing here clears
+//! a book or backs a fill, so these checks also catch errors that the ledger and the oracle share.
+
+mod books;
+mod fills;
+mod settlement;
+
+use std::fmt::Display;
+
+use crate::evidence::Evidence;
+use crate::history::History;
+use crate::history::market::OrderRequest;
+use crate::oracle::market::results::Results;
+use crate::oracle::orders::Clearing;
+use crate::oracle::subject::Subject;
+
+/// The name of this checker.
+pub const CHECKER: &str = "market";
+
+const LAWS: [&str; 10] = [
+    "an acknowledged order is in its book",
+    "a book clears once, from the orders before its gate",
+    "nobody trades against their order",
+    "no possible trade is left",
+    "energy and money add up",
+    "the order of arrival doesn't matter",
+    "a market changes no contract's delivery",
+    "every watt-hour is billed once",
+    "an order that no meter backs earns nothing",
+    "a study gives the same fills and payments",
+];
+
+#[derive(Default)]
+struct Violations(Vec<String>);
+
+impl Violations {
+    /// Reports a violation of a law unless `holds`.
+    fn require(&mut self, law: usize, holds: bool, what: impl Display) {
+        if !holds {
+            self.0.push(format!("law {law} ({}): {what}", LAWS[law - 1]));
+        }
+    }
+}
+
+/// Checks all laws on the results of a replayed log. Each violation begins with its law.
+pub fn check<S: Subject>(results: &Results, history: &History) -> Vec<String> {
+    let services = &history.services;
+    let mut violations = Violations::default();
+    books::check_log(results, &services.orders, &mut violations);
+    violations
+        .0
+        .extend(check_clearings::<S>(&results.clearings, &services.orders));
+    for (node, read) in &services.market_reads {
+        books::check_read(*node, read, results, &mut violations);
+    }
+    for sealed in &results.sealed {
+        settlement::check(sealed, results, &mut violations);
+    }
+    settlement::check_bills(&services.bills, &mut violations);
+    violations.0
+}
+
+/// Checks what needs no log: the clearings of one history, and the requests that were sent for them.
+pub fn check_clearings<S: Subject>(clearings: &[Clearing], requests: &[OrderRequest]) -> Vec<String> {
+    let mut violations = Violations::default();
+    books::check_requests(clearings, requests, &mut violations);
+    for clearing in clearings {
+        fills::check(clearing, &S::clear_as_study(clearing), &mut violations);
+    }
+    violations.0
+}
+
+/// Adds what [`check`] examines, if the log has a market.
+pub(crate) fn examined(results: &Results, evidence: &mut Evidence) {
+    if !results.markets.is_empty() {
+        let settled = results.sealed.iter().map(|sealed| sealed.imbalances.len() as u64);
+        evidence.add(CHECKER, results.accepted.len() as u64, "list(s) of orders");
+        evidence.add(CHECKER, results.clearings.len() as u64, "clearing(s)");
+        evidence.add(CHECKER, settled.sum(), "settlement(s) of fills");
+    }
+}

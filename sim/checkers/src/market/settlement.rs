@@ -1,0 +1,180 @@
+//! Laws 7, 8 and 9 on the statements of a sealed epoch, and law 5 on bills.
+
+use serde_json::Value;
+
+use super::Violations;
+use crate::history::services::IssuedBill;
+use crate::oracle::market::results::{Results, SealedEpoch};
+use crate::oracle::model::Statement;
+use crate::oracle::orders::{Clearing, Position};
+
+pub(super) fn check(sealed: &SealedEpoch, results: &Results, violations: &mut Violations) {
+    let epoch = sealed.epoch;
+    for (terms, without) in &sealed.contracts {
+        let own = sealed
+            .statements
+            .iter()
+            .filter(|s| s.kind == "contract" && s.contract.as_ref() == Some(&terms.id));
+        let (energy, co2) = own
+            .map(Statement::counts)
+            .fold((0, 0), |sum, (.., energy, co2)| (sum.0 + energy, sum.1 + co2));
+        let what = format_args!(
+            "{} delivers {energy} Wh with {co2} g in epoch {epoch}, but {} Wh with {} g without a market",
+            terms.id, without.energy, without.co2
+        );
+        violations.require(7, (energy, co2) == (without.energy, without.co2), what);
+    }
+    let is_settled = |clearing: &&Clearing| clearing.epoch == epoch && clearing.block <= sealed.block;
+    for clearing in results.clearings.iter().filter(is_settled) {
+        for fill in clearing.fills() {
+            check_billed_once(sealed, fill, results, violations);
+            check_unbacked(sealed, fill, clearing, violations);
+        }
+    }
+}
+
+impl SealedEpoch {
+    /// An asset's net inflow in the selected statements.
+    fn inflow(&self, asset: &str, select: impl Fn(&Statement) -> bool) -> i128 {
+        let signed = |s: &Statement| s.energy * (i128::from(s.to == asset) - i128::from(s.from == asset));
+        self.statements.iter().filter(|s| select(s)).map(signed).sum()
+    }
+
+    fn upstreams<'a>(&'a self, asset: &'a str) -> impl Iterator<Item = &'a String> {
+        self.links
+            .iter()
+            .filter(move |(lower, _)| lower == asset)
+            .map(|(_, upper)| upper)
+    }
+
+    fn is_at_or_below(&self, asset: &str, upper: &str) -> bool {
+        asset == upper || self.upstreams(asset).any(|next| self.is_at_or_below(next, upper))
+    }
+
+    /// What an asset draws from its supplier, net.
+    fn supplied(&self, asset: &str) -> i128 {
+        let owns = |id: &String| {
+            self.contracts
+                .iter()
+                .any(|(terms, _)| terms.id == *id && terms.asset == asset)
+        };
+        self.inflow(asset, |s| match s.kind {
+            "metered" => s.meter.as_deref() == Some(asset),
+            "residual" => s.closing.as_deref() == Some(asset),
+            kind => kind == "counter" && s.contract.as_ref().is_some_and(owns),
+        })
+    }
+
+    /// The part of a fill that the journals deliver.
+    fn delivered(&self, fill: &Position) -> i128 {
+        fill.bought.signum() * self.inflow(&fill.placed.asset, |s| s.kind == "market")
+    }
+}
+
+fn check_billed_once(sealed: &SealedEpoch, fill: &Position, results: &Results, violations: &mut Violations) {
+    let (member, sign, filled) = (&fill.placed.asset, fill.bought.signum(), fill.bought.abs());
+    let (epoch, delivered) = (sealed.epoch, sealed.delivered(fill));
+    let subject = format_args!(
+        "in epoch {epoch}, {delivered} Wh of the {filled} Wh that {member} traded are delivered"
+    );
+    let imbalance = sealed
+        .imbalances
+        .get(member)
+        .map_or(0, |imbalance| imbalance.energy);
+    let holds = (0..=filled).contains(&delivered) && delivered + imbalance == filled;
+    violations.require(
+        8,
+        holds,
+        format_args!("{subject}, and {imbalance} Wh are imbalance"),
+    );
+    let kept = sealed.inflow(member, |s| s.meter.as_ref() != Some(member));
+    violations.require(
+        8,
+        kept == 0,
+        format_args!("{subject}, and its supplier's part is off by {kept} Wh"),
+    );
+
+    // What was sold must not be missing afterwards, at the member or at an asset above that sold it by contract. Purchases mirror this.
+    let by_need = sealed
+        .contracts
+        .iter()
+        .filter(|(terms, traded)| terms.delivery != "firm" && traded.energy > 0);
+    let same_side = by_need.map(|(terms, _)| match (terms.direction == "to") == (sign < 0) {
+        true => &terms.asset,
+        false => &terms.partner,
+    });
+    for asset in same_side
+        .filter(|asset| sealed.is_at_or_below(member, asset))
+        .chain([member])
+    {
+        // The supplier of a market's upstream also covers that market's imbalance.
+        if results
+            .markets
+            .keys()
+            .any(|market| sealed.is_at_or_below(market, asset))
+        {
+            continue;
+        }
+        let supplied = sealed.supplied(asset);
+        let is_overtraded = delivered > 0 && sign * supplied < 0;
+        let is_withheld = imbalance > 0 && sign * supplied > 0 && sealed.contracts.is_empty();
+        violations.require(
+            8,
+            !is_overtraded && !is_withheld,
+            format_args!("{subject}, but {asset} draws {supplied} Wh from its supplier"),
+        );
+    }
+}
+
+fn check_unbacked(sealed: &SealedEpoch, fill: &Position, clearing: &Clearing, violations: &mut Violations) {
+    let (member, delivered, filled) = (&fill.placed.asset, sealed.delivered(fill), fill.bought.abs());
+    let backing = sealed.statements.iter().filter_map(|s| {
+        let (meter, (_, to, energy, _)) = (s.meter.as_deref()?, s.counts());
+        ((to == meter) == (fill.bought > 0) && sealed.is_at_or_below(meter, member)).then_some(energy)
+    });
+    let metered: i128 = backing.sum();
+    violations.require(
+        9,
+        delivered <= metered,
+        format_args!("after {clearing}, {metered} metered Wh back {delivered} Wh of {member}"),
+    );
+    let unbacked = filled - delivered;
+    let charged = sealed
+        .imbalances
+        .get(member)
+        .map_or(0, |imbalance| imbalance.payment);
+    let earned = -(fill.payment * unbacked / filled + charged);
+    let rounding = clearing.orders().count() as i128;
+    violations.require(
+        9,
+        earned <= rounding,
+        format_args!("after {clearing}, {member} earns {earned} with {unbacked} unbacked Wh"),
+    );
+}
+
+/// Compares a market's bill with its members' bills for the same epochs and block. They must have been sealed together.
+pub(super) fn check_bills(bills: &[IssuedBill], violations: &mut Violations) {
+    fn lines(issued: &IssuedBill) -> impl Iterator<Item = &Value> {
+        issued.bill["period"]["markets"].as_array().into_iter().flatten()
+    }
+    let owed = |payer: &IssuedBill, payee: &IssuedBill| -> Option<i128> {
+        let lines = lines(payer).filter(|line| line["counterparty"] == payee.asset);
+        lines
+            .map(|line| line["amount"].as_str()?.replace('.', "").parse::<i128>().ok())
+            .sum()
+    };
+    let period = |issued: &IssuedBill| (issued.epochs.clone(), issued.bill["period"]["asOfBlock"].as_u64());
+    for one in bills.iter().filter(|issued| lines(issued).next().is_some()) {
+        for other in bills.iter().filter(|other| period(other) == period(one)) {
+            let holds = owed(one, other).is_some_and(|amount| owed(other, one) == Some(-amount));
+            violations.require(
+                5,
+                holds,
+                format_args!(
+                    "the bills of {} and {} don't mirror each other",
+                    one.asset, other.asset
+                ),
+            );
+        }
+    }
+}

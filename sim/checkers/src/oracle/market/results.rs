@@ -1,0 +1,169 @@
+//! Records the markets of the ledger under test, for [`crate::market`].
+//!
+//! Outcomes, clearings, statements and imbalance are the ledger's. The oracle supplies the decoded log, the balancing rules, what the
+//! contracts deliver without any market, and the moments at which nothing is due.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::oracle::allocation::Mix;
+use crate::oracle::book;
+use crate::oracle::entry::Action;
+use crate::oracle::model::{Oracle, ROOT, Statement, Terms};
+use crate::oracle::orders::{Clearing, Filled, Market, MarketAction, MarketTerms, Placed};
+use crate::oracle::subject::{Applied, Subject};
+
+/// What a ledger's markets did in one log. All lists are in log order.
+#[derive(Clone, Debug, Default)]
+pub struct Results {
+    /// The lists of orders that it accepted.
+    pub accepted: Vec<Accepted>,
+    /// Its clearings.
+    pub clearings: Vec<Clearing>,
+    /// The epochs with fills, each time that they were sealed or corrected.
+    pub sealed: Vec<SealedEpoch>,
+    /// The time of the last entry that could have cleared a book, and cleared none.
+    pub(crate) idle_at: u64,
+    pub(crate) last_index: u64,
+    pub(crate) epoch_ms: u64,
+    pub(crate) markets: BTreeMap<String, Market>,
+    statements: BTreeMap<u64, Vec<Statement>>,
+}
+
+/// An accepted list of orders.
+#[derive(Clone, Debug)]
+pub struct Accepted {
+    /// The list.
+    pub placed: Placed,
+    /// The ledger's time.
+    pub at: u64,
+    /// The terms that its epoch had at that time.
+    pub terms: Option<MarketTerms>,
+}
+
+/// The members with fills in an epoch and all assets connected with them, when none of them was due.
+#[derive(Clone, Debug)]
+pub struct SealedEpoch {
+    /// The epoch.
+    pub epoch: u64,
+    /// The entry that sealed it.
+    pub block: u64,
+    /// All its statements.
+    pub statements: Vec<Statement>,
+    /// Each member's imbalance, and its payment for that.
+    pub imbalances: BTreeMap<String, Filled>,
+    /// The valid contracts, each with what it delivers without any market.
+    pub contracts: Vec<(Terms, Mix)>,
+    /// Pairs of an asset and an upstream of it.
+    pub(crate) links: BTreeSet<(String, String)>,
+}
+
+impl Results {
+    /// Records an entry that the ledger and the oracle have applied.
+    pub(in crate::oracle) fn record(
+        &mut self,
+        index: u64,
+        (ledger, actual): (&impl Subject, &Applied),
+        (oracle, entry): (&Oracle, &book::Applied),
+    ) {
+        let now = oracle.clock.0;
+        (self.last_index, self.epoch_ms) = (index, oracle.clock.1);
+        if entry.may_clear && actual.clearings.is_empty() {
+            self.idle_at = now;
+        }
+        self.clearings.extend(actual.clearings.iter().cloned());
+        for (action, result) in entry.asked.iter().zip(&actual.answers) {
+            if let Action::Market(action) = action
+                && !result.duplicate
+                && result.answer.starts_with("done")
+            {
+                self.record_action(action, &result.answer, now);
+            }
+        }
+        for (_, s) in &actual.booked {
+            self.statements.entry(s.epoch).or_default().push(s.clone());
+        }
+        let seals = oracle.seals.iter().rev().take(entry.seals.len());
+        for epoch in BTreeSet::from_iter(seals.map(|seal| seal.epoch)) {
+            self.sealed.extend(self.sealed_epoch(epoch, ledger, oracle));
+        }
+    }
+
+    fn record_action(&mut self, action: &MarketAction, answer: &str, at: u64) {
+        match action {
+            MarketAction::SetTerms(id, terms) => {
+                let valid_from = answer.trim_start_matches("done from ").parse().unwrap_or(0);
+                let market = self.markets.entry(id.clone()).or_default();
+                market.terms.set(valid_from, terms.clone());
+            }
+            MarketAction::Admit(id, assets) => {
+                let market = self.markets.entry(id.clone()).or_default();
+                market.members.extend_from_slice(assets);
+            }
+            MarketAction::SetOrders(lists) => {
+                for placed in lists.iter().cloned() {
+                    let market = self.markets.get(&placed.market);
+                    let terms = market.and_then(|market| market.terms.at(placed.epoch).clone());
+                    self.accepted.push(Accepted { placed, at, terms });
+                }
+            }
+        }
+    }
+
+    fn sealed_epoch(&self, epoch: u64, ledger: &impl Subject, oracle: &Oracle) -> Option<SealedEpoch> {
+        let clearings = self.clearings.iter().filter(|clearing| clearing.epoch == epoch);
+        let mut connected =
+            BTreeSet::from_iter(clearings.flat_map(Clearing::fills).map(|fill| &fill.placed.asset));
+        connected.first()?;
+        let rules = oracle
+            .rules
+            .iter()
+            .flat_map(|(asset, dated)| dated.at(epoch).names().map(move |up| [asset, up]));
+        let links = Vec::from_iter(rules.filter(|[_, upstream]| *upstream != ROOT));
+        let valid = oracle
+            .contracts
+            .values()
+            .filter(|c| c.is_valid(epoch))
+            .map(|c| &c.terms);
+        let pairs = valid
+            .clone()
+            .map(|terms| [&terms.asset, &terms.partner])
+            .chain(links.iter().copied());
+        while let Some(pair) = pairs
+            .clone()
+            .find(|[a, b]| connected.contains(a) != connected.contains(b))
+        {
+            connected.extend(pair);
+        }
+        let allocated = oracle.allocated(epoch);
+        let is_pending = |asset: &&String| oracle.is_due(asset, epoch, &allocated);
+        // A former partner or downstream asset must have reversed its postings, too.
+        let sides = oracle
+            .of_epoch(epoch)
+            .filter(|s| s.kind != "market")
+            .map(|s| [&s.from, &s.to]);
+        let booking = BTreeSet::from_iter(
+            sides
+                .filter(|pair| pair.iter().any(|side| connected.contains(side)))
+                .flatten(),
+        );
+        if connected
+            .union(&booking)
+            .filter(|asset| **asset != ROOT)
+            .any(is_pending)
+        {
+            return None;
+        }
+        let delivered = allocated?.contracts;
+        let contracts = valid.filter(|terms| connected.contains(&terms.asset));
+        Some(SealedEpoch {
+            epoch,
+            block: self.last_index,
+            statements: self.statements.get(&epoch)?.clone(),
+            imbalances: ledger.imbalances(epoch),
+            contracts: contracts
+                .map(|terms| (terms.clone(), delivered[&terms.id].trade))
+                .collect(),
+            links: links.iter().map(|link| link.map(String::clone).into()).collect(),
+        })
+    }
+}

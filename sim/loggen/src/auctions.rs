@@ -1,0 +1,254 @@
+//! Auction logs: two markets take orders while time passes their gates. Their members are nested, have contracts and are corrected,
+//! amid the actions of a multi-party log.
+
+use ledger::market::{MarketKind, MarketTerms, Order, OrderList, PriceRule, Side};
+use ledger::{Action, Body, Genesis, Limit, Role};
+
+use crate::actions::ActionGenerator;
+use crate::cluster::{ADMIN, genesis, key};
+use crate::log::Log;
+use crate::parties::{OPERATORS, Parties, asset, epoch, grant};
+use crate::rng::Rng;
+
+/// Not a multiple of a million, so that gates are rounded.
+const EPOCH_MS: u64 = 900_000;
+/// The last market isn't open at first.
+const MARKETS: [&str; 3] = ["a90", "a91", "a92"];
+/// Few prices, so that orders tie. The first and the last are the market's limits.
+const PRICES: [i64; 6] = [-50_000, -7_251, 80_000, 123_457, 200_000, 300_000];
+
+impl Log {
+    /// Generates an auction log. Time passes the gates of the epochs in use in `steps` steps, and half as many then settle them.
+    pub fn auctions(seed: u64, steps: u64) -> Log {
+        let mut rng = Rng(seed);
+        let assets = 5 + rng.below(4);
+        let genesis = Genesis {
+            epoch_ms: EPOCH_MS,
+            ..genesis(3)
+        };
+        let log = Log::new(genesis, rng, ActionGenerator::community(assets));
+        let mut parties = Parties::new(log, assets, EPOCH_MS);
+        parties.open_markets();
+        for step in 0..steps * 3 / 2 {
+            let now = &mut parties.log.cluster.now;
+            *now = (5 * EPOCH_MS + 4 * EPOCH_MS * step / steps).max(*now);
+            match parties.log.rng.chance(if step < steps { 80 } else { 10 }) {
+                true => parties.trade(),
+                false => parties.settle(),
+            }
+        }
+        if seed.is_multiple_of(16) {
+            parties.backlog();
+        }
+        parties.log.finish()
+    }
+}
+
+/// Valid terms.
+fn terms(rng: &mut Rng) -> MarketTerms {
+    MarketTerms {
+        kind: rng.pick(&[MarketKind::Uniform, MarketKind::Uniform, MarketKind::PayAsBid]),
+        price_rule: rng.pick(&[PriceRule::Range, PriceRule::LastPair]),
+        k: rng.pick(&[0, 333_333, 500_000, 1_000_000]),
+        gate: rng.pick(&[0, 333_333, 500_000, 1_000_000]),
+        horizon: 2 + rng.below(3),
+        max_energy: 1_500,
+        min_price: PRICES[0],
+        max_price: PRICES[5],
+        imbalance_buy: rng.pick(&[PRICES[5], 450_001]),
+        imbalance_sell: rng.pick(&[PRICES[0], -60_001]),
+    }
+}
+
+impl Parties {
+    fn open_markets(&mut self) {
+        self.log.cluster.now = 5 * EPOCH_MS;
+        self.log.adopt();
+        self.set_up_assets();
+        if self.log.rng.chance(10) {
+            // An epoch keeps rules 2, which refuse markets.
+            let actions = vec![self.log.values(), self.log.seal_epoch(), self.market_change()];
+            self.log.submit(actions);
+        }
+        self.log.adopt_rules(4);
+        let mut actions = vec![grant(OPERATORS[1], Role::Operator, "a9*")];
+        for market in [MARKETS[0], MARKETS[1]].map(asset) {
+            let (terms, first) = (terms(&mut self.log.rng), self.log.rng.below(self.assets));
+            let members = (first..first + self.assets).filter(|_| self.log.rng.chance(95));
+            let assets = members
+                .map(|number| asset(&format!("a{}", number % self.assets)))
+                .collect();
+            actions.push(Action::OpenMarket {
+                market: market.clone(),
+                terms,
+            });
+            actions.push(Action::AdmitMembers { market, assets });
+        }
+        actions.extend((0..3).map(|_| self.log.values()));
+        self.log.submit(actions);
+    }
+
+    /// The gateway signs most actions, because it needs nobody's consent.
+    fn send(&mut self, action: Action) {
+        match self.log.rng.chance(60) {
+            true => self.log.submit(vec![action]),
+            false => self.submit(action),
+        }
+    }
+
+    fn trade(&mut self) {
+        match self.log.rng.below(20) {
+            0 | 1 => {
+                let change = self.market_change();
+                self.send(change);
+            }
+            2 => self.log.resend(),
+            _ => {}
+        }
+        let (cluster, rng) = (&mut self.log.cluster, &mut self.log.rng);
+        let is_near = |gate: &u64| (cluster.now + 1..cluster.now + EPOCH_MS / 4).contains(gate);
+        if let Some(gate) = cluster.ledger.next_gate().map(|gate| gate.get()).filter(is_near) {
+            cluster.now = gate - rng.below(2);
+            match rng.below(6) {
+                0 => drop(cluster.apply(Body::Tick {})),
+                1 => drop(cluster.apply(Body::Jump {})),
+                2 => self.log.attest(),
+                _ => {}
+            }
+        }
+        let count = self.log.rng.pick(&[1, 1, 1, 1, 2, 3]);
+        let lists = (0..count).map(|_| self.order_list()).collect();
+        self.send(Action::SetOrders { lists });
+    }
+
+    /// A list whose bids are below its offers, or one with a single defect.
+    fn order_list(&mut self) -> OrderList {
+        let (rng, next) = (&mut self.log.rng, self.log.cluster.now / EPOCH_MS + 1);
+        let bids_below = rng.pick(&[i64::MIN, i64::MIN, PRICES[3], i64::MAX, i64::MAX]);
+        let orders = (0..=rng.below(3)).map(|_| {
+            let (energy, price) = (rng.between(1, 500), rng.pick(&PRICES));
+            let side = if price < bids_below {
+                Side::Bid
+            } else {
+                Side::Offer
+            };
+            Order { side, energy, price }
+        });
+        let mut list = OrderList {
+            orders: orders.collect(),
+            market: asset(MARKETS[usize::from(rng.chance(20))]),
+            asset: self.log.generator.asset(rng),
+            epoch: epoch((next + rng.below(2)).clamp(7, 9)),
+            revision: 1 + rng.below(4),
+        };
+        let first = list.orders[0];
+        match rng.below(50) {
+            0 => list.market = asset(MARKETS[2]),
+            1 | 2 => list.epoch = epoch(next - 1 + rng.below(7)),
+            3 => list.revision = rng.pick(&[0, (1 << 53) - 1, 1 << 53]),
+            4 | 5 => list.orders[0].energy = rng.pick(&[-1, 0, 1_500, 1_501, i64::MAX]),
+            6 => list.orders[0].price = rng.pick(&[i64::MIN, PRICES[0] - 1, PRICES[5] + 1]),
+            7 => {
+                list.orders = [Side::Bid, Side::Offer]
+                    .map(|side| Order { side, ..first })
+                    .into()
+            }
+            8 => list.orders = vec![Order { energy: 1, ..first }; rng.pick(&[7, 1_000, 1_001])],
+            9..12 => list.orders.clear(),
+            _ => {}
+        }
+        list
+    }
+
+    /// Opens or closes a market, or admits members. Half of the terms are at or beyond a bound.
+    fn market_change(&mut self) -> Action {
+        let rng = &mut self.log.rng;
+        let market = asset(rng.pick(&[MARKETS[0], MARKETS[1], MARKETS[1], MARKETS[2], "a1"]));
+        let (mut terms, beyond) = (terms(rng), rng.between(0, 1));
+        match rng.below(20) {
+            0..3 => return Action::CloseMarket { market },
+            3..8 => {
+                let other = asset(rng.pick(&["a0", "a1", "a99", MARKETS[0], ledger::ROOT.as_str()]));
+                let assets = vec![self.log.generator.asset(rng), other];
+                return Action::AdmitMembers { market, assets };
+            }
+            8 => terms.k = 1_000_001,
+            9 => terms.gate = terms.horizon * 1_000_000 - rng.below(2),
+            10 => terms.horizon = rng.pick(&[0, 10_000, 10_001, u64::MAX]),
+            11 => terms.max_energy = rng.pick(&[0, 10_i64.pow(10) + beyond]),
+            12 => terms.imbalance_buy = rng.pick(&[PRICES[5] - 1, 10_i64.pow(16) / 1_500 + beyond]),
+            13 => terms.imbalance_sell = rng.pick(&[PRICES[0] + 1, i64::MIN]),
+            _ => {}
+        }
+        Action::OpenMarket { market, terms }
+    }
+
+    fn settle(&mut self) {
+        let mut action = match self.log.rng.below(20) {
+            0..7 => {
+                let actions = vec![self.log.values(), self.log.seal_epoch()];
+                self.log.submit(actions);
+                return self.log.attest();
+            }
+            7..10 => self.backdated(),
+            10 => self.log.record(),
+            11 => self.log.values(),
+            12 => self.log.reading(EPOCH_MS),
+            13 => self.log.rule_change(),
+            14 => {
+                let limits = [(Limit::MemoryBytes, 1 + self.log.rng.below(20_000))].into();
+                return self.submit_by(
+                    &key(ADMIN),
+                    Action::SetLimits {
+                        key: None,
+                        reset: true,
+                        limits,
+                    },
+                );
+            }
+            15..17 => return self.log.act(),
+            _ => return self.step(),
+        };
+        // A market may have a rule, but can't take these other places.
+        let market = asset(MARKETS[0]);
+        match &mut action {
+            _ if self.log.rng.chance(80) => {}
+            Action::UpsertAssetFrom { asset, .. } => *asset = market,
+            Action::UpsertAsset { rule: Some(rule), .. } => rule.to = Some(market),
+            Action::AddContract { terms, .. } => terms.partner = market,
+            Action::Settle { settlements: all } | Action::SetTotals { totals: all } => all[1].meter = market,
+            Action::UpdateReading { meter, .. } => *meter = market,
+            _ => {}
+        }
+        self.send(action);
+    }
+
+    /// More books become due at once than one entry clears.
+    fn backlog(&mut self) {
+        let (market, first) = (asset("backlog"), self.log.cluster.now / EPOCH_MS + 3);
+        let terms = MarketTerms {
+            horizon: 10_000,
+            ..terms(&mut self.log.rng)
+        };
+        let list = |number| OrderList {
+            market: market.clone(),
+            asset: asset("a0"),
+            epoch: epoch(number),
+            revision: 1,
+            orders: Vec::new(),
+        };
+        let (lists, assets) = ((first..first + 1_000).map(list).collect(), vec![asset("a0")]);
+        self.log.submit(vec![
+            Action::OpenMarket {
+                market: market.clone(),
+                terms,
+            },
+            Action::AdmitMembers { market, assets },
+            Action::SetOrders { lists },
+        ]);
+        self.log.cluster.now += 2_000 * EPOCH_MS;
+        for _ in 0..3 {
+            self.log.cluster.apply(Body::Tick {});
+        }
+    }
+}
