@@ -33,6 +33,24 @@ fn the_majority_keeps_trading_while_all_ordinary_clients_wait_at_the_minority() 
 }
 
 #[test]
+fn the_market_trades_in_a_development_cluster_and_between_parties() {
+    for parties in [false, true] {
+        let report = run(&format!(
+            "{}parties = {parties}",
+            include_str!("../planted/cases/market.toml")
+        ));
+        let text = report.to_text();
+        assert!(
+            text.contains("✓ market") && text.contains("settlements of fills"),
+            "{text}"
+        );
+        assert!(report.reached["a clearing with fills"] >= 2, "{text}");
+        assert!(report.counts["bills with fills"] >= 3, "{text}");
+        assert!(report.counts["reads of a market"] >= 2, "{text}");
+    }
+}
+
+#[test]
 fn every_service_is_used_under_the_newest_rules() {
     let report = run(include_str!("../planted/cases/services.toml"));
     assert_eq!((report.counts["rules"], report.counts["a month billed"]), (4, 2));

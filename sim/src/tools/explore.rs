@@ -163,6 +163,8 @@ impl fmt::Display for Exploration {
         )?;
         writeln!(f, "  per injected fault: {}", list(&self.faults))?;
         writeln!(f, "  per state reached: {}", list(&self.states))?;
+        let traded = self.states.get(checkers::coverage::TRADED).unwrap_or(&0);
+        writeln!(f, "  in which a market cleared with fills: {traded}")?;
         if !self.unreached.is_empty() {
             let heading = if self.seeds < FULL_COVERAGE_SEEDS {
                 "not yet reached"

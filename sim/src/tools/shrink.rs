@@ -355,7 +355,7 @@ impl Shrinker<'_> {
         self.try_edit("no generated faults", |case| case.drawn = false);
         self.try_edit("no Byzantine node", |case| case.corrupt.clear());
         for (kind, _) in Mix::default().weights().filter(|(kind, _)| *kind != "settle") {
-            self.try_edit(&format!("no {kind}"), |case| case.mix[kind] = 0);
+            self.try_edit(&format!("no {kind}"), |case| case.mix.disable(kind));
         }
     }
 

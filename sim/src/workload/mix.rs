@@ -44,19 +44,21 @@ const KINDS: [(&str, u64); OPERATIONS + SERVICES.len()] = [
     ("readings", 0),
     ("audit", 0),
     ("billing", 0),
+    ("market", 0),
 ];
 
 /// How many of [`KINDS`] are operations, which clients draw by weight.
 const OPERATIONS: usize = 15;
 
 /// The services, each with the oldest initial rules that it needs. Any weight above 0 adds one client for a service.
-const SERVICES: [(&str, Option<u32>); 5] = [
+const SERVICES: [(&str, Option<u32>); 6] = [
     ("bills", None),
     ("events", None),
     ("readings", Some(2)),
     // Only a genesis that names its rules can keep the log.
     ("audit", Some(1)),
     ("billing", Some(3)),
+    ("market", Some(4)),
 ];
 
 /// The weight of each kind of operation. In a scenario file, a kind that is not listed has weight 0.
@@ -138,7 +140,7 @@ impl Mix {
     /// The mix for a seed: the default weights, plus large batches (10% of seeds), the community week (10%), occasional (30%) or
     /// constant (20%) reads after writes, late values (20%), or many concurrent settlements without keys (10%). Seven in ten seeds
     /// have the newest rules; the others adopt newer rules first, adopt them during the run, or stay with rules 1. All use bills and
-    /// events, and three in ten the other services too.
+    /// events, and three in ten the other services too. All that can reach rules 4 have a market.
     pub fn of_seed(seed: u64) -> Self {
         let extra: &[(&str, u64)] = match Rng::fork(seed, "mix").below(10) {
             0 => &[("large", 1)],
@@ -166,6 +168,7 @@ impl Mix {
             .iter()
             .chain(features)
             .for_each(|(kind, weight)| mix[kind] = *weight);
+        mix["market"] = mix.may_have_rules_4().into();
         mix
     }
 
@@ -180,10 +183,25 @@ impl Mix {
         mix
     }
 
-    pub(crate) fn with_newest_rules(self) -> Self {
-        Mix {
+    /// The mix of a seed with several parties: the newest rules, and a market.
+    pub(crate) fn of_parties() -> Self {
+        let mut mix = Mix {
             rules: Some(NEWEST),
-            ..self
+            ..Mix::default()
+        };
+        mix["market"] = 1;
+        mix
+    }
+
+    fn may_have_rules_4(&self) -> bool {
+        self.rules >= Some(4) || self.begins_with_newer_rules() || self["adopt"] > 0
+    }
+
+    /// Disables a kind, and the market if it depends on that.
+    pub(crate) fn disable(&mut self, kind: &str) {
+        self[kind] = 0;
+        if !self.may_have_rules_4() {
+            self["market"] = 0;
         }
     }
 
@@ -196,7 +214,8 @@ impl Mix {
         };
         let mut unsupported = SERVICES
             .iter()
-            .filter(|(service, needs)| mix[service] > 0 && rules < *needs);
+            .filter(|(service, needs)| mix[service] > 0 && rules < *needs)
+            .filter(|(service, _)| *service != "market" || !mix.may_have_rules_4());
         match unsupported.next() {
             Some((service, _)) => Err(format!(
                 "`{service}` needs newer rules; write `rules = {NEWEST}` at the top of the file"
@@ -288,6 +307,7 @@ mod tests {
                 "`billing` needs newer rules",
             ),
             ("[workload]\nsettle = 1\naudit = 1", 2, "write `rules = 4`"),
+            ("[workload]\nsettle = 1\nmarket = 1", 2, "`market` needs newer"),
             ("[workload]\nbills = 1", 2, "at least one of settle"),
         ] {
             let error = mix(text).unwrap_err();

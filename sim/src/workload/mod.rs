@@ -40,6 +40,7 @@ use self::client::Client;
 pub(crate) use self::client::record_attempt;
 use self::community::Community;
 pub use self::mix::Mix;
+pub(crate) use self::services::Trader;
 use self::stand_in::Activity;
 use crate::env::clock::Time;
 use crate::env::host::{Machine, Program};
@@ -137,14 +138,18 @@ pub async fn run(
     let workload = Workload::new(load, gateway, network, time, history);
     // The founder lives until the end, because dropping it would close its connections.
     let _founder = workload.create_community().await;
-    let (admin, biller) = futures::join!(workload.work(), workload.use_services());
+    let (admin, services) = futures::join!(workload.work(), workload.use_services());
     let mut admin = admin?;
 
     let mut verifier = workload.client("judge");
     workload.check_membership_and_certificates(&mut verifier).await?;
     workload.check_writes_and_seals(&mut verifier).await?;
+    if let (Some(admin), Some(node)) = (&mut admin, verifier.healthy_nodes().first().copied()) {
+        workload.begin_phase("the admin endorses the voters");
+        admin.endorse(node).await;
+    }
     workload.check_catch_up(&mut verifier, admin.as_mut()).await?;
-    workload.check_services(&mut verifier, biller).await?;
+    workload.check_services(&mut verifier, services).await?;
     workload.record_final_state(&mut verifier).await?;
     workload.check_idle_cluster(&mut verifier, admin.as_mut()).await?;
     workload.begin_phase("done");

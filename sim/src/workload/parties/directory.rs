@@ -27,6 +27,8 @@ pub(super) enum Holder {
     /// Meters `grid/` and reads everything, from the founding to the end.
     Grid,
     Stranger,
+    /// Operates and meters the market and its members.
+    Trader,
 }
 
 pub(super) struct Directory {

@@ -14,6 +14,7 @@ mod writes;
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::time::Duration;
 
 use checkers::history::History;
 use futures::future::{join_all, try_join_all};
@@ -24,9 +25,9 @@ pub(crate) use self::directory::WATCHED;
 use self::directory::{Directory, Holder, PARTIES};
 use crate::env::host::{Machine, Program};
 use crate::support::rng::Rng;
-use crate::workload::Options;
 use crate::workload::admin::Admin;
 use crate::workload::http::Http;
+use crate::workload::{Options, Trader};
 
 /// The program of the clients' machine, which runs all clients in one process.
 pub fn program(options: Options, history: Arc<Mutex<History>>) -> Program {
@@ -66,7 +67,23 @@ async fn run(load: Arc<Options>, machine: Machine, history: Arc<Mutex<History>>)
         let (_, metered) = futures::join!(join_all(working), client("grid").meter_steadily());
         metered
     };
-    let (traded, ()) = futures::join!(trading, admin.work());
-    traded?;
+    let market = async {
+        if load.mix["market"] > 0 {
+            client("fair").appoint_trader().await?;
+            let (http, key) = (
+                Http::new(Arc::clone(&network)),
+                directory.borrow().key(Holder::Trader),
+            );
+            let mut trader =
+                Trader::new(Arc::clone(&load), http, time.clone(), Arc::clone(&history)).with_key(key);
+            let remaining = Duration::from_millis(load.until_ms.saturating_sub(time.now_ms()));
+            // Its work never ends by itself.
+            let _ = tokio::time::timeout(remaining, trader.work()).await;
+            trader.finish().await;
+        }
+        Ok::<(), String>(())
+    };
+    let (traded, (), auctioned) = futures::join!(trading, admin.work(), Box::pin(market));
+    traded.and(auctioned)?;
     client("judge").final_checks().await
 }

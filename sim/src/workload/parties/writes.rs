@@ -8,6 +8,7 @@ use ledger::{Action, AssetId, Epoch, GramsCo2, Grant, MicroCurrency, Role, SealP
 
 use super::client::{Client, Signer};
 use super::directory::{ASSETS, Holder, PARTIES, asset, id};
+use crate::workload::Trader;
 use crate::workload::genesis::public;
 
 /// The correction window, in epochs.
@@ -71,6 +72,15 @@ impl Client {
         }
         let grace_epochs = self.rng.below(3);
         self.submit_as_admins(&policy(true, grace_epochs)).await
+    }
+
+    /// The admins give [`Holder::Trader`] its roles.
+    pub(super) async fn appoint_trader(mut self) -> Result<(), String> {
+        for role in [Role::Operator, Role::Metering] {
+            let grant = self.grant(Holder::Trader, role, Trader::SCOPE);
+            self.submit_as_admins(&Action::Grant { grant }).await?;
+        }
+        Ok(())
     }
 
     /// Reports values that must all be accepted.

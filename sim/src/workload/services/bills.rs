@@ -64,7 +64,7 @@ impl Client {
 }
 
 /// Computes the bill of a proof, trusting only the cluster's id.
-fn verify(proof: &Value, cluster: Digest) -> Result<Value, String> {
+pub(super) fn verify(proof: &Value, cluster: Digest) -> Result<Value, String> {
     let proof = Proof::deserialize(proof).map_err(|error| error.to_string())?;
     if proof.genesis.cluster() != cluster {
         return Err("its genesis is that of another cluster".to_owned());

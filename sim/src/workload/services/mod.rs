@@ -1,4 +1,4 @@
-//! Clients of the services that build on the ledger: bills, the event stream, meter readings, audits and a community's billing.
+//! Clients of the services that build on the ledger: bills, the event stream, meter readings, audits, a community's billing and a market.
 //!
 //! Each service that the mix enables has one client. They only record the responses; [`checkers::services`] checks them.
 
@@ -6,13 +6,16 @@ mod audit;
 mod billing;
 mod bills;
 mod events;
+mod market;
 mod readings;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::Value;
 
 pub(super) use self::billing::Biller;
+pub(crate) use self::market::Trader;
 use super::Workload;
 use super::client::Client;
 use super::http::Response;
@@ -22,11 +25,14 @@ use crate::support::trace;
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Workload {
-    /// Runs the clients of the enabled services until the faults end. Returns the community's biller, which may not have finished.
-    pub(super) async fn use_services(&self) -> Option<Biller> {
+    /// Runs the clients of the enabled services until the faults end. Returns those that continue in the final checks.
+    pub(super) async fn use_services(&self) -> (Option<Biller>, Option<Trader>) {
         let is_enabled = |service: &str| self.load.mix[service] > 0;
         let client = |service: &str| is_enabled(service).then(|| self.client(service));
         let mut biller = client("billing").map(|client| Biller::new(client, self.gateway.clone()));
+        let (load, history) = (Arc::clone(&self.load), Arc::clone(&self.history));
+        let mut trader =
+            is_enabled("market").then(|| Trader::new(load, self.http(), self.time.clone(), history));
         let all = async {
             futures::join!(
                 run(client("bills").map(Client::request_bills)),
@@ -34,19 +40,20 @@ impl Workload {
                 run(client("readings").map(Client::send_readings)),
                 run(client("audit").map(Client::audit_amid_faults)),
                 run(biller.as_mut().map(Biller::work)),
+                run(trader.as_mut().map(Trader::work)),
             )
         };
         let remaining = Duration::from_millis(self.load.until_ms.saturating_sub(self.time.now_ms()));
         // Most of the clients never end by themselves. An interrupted request has an unknown outcome.
         let _ = tokio::time::timeout(remaining, all).await;
-        biller
+        (biller, trader)
     }
 
     /// Uses the services once more, after everything has been sealed and certified.
     pub(super) async fn check_services(
         &self,
         verifier: &mut Client,
-        biller: Option<Biller>,
+        (biller, trader): (Option<Biller>, Option<Trader>),
     ) -> Result<(), String> {
         if self.load.mix["bills"] > 0 {
             self.begin_phase("bills are issued");
@@ -55,6 +62,10 @@ impl Workload {
         if let Some(biller) = biller {
             self.begin_phase("the community's months are billed");
             biller.finish().await?;
+        }
+        if let Some(trader) = trader {
+            self.begin_phase("the market trades");
+            Box::pin(trader.finish()).await;
         }
         if self.load.mix["audit"] > 0 {
             self.begin_phase("a node gives its log to an auditor");
