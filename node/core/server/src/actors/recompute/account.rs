@@ -20,6 +20,8 @@ pub(crate) enum Subject {
     },
     Contract(u32),
     Counter(u32),
+    /// The backed part of a fill, which the member owns.
+    Market,
 }
 
 /// A delivery from one side to the other, booked by one asset.
@@ -121,9 +123,9 @@ impl Account {
         let flow = if comes_in { mix.energy } else { -mix.energy };
         if by != asset {
             match (line.subject, comes_in) {
-                // Others' contracts always count in what came in.
-                (Subject::Contract(_), true) => self.got += mix,
-                (Subject::Contract(_), false) => self.got -= mix,
+                // Others' contracts and fills always count in what came in.
+                (Subject::Contract(_) | Subject::Market, true) => self.got += mix,
+                (Subject::Contract(_) | Subject::Market, false) => self.got -= mix,
                 // These undo another flow.
                 (Subject::Counter(_) | Subject::Residual { net: true }, true) => self.gave -= mix,
                 (Subject::Counter(_) | Subject::Residual { net: true }, false) => self.got -= mix,

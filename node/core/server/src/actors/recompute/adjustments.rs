@@ -28,6 +28,8 @@ pub(super) enum Part {
     All,
     /// Only contract and counter statements.
     Trades,
+    /// Only the backed part of a fill.
+    Fill,
 }
 
 impl ShadowLedger {
@@ -65,6 +67,7 @@ impl ShadowLedger {
         let account = self.account(asset, epoch);
         let [upstream_from, upstream_to] = self.upstreams(asset, epoch);
         let mut should = Lines::default();
+        let backed = deal.backed(asset).filter(|_| part != Part::Trades);
         if part == Part::All {
             for (line, has) in account.lines.iter() {
                 let Subject::Metered(_) = line.subject else {
@@ -77,7 +80,11 @@ impl ShadowLedger {
                 };
                 should.add(Line { from, to, ..*line }, *has);
             }
-            let closed = account.figures(asset).close();
+            let mut flows = account.figures(asset);
+            if let Some((line, mix)) = backed {
+                flows.got += if line.to == asset { mix } else { -mix };
+            }
+            let closed = flows.close();
             let residuals = [
                 (asset, upstream_from, true, closed.net_out),
                 (asset, upstream_to, false, closed.end_out),
@@ -106,8 +113,14 @@ impl ShadowLedger {
                 should.add(Line { from, to, subject }, EnergyCo2::new(dealt.energy, co2));
             }
         }
-        let looked_at =
-            |subject| part == Part::All || matches!(subject, Subject::Contract(_) | Subject::Counter(_));
+        if let Some((line, mix)) = backed {
+            should.add(line, mix);
+        }
+        let looked_at = |subject| match part {
+            Part::All => true,
+            Part::Trades => matches!(subject, Subject::Contract(_) | Subject::Counter(_)),
+            Part::Fill => subject == Subject::Market,
+        };
         let gone = account.lines.iter().map(|(line, _)| *line);
         let gone = gone.filter(|line| looked_at(line.subject) && should.has(line).is_none());
         let gone = gone.map(|line| (line, EnergyCo2::default()));
@@ -177,6 +190,7 @@ impl ShadowLedger {
                 }
             }
             Subject::Residual { net } => Kind::Closing { by, net },
+            Subject::Market => Kind::Market { member: by },
             Subject::Contract(age) => Kind::Contract {
                 contract: contract(age),
                 value: MicroCurrency::ZERO,

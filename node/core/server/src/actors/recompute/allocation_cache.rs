@@ -1,26 +1,30 @@
-//! Computes what an epoch's contracts deliver from the shadow ledger's accounts, and caches the latest result.
+//! Computes what an epoch's contracts and fills deliver from the shadow ledger's accounts, and caches the latest result.
 
 use std::sync::Arc;
 
+use allocation::flows::EnergyCo2;
 use allocation::{Components, Contract, Delivered, Flow, IncrementalAllocation, ROOT, Values};
 use ledger::Epoch;
 use ledger::base::radix_map::RadixMap;
 use ledger::model::contract::{Delivery, Direction};
 use ledger::model::merit_order::cap;
 
-use super::account::{Accounts, Change, Subject, flow};
+use super::account::{Accounts, Change, Line, Subject, flow};
 use super::asset_numbers::{AssetNum, ROOT_NUM};
+use super::markets::{Markets, NetFill};
 use super::rules_version::Rules;
 use super::terms::Terms;
 
-/// The deliveries of an epoch's valid contracts.
+/// The deliveries of an epoch's valid contracts and fills.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Allocation {
     /// The contracts' ages (creation-order numbers), ascending.
     ages: Vec<u32>,
     parts: IncrementalAllocation,
-    /// The column index of each asset that has a contract, an upstream or a downstream.
+    /// The column index of each asset that has a contract, a fill, an upstream or a downstream.
     places: RadixMap<u32>,
+    /// Each member's fill, and its position among the allocation's.
+    fills: RadixMap<Option<(usize, NetFill)>>,
 }
 
 impl Allocation {
@@ -33,6 +37,25 @@ impl Allocation {
         };
         let delivered = place.and_then(|place| self.parts.delivered().get(place));
         delivered.copied().unwrap_or_default()
+    }
+
+    /// The line between a member and its market, and the backed part of its fill; `None` if nothing is backed.
+    pub(super) fn backed(&self, member: AssetNum) -> Option<(Line, EnergyCo2)> {
+        let (place, fill) = (*self.fills.get(member)?)?;
+        let backed = self
+            .parts
+            .backed()
+            .get(place)
+            .filter(|backed| backed.energy != 0)?;
+        let (from, to) = match fill.energy > 0 {
+            true => (fill.market, member),
+            false => (member, fill.market),
+        };
+        let subject = Subject::Market;
+        Some((
+            Line { from, to, subject },
+            EnergyCo2::new(backed.energy, backed.co2),
+        ))
     }
 }
 
@@ -52,7 +75,7 @@ impl AllocationCache {
         *self = AllocationCache::default();
     }
 
-    /// Drops the cached allocation of an evicted epoch.
+    /// Drops the cached allocation of an epoch that was evicted or has new fills.
     pub(crate) fn forget_of(&mut self, epoch: Epoch) {
         self.latest.take_if(|(known, _)| *known == epoch);
     }
@@ -132,9 +155,10 @@ impl AllocationCache {
         epoch: Epoch,
         rules: Rules,
         terms: &Terms,
+        markets: &Markets,
         accounts: Option<&Accounts>,
     ) -> Result<Arc<Allocation>, String> {
-        let deal = self.select(epoch, rules, terms, accounts)?;
+        let deal = self.select(epoch, rules, terms, markets, accounts)?;
         if !deal.parts.is_current() {
             Arc::make_mut(deal).parts.refresh();
         }
@@ -147,11 +171,12 @@ impl AllocationCache {
         epoch: Epoch,
         rules: Rules,
         terms: &Terms,
+        markets: &Markets,
         accounts: Option<&Accounts>,
     ) -> Result<&mut Arc<Allocation>, String> {
         let deal = match self.latest.take().filter(|(known, _)| *known == epoch) {
             Some((_, deal)) => deal,
-            None => Arc::new(self.compute(epoch, rules, terms, accounts)?),
+            None => Arc::new(self.compute(epoch, rules, terms, markets, accounts)?),
         };
         Ok(&mut self.latest.insert((epoch, deal)).1)
     }
@@ -161,11 +186,12 @@ impl AllocationCache {
         epoch: Epoch,
         rules: Rules,
         all_terms: &Terms,
+        markets: &Markets,
         accounts: Option<&Accounts>,
     ) -> Result<Allocation, String> {
         let valid = all_terms.contracts().filter(|(_, owned)| owned.served_in(epoch));
         let valid: Vec<_> = valid.collect();
-        if valid.is_empty() {
+        if valid.is_empty() && markets.fills(epoch).next().is_none() {
             return Ok(Allocation::default());
         }
         let (mut columns, mut terms) = (Columns::default(), allocation::Terms::default());
@@ -198,6 +224,15 @@ impl AllocationCache {
             let cap = cap(agreed, 0, elsewhere);
             values.caps.push(i64::try_from(cap).unwrap_or(i64::MAX));
         }
+        let (mut fills, mut by_member) = (Vec::new(), RadixMap::default());
+        for fill in markets.fills(epoch) {
+            *by_member.entry(fill.member) = Some((fills.len(), fill));
+            fills.push(allocation::Fill {
+                asset: columns.place(fill.member),
+                market: fill.market,
+                energy: fill.energy,
+            });
+        }
         for asset in all_terms.with_upstreams() {
             columns.place(asset);
         }
@@ -218,8 +253,8 @@ impl AllocationCache {
             Rules::Three => allocation::Rules::Three,
         };
         let mut parts = IncrementalAllocation::cached(&mut self.components, terms, &values)
-            .map_err(|fault| format!("the allocation of epoch {epoch} failed: {fault}"))?
-            .under(rules);
+            .and_then(|parts| parts.under(rules).with_fills(fills))
+            .map_err(|fault| format!("the allocation of epoch {epoch} failed: {fault}"))?;
         for (asset, account) in accounts.into_iter().flat_map(Accounts::iter) {
             if let Some(place) = columns.places.get(asset) {
                 let [made, used] = account.values(asset);
@@ -230,6 +265,7 @@ impl AllocationCache {
             ages: valid.iter().map(|(age, _)| *age).collect(),
             parts,
             places: columns.places,
+            fills: by_member,
         })
     }
 }

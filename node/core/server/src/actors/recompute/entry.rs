@@ -4,11 +4,13 @@ use std::sync::Arc;
 
 use ledger::base::radix_map::RadixMap;
 use ledger::log::event::Sealed;
-use ledger::{Action, Applied, Digest, Entry, Event, Outcome, PublicKey, Refusal, StatementId};
+use ledger::market::Placed;
+use ledger::{Action, Applied, Body, Digest, Entry, Envelope, Event, Outcome, Refusal, StatementId};
 
 use super::asset_numbers::AssetNum;
 use super::event_check;
 use super::hashing::{Batch, Hashed, PendingSeals};
+use super::markets::expect_cleared;
 use super::rules_version::Rules;
 use super::shadow_ledger::{EntryCursor, ShadowLedger};
 use super::terms::Aspect;
@@ -52,11 +54,14 @@ impl ShadowLedger {
             cursor.claimed.next();
             self.take(Event::RulesAdopted { rules })?;
         }
-        for (action, signer, outcome) in event_check::accepted(entry, applied) {
+        self.markets.advance(entry.at, applied.now);
+        self.clearings(&mut cursor, &entry.body)?;
+        for (envelope, outcome) in event_check::accepted(entry, applied) {
+            let action = &envelope.action;
             if action.books_values() {
                 self.fix_directions(&mut cursor)?;
             }
-            self.act(&mut cursor, action, signer)?;
+            self.act(&mut cursor, action, envelope)?;
             self.seals_of(&mut cursor, action, outcome)?;
         }
         match cursor.claimed.next() {
@@ -67,7 +72,7 @@ impl ShadowLedger {
         }
     }
 
-    /// Completes an entry with the results of its batches, and returns the digests of its seals.
+    /// Completes an entry with the results of its batches, and returns the digests of its clearings and seals.
     ///
     /// # Errors
     /// A seal differs from the ledger's, or the ledger made no block of the seals.
@@ -82,6 +87,24 @@ impl ShadowLedger {
             return Err(format!("the ledger omitted the block of {} seals", digests.len()));
         }
         Ok(digests)
+    }
+
+    /// Recomputes the clearings with which an entry begins, and checks that the ledger made exactly these.
+    fn clearings(&mut self, cursor: &mut EntryCursor<'_>, body: &Body) -> Result<(), String> {
+        if matches!(body, Body::Envelopes { .. } | Body::Tick {} | Body::Jump {}) {
+            for cleared in self.markets.clear_due(self.cluster) {
+                expect_cleared(&cleared, cursor.claimed.next())?;
+                cursor.seals.push_clearing(cleared.clearing.digest());
+                self.keep_fills(&cleared);
+            }
+        }
+        match cursor.claimed.peek() {
+            Some(Event::Cleared(claim)) => Err(format!(
+                "clearing of {}/{}: the ledger made it, and it is not due",
+                claim.clearing.market, claim.clearing.epoch
+            )),
+            _ => Ok(()),
+        }
     }
 
     /// Recomputes the seals of an accepted action, and checks that none is missing.
@@ -134,7 +157,7 @@ impl ShadowLedger {
         &mut self,
         cursor: &mut EntryCursor<'_>,
         action: &Action,
-        signer: &PublicKey,
+        envelope: &Envelope,
     ) -> Result<(), String> {
         match action {
             Action::Settle { settlements } => {
@@ -144,18 +167,30 @@ impl ShadowLedger {
             }
             Action::UpsertAssets { .. } | Action::AddContracts { .. } => {
                 for item in action.items() {
-                    self.act(cursor, &item, signer)?;
+                    self.act(cursor, &item, envelope)?;
                 }
             }
             Action::ProposeContract { .. } | Action::ConfirmContract { .. } => {
                 if let Some(effect) = action.contract_effect() {
-                    self.act(cursor, &effect, signer)?;
+                    self.act(cursor, &effect, envelope)?;
                 }
             }
             Action::Revoke { grant } => {
                 let is_covered = |event: &&Event| matches!(event, Event::LinkEnded { upstream, .. } if grant.scope.contains(upstream));
                 while let Some(event) = cursor.claimed.next_if(is_covered) {
                     self.agree(action, event)?;
+                }
+            }
+            Action::AdmitMembers { market, assets } => {
+                cursor
+                    .claimed
+                    .next_if(|event| matches!(event, Event::Admitted { .. }));
+                self.markets.admit(market, assets)?;
+            }
+            Action::SetOrders { lists } => {
+                for list in lists {
+                    let placed = Placed::new(list, &envelope.signature);
+                    self.markets.place(&list.market, list.epoch, placed)?;
                 }
             }
             Action::SettleRoster { batch } => self.batch(cursor, batch)?,
@@ -179,7 +214,8 @@ impl ShadowLedger {
             }
             _ => {
                 for place in 0..event_check::event_count(action) {
-                    let matches = |event: &&Event| event_check::describes(action, place, signer, event);
+                    let matches =
+                        |event: &&Event| event_check::describes(action, place, &envelope.signer, event);
                     if let Some(event) = cursor.claimed.next_if(matches) {
                         self.agree(action, event)?;
                     }

@@ -5,7 +5,7 @@
 
 use ledger::model::contract::{Change, Contract, Terms};
 use ledger::model::reading::MeterDirection;
-use ledger::{Action, Applied, AssetId, Body, ContractId, Entry, Event, Outcome, PublicKey};
+use ledger::{Action, Applied, AssetId, Body, ContractId, Entry, Envelope, Event, Outcome, PublicKey};
 
 /// Describes the first mismatch between the ledger's events and the terms set by an entry's accepted actions.
 pub(super) fn contradiction(entry: &Entry, applied: &Applied) -> Option<String> {
@@ -17,7 +17,7 @@ pub(super) fn contradiction(entry: &Entry, applied: &Applied) -> Option<String> 
             "the cluster was founded under rules {rules}, and the ledger did not adopt them"
         ));
     }
-    for (action, signer, _) in accepted(entry, applied) {
+    for (Envelope { action, signer, .. }, _) in accepted(entry, applied) {
         // A batch emits the events of its items, and none of its own. So do a proposal and a confirmation.
         let items: Vec<Action> = action.items().chain(action.contract_effect()).collect();
         let actions = items.iter().chain([action]);
@@ -46,11 +46,11 @@ pub(super) fn first_rules(entry: &Entry, applied: &Applied) -> Option<u32> {
     }
 }
 
-/// The actions of an entry that were neither refused, pending nor retries, who signed them, and their outcomes.
+/// The envelopes of an entry that were neither refused, pending nor retries, and their outcomes.
 pub(super) fn accepted<'a>(
     entry: &'a Entry,
     applied: &'a Applied,
-) -> impl Iterator<Item = (&'a Action, &'a PublicKey, &'a Outcome)> {
+) -> impl Iterator<Item = (&'a Envelope, &'a Outcome)> {
     let envelopes = match &entry.body {
         Body::Envelopes { envelopes } => envelopes.as_slice(),
         _ => &[],
@@ -61,7 +61,7 @@ pub(super) fn accepted<'a>(
         .filter(|(_, answer)| {
             !answer.duplicate && !matches!(answer.outcome, Outcome::Refused { .. } | Outcome::Pending { .. })
         })
-        .map(|(envelope, answer)| (&envelope.action, &envelope.signer, &answer.outcome))
+        .map(|(envelope, answer)| (envelope, &answer.outcome))
 }
 
 /// The number of events emitted by an action that changes terms.
@@ -79,6 +79,9 @@ pub(super) fn event_count(action: &Action) -> usize {
         | Action::AdoptRules { .. }
         | Action::SetMeterDirection { .. }
         | Action::ExchangeMeter { .. }
+        | Action::OpenMarket { .. }
+        | Action::CloseMarket { .. }
+        | Action::AdmitMembers { .. }
         | Action::UpsertAsset { rule: Some(_), .. }
         | Action::UpsertAssetFrom { rule: Some(_), .. } => 1,
         _ => 0,
@@ -99,6 +102,8 @@ fn is_agreed(event: &Event) -> bool {
             | Event::RosterAdded { .. }
             | Event::DirectionSet { by_rule_of: None, .. }
             | Event::Exchanged { .. }
+            | Event::MarketSet { .. }
+            | Event::Admitted { .. }
     )
 }
 
@@ -213,6 +218,23 @@ pub(super) fn describes(action: &Action, place: usize, signer: &PublicKey, event
             },
         ) => asset == of && epoch == in_epoch && signer == auditor,
         (Action::AddRoster { meters }, Event::RosterAdded { meters: claimed, .. }) => meters == claimed,
+        (
+            Action::OpenMarket { market, terms },
+            Event::MarketSet {
+                market: of,
+                terms: Some(claimed),
+                ..
+            },
+        ) => market == of && terms == claimed,
+        (
+            Action::CloseMarket { market },
+            Event::MarketSet {
+                market: of,
+                terms: None,
+                ..
+            },
+        )
+        | (Action::AdmitMembers { market, .. }, Event::Admitted { market: of, .. }) => market == of,
         _ => false,
     }
 }

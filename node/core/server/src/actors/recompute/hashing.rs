@@ -137,8 +137,10 @@ pub(crate) struct PendingSeals {
     /// The number of seals that the ledger created.
     claimed: usize,
     batch_weight: usize,
-    /// The number of seals so far.
+    /// The number of leaves so far.
     count: usize,
+    /// The leaves that are clearings, with their positions.
+    clearings: Vec<(usize, Digest)>,
     epochs: BTreeMap<Epoch, EpochSeals>,
     /// The jobs that build on an earlier seal of the same entry.
     later: Vec<Job>,
@@ -151,6 +153,7 @@ impl PendingSeals {
             claimed,
             batch_weight: smallest_batch.max(claimed / SEALS_PER_BATCHED_STATEMENT),
             count: 0,
+            clearings: Vec::new(),
             epochs: BTreeMap::new(),
             later: Vec::new(),
         }
@@ -161,6 +164,17 @@ impl PendingSeals {
         self.epochs.entry(epoch).or_default().count += 1;
         self.count += 1;
         self.count - 1
+    }
+
+    /// Adds a clearing as the block's next leaf.
+    pub(super) fn push_clearing(&mut self, digest: Digest) {
+        self.clearings.push((self.count, digest));
+        self.count += 1;
+    }
+
+    /// The number of clearings among the leaves.
+    pub(crate) fn clearings(&self) -> usize {
+        self.clearings.len()
     }
 
     /// Queues a job with the hashes that it builds on, if those are known. Returns a batch if one is full.
@@ -206,6 +220,9 @@ impl PendingSeals {
     ) -> Result<Vec<Digest>, String> {
         const LOST: &str = "the shadow ledger has lost a seal that it was hashing";
         let mut digests = vec![Digest::ZERO; self.count];
+        for (place, digest) in &self.clearings {
+            digests[*place] = *digest;
+        }
         let mut store = |book: &mut EpochBook, hashed: Hashed| {
             digests[hashed.place] = hashed.hashes.digest;
             book.past_mut(hashed.asset).ok_or(LOST)?.hashes = Some(hashed.hashes);

@@ -1,9 +1,10 @@
-//! Recomputes each log entry on a [`ShadowLedger`], without access to the ledger, and returns the seal digests or the first
+//! Recomputes each log entry on a [`ShadowLedger`], without access to the ledger, and returns its block's leaves or the first
 //! mismatch.
 //!
 //! - Statements of settlements, totals and readings are rebuilt from the log and the meters' balancing rules.
 //! - Events about rules, contracts, rosters and approvals must match the logged actions ([`event_check`]).
 //! - Seals are rebuilt by [`v1`] under rules 1 and by [`v2`] under rules 2. Other actors can share their [`hashing`].
+//! - Books are rebuilt from the log's orders, and must clear exactly when they are due ([`markets`]).
 //! - No seal that was due may be missing ([`omission`]).
 //!
 //! The arithmetic is shared with the ledger, so this catches corrupted state, not a wrong formula. One input is trusted: the
@@ -17,6 +18,7 @@ mod entry;
 mod epoch_book;
 mod event_check;
 mod hashing;
+mod markets;
 mod omission;
 mod packing;
 mod preparation;

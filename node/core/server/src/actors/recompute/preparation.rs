@@ -37,7 +37,7 @@ impl ShadowLedger {
         // Sealing meets the same error, and reports it.
         let is_selected = self
             .allocations
-            .select(epoch, self.in_force, &self.terms, accounts)
+            .select(epoch, self.in_force, &self.terms, &self.markets, accounts)
             .is_ok();
         self.book_of(epoch).trim();
         is_selected && following * NEXT_EPOCH_SHARE >= own

@@ -26,7 +26,7 @@ impl Rules {
         match number {
             1 => Some(Rules::One),
             2 => Some(Rules::Two),
-            // Rules 4 only refuse more actions.
+            // Rules 4 seal like rules 3, given the markets' fills.
             3 | 4 => Some(Rules::Three),
             _ => None,
         }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use ledger::base::epoch_map::EpochMap;
 use ledger::log::event::{JournalImage, Sealed};
+use ledger::market::Cleared;
 use ledger::model::balance::Balance;
 use ledger::model::balancing_rule::Rule;
 use ledger::model::reading::{MeterDirection, Reading};
@@ -22,6 +23,7 @@ use super::allocation_cache::AllocationCache;
 use super::asset_numbers::{AssetNum, AssetNumbers};
 use super::epoch_book::{EpochBook, Hashes, SealedPart};
 use super::hashing::{Batch, Job, PendingSeals};
+use super::markets::Markets;
 use super::rules_version::{Links, Rules};
 use super::statements::Row;
 use super::terms::Terms;
@@ -37,6 +39,7 @@ pub(crate) struct ShadowLedger {
     pub(super) cluster: ClusterId,
     pub(super) names: AssetNumbers,
     pub(super) terms: Terms,
+    pub(super) markets: Markets,
     pub(super) books: EpochMap<Box<EpochBook>>,
     /// Epochs of the snapshot that no entry has touched yet.
     pub(super) deferred: BTreeMap<Epoch, Export>,
@@ -136,6 +139,19 @@ impl ShadowLedger {
                 let [asset, upstream] = [asset, upstream].map(|id| self.names.number(&id));
                 self.terms.unlink(asset, upstream, valid_from);
             }
+            Event::MarketSet {
+                market,
+                terms,
+                valid_from,
+                epoch_ms,
+            } => self.markets.set(market, terms, valid_from, epoch_ms),
+            Event::Admitted { market, assets } => return self.markets.admit(&market, &assets),
+            Event::OrdersRestored {
+                market,
+                epoch,
+                placed,
+            } => return self.markets.place(&market, epoch, placed),
+            Event::ClearingRestored(cleared) => self.keep_fills(&cleared),
             Event::JournalRestored(image) => self.restore(*image),
             Event::OpenRestored { statement, open } => self.enter(&statement, open),
             // Assets are numbered on first use, and no export contains the other events.
@@ -145,9 +161,16 @@ impl ShadowLedger {
             | Event::Read { .. }
             | Event::RosterBooked { .. }
             | Event::RosterChecksum(_)
+            | Event::Cleared(_)
             | Event::Sealed(_) => {}
         }
         Ok(())
+    }
+
+    /// Adds a clearing's fills to its epoch.
+    pub(super) fn keep_fills(&mut self, cleared: &Cleared) {
+        self.markets.keep(cleared, &mut self.names);
+        self.allocations.forget_of(cleared.clearing.epoch);
     }
 
     /// Keeps the export of an epoch until an entry touches that epoch.
@@ -217,6 +240,7 @@ impl ShadowLedger {
         self.books.remove(&epoch);
         self.deferred.remove(&epoch);
         self.terms.forget(epoch);
+        self.markets.forget(epoch);
         self.allocations.forget_of(epoch);
     }
 
@@ -377,6 +401,7 @@ fn change(
             owned(contract).map(|(age, owner)| (owner, Subject::Contract(age)))?
         }
         Kind::Counter { contract } => owned(contract).map(|(age, owner)| (owner, Subject::Counter(age)))?,
+        Kind::Market { member } => (at(*member), Subject::Market),
         Kind::Residual => return None,
     };
     let mix = allocation::flows::EnergyCo2::new(statement.energy.get(), statement.co2eq.get());

@@ -21,7 +21,7 @@ use super::asset_numbers::AssetNum;
 use super::rules_version::Rules;
 use super::shadow_ledger::{EntryCursor, ShadowLedger, expect_booked, sides};
 use super::statements::Row;
-use super::terms::Scope;
+use super::terms::{Ages, Scope};
 use crate::actors::mismatch;
 
 /// A seal's figures and adjustments, before anything is booked or hashed.
@@ -118,7 +118,8 @@ impl ShadowLedger {
         }
     }
 
-    /// The outstanding contract and counter statements when a whole epoch is sealed, by owner in order of their oldest contract.
+    /// The outstanding contract and counter statements when a whole epoch is sealed, by owner in order of their oldest contract. Then
+    /// those of the fills.
     pub(super) fn trades(
         &mut self,
         cursor: &mut EntryCursor<'_>,
@@ -131,19 +132,23 @@ impl ShadowLedger {
         for owner in self.terms.contracts().map(|(_, owned)| owned.owner) {
             if !seen.contains(owner) {
                 seen.entry(owner);
-                owners.push(owner);
+                owners.push((owner, Part::Trades));
             }
         }
         let deal = self.allocation_of(epoch)?;
-        for owner in owners {
+        owners.extend(self.markets.fills(epoch).map(|fill| (fill.member, Part::Fill)));
+        for (owner, part) in owners {
             if !scope.contains(owner, &self.terms) {
                 continue;
             }
             let approvals = self.books.get(&epoch).map(|book| book.approvals(owner));
             let approved = self.terms.counting(owner, &approvals.unwrap_or_default());
             // What is out of range is held when it is closed.
-            let valid = self.merit_order(owner, epoch);
-            let made = self.adjustments(&deal, owner, epoch, Part::Trades, &valid);
+            let valid = match part {
+                Part::Fill => Ages::new(),
+                _ => self.merit_order(owner, epoch),
+            };
+            let made = self.adjustments(&deal, owner, epoch, part, &valid);
             if let (Ok(made), Ok(_)) = (made, approved) {
                 for made in made {
                     self.book_checked(cursor, made)?;
@@ -248,7 +253,8 @@ impl ShadowLedger {
         let rules = self.touch(epoch)?;
         self.open_accounts(epoch);
         let accounts = self.books.get(&epoch).and_then(|book| book.accounts.as_ref());
-        self.allocations.get(epoch, rules, &self.terms, accounts)
+        self.allocations
+            .get(epoch, rules, &self.terms, &self.markets, accounts)
     }
 
     /// The contract results in an asset's seal: the valid contracts in merit order, then those that ended and were reversed.

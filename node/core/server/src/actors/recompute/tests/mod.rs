@@ -2,6 +2,7 @@
 //! mismatch. The histories include restores from an export, of the whole ledger or of one epoch.
 
 mod footprint;
+mod markets;
 mod omissions;
 mod parties;
 mod storage;

@@ -27,9 +27,9 @@ fn the_shadow_ledger_follows_logs_of_several_parties() {
 }
 
 #[test]
-fn the_shadow_ledger_follows_markets_that_adopt_newer_rules() {
-    for seed in 0..24 {
-        let log = Log::market(seed, 40);
+fn the_shadow_ledger_follows_auctions_and_markets_that_adopt_newer_rules() {
+    let logs = |seed| [(seed, Log::market(seed, 40)), (seed, Log::auctions(seed, 60))];
+    for (seed, log) in (0..24).flat_map(logs) {
         let mut both = Both {
             ledger: Ledger::new(),
             memory: ShadowLedger::new(log.cluster.ledger.cluster()),

@@ -1,0 +1,186 @@
+//! The shadow ledger's markets: books built from the log's orders, their clearings, and the fills that seals depend on.
+//!
+//! Orders are dropped when their book clears, and fills when their epoch is archived.
+
+use std::collections::BTreeMap;
+
+use ledger::market::{Cleared, ClosedBook, ENTRY_WEIGHT, MarketTerms, Placed};
+use ledger::model::by_epoch::ByEpoch;
+use ledger::{AssetId, ClusterId, Epoch, Event, Timestamp};
+
+use super::asset_numbers::{AssetNum, AssetNumbers};
+use crate::actors::mismatch;
+
+/// What a member traded in an epoch.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct NetFill {
+    pub(super) member: AssetNum,
+    pub(super) market: AssetNum,
+    /// Watt-hours bought; negative if sold, and never 0.
+    pub(super) energy: i64,
+}
+
+#[derive(Debug)]
+struct Market {
+    epoch_ms: u64,
+    terms: ByEpoch<Option<MarketTerms>>,
+    /// Each member's position in the order of admission.
+    ranks: BTreeMap<AssetId, usize>,
+}
+
+#[derive(Debug)]
+struct Book {
+    /// The terms at the time of the first order.
+    terms: MarketTerms,
+    /// The members' orders, by rank.
+    lists: BTreeMap<usize, Placed>,
+}
+
+/// All markets.
+#[derive(Debug, Default)]
+pub(super) struct Markets {
+    markets: BTreeMap<AssetId, Market>,
+    /// The uncleared books in the order in which they clear: by gate, market and epoch.
+    books: BTreeMap<(Timestamp, AssetId, Epoch), Book>,
+    fills: BTreeMap<Epoch, BTreeMap<AssetId, Box<[NetFill]>>>,
+    /// The ledger's time; unknown until the first entry.
+    now: Option<Timestamp>,
+}
+
+impl Markets {
+    /// Sets or removes a market's terms from an epoch on.
+    pub(super) fn set(&mut self, id: AssetId, terms: Option<MarketTerms>, valid_from: Epoch, epoch_ms: u64) {
+        let market = self.markets.entry(id).or_insert_with(|| Market {
+            epoch_ms,
+            terms: ByEpoch::always(None),
+            ranks: BTreeMap::new(),
+        });
+        market.terms.set(valid_from, terms);
+    }
+
+    /// Appends those of the assets that aren't members yet.
+    pub(super) fn admit(&mut self, id: &AssetId, assets: &[AssetId]) -> Result<(), String> {
+        let market = self
+            .markets
+            .get_mut(id)
+            .ok_or_else(|| format!("the ledger admitted members to {id}, which is no market"))?;
+        for asset in assets {
+            let rank = market.ranks.len();
+            market.ranks.entry(asset.clone()).or_insert(rank);
+        }
+        Ok(())
+    }
+
+    /// Replaces a member's orders with those that the ledger accepted.
+    pub(super) fn place(&mut self, id: &AssetId, epoch: Epoch, placed: Placed) -> Result<(), String> {
+        let wrong = |why: &str| {
+            format!(
+                "the ledger accepted orders of {} for {id}/{epoch} {why}",
+                placed.asset
+            )
+        };
+        let market = self
+            .markets
+            .get(id)
+            .ok_or_else(|| wrong("without such a market"))?;
+        let rank = *market
+            .ranks
+            .get(&placed.asset)
+            .ok_or_else(|| wrong("without an admission"))?;
+        let terms = market.terms.at(epoch).ok_or_else(|| wrong("without terms"))?;
+        let gate = terms.gate_at(epoch, market.epoch_ms);
+        if self.now >= Some(gate) {
+            return Err(wrong("after the gate"));
+        }
+        let book = self
+            .books
+            .entry((gate, id.clone(), epoch))
+            .or_insert_with(|| Book {
+                terms,
+                lists: BTreeMap::new(),
+            });
+        if book
+            .lists
+            .get(&rank)
+            .is_some_and(|old| old.revision > placed.revision)
+        {
+            return Err(wrong("over a newer revision"));
+        }
+        book.lists.insert(rank, placed);
+        Ok(())
+    }
+
+    /// Advances the time to an entry's timestamp. Only the first entry takes the time that the ledger claims.
+    pub(super) fn advance(&mut self, at: Timestamp, claimed: Timestamp) {
+        self.now = Some(self.now.unwrap_or(claimed).max(at));
+    }
+
+    /// Clears the books whose gate has come, up to the limit of one entry.
+    pub(super) fn clear_due(&mut self, cluster: ClusterId) -> Vec<Cleared> {
+        let (mut all, mut weight) = (Vec::new(), 0);
+        while weight < ENTRY_WEIGHT
+            && let Some(next) = self.books.first_entry()
+            && let Some(now) = self.now.filter(|now| next.key().0 <= *now)
+        {
+            let ((gate_at, market, epoch), Book { terms, lists }) = next.remove_entry();
+            let lists = lists.into_values().collect();
+            let book = ClosedBook {
+                cluster,
+                market,
+                epoch,
+                terms,
+                gate_at,
+                lists,
+            };
+            let cleared = book.clear(now);
+            weight += cleared.weight();
+            all.push(cleared);
+        }
+        all
+    }
+
+    /// Keeps a clearing's fills for the seals of its epoch.
+    pub(super) fn keep(&mut self, cleared: &Cleared, names: &mut AssetNumbers) {
+        let (id, epoch) = (&cleared.clearing.market, cleared.clearing.epoch);
+        let market = names.number(id);
+        let fills = cleared.positions.iter().map(|position| &position.fill);
+        let fills = fills.filter(|fill| fill.bought != fill.sold).map(|fill| NetFill {
+            member: names.number(&fill.asset),
+            market,
+            energy: fill.bought - fill.sold,
+        });
+        self.fills
+            .entry(epoch)
+            .or_default()
+            .insert(id.clone(), fills.collect());
+    }
+
+    /// An epoch's fills, by market id and admission.
+    pub(super) fn fills(&self, epoch: Epoch) -> impl Iterator<Item = NetFill> {
+        self.fills
+            .get(&epoch)
+            .into_iter()
+            .flat_map(BTreeMap::values)
+            .flatten()
+            .copied()
+    }
+
+    /// Drops the fills of an epoch that was archived.
+    pub(super) fn forget(&mut self, epoch: Epoch) {
+        self.fills.remove(&epoch);
+    }
+}
+
+/// Checks that the ledger's event is this clearing.
+pub(super) fn expect_cleared(own: &Cleared, event: Option<&Event>) -> Result<(), String> {
+    let (market, epoch) = (&own.clearing.market, own.clearing.epoch);
+    let what = match event {
+        Some(Event::Cleared(claim)) if **claim == *own => return Ok(()),
+        Some(Event::Cleared(claim)) if claim.clearing == own.clearing => {
+            "the ledger stored other orders or fills than it hashed".to_owned()
+        }
+        Some(Event::Cleared(claim)) => mismatch::between(&own.clearing, &claim.clearing),
+        _ => "it is due, and the ledger omitted it".to_owned(),
+    };
+    Err(format!("clearing of {market}/{epoch}: {what}"))
+}
