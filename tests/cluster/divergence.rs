@@ -58,9 +58,13 @@ fn exactly_the_falsified_node_falls_out_and_two_go_on_certifying() {
         .body
         .to_string();
     assert!(metrics.contains("alarm"), "{metrics}");
+    assert!(metrics.contains("gridseal_actor_mismatch 1"), "{metrics}");
     let (code, table, error) = cluster.cli(&["status"]);
     assert_eq!(code, 1, "{table}{error}");
     assert!(error.contains("alarm"), "{error}");
+    assert_eq!(table.matches("MISMATCH at").count(), 1, "{table}");
+    assert_eq!(table.matches("30 seals, 0 clearings").count(), 2, "{table}");
+    assert_eq!(table.matches("matched").count(), 2, "{table}");
     let leader = cluster.leader(&honest);
     assert_ne!(leader, CORRUPTED);
 

@@ -23,7 +23,7 @@ const REPROBE: Duration = Duration::from_secs(4);
 /// Between two looks at it.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// Show each node's status: leader, log position, certified blocks, alarms, free disk and round trips.
+/// Show each node's status: leader, log position, certified blocks, alarms, free disk, round trips, and what its actors recomputed.
 ///
 /// Exit codes: 0 healthy; 1 an alarm, a key that isn't the registered one, [seal] settings that differ, or a wrong clock or ledger
 /// time; 3 a node did not respond, can't reach a voter, is stuck behind, has a hung disk, refuses new values, or was removed.
@@ -89,9 +89,10 @@ impl Status {
                 "alarms",
                 "free disk",
                 "round trips",
+                "actors recomputed",
             ];
             let right = [
-                true, false, false, true, true, true, true, true, true, false, true, false,
+                true, false, false, true, true, true, true, true, true, false, true, false, false,
             ];
             let mut rows: Vec<_> = reports.iter().map(Report::row).collect();
             for (row, node) in rows.iter_mut().zip(&listed).filter(|(row, _)| row[0] == "?") {
@@ -162,7 +163,23 @@ fn unasked_voters(statuses: &[&Value], listed: &[u64]) -> Vec<Vec<String>> {
 }
 
 fn short_row(cells: [&str; 3]) -> Vec<String> {
-    cells.into_iter().chain([""; 9]).map(str::to_owned).collect()
+    cells.into_iter().chain([""; 10]).map(str::to_owned).collect()
+}
+
+/// The work of a node's actors; `None` for an older node, which doesn't report it.
+fn actors(actors: &Value) -> Option<String> {
+    let (seals, clearings) = (actors["seals"].as_u64()?, actors["clearings"].as_u64()?);
+    let count = |count: u64, noun: &str| format!("{count} {noun}{}", if count == 1 { "" } else { "s" });
+    let result = match actors["mismatch_at"].as_u64() {
+        Some(index) => format!(", MISMATCH at {index}"),
+        None if (seals, clearings) == (0, 0) => String::new(),
+        None => ", matched".to_owned(),
+    };
+    let (seals, clearings) = (count(seals, "seal"), count(clearings, "clearing"));
+    Some(format!(
+        "{seals}, {clearings}, lag {}{result}",
+        actors["lag"].as_u64()?
+    ))
 }
 
 fn notes(statuses: &[&Value]) -> Vec<String> {
@@ -332,6 +349,7 @@ impl Report {
                 .as_f64()
                 .map_or("-".to_owned(), |bytes| format!("{:.1} GB", bytes / 1e9)),
             links::round_trips(status),
+            actors(&status["actors"]).unwrap_or_else(|| "-".to_owned()),
         ]
     }
 }
@@ -344,6 +362,7 @@ mod tests {
         let status = json!({
             "node": 1, "leader": 1, "term": 2, "applied": 9, "committed": 9, "alarms": alarms,
             "newest_block": {"index": 8, "signatures": 3, "certified": true},
+            "actors": {"seals": 12, "clearings": 1, "lag": 2, "matched": true},
         });
         vec![
             Report {
@@ -374,10 +393,11 @@ mod tests {
                 "3, certified",
                 "none",
                 "-",
-                ""
+                "",
+                "12 seals, 1 clearing, lag 2, matched"
             ]
         );
-        assert_eq!(calm[1].row().len(), 12);
+        assert_eq!(calm[1].row().len(), 13);
         assert_eq!(
             verdict(&calm, &[]),
             Err(Failure::Unavailable("b:2: refused".to_owned()))

@@ -1,19 +1,25 @@
 //! The actor around [`Attestation`]: sends verified headers to the signer and raises an alarm on a mismatch.
 
+use std::sync::Arc;
+
 use actix::{Actor, Context, Handler, Message};
 use ledger::log::block::Header;
 use ledger::{ClusterId, Digest};
+use parking_lot::Mutex;
 use tokio::sync::mpsc;
 
 use super::attestation::{Attestation, Verdict};
 use crate::runtime::alarm::Alarms;
+use crate::runtime::feed::ActorResults;
 
-/// A block from the ledger, with the seals that the balancing actor recomputed for it.
+/// A block from the ledger, with the leaves that the balancing actor recomputed for it.
 #[derive(Message)]
 #[rtype(result = "()")]
 pub(crate) struct Recomputed {
     pub(crate) header: Header,
-    pub(crate) seals: Vec<Digest>,
+    pub(crate) leaves: Vec<Digest>,
+    /// The number of leaves that are clearings. The others are seals.
+    pub(crate) clearings: usize,
 }
 
 /// A mismatch with the ledger outside a block.
@@ -38,14 +44,21 @@ pub(crate) struct Attestor {
     /// The channel to the signer. Unbounded, because headers are small and the ledger keeps a block for each anyway.
     verified: mpsc::UnboundedSender<Header>,
     alarms: Alarms,
+    results: Arc<Mutex<ActorResults>>,
 }
 
 impl Attestor {
-    pub(crate) fn new(cluster: ClusterId, verified: mpsc::UnboundedSender<Header>, alarms: Alarms) -> Self {
+    pub(crate) fn new(
+        cluster: ClusterId,
+        verified: mpsc::UnboundedSender<Header>,
+        alarms: Alarms,
+        results: Arc<Mutex<ActorResults>>,
+    ) -> Self {
         Attestor {
             core: Attestation::new(cluster),
             verified,
             alarms,
+            results,
         }
     }
 
@@ -54,7 +67,10 @@ impl Attestor {
             None => {}
             // The signer ends only with the node.
             Some(Verdict::Verified(header)) => drop(self.verified.send(header)),
-            Some(Verdict::Contradicted { index, message }) => self.alarms.raise(index, message),
+            Some(Verdict::Contradicted { index, message }) => {
+                self.results.lock().mismatch_at = Some(index);
+                self.alarms.raise(index, message);
+            }
         }
     }
 }
@@ -66,8 +82,13 @@ impl Actor for Attestor {
 impl Handler<Recomputed> for Attestor {
     type Result = ();
 
-    fn handle(&mut self, Recomputed { header, seals }: Recomputed, _ctx: &mut Self::Context) {
-        let verdict = self.core.verify(header, &seals);
+    fn handle(&mut self, block: Recomputed, _ctx: &mut Self::Context) {
+        let verdict = self.core.verify(block.header, &block.leaves);
+        if matches!(verdict, Some(Verdict::Verified(_))) {
+            let mut results = self.results.lock();
+            results.seals += (block.leaves.len() - block.clearings) as u64;
+            results.clearings += block.clearings as u64;
+        }
         self.perform(verdict);
     }
 }

@@ -70,10 +70,14 @@ impl Balancing {
         results: Vec<Result<Vec<Hashed>, String>>,
     ) -> Result<(), String> {
         let batches = results.into_iter().collect::<Result<_, _>>()?;
-        let seals = self.shadow.finish(&applied, &mut pending, batches)?;
+        let leaves = self.shadow.finish(&applied, &mut pending, batches)?;
         if let Some(header) = applied.block.clone() {
-            tracing::trace!(index = header.index, seals = seals.len(), "recomputed");
-            self.attestor.do_send(Recomputed { header, seals });
+            tracing::trace!(index = header.index, leaves = leaves.len(), "recomputed");
+            self.attestor.do_send(Recomputed {
+                header,
+                leaves,
+                clearings: pending.clearings(),
+            });
         }
         // Packing reuses the memory of the events.
         drop(applied);

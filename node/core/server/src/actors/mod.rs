@@ -1,4 +1,4 @@
-//! The actors that recompute every seal, compare it with the ledger's, and sign the blocks that match.
+//! The actors that recompute every seal and clearing, compare it with the ledger's, and sign the blocks that match.
 //!
 //! ```text
 //!                                           further balancing actors
@@ -70,7 +70,12 @@ pub(crate) fn start_recomputing(
     let (headers, verified) = mpsc::unbounded_channel();
     let attestor = supervisor.spawn_actor(
         "attestor",
-        attestor::Attestor::new(cluster, headers, supervisor.alarms().clone()),
+        attestor::Attestor::new(
+            cluster,
+            headers,
+            supervisor.alarms().clone(),
+            Arc::clone(&backlog.results),
+        ),
     );
     let (team, waiting) = (hasher::Team::new(actors), Arc::clone(&backlog));
     let router = move || router::Router::new(cluster, ledger, attestor, backlog, team).run(feed);

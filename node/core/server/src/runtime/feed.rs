@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use ledger::query::export::Export;
 use ledger::{Applied, Digest, Entry, Epoch, Ledger};
+use parking_lot::Mutex;
 use raft::BoxFuture;
 use tokio::sync::{Notify, watch};
 
@@ -76,7 +77,17 @@ impl RestorePoint {
     }
 }
 
-/// Tracks the work queued for the actors, for backpressure.
+/// The actors' results since the process started.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ActorResults {
+    /// The numbers of seals and clearings in the blocks that matched the ledger's.
+    pub(crate) seals: u64,
+    pub(crate) clearings: u64,
+    /// The index of the first entry whose results differed.
+    pub(crate) mismatch_at: Option<u64>,
+}
+
+/// Tracks the work queued for the actors, for backpressure, and their results.
 #[derive(Debug)]
 pub(crate) struct Backlog {
     /// The maximum size of the queued entries, in bytes.
@@ -88,6 +99,7 @@ pub(crate) struct Backlog {
     less: Notify,
     /// The actors wait while this is true.
     paused: watch::Sender<bool>,
+    pub(crate) results: Arc<Mutex<ActorResults>>,
 }
 
 impl Backlog {
@@ -101,6 +113,7 @@ impl Backlog {
             over: AtomicBool::new(false),
             less: Notify::new(),
             paused: watch::Sender::new(false),
+            results: Arc::default(),
         })
     }
 

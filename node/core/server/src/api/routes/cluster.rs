@@ -158,6 +158,40 @@ pub(super) struct Status<'a> {
     disk_hung: bool,
     /// The number of voter or admin sets that lack an endorsement; `cluster.unlinked` lists them.
     unendorsed: usize,
+    actors: Actors,
+    checkpoints: Checkpoints,
+}
+
+/// The certification of this node's snapshots.
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct Checkpoints {
+    /// Whether the rules in force require certified snapshots.
+    required: bool,
+    /// The log index of the newest certified one.
+    certified: Option<u64>,
+    /// The microseconds that the last checkpoint took to capture and hash; 0 before the first.
+    digest_us: u64,
+    /// Why a snapshot has been waiting for more than ten seconds. The log grows meanwhile.
+    problem: Option<String>,
+    /// The number of peers' snapshots and files refused since the process started. `notices` names the senders.
+    refused: u64,
+}
+
+/// The work of this node's balancing actors since its process started.
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct Actors {
+    /// The number of seals that they recomputed and found equal to the ledger's.
+    seals: u64,
+    /// Likewise, of market clearings.
+    clearings: u64,
+    /// The number of applied log entries that they haven't finished.
+    lag: u64,
+    /// False once a result has differed from the ledger's. The node then has an alarm and signs nothing.
+    matched: bool,
+    /// The log index of that result.
+    mismatch_at: Option<u64>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -330,6 +364,20 @@ pub(crate) fn status_json(backend: &dyn Backend) -> Value {
         disk_wait_ms: u64::try_from(health.disk_wait.as_millis()).unwrap_or(u64::MAX),
         disk_hung: health.disk_wait >= HUNG_AFTER,
         unendorsed: health.unendorsed,
+        checkpoints: Checkpoints {
+            required: health.checkpoints.required,
+            certified: health.checkpoints.certified,
+            digest_us: u64::try_from(health.checkpoints.digest_time.as_micros()).unwrap_or(u64::MAX),
+            problem: health.checkpoints.problem.clone(),
+            refused: health.checkpoints.refused,
+        },
+        actors: Actors {
+            seals: health.actors.seals,
+            clearings: health.actors.clearings,
+            lag: status.backlog,
+            matched: health.actors.mismatch_at.is_none(),
+            mismatch_at: health.actors.mismatch_at,
+        },
         time: TimeStatus {
             lag_ms: health.lag_ms,
             skew_ms: health.skew_ms,
