@@ -20,12 +20,14 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// The shortest pause between two requests of --wait.
 const POLL: Duration = Duration::from_secs(1);
 
-const REMEDY: &str = "If the nodes don't seal automatically, run `gridseal seal` for the period";
+const REMEDY: &str =
+    "Send any missing values. If the nodes don't seal automatically, run `gridseal seal` for the period";
 
 /// Make an asset's bill for a month or any other period, with a proof that verifies offline.
 ///
-/// It shows the metered energy, and for each contract the counterparty, energy, price and amount. It names the epochs that it doesn't
-/// cover, and says so if it isn't final. `gridseal verify NAME.proof.json --genesis genesis.json` recomputes it from the proof.
+/// It shows the metered energy, for each contract the counterparty, energy, price and amount, and for each market the fills and
+/// imbalance. It names the epochs that it doesn't cover, and says so if it isn't final.
+/// `gridseal verify NAME.proof.json --genesis genesis.json` recomputes it from the proof.
 #[derive(Debug, Args)]
 pub(super) struct Command {
     /// The asset.

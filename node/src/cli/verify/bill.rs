@@ -106,6 +106,13 @@ pub(super) fn check(
              Not proved: the contracts' terms, that no seal is missing or outdated, or that the meters told the truth."
         }
     };
+    if proof.has_fills() || proof.corrected().is_some_and(Proof::has_fills) {
+        words += "\nThe fills are those of certified clearings, and the imbalance is recomputed from them and the seals.\n";
+        words += match bill.is_confirmed() {
+            true => "The voters confirmed that no clearing is left out.",
+            false => "Not proved: that no clearing is left out.",
+        };
+    }
     words += &format!("\nIt shows the ledger as of block {}.", proof.as_of);
     if let (Some(reference), None) = (based_on, earlier) {
         words += &format!(

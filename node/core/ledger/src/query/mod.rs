@@ -5,6 +5,8 @@ pub mod certificate;
 pub mod consistency;
 pub mod export;
 pub mod listing;
+mod markets;
+mod meter_coverage;
 pub mod overview;
 pub mod read;
 mod resealing;

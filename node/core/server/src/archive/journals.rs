@@ -11,7 +11,7 @@ use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
 use ledger::base::canonical::Canonical as _;
 use ledger::model::seal::Seal;
-use ledger::query::archive_rows::shared_leaves;
+use ledger::query::archive_rows::{clearings, shared_leaves};
 use ledger::state::journal::SealRecord;
 use ledger::{Digest, Epoch};
 use raft::{AttachmentError, AttachmentReader};
@@ -66,7 +66,7 @@ impl Archive {
                     raft::block_in_place_if(is_large, || self.journal(&draft, epoch, number, &contents))?
                 }
             };
-            let is_large = journal.leaves.len() > 10_000;
+            let is_large = journal.weight() > 10_000;
             if let Err(too_large) = raft::block_in_place_if(is_large, || draft.add(journal)) {
                 return Ok(Err(too_large));
             }
@@ -101,9 +101,23 @@ impl Archive {
     /// The journal of the asset with this number, out of an epoch's tables and those of its supplement.
     fn journal(&self, draft: &Draft, epoch: Epoch, asset: u32, contents: &[Bytes]) -> io::Result<Journal> {
         let (mut rows, mut seals, mut leaves, mut newest) = (Vec::new(), Vec::new(), BTreeMap::new(), None);
+        // The rows that show which members of a market have values.
+        let mut metered = Vec::new();
+        let may_trade = !self
+            .view
+            .read()
+            .fill_epochs(&draft.query.asset, epoch.get()..epoch.get() + 1)
+            .is_empty();
         for [statements, sealed] in contents.as_chunks::<2>().0 {
             let table = format::open(statements, "statements", epoch)?;
-            rows.extend(format::rows(&table)?.filter(|(row, _)| row.from == asset || row.to == asset));
+            for (row, label) in format::rows(&table)? {
+                if may_trade && row.is_metered() {
+                    metered.push(row);
+                }
+                if row.from == asset || row.to == asset {
+                    rows.push((row, label));
+                }
+            }
             let table = format::open(sealed, "seals", epoch)?;
             let (digests, contents) = (table.texts("digest")?, table.texts("content")?);
             let (blocks, places) = (table.longs("block")?, table.numbers("leaf")?);
@@ -127,17 +141,32 @@ impl Archive {
             }
             newest = Some(table);
         }
-        let leaves = match (draft.lacks_leaves(&seals), newest) {
-            (Some(block), Some(table)) => {
-                let rest = BASE64_STANDARD.decode(table.metadata("rest").unwrap_or_default());
-                let own = leaves
-                    .range((block, 0)..=(block, u32::MAX))
-                    .map(|(_, digest)| *digest);
-                shared_leaves(&rest.map_err(io::Error::other)?, block).unwrap_or_else(|| own.collect())
-            }
-            _ => Vec::new(),
+        let block = draft.lacks_leaves(&seals);
+        let rest = match newest.filter(|_| block.is_some() || may_trade) {
+            Some(table) => BASE64_STANDARD
+                .decode(table.metadata("rest").unwrap_or_default())
+                .map_err(io::Error::other)?,
+            None => Vec::new(),
         };
+        let leaves_of = |block: u64| {
+            let own = leaves
+                .range((block, 0)..=(block, u32::MAX))
+                .map(|(_, digest)| *digest);
+            shared_leaves(&rest, block).unwrap_or_else(|| own.collect())
+        };
+        let records = if may_trade {
+            clearings(&rest)
+        } else {
+            Some(Vec::new())
+        };
+        let records =
+            records.ok_or_else(|| io::Error::other(format!("epoch {epoch} has an invalid clearing")))?;
+        let record = records.into_iter().find(|record| draft.query.has_traded(record));
+        let traded = record.map(|record| (leaves_of(record.index), record));
+        let leaves = block.map(leaves_of).unwrap_or_default();
         let ledger = self.view.read();
+        let trade =
+            traded.map(|(leaves, record)| draft.query.trade(&ledger, record, leaves, metered.into_iter()));
         let statements = rows
             .into_iter()
             .map(|(row, label)| ledger.statement_of_row(epoch, row, label));
@@ -149,6 +178,7 @@ impl Archive {
             statements,
             seals,
             leaves,
+            trade,
         })
     }
 }

@@ -16,7 +16,7 @@ const MOST_PARTNERS: usize = 16;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Reason {
-    /// Sealing the epoch would book to the asset.
+    /// Sealing the epoch would book to the asset, or its orders await their clearing.
     Due = 1,
     /// The asset can't be sealed.
     Held = 2,
@@ -63,6 +63,7 @@ impl Caveats {
     /// All caveats, from a ledger without an archive.
     pub(super) fn of_resident(ledger: &Ledger, asset: &AssetId, period: &Period) -> Caveats {
         let (mut caveats, unchecked) = Caveats::begin(ledger, asset, period);
+        caveats.add_open_orders(ledger, asset, period);
         for epoch in unchecked {
             caveats.add(
                 asset,
@@ -71,6 +72,16 @@ impl Caveats {
             );
         }
         caveats
+    }
+
+    /// Adds the epochs in which the asset's orders await their clearing. Voters don't demand these, since orders keep arriving.
+    pub(crate) fn add_open_orders(&mut self, ledger: &Ledger, asset: &AssetId, period: &Period) {
+        if ledger.has_open_orders(asset, period.range()) {
+            let open = period
+                .range()
+                .filter(|epoch| ledger.has_open_orders(asset, *epoch..epoch + 1));
+            self.epochs.extend(open.map(|epoch| (epoch, Reason::Due)));
+        }
     }
 
     /// Adds the result of a dry run, if there is one.

@@ -1,16 +1,19 @@
-//! Checks a proof from the genesis down: links, headers, seals, statements, terms and confirmations.
+//! Checks a proof from the genesis down: links, headers, clearings, seals, statements, terms and confirmations.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::crypto::merkle::Frontier;
+use ledger::crypto::merkle::{self, Frontier, Path};
 use ledger::log::block::Header;
 use ledger::log::generation::INDEX_GAP;
+use ledger::market::Fill;
 use ledger::model::contract::Terms;
 use ledger::query::trust::Trust;
 use ledger::{Action, ClusterId, Digest, PublicKey};
 
 use super::period::Clock;
-use super::proof::{ContractProof, EpochProof, Proof, Sealed, Signed, confirmation_bytes};
+use super::proof::{
+    Cleared, ContractProof, EpochProof, Fills, Pending, Proof, Sealed, Signed, confirmation_bytes,
+};
 
 /// The reason why a proof is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -77,7 +80,7 @@ pub(super) fn check(proof: &Proof, trust: &Trust) -> Result<Checked, Invalid> {
     let reference = proof.reference();
     let confirmers = signers(&proof.confirmations, |_| confirmation_bytes(reference)).ok_or_else(|| {
         Invalid(
-            "the voters confirmed another bill: its asset, period, zone, block, seals, caveats or terms were changed"
+            "the voters confirmed another bill: its asset, period, zone, block, seals, clearings, caveats or terms were changed"
                 .to_owned(),
         )
     })?;
@@ -152,6 +155,44 @@ fn epoch(
         (proof.period.first..=proof.period.last).contains(&entry.epoch),
         "it is outside the period"
     );
+    let in_block = |what: &str, leaf: Digest, path: &Path, block: u64| {
+        require!(block <= proof.as_of, "block {block} is newer than the bill");
+        let leads_to = |header: &&Header| path.root(&leaf, header.count.into()) == Some(header.root);
+        require!(
+            headers.get(&block).is_some_and(leads_to),
+            "the {what} is not in a signed block {block}"
+        );
+        Ok(())
+    };
+    if let Some(Cleared {
+        clearing,
+        block,
+        path,
+        fills,
+    }) = entry.cleared.as_deref()
+    {
+        require!(
+            (clearing.cluster, clearing.epoch) == (cluster, entry.epoch),
+            "the clearing belongs to another cluster or epoch"
+        );
+        in_block("clearing", clearing.digest(), path, *block)?;
+        let are_own = match fills {
+            Fills::Own(own) => own.fill.asset == proof.asset && own.is_in(clearing),
+            Fills::All(all) => {
+                let leaves: Vec<Digest> = all.iter().map(Fill::digest).collect();
+                clearing.market == proof.asset && merkle::root(&leaves) == clearing.root
+            }
+        };
+        require!(
+            are_own,
+            "the fills are not those that were cleared for this asset"
+        );
+    } else {
+        require!(
+            entry.pending != Some(Pending::Unmetered),
+            "its clearing is missing"
+        );
+    }
     let Some(Sealed {
         seal,
         block,
@@ -160,19 +201,14 @@ fn epoch(
     }) = &entry.sealed
     else {
         require!(
-            entry.pending.is_some(),
+            entry.pending.is_some() || entry.cleared.is_some(),
             "it has neither a seal nor a reason for lacking one"
         );
         return Ok(());
     };
     let is_own = (seal.cluster, &seal.asset, seal.epoch) == (cluster, &proof.asset, entry.epoch);
     require!(is_own, "the seal belongs to another cluster, asset or epoch");
-    require!(*block <= proof.as_of, "block {block} is newer than the bill");
-    let leads_to = |header: &&Header| path.root(&seal.digest(), header.count.into()) == Some(header.root);
-    require!(
-        headers.get(block).is_some_and(leads_to),
-        "the seal is not in a signed block {block}"
-    );
+    in_block("seal", seal.digest(), path, *block)?;
     let mut journal = Frontier::default();
     statements
         .iter()

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use ledger::market::Clearing;
 use ledger::model::estimate::Estimates;
 use ledger::model::statement::Kind;
 use schemars::JsonSchema;
@@ -29,6 +30,7 @@ pub(super) enum Remark {
     PartnerHeld,
     Unchecked,
     Estimated,
+    Unbacked,
 }
 
 impl Remark {
@@ -46,6 +48,7 @@ impl Remark {
             Remark::PartnerHeld => "held: a contract's partner can't be sealed",
             Remark::Unchecked => "unknown: not checked for changed terms yet",
             Remark::Estimated => "estimated: a meter's value was not measured",
+            Remark::Unbacked => "provisional: fills count as imbalance until meter values are sealed",
         }
     }
 
@@ -101,11 +104,17 @@ fn sealed(entry: Option<&EpochProof>) -> Option<&Sealed> {
     entry?.sealed.as_ref()
 }
 
+fn clearing(entry: Option<&EpochProof>) -> Option<&Clearing> {
+    Some(&entry?.cleared.as_ref()?.clearing)
+}
+
 /// The epochs that are not fully covered, then those with deliveries under unbound terms, then those with estimates.
 pub(super) fn gaps(proof: &Proof, confirmed: bool, clock: &Clock) -> Vec<Span> {
     let gap = |entry: Option<&EpochProof>| match entry.map(|entry| (entry.sealed.is_some(), entry.pending)) {
         None => Some(Remark::Empty),
         Some((_, None)) => None,
+        Some((_, Some(Pending::Unmetered))) => Some(Remark::Unbacked),
+        Some((false, _)) if clearing(entry).is_some() => Some(Remark::Unbacked),
         Some((false, Some(Pending::Unsealed))) => Some(Remark::Unsealed),
         Some((false, Some(Pending::Uncertified))) => Some(Remark::Uncertified),
         Some((true, Some(Pending::Unsealed))) => Some(Remark::Late),
@@ -145,19 +154,24 @@ fn has_estimate(sealed: &Sealed) -> bool {
         .any(|(meter, statements)| Estimates::of(meter, statements).any())
 }
 
-/// The epochs whose seal differs between two checked proofs of one period.
+/// The epochs whose seal or clearing differs between two checked proofs of one period.
 pub(super) fn corrected(earlier: &Proof, current: &Proof, clock: &Clock) -> Result<Vec<Span>, Invalid> {
     // A recovery may have abandoned what the earlier bill had.
     let is_recovered = earlier.recoveries != current.recoveries;
     let mut changed = Vec::new();
     for ((epoch, before), (_, now)) in entries(earlier).zip(entries(current)) {
+        let is_same_clearing = clearing(before) == clearing(now);
+        require!(
+            is_recovered || is_same_clearing || clearing(before).is_none(),
+            "epoch {epoch}: the earlier bill has a clearing that the new one lacks"
+        );
         let [before, now] =
             [before, now].map(|entry| sealed(entry).map_or(&[][..], |sealed| &sealed.statements));
         require!(
             is_recovered || now.starts_with(before),
             "epoch {epoch}: the earlier bill has sealed statements that the new one lacks"
         );
-        if before != now {
+        if before != now || !is_same_clearing {
             changed.push((epoch, Remark::Corrected));
         }
     }

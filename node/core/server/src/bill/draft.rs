@@ -1,4 +1,4 @@
-//! Assembles a proof from an asset's journals, one epoch at a time.
+//! Assembles a proof from an asset's journals and fills, one epoch at a time.
 //!
 //! The ledger moves on meanwhile. Journals only grow, so a draft ignores whatever came after the entry of its [`Query`], and every
 //! node that has applied that entry assembles the same content.
@@ -7,16 +7,20 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ledger::crypto::merkle::{self, Path};
 use ledger::log::block::Block;
+use ledger::market::ClearingRecord;
 use ledger::model::statement::Kind;
+use ledger::state::archive::Row;
 use ledger::state::journal::SealRecord;
 use ledger::{AssetId, ContractId, Digest, Epoch, Ledger, Statement};
 use serde::{Deserialize, Serialize};
 
 use super::caveats::Caveats;
 use super::period::Period;
-use super::proof::{Chain, ContractProof, Encoded, EpochProof, FORMAT, Pending, Proof, Sealed, Signed};
+use super::proof::{
+    Chain, Cleared, ContractProof, Encoded, EpochProof, FORMAT, Fills, Pending, Proof, Sealed, Signed,
+};
 
-/// The maximum number of statements in one proof.
+/// The maximum number of statements and fills in one proof.
 const MOST_STATEMENTS: usize = 300_000;
 
 /// The maximum number of leaves whose trees are kept. Neighbouring epochs often share a block.
@@ -52,15 +56,57 @@ impl Query {
         }
     }
 
-    /// The epochs of the period in which the asset has a journal, ascending.
+    /// The epochs of the period in which the asset has a journal or may have fills, ascending.
     pub(crate) fn epochs(&self, ledger: &Ledger) -> Vec<Epoch> {
         let end = Epoch::new(self.period.last.get() + 1).ok();
         let most = usize::try_from(self.period.epochs()).unwrap_or(usize::MAX);
         let mut epochs = ledger.epochs_of(&self.asset, end, most);
         epochs.retain(|epoch| *epoch >= self.period.first);
-        epochs.reverse();
+        epochs.extend(ledger.fill_epochs(&self.asset, self.period.range()));
+        epochs.sort_unstable();
+        epochs.dedup();
         epochs
     }
+
+    /// The members whose fills in a clearing are on this bill: the asset itself, or all if it is the market.
+    fn traders<'a>(&'a self, record: &'a ClearingRecord) -> impl Iterator<Item = &'a AssetId> {
+        let is_market = record.cleared.clearing.market == self.asset;
+        let fills = record.cleared.positions.iter().map(|position| &position.fill);
+        fills
+            .filter(move |fill| fill.bought != fill.sold && (is_market || fill.asset == self.asset))
+            .map(|fill| &fill.asset)
+    }
+
+    /// Whether the asset traded in a clearing that the bill takes into account.
+    pub(crate) fn has_traded(&self, record: &ClearingRecord) -> bool {
+        record.index <= self.entry && self.traders(record).next().is_some()
+    }
+
+    /// Completes such a clearing with the leaves of its block and the rows of its epoch.
+    pub(crate) fn trade(
+        &self,
+        ledger: &Ledger,
+        record: ClearingRecord,
+        leaves: Vec<Digest>,
+        rows: impl Iterator<Item = Row>,
+    ) -> Trade {
+        let rows = rows.filter(|row| row.index <= self.entry);
+        let is_metered = ledger.have_values(self.traders(&record), record.cleared.clearing.epoch, rows);
+        Trade {
+            record,
+            leaves,
+            is_metered,
+        }
+    }
+}
+
+/// A clearing in which the billed asset traded.
+#[derive(Debug)]
+pub(crate) struct Trade {
+    record: ClearingRecord,
+    leaves: Vec<Digest>,
+    /// Whether the members of all billed fills have meter values.
+    is_metered: bool,
 }
 
 /// An asset's journal of one epoch.
@@ -72,6 +118,15 @@ pub(crate) struct Journal {
     pub(crate) seals: Vec<SealRecord>,
     /// The leaves of the block that [`Draft::lacks_leaves`] names.
     pub(crate) leaves: Vec<Digest>,
+    pub(crate) trade: Option<Trade>,
+}
+
+impl Journal {
+    /// The number of Merkle leaves that are hashed to add it to a draft.
+    pub(crate) fn weight(&self) -> usize {
+        let of_trade = |trade: &Trade| trade.leaves.len() + trade.record.cleared.positions.len();
+        self.leaves.len() + self.trade.as_ref().map_or(0, of_trade)
+    }
 }
 
 /// A proof under construction.
@@ -122,8 +177,21 @@ impl Draft {
             .lacks_leaves(&seals)
             .and_then(|block| ledger.block_leaves(block, epoch));
         let page = ledger.journal_page(&self.query.asset, epoch, 0, MOST_STATEMENTS + 1);
+        let record = ledger
+            .clearings_in(epoch)
+            .find(|record| self.query.has_traded(record));
+        let trade = record.map(|record| {
+            let leaves = ledger
+                .block_leaves(record.index, epoch)
+                .unwrap_or_default()
+                .to_vec();
+            let resident = ledger.resident_epoch(epoch);
+            let rows = resident.iter().flat_map(|resident| resident.rows());
+            self.query.trade(ledger, record.clone(), leaves, rows)
+        });
         Journal {
             epoch,
+            trade,
             statements: page.unwrap_or_default().statements,
             leaves: leaves.unwrap_or_default().to_vec(),
             seals,
@@ -136,19 +204,25 @@ impl Draft {
             .statements
             .retain(|statement| statement.id.index <= self.query.entry);
         journal.seals.retain(|record| record.index <= self.query.entry);
-        if journal.statements.is_empty() && journal.seals.is_empty() {
+        if journal.statements.is_empty() && journal.seals.is_empty() && journal.trade.is_none() {
             return Ok(());
         }
-        self.statements += journal.statements.len();
+        let cleared = journal.trade.as_ref().and_then(|trade| self.cleared(trade));
+        let fills = cleared
+            .as_ref()
+            .map_or(0, |cleared| cleared.fills.as_slice().len());
+        self.statements += journal.statements.len() + fills;
         if self.statements > MOST_STATEMENTS {
             return Err(TooLarge(format!(
-                "a bill may have {MOST_STATEMENTS} statements, and this one exceeds that in epoch {}",
+                "a bill may have {MOST_STATEMENTS} statements and fills, and this one exceeds that in epoch {}",
                 journal.epoch
             )));
         }
         let watermark = |record: &SealRecord| usize::try_from(record.seal.watermark).unwrap_or(usize::MAX);
         let pending = match journal.seals.last() {
             Some(newest) if newest.index > self.query.block => Some(Pending::Uncertified),
+            _ if journal.trade.is_some() && cleared.is_none() => Some(Pending::Uncertified),
+            _ if journal.trade.as_ref().is_some_and(|trade| !trade.is_metered) => Some(Pending::Unmetered),
             newest if newest.map_or(0, watermark) < journal.statements.len() => Some(Pending::Unsealed),
             _ => None,
         };
@@ -170,8 +244,27 @@ impl Draft {
             epoch: journal.epoch,
             sealed,
             pending,
+            cleared,
         });
         Ok(())
+    }
+
+    /// The proof of the asset's fills, if their clearing is certified.
+    fn cleared(&self, Trade { record, leaves, .. }: &Trade) -> Option<Box<Cleared>> {
+        if record.index > self.query.block {
+            return None;
+        }
+        let (clearing, positions) = (record.cleared.clearing.clone(), &record.cleared.positions);
+        let fills = match clearing.market == self.query.asset {
+            true => Fills::All(positions.iter().map(|position| position.fill.clone()).collect()),
+            false => Fills::Own(record.cleared.fill_proof(&self.query.asset)?),
+        };
+        Some(Box::new(Cleared {
+            clearing,
+            block: record.index,
+            path: Tree::of(leaves).path(record.leaf),
+            fills,
+        }))
     }
 
     fn tree(&mut self, block: u64, leaves: &[Digest]) -> &Tree {
@@ -194,6 +287,10 @@ impl Draft {
             })
         };
         let sealed = self.epochs.iter().filter_map(|epoch| epoch.sealed.as_ref());
+        let cleared = self.epochs.iter().filter_map(|epoch| epoch.cleared.as_ref());
+        let blocks = sealed
+            .map(|sealed| sealed.block)
+            .chain(cleared.map(|cleared| cleared.block));
         let links = ledger.links();
         Some(Proof {
             format: FORMAT.to_owned(),
@@ -202,7 +299,7 @@ impl Draft {
             period: self.query.period,
             as_of: self.query.block,
             contracts: self.contracts.iter().filter_map(contract).collect(),
-            chains: chains(ledger, sealed.map(|sealed| sealed.block).collect()),
+            chains: chains(ledger, blocks.collect()),
             epochs: self.epochs,
             caveats: Caveats::default(),
             confirmations: Vec::new(),

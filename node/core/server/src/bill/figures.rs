@@ -1,4 +1,4 @@
-//! Sums a proof's statements per meter and contract, and checks each amount against its price.
+//! Sums a proof's statements per meter, contract and market, and checks each amount against its price.
 
 use std::collections::BTreeMap;
 
@@ -8,6 +8,7 @@ use ledger::model::{estimate, merit_order};
 use ledger::{AssetId, ContractId, Label, MicroCurrency, Statement};
 
 use super::check::{Invalid, require};
+use super::market::{self, MarketLine};
 use super::proof::{Proof, Sealed};
 
 /// A contract as the billed asset sees it.
@@ -26,6 +27,8 @@ pub(super) struct Figures {
     pub(super) meters: BTreeMap<(AssetId, Label), [i128; 2]>,
     /// The energy, and the amount that the asset pays.
     pub(super) deals: BTreeMap<Deal, [i128; 2]>,
+    /// Likewise, of fills and imbalance.
+    pub(super) markets: BTreeMap<MarketLine, [i128; 2]>,
 }
 
 impl Figures {
@@ -34,9 +37,12 @@ impl Figures {
         let terms = proof.contracts.iter().map(|contract| &contract.terms.0);
         let terms: BTreeMap<&ContractId, &Terms> = terms.map(|terms| (&terms.id, terms)).collect();
         let mut figures = Figures::default();
-        for sealed in proof.epochs.iter().filter_map(|epoch| epoch.sealed.as_ref()) {
-            let in_epoch = |Invalid(why)| Invalid(format!("epoch {}: {why}", sealed.seal.epoch));
-            figures.add(sealed, &terms).map_err(in_epoch)?;
+        for entry in &proof.epochs {
+            let in_epoch = |Invalid(why)| Invalid(format!("epoch {}: {why}", entry.epoch));
+            if let Some(sealed) = &entry.sealed {
+                figures.add(sealed, &terms).map_err(in_epoch)?;
+            }
+            market::add(&mut figures.markets, &proof.asset, entry).map_err(in_epoch)?;
         }
         require!(
             figures.deals.len() == terms.len(),
@@ -95,7 +101,7 @@ impl Figures {
                     sums[0] += energy;
                     sums[1] += if buys { value.wide() } else { -value.wide() };
                 }
-                Kind::Residual | Kind::Closing { .. } | Kind::Counter { .. } => {}
+                Kind::Residual | Kind::Closing { .. } | Kind::Counter { .. } | Kind::Market { .. } => {}
             }
         }
         Ok(())
@@ -106,13 +112,19 @@ impl Figures {
         Figures {
             meters: difference(&self.meters, &earlier.meters),
             deals: difference(&self.deals, &earlier.deals),
+            markets: difference(&self.markets, &earlier.markets),
         }
     }
 
     /// The total amount that the asset pays.
     pub(super) fn amount(&self) -> i128 {
-        self.deals.values().map(|[_, amount]| amount).sum()
+        amount(&self.deals) + amount(&self.markets)
     }
+}
+
+/// The sum of some lines' amounts.
+pub(super) fn amount<K>(lines: &BTreeMap<K, [i128; 2]>) -> i128 {
+    lines.values().map(|[_, amount]| amount).sum()
 }
 
 /// The sender, receiver and energy. A reversal is a negative delivery in the original direction.

@@ -13,6 +13,7 @@ mod draft;
 mod figures;
 mod gaps;
 pub mod invoice;
+mod market;
 mod period;
 mod proof;
 mod render;

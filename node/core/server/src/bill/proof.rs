@@ -6,6 +6,7 @@ use ledger::crypto::jws::{base64url, base64url_decode};
 use ledger::crypto::merkle::Path;
 use ledger::log::block::Header;
 use ledger::log::generation::{Lineage, Recovery};
+use ledger::market::{Clearing, Fill, FillProof};
 use ledger::model::contract::Terms;
 use ledger::model::seal::Seal;
 use ledger::query::trust::Links;
@@ -22,6 +23,9 @@ pub const FORMAT: &str = "gridseal-bill/1";
 /// The `format` of a proof with caveats, which an older verifier would overlook.
 const FORMAT_WITH_CAVEATS: &str = "gridseal-bill/2";
 
+/// The `format` of a proof with fills.
+const FORMAT_WITH_FILLS: &str = "gridseal-bill/3";
+
 /// Everything that a bill is computed from and verified with.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -35,11 +39,11 @@ pub struct Proof {
     pub period: Period,
     /// The index of the newest certified block; 0 if there is none.
     pub as_of: u64,
-    /// The epochs in which the asset has statements, ascending.
+    /// The epochs in which the asset has statements or fills, ascending.
     pub(super) epochs: Vec<EpochProof>,
     /// The contracts that delivered, by id.
     pub(super) contracts: Vec<ContractProof>,
-    /// The headers of the seals' blocks, ascending.
+    /// The headers of the blocks of seals and clearings, ascending.
     pub(super) chains: Vec<Chain>,
     #[serde(default, skip_serializing_if = "Caveats::is_empty")]
     pub(super) caveats: Caveats,
@@ -73,6 +77,36 @@ pub(super) struct EpochProof {
     /// The part of the journal beyond that seal.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) pending: Option<Pending>,
+    /// The certified clearing in which the asset traded. An asset trades in one market per epoch.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) cleared: Option<Box<Cleared>>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Cleared {
+    pub(super) clearing: Clearing,
+    pub(super) block: u64,
+    pub(super) path: Path,
+    pub(super) fills: Fills,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Fills {
+    /// A member's own fill.
+    Own(FillProof),
+    /// For the market's asset: those of all members.
+    All(Vec<Fill>),
+}
+
+impl Fills {
+    pub(super) fn as_slice(&self) -> &[Fill] {
+        match self {
+            Fills::Own(own) => std::slice::from_ref(&own.fill),
+            Fills::All(all) => all,
+        }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -90,8 +124,10 @@ pub(super) struct Sealed {
 pub(super) enum Pending {
     /// Statements that no seal covers.
     Unsealed = 1,
-    /// A seal that awaits its certificate.
+    /// A seal or a clearing that awaits its certificate.
     Uncertified = 2,
+    /// A fill of a member without meter values.
+    Unmetered = 3,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -151,6 +187,18 @@ impl Proof {
             .map(|statement| &statement.0)
     }
 
+    /// The clearings of its own period.
+    pub(super) fn clearings(&self) -> impl Iterator<Item = &Clearing> {
+        self.epochs
+            .iter()
+            .filter_map(|epoch| Some(&epoch.cleared.as_ref()?.clearing))
+    }
+
+    /// Whether its own period has fills.
+    pub fn has_fills(&self) -> bool {
+        self.clearings().next().is_some()
+    }
+
     /// Reads a proof file, without checking it.
     ///
     /// # Errors
@@ -201,7 +249,9 @@ impl Proof {
     }
 
     pub(super) fn expected_format(&self) -> &'static str {
-        if self.caveats.is_empty() {
+        if self.has_fills() {
+            FORMAT_WITH_FILLS
+        } else if self.caveats.is_empty() {
             FORMAT
         } else {
             FORMAT_WITH_CAVEATS
@@ -219,7 +269,8 @@ impl Proof {
         }
     }
 
-    /// The digest of what the voters confirm: that these are the asset's newest seals of the period, and these its contracts' terms.
+    /// The digest of what the voters confirm: that these are the asset's newest seals and all its clearings of the period,
+    /// and these its contracts' terms.
     pub fn reference(&self) -> Digest {
         let mut out = Encoder::new();
         self.genesis.cluster().encode(&mut out);
@@ -243,8 +294,11 @@ impl Proof {
                 out.optional(envelope.as_ref().map(|envelope| &envelope.0));
             }
         }
-        if !self.caveats.is_empty() {
+        if !self.caveats.is_empty() || self.has_fills() {
             self.caveats.encode(&mut out);
+        }
+        for clearing in self.clearings() {
+            clearing.digest().encode(&mut out);
         }
         digest("bill", out.as_bytes())
     }

@@ -11,7 +11,7 @@ use serde::Serialize;
 use super::caveats::is_of_community;
 use super::check::{Checked, Invalid, check, require};
 use super::coverage::{self, Remark, Span};
-use super::figures::Figures;
+use super::figures::{Figures, amount};
 use super::proof::{ContractProof, Encoded, Proof, Since};
 
 /// A bill. Amounts are what the asset pays; negative ones it receives.
@@ -41,7 +41,7 @@ pub struct Bill {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) study: bool,
     #[serde(skip)]
-    has_caveats: bool,
+    must_show_finality: bool,
     /// Whether a quorum of voters confirmed the terms, and that no seal is missing or outdated.
     pub(super) confirmed: bool,
     /// A block whose signers can't be linked to the genesis. Such a bill doesn't verify.
@@ -70,6 +70,13 @@ pub(super) struct Part {
     pub(super) drawn_kwh: String,
     pub(super) fed_in_kwh: String,
     pub(super) contracts: Vec<Traded>,
+    /// Fills and imbalance; missing without fills.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) markets: Vec<MarketTrade>,
+    #[serde(skip)]
+    pub(super) contracts_amount: String,
+    #[serde(skip)]
+    pub(super) markets_amount: String,
     pub(super) amount: String,
     pub(super) remarks: Vec<Span>,
 }
@@ -109,6 +116,21 @@ pub(super) struct Traded {
     pub(super) amount: String,
 }
 
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(inline)]
+pub(super) struct MarketTrade {
+    pub(super) market_id: String,
+    /// `fills` or `imbalance`.
+    pub(super) kind: &'static str,
+    /// `bought` or `sold`.
+    pub(super) direction: &'static str,
+    /// The market; on the market's own bill, a member.
+    pub(super) counterparty: String,
+    pub(super) energy_kwh: String,
+    pub(super) amount: String,
+}
+
 /// The keys that proposed and confirmed a contract. Both are absent if a single key created it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -131,7 +153,7 @@ impl Bill {
         let others = since
             .into_iter()
             .flat_map(|since| [Some(&since.earlier), since.current.as_ref()]);
-        let mut links = proof.links();
+        let (mut links, mut has_fills) = (proof.links(), proof.has_fills());
         // Later endorsements also link the earlier bill.
         for other in others.flatten() {
             let fits = (&other.genesis, &other.asset) == (&proof.genesis, &proof.asset);
@@ -140,6 +162,7 @@ impl Bill {
                 other.since.is_none(),
                 "the earlier bill has corrections of its own"
             );
+            has_fills |= other.has_fills();
             let more = other.links();
             links.endorsements.extend(more.endorsements);
             links.recoveries.extend(more.recoveries);
@@ -161,8 +184,9 @@ impl Bill {
                 .iter()
                 .map(ToString::to_string)
                 .collect(),
-            study: proof.caveats.study,
-            has_caveats: !proof.caveats.is_empty(),
+            // Fills are owed, whatever type an operator gives its asset.
+            study: proof.caveats.study && !has_fills,
+            must_show_finality: !proof.caveats.is_empty() || has_fills,
             confirmed: checked.confirmed,
             unlinked_block: checked.unlinked,
             signatures: proof.contracts.iter().map(ContractSigners::of).collect(),
@@ -267,7 +291,7 @@ impl Bill {
 
     /// The bill as release 0.2.0 wrote it, which didn't say whether it is final; `None` if that release can't have made its proof.
     pub fn without_finality(&self) -> Option<Bill> {
-        (!self.has_caveats).then(|| Bill {
+        (!self.must_show_finality).then(|| Bill {
             is_final: None,
             ..self.clone()
         })
@@ -317,7 +341,7 @@ impl Bill {
             .extend(coverage::corrected(earlier, current, &now.clock)?);
         // Epochs dropped from an unconfirmed earlier proof would show as corrections.
         self.confirmed &= now.confirmed && before.confirmed;
-        self.has_caveats |= !current.caveats.is_empty();
+        self.must_show_finality |= !current.caveats.is_empty();
         self.held_partners
             .extend(current.caveats.held_partners.iter().map(ToString::to_string));
         self.held_partners.sort();
@@ -370,6 +394,17 @@ impl Part {
             price_per_kwh: decimal(deal.price.wide(), 6),
             amount: decimal(*amount, 6),
         });
+        let markets = figures
+            .markets
+            .iter()
+            .map(|(line, [energy, amount])| MarketTrade {
+                market_id: line.market.to_string(),
+                kind: if line.is_imbalance { "imbalance" } else { "fills" },
+                direction: if line.buys { "bought" } else { "sold" },
+                counterparty: line.counterparty.to_string(),
+                energy_kwh: kwh(*energy),
+                amount: decimal(*amount, 6),
+            });
         Part {
             from: checked.clock.show(proof.period.first.get()),
             to: checked.clock.show(proof.period.last.get() + 1),
@@ -386,6 +421,9 @@ impl Part {
             drawn_kwh: total(0),
             fed_in_kwh: total(1),
             contracts: contracts.collect(),
+            markets: markets.collect(),
+            contracts_amount: decimal(amount(&figures.deals), 6),
+            markets_amount: decimal(amount(&figures.markets), 6),
             amount: decimal(figures.amount(), 6),
             remarks: coverage::gaps(proof, checked.confirmed, &checked.clock),
         }

@@ -49,10 +49,16 @@ impl Gateway {
         let _turn = timeout(QUEUE, self.inner.peers.billing.acquire())
             .await
             .map_err(|_| busy)?;
-        let ((mut caveats, unchecked), query, voters) = {
+        let (mut caveats, unchecked, query, voters) = {
             let ledger = self.inner.view.read();
-            let begun = Caveats::begin(&ledger, &asset, &period);
-            (begun, Query::now(&ledger, asset, period), ledger.voters().clone())
+            let (mut caveats, unchecked) = Caveats::begin(&ledger, &asset, &period);
+            caveats.add_open_orders(&ledger, &asset, &period);
+            (
+                caveats,
+                unchecked,
+                Query::now(&ledger, asset, period),
+                ledger.voters().clone(),
+            )
         };
         self.check_epochs(&query, unchecked, &mut caveats)
             .await

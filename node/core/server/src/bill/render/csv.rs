@@ -159,6 +159,17 @@ fn part(part: &Part, add: &mut dyn FnMut(Row<'_>)) {
             ..dated
         });
     }
+    for line in &part.markets {
+        add(Row {
+            kind: line.kind,
+            id: &line.market_id,
+            direction: line.direction,
+            counterparty: &line.counterparty,
+            energy: &line.energy_kwh,
+            amount: &line.amount,
+            ..dated
+        });
+    }
     let note = &format!(
         "{} of {} epochs covered in full, zone {}, newest as of block {}, reference {}",
         part.covered, part.epochs, part.zone, part.as_of_block, part.reference

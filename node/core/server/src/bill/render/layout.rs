@@ -7,6 +7,9 @@ pub(super) const ROUNDING: &str = "Amounts are in the contracts' currency. Posit
      epoch's energy times price is rounded to a millionth (under rules 1, each delivery's), and sums are exact. Only the amount due is \
      also rounded to two decimals. Halves round away from zero.";
 
+const IMBALANCE: &str = "Fills are paid in full, as cleared. Imbalance is the part that the meters don't back: a seller buys it from the \
+     market, and a buyer sells it back, at the market's imbalance prices.";
+
 pub(in crate::bill) enum Block {
     Title(String),
     Heading(String),
@@ -121,7 +124,7 @@ fn part(part: &Part, blocks: &mut Vec<Block>) {
                 &line.amount,
             ])
         });
-        let rows = rows.chain([row(["total", "", "", "", "", &part.amount])]);
+        let rows = rows.chain([row(["total", "", "", "", "", &part.contracts_amount])]);
         let head = &[
             "contract",
             "direction",
@@ -131,6 +134,22 @@ fn part(part: &Part, blocks: &mut Vec<Block>) {
             "amount",
         ];
         blocks.push(table(head, 3, rows.collect()));
+    }
+    if !part.markets.is_empty() {
+        let rows = part.markets.iter().map(|line| {
+            row([
+                &line.market_id,
+                line.kind,
+                line.direction,
+                &line.counterparty,
+                &line.energy_kwh,
+                &line.amount,
+            ])
+        });
+        let rows = rows.chain([row(["total", "", "", "", "", &part.markets_amount])]);
+        let head = &["market", "kind", "direction", "counterparty", "kWh", "amount"];
+        blocks.push(table(head, 4, rows.collect()));
+        blocks.push(Block::Paragraph(IMBALANCE.to_owned()));
     }
     if !part.remarks.is_empty() {
         let rows = part.remarks.iter();

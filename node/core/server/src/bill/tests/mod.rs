@@ -3,6 +3,7 @@
 mod content;
 mod finality;
 mod links;
+mod market;
 mod tampering;
 
 use ed25519_dalek::{Signer as _, SigningKey};
@@ -83,7 +84,7 @@ impl Cluster {
             &key(signer),
             self.genesis.cluster(),
             nonce,
-            Timestamp::ZERO,
+            self.ledger.now(),
             action,
         )];
         self.apply(Body::Envelopes { envelopes })
@@ -122,6 +123,11 @@ impl Cluster {
                 under: None,
             },
         );
+        self.certify(signers);
+    }
+
+    /// These pairs of node and key sign the newest block.
+    fn certify(&mut self, signers: &[(u64, u8)]) {
         let header = self.ledger.head().expect("a block").header.clone();
         let attest = |&(node, seed): &(u64, u8)| Attestation {
             node,

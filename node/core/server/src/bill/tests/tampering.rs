@@ -90,6 +90,7 @@ fn mutate(value: &mut Value, below: &mut impl FnMut(usize) -> usize) {
 #[test]
 fn a_mutated_proof_fails_or_says_nothing_false() {
     let (cluster, with_since) = corrected();
+    let market = market::example();
     let mut state = 54u64;
     let mut below = |bound: usize| {
         state = state
@@ -103,6 +104,8 @@ fn a_mutated_proof_fails_or_says_nothing_false() {
         cluster.proof("ann", (1, 4), &[1, 12]),
         cluster.proof("ann", (1, 4), &[]),
         with_since,
+        market.proof("seller", (1, 2), &[1, 2]),
+        market.proof("market", (1, 2), &[]),
     ] {
         let (true_bill, original) = (cluster.verify(&proof).expect("valid"), json!(proof));
         for _ in 0..1_200 {
@@ -125,7 +128,9 @@ fn a_mutated_proof_fails_or_says_nothing_false() {
                 "{json}"
             );
             assert!(
-                is_named || bill.period.metered == true_bill.period.metered,
+                is_named
+                    || (&bill.period.metered, &bill.period.markets)
+                        == (&true_bill.period.metered, &true_bill.period.markets),
                 "{json}"
             );
             unconfirmed += usize::from(true_bill.confirmed && !bill.confirmed);

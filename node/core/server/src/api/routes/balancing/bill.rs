@@ -27,7 +27,7 @@ const MOST_BYTES: u64 = 128 << 20;
 pub(crate) const ROUTES: &[Route] = &[Route {
     name: "balancing.bill",
     scope: ReadScope::Asset,
-    about: "An asset's bill: metered energy, and each contract's energy and amount, with a proof that `gridseal verify` checks \
+    about: "An asset's bill: metered energy, contracts' deliveries, fills and imbalance, with a proof that `gridseal verify` checks \
             against the genesis. The period is a `month`, or `from` and `to`: at most 36,000 epochs and 300,000 statements.",
     params: &[
         ASSET,

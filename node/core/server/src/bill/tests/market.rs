@@ -1,0 +1,273 @@
+//! Fills and imbalance on the bills of members and of their market.
+
+use ledger::model::balancing_rule::Rule;
+
+use super::*;
+use crate::bill::proof::Fills;
+use crate::testing::{open_market, order_list};
+
+const EPOCHS: (u64, u64) = (1, 2);
+
+impl Cluster {
+    fn upsert(&mut self, asset: &str, kind: Option<&str>, above: Option<&str>) {
+        let rule = Rule {
+            from: above.map(id),
+            to: None,
+        };
+        let action = Action::UpsertAsset {
+            asset: id(asset),
+            kind: kind.map(Into::into),
+            rule: Some(rule),
+            metadata: Default::default(),
+        };
+        self.act(ADMIN, action);
+    }
+
+    fn pass_gate(&mut self, signers: &[(u64, u8)]) {
+        let (at, body) = (Timestamp::ZERO.plus(QUARTER), Body::Tick {});
+        self.index += 1;
+        self.ledger.apply(self.index, &Entry { at, body });
+        self.certify(signers);
+    }
+
+    fn deliver(&mut self, values: &[(&str, i64)]) {
+        for (meter, drawn) in values {
+            self.meter(meter, 1, *drawn);
+        }
+        self.seal(1, TWO);
+    }
+
+    /// The amounts due of the seller, the buyer and the market, and whether they are final.
+    #[track_caller]
+    fn assert_due(&self, expected: [(&str, bool); 3]) {
+        let bills = ["seller", "buyer", "market"].map(|asset| self.bill(asset, EPOCHS));
+        assert_eq!(
+            bills.each_ref().map(|bill| (&*bill.due, bill.is_final())),
+            expected
+        );
+    }
+
+    /// The watt-hours that an asset draws from its supplier in epoch 1.
+    fn supplied(&self, asset: &str) -> i64 {
+        let proof = self.proof(asset, EPOCHS, &[]);
+        let sign = |side: &AssetId| i64::from(*side == *ledger::ROOT);
+        proof
+            .statements()
+            .map(|one| one.energy.get() * (sign(&one.from) - sign(&one.to)))
+            .sum()
+    }
+}
+
+/// Orders that will trade 1,000 Wh in epoch 1 at 0.15 per kWh. A third member has cancelled.
+fn ordered() -> Cluster {
+    let mut cluster = Cluster::new(3, 4);
+    cluster.act(ADMIN, open_market(id("market")));
+    for (asset, energy) in [("seller", -1_000), ("buyer", 1_000), ("idle", 0)] {
+        cluster.upsert(asset, None, None);
+        let (market, assets) = (id("market"), vec![id(asset)]);
+        cluster.act(ADMIN, Action::AdmitMembers { market, assets });
+        let lists = vec![order_list(id("market"), id(asset), epoch(1), energy)];
+        cluster.act(ADMIN, Action::SetOrders { lists });
+    }
+    cluster
+}
+
+/// The seller feeds in only 600 Wh.
+pub(super) fn example() -> Cluster {
+    let mut cluster = ordered();
+    cluster.pass_gate(TWO);
+    cluster.deliver(&[("seller", -600), ("buyer", 1_000), ("idle", 70)]);
+    cluster
+}
+
+fn lines(part: &summary::Part) -> Vec<String> {
+    let lines = part.markets.iter();
+    lines
+        .map(|one| {
+            [
+                &*one.counterparty,
+                one.kind,
+                one.direction,
+                &one.energy_kwh,
+                &one.amount,
+            ]
+            .join(" ")
+        })
+        .collect()
+}
+
+#[test]
+fn a_seller_pays_for_what_it_lacked_and_the_market_mirrors_its_members() {
+    let mut cluster = example();
+    // This type exempts an asset without fills from payment.
+    cluster.upsert("buyer", Some("study"), None);
+    cluster.assert_due([("0.030000", true), ("0.150000", true), ("-0.180000", true)]);
+    assert_eq!(
+        ["seller", "buyer", "market"].map(|asset| cluster.supplied(asset)),
+        [0, 0, 400]
+    );
+    assert_eq!(
+        lines(&cluster.bill("market", EPOCHS).period),
+        [
+            "buyer fills sold 1.000 -0.150000",
+            "buyer imbalance bought 0.000 0.000000",
+            "seller fills bought 1.000 0.150000",
+            "seller imbalance sold 0.400 -0.180000"
+        ]
+    );
+    let seller = cluster.bill("seller", EPOCHS);
+    assert_eq!(
+        lines(&seller.period),
+        [
+            "market fills sold 1.000 -0.150000",
+            "market imbalance bought 0.400 0.180000"
+        ]
+    );
+    for text in Format::ALL.map(|format| seller.render(format)) {
+        let shown = ["fills", "-0.150000", "imbalance", "0.400", "0.180000"];
+        assert!(shown.iter().all(|part| text.contains(part)), "{text}");
+    }
+    let [seller, idle] = ["seller", "idle"].map(|asset| cluster.proof(asset, EPOCHS, &[]).to_json());
+    assert!(seller.contains("gridseal-bill/3") && !seller.contains("buyer"));
+    assert!(idle.contains(FORMAT) && !idle.contains("clear"));
+}
+
+#[test]
+fn fills_are_owed_without_values_on_bills_that_are_not_final() {
+    let mut cluster = ordered();
+    cluster.assert_due([("0.000000", false); 3]);
+    cluster.pass_gate(&[]);
+    cluster.assert_due([("0.000000", false); 3]);
+    cluster.certify(TWO);
+    cluster.assert_due([("0.300000", false), ("0.100000", false), ("-0.400000", false)]);
+    cluster.deliver(&[("buyer", 1_000)]);
+    cluster.assert_due([("0.300000", false), ("0.150000", true), ("-0.450000", false)]);
+    let bill = cluster.bill("seller", (1, 1));
+    assert_eq!(remarks(&bill.period), [(1, 1, Remark::Unbacked)]);
+    assert_eq!(bill.without_finality(), None);
+    cluster.meter("seller", 1, -600);
+    cluster.assert_due([("0.300000", false), ("0.150000", true), ("-0.450000", false)]);
+}
+
+#[test]
+fn values_of_zero_make_bills_final_even_if_they_leave_no_journal() {
+    let mut cluster = ordered();
+    cluster.upsert("roof", None, Some("seller"));
+    cluster.upsert("panel", None, Some("roof"));
+    cluster.pass_gate(TWO);
+    cluster.deliver(&[("panel", 0), ("buyer", 0)]);
+    cluster.assert_due([("0.300000", true), ("0.100000", true), ("-0.400000", true)]);
+}
+
+#[test]
+fn the_bill_of_a_market_is_not_final_while_a_member_is_held() {
+    let mut cluster = ordered();
+    let (asset, approvals, auditors) = (id("seller"), 1, [public(&key(ANN))].into());
+    cluster.act(
+        ADMIN,
+        Action::SetAuditRule {
+            asset,
+            approvals,
+            auditors,
+        },
+    );
+    cluster.pass_gate(TWO);
+    cluster.deliver(&[("seller", -600), ("buyer", 1_000)]);
+    cluster.assert_due([("0.300000", false), ("0.150000", true), ("-0.450000", false)]);
+}
+
+#[test]
+fn energy_that_a_contract_bills_backs_no_fill() {
+    let mut cluster = ordered();
+    let terms = Terms {
+        asset: id("seller"),
+        ..terms("idle")
+    };
+    let (status, priority) = (Status::Active, 1);
+    cluster.act(
+        ADMIN,
+        Action::AddContract {
+            terms,
+            status,
+            priority,
+        },
+    );
+    cluster.pass_gate(TWO);
+    cluster.deliver(&[("seller", -1_000), ("buyer", 1_200), ("idle", 300)]);
+    let part = cluster.bill("seller", EPOCHS).period;
+    assert_eq!(traded(&part), [["sold", "idle", "0.300", "-0.100000"]]);
+    assert_eq!(lines(&part)[1], "market imbalance bought 0.300 0.135000");
+    assert_eq!(
+        [part.contracts_amount, part.markets_amount, part.amount],
+        ["-0.100000", "-0.015000", "-0.115000"]
+    );
+    assert_eq!(
+        ["seller", "buyer", "idle"].map(|asset| cluster.supplied(asset)),
+        [0, 200, 0]
+    );
+}
+
+#[test]
+fn a_correction_changes_only_the_imbalance() {
+    let mut cluster = example();
+    for (fed_in, change) in [(1_500, "-0.400 -0.180000"), (100, "0.900 0.405000")] {
+        let (earlier, current) = (cluster.proof("seller", EPOCHS, &[1, 2]), None);
+        cluster.deliver(&[("seller", -fed_in)]);
+        let mut proof = cluster.proof("seller", EPOCHS, &[1, 2]);
+        assert_eq!(proof.epochs[0].cleared, earlier.epochs[0].cleared);
+        proof.since = Some(Box::new(Since { earlier, current }));
+        let bill = cluster.verify(&proof).expect("valid");
+        assert_eq!(change.split(' ').nth(1), Some(&*bill.due));
+        assert_eq!(
+            lines(&bill.corrections.expect("corrections").changes),
+            [format!("market imbalance bought {change}")]
+        );
+    }
+}
+
+#[test]
+fn changed_fills_and_prices_and_omitted_clearings_are_invalid() {
+    let cluster = example();
+    let assert_invalid = |proof: &Proof, expected: &str| {
+        let Invalid(why) = cluster.verify(proof).expect_err(expected);
+        assert!(why.contains(expected), "{why}");
+    };
+    let fills_of = |asset| {
+        cluster
+            .proof(asset, EPOCHS, &[])
+            .epochs
+            .remove(0)
+            .cleared
+            .expect("a clearing")
+            .fills
+    };
+    let (mut richer, fewer) = (fills_of("seller"), fills_of("market").as_slice()[1..].to_vec());
+    if let Fills::Own(own) = &mut richer {
+        own.fill.payment -= 1;
+    }
+    for (asset, fills) in [
+        ("seller", richer),
+        ("seller", fills_of("buyer")),
+        ("seller", fills_of("market")),
+        ("market", fills_of("seller")),
+        ("market", Fills::All(fewer)),
+    ] {
+        let mut proof = cluster.proof(asset, EPOCHS, &[1, 2]);
+        proof.epochs[0].cleared.as_mut().expect("a clearing").fills = fills;
+        assert_invalid(&proof, "the fills are not those that were cleared");
+    }
+    let mut proof = cluster.proof("seller", EPOCHS, &[]);
+    let cleared = proof.epochs[0].cleared.as_mut().expect("a clearing");
+    cleared.clearing.terms.imbalance_buy = 0;
+    assert_invalid(&proof, "the clearing is not in a signed block");
+    (proof.epochs[0].cleared, proof.format) = (None, FORMAT.to_owned());
+    assert_invalid(&proof, "its clearing is missing");
+
+    // A fill that nothing backs leaves no trace in the journal.
+    let mut unbacked = ordered();
+    unbacked.pass_gate(TWO);
+    unbacked.deliver(&[("seller", 0)]);
+    let mut proof = unbacked.proof("seller", EPOCHS, &[1, 2]);
+    (proof.epochs[0].cleared, proof.format) = (None, FORMAT.to_owned());
+    assert_invalid(&proof, "the voters confirmed another bill");
+}
