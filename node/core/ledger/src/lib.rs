@@ -8,11 +8,13 @@
 //! | folder | contents |
 //! | --- | --- |
 //! | [`invariant`] | checks for tests and the simulator |
+//! | [`checkpoint`] | the digest and the certificate of a snapshot |
 //! | [`apply`] | what each action does |
 //! | [`sealing`] | how seals are made under rules 1 and rules 2 |
 //! | [`query`] | reads and certificates |
 //! | [`state`] | the ledger, its journals, snapshots and archive |
 //! | [`log`] | entries, actions, outcomes, refusals and events |
+//! | [`market`] | terms, orders and clearings of markets |
 //! | [`model`] | the terms of `docs/reference/rules.md`, a file each |
 //! | [`crypto`], [`base`] | digests and keys; units, encoding and collections |
 //!
@@ -21,10 +23,12 @@
 
 mod apply;
 pub mod base;
+pub mod checkpoint;
 mod compat;
 pub mod crypto;
 pub mod invariant;
 pub mod log;
+pub mod market;
 pub mod model;
 pub mod query;
 pub mod sealing;

@@ -111,6 +111,7 @@ fn add(lines: &mut Lines, names: &[String], statement: &Statement) {
             format!("{} net={net}", if *by == MeterSide::From { &from } else { &to })
         }
         Kind::Contract { contract, .. } | Kind::Counter { contract } => contract.to_string(),
+        Kind::Market { .. } => plain(statement.member().expect("a member").as_str()),
         Kind::Residual => panic!("rules 2 have none: {statement:?}"),
     };
     let sign = if statement.back { -1 } else { 1 };

@@ -60,7 +60,7 @@ fn recovery(cluster: &Cluster, salt: u8, nodes: &[NodeId], by: u8) -> Recovery {
     recovery
 }
 
-fn recovered(backup: &Cluster, salt: u8, nodes: &[NodeId]) -> Cluster {
+pub fn recovered(backup: &Cluster, salt: u8, nodes: &[NodeId]) -> Cluster {
     let mut cluster = copy(backup);
     let recovery = recovery(&cluster, salt, nodes, ADMIN);
     cluster.ledger.recover(&recovery).expect("it fits");

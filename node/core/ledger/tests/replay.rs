@@ -409,6 +409,11 @@ impl Memory {
             | Event::Read { .. }
             | Event::DirectionSet { .. }
             | Event::Exchanged { .. }
+            | Event::MarketSet { .. }
+            | Event::Admitted { .. }
+            | Event::Cleared(_)
+            | Event::OrdersRestored { .. }
+            | Event::ClearingRestored(_)
             | Event::LinkEnded { .. }
             | Event::RulesAdopted { .. } => {}
         }

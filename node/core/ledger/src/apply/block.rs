@@ -3,6 +3,7 @@
 use crate::crypto::digest::Digest;
 use crate::crypto::merkle;
 use crate::log::block::{Attestation, Block, Header};
+use crate::log::chain::StoredBlock;
 use crate::log::refusal::Refusal;
 use crate::state::ledger::{AttestationResult, Ledger};
 use std::collections::BTreeMap;
@@ -29,7 +30,9 @@ impl Ledger {
             signatures: BTreeMap::new(),
             certified: false,
         };
-        self.chain.blocks.insert(index, Arc::new(block));
+        self.chain
+            .blocks
+            .insert(index, StoredBlock::Full(Arc::new(block)));
         header
     }
 
@@ -38,10 +41,11 @@ impl Ledger {
         let result = self.check_attestation(attestation);
         let (node, index) = (attestation.node, attestation.index);
         if result.is_ok()
-            && let Some(block) = self.chain.blocks.get_mut(&index).map(Arc::make_mut)
+            && let Some(block) = self.chain.blocks.get_mut(&index).map(StoredBlock::make_mut)
         {
             block.signatures.insert(node, attestation.signature);
             self.chain.touched.insert(index);
+            self.chain.pack(index);
         }
         AttestationResult { node, index, result }
     }

@@ -30,7 +30,7 @@ pub struct Outstanding {
     pub due: BTreeSet<AssetId>,
     /// The assets that need a seal but can't be sealed.
     pub held: BTreeSet<AssetId>,
-    /// Pairs of an asset and a held one with which it has a contract.
+    /// Pairs of an asset and a held one with which it has a contract, or whose market it is.
     pub held_partners: BTreeSet<(AssetId, AssetId)>,
 }
 
@@ -46,8 +46,8 @@ impl Outstanding {
 pub struct Revision {
     terms_index: u64,
     archived_bytes: Option<u64>,
-    /// The numbers of statements, seals and approvals in memory.
-    counts: Option<[usize; 3]>,
+    /// The numbers of statements, seals, approvals and clearings in memory.
+    counts: Option<[usize; 4]>,
 }
 
 impl Ledger {
@@ -55,7 +55,12 @@ impl Ledger {
     pub fn revision(&self, epoch: Epoch) -> Revision {
         let counts = |book: &Arc<Book>| {
             let approvals = book.approvals.values().map(BTreeSet::len).sum();
-            [book.statements.len(), book.sealed, approvals]
+            [
+                book.statements.len(),
+                book.sealed,
+                approvals,
+                book.clearings.len(),
+            ]
         };
         Revision {
             terms_index: self.seal_progress.terms_index,
@@ -188,6 +193,15 @@ fn seal(mut copy: Ledger, epoch: Epoch) -> Result<Outstanding, Refusal> {
     }
     if outstanding.held.is_empty() {
         return Ok(outstanding);
+    }
+    for record in copy.clearings_in(epoch) {
+        let market = &record.cleared.clearing.market;
+        let held = record
+            .cleared
+            .trades()
+            .filter(|fill| outstanding.held.contains(&fill.asset));
+        let pairs = held.map(|fill| (market.clone(), fill.asset.clone()));
+        outstanding.held_partners.extend(pairs);
     }
     for record in copy.contracts.records().iter() {
         // A cancelled contract's deliveries await their reversal.

@@ -17,6 +17,7 @@ mod deferral;
 pub(crate) mod dry_run;
 mod endorsement;
 mod envelope;
+mod market;
 mod metering;
 mod pending;
 mod record;
@@ -74,14 +75,11 @@ impl Ledger {
                 self.conclude_alone(&mut work, outcome.unwrap_or_else(Outcome::from));
             }
             Body::Envelopes { envelopes } => {
+                self.clear_due_books(&mut work);
                 for envelope in envelopes {
                     self.answer(&mut work, envelope);
                 }
                 self.fold(&mut work);
-                if !work.seals.is_empty() {
-                    let header = self.make_block(index, std::mem::take(&mut work.seals));
-                    work.applied.block = Some(header);
-                }
             }
             Body::Attestations { attestations } => {
                 for attestation in attestations {
@@ -90,7 +88,16 @@ impl Ledger {
                 }
                 work.applied.certified = self.chain.certify();
             }
-            Body::Tick {} | Body::Jump {} => {}
+            Body::Tick {} | Body::Jump {} => {
+                if self.clear_due_books(&mut work) {
+                    self.fold(&mut work);
+                }
+            }
+            Body::Checkpoint {} => {}
+        }
+        if !work.seals.is_empty() {
+            let header = self.make_block(index, std::mem::take(&mut work.seals));
+            work.applied.block = Some(header);
         }
         work.applied
     }
@@ -273,7 +280,12 @@ impl Ledger {
     ) -> Result<Outcome, Refusal> {
         let index = work.index;
         let changed = |()| Outcome::Access { index };
+        self.check_market_assets(action)?;
         match action {
+            Action::OpenMarket { market, terms } => self.set_market(work, market, Some(*terms)),
+            Action::CloseMarket { market } => self.set_market(work, market, None),
+            Action::AdmitMembers { market, assets } => self.admit_members(work, market, assets),
+            Action::SetOrders { lists } => self.set_orders(work, lists, &envelope.signature),
             Action::ProposeContract {
                 terms,
                 priority,

@@ -50,6 +50,7 @@ impl Ledger {
         }
         self.membership.replace(&recovery.members, &genesis.nodes)?;
         self.generations.recoveries.push(recovery.clone());
+        self.void_books();
         self.begin(index, Timestamp::ZERO);
         Ok(())
     }

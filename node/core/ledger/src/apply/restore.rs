@@ -4,7 +4,8 @@ use crate::base::canonical::{Canonical, Decoder, Encoder};
 use crate::base::units::Epoch;
 use crate::crypto::digest::{Digest, digest};
 use crate::crypto::merkle::Frontier;
-use crate::log::block::{Block, Chain};
+use crate::log::block::Block;
+use crate::log::chain::Chain;
 use crate::log::genesis::Genesis;
 use crate::model::asset::{Asset, Assets, Handle};
 use crate::model::contract::{Contract, Contracts, Record, TermsHistory};
@@ -19,7 +20,7 @@ use crate::state::rules_version::Rules;
 use crate::state::snapshot::{
     BEFORE_ACCESS, BEFORE_BUDGETS, BEFORE_GENERATIONS, BEFORE_GROUPS, BEFORE_READINGS, BEFORE_RECORDS,
     BEFORE_RULES, BEFORE_SAFEGUARDS, Bounds, Captured, OLDEST, SnapshotError, VERSION, decode_stored,
-    inconsistent, restore_seals,
+    inconsistent, restore_clearings, restore_seals,
 };
 use crate::state::stored::Tag;
 use std::collections::{BTreeMap, BTreeSet};
@@ -56,9 +57,9 @@ impl Ledger {
         self.state.encode(&mut out);
         let mut behind = Encoder::new();
         self.membership.encode(&mut behind);
-        self.chain.blocks.encode(&mut behind);
+        let mut local = self.chain.encode_blocks(&mut behind);
         self.chain.certified.encode(&mut behind);
-        self.archive.encode(&mut behind);
+        local.push(behind.range_of(|out| self.archive.encode(out)));
         if version > BEFORE_RULES {
             self.in_force.encode(&mut behind);
             self.assets.dated().encode(&mut behind);
@@ -77,7 +78,7 @@ impl Ledger {
             self.generations.encode(&mut behind);
         }
         if version > BEFORE_GROUPS {
-            self.archive.groups.encode(&mut behind);
+            local.push(behind.range_of(|out| self.archive.groups.encode(out)));
         }
         if version > BEFORE_ACCESS {
             self.access.encode(&mut behind);
@@ -89,7 +90,10 @@ impl Ledger {
             self.records.encode(&mut behind);
         }
         if version > BEFORE_BUDGETS {
+            let archived = self.archive.epochs.values();
+            local.push(behind.range_of(|out| archived.for_each(|stored| stored.digest.encode(out))));
             self.budgets.encode(&mut behind);
+            self.markets.encode(&mut behind);
         }
         Captured {
             out,
@@ -101,8 +105,10 @@ impl Ledger {
                 .map(|roster| Arc::clone(&roster.meters))
                 .collect(),
             books: self.epochs.clone(),
+            has_clearings: version > BEFORE_BUDGETS,
             nonces: self.nonces.capture(),
             behind: behind.into_bytes(),
+            local,
         }
     }
 
@@ -111,13 +117,25 @@ impl Ledger {
     /// # Errors
     /// [`SnapshotError`] unless the bytes come from [`Ledger::snapshot`] in a supported format version. Never panics.
     pub fn restore(bytes: &[u8]) -> Result<Ledger, SnapshotError> {
+        Ledger::restore_checking(bytes, true)
+    }
+
+    /// Like [`Ledger::restore`] without the checksum, for a caller that compares the [checkpoint's digest](crate::checkpoint) instead.
+    ///
+    /// # Errors
+    /// The bytes can't be decoded.
+    pub fn restore_unchecked(bytes: &[u8]) -> Result<Ledger, SnapshotError> {
+        Ledger::restore_checking(bytes, false)
+    }
+
+    fn restore_checking(bytes: &[u8], check: bool) -> Result<Ledger, SnapshotError> {
         match bytes.first() {
             Some(OLDEST..=VERSION) => {}
             Some(&found) => return Err(SnapshotError::Version { found }),
             None => return Err(SnapshotError::Checksum),
         }
         let (content, checksum) = bytes.split_last_chunk::<32>().ok_or(SnapshotError::Checksum)?;
-        if digest("snapshot", content) != Digest(*checksum) {
+        if check && digest("snapshot", content) != Digest(*checksum) {
             return Err(SnapshotError::Checksum);
         }
         let mut from = Decoder::new(content);
@@ -151,7 +169,10 @@ fn decode(version: u8, from: &mut Decoder<'_>) -> Result<Ledger, SnapshotError> 
         if last.replace(epoch).is_some_and(|last| last >= epoch) {
             return Err(inconsistent("order of epochs"));
         }
-        let book = decode_book(&ledger, bounds, epoch, old_labels.as_deref(), from)?;
+        let mut book = decode_book(&ledger, bounds, epoch, old_labels.as_deref(), from)?;
+        if version > BEFORE_BUDGETS {
+            restore_clearings(&mut book, epoch, from)?;
+        }
         *ledger.epochs.entry(epoch) = Arc::new(book);
     }
     ledger.nonces = NonceTable::decode(from)?;
@@ -206,7 +227,11 @@ fn decode(version: u8, from: &mut Decoder<'_>) -> Result<Ledger, SnapshotError> 
         *ledger.records = Canonical::decode(from)?;
     }
     if version > BEFORE_BUDGETS {
+        for stored in ledger.archive.epochs.values_mut() {
+            stored.digest = Canonical::decode(from)?;
+        }
         *ledger.budgets = Canonical::decode(from)?;
+        *ledger.markets = Canonical::decode(from)?;
     }
     if ledger.epochs.keys().any(|epoch| ledger.archive.contains(*epoch)) {
         return Err(inconsistent("archived epochs"));

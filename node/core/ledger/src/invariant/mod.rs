@@ -43,6 +43,8 @@ pub struct InvariantChecker {
     prefixes: BTreeMap<(AssetId, Epoch), Vec<Statement>>,
     /// Each seal's digest.
     seals: BTreeMap<SealRef, Digest>,
+    /// The markets and epochs with a clearing.
+    cleared: BTreeSet<(AssetId, Epoch)>,
     /// Every contract as of its last event; its bookings are tracked in total and per epoch.
     contracts: BTreeMap<ContractId, Contract>,
     /// Whether contract terms differ between epochs.

@@ -1,8 +1,8 @@
-//! I6: each `(asset, epoch, version)` has exactly one seal with one digest, and the seal is in its entry's block.
+//! I6: each `(asset, epoch, version)` has exactly one seal with one digest, and the seal is in its entry's block. Likewise for clearings.
 
 use super::InvariantChecker;
 use crate::crypto::merkle;
-use crate::log::event::Sealed;
+use crate::log::event::{Event, Sealed};
 use crate::state::ledger::{Applied, Ledger};
 
 impl InvariantChecker {
@@ -25,11 +25,21 @@ impl InvariantChecker {
                 return Err(format!("{id} was made twice"));
             }
         }
+        let mut leaves = Vec::new();
+        for event in &applied.events {
+            if let Event::Cleared(cleared) = event {
+                let (market, epoch) = (&cleared.clearing.market, cleared.clearing.epoch);
+                if !self.cleared.insert((market.clone(), epoch)) {
+                    return Err(format!("the book of {market}/{epoch} was cleared twice"));
+                }
+                leaves.push(cleared.clearing.digest());
+            }
+        }
+        leaves.extend(sealed.iter().map(|event| event.digest));
         match &applied.block {
-            None if sealed.is_empty() => Ok(()),
+            None if leaves.is_empty() => Ok(()),
             None => Err("seals without a block".to_owned()),
             Some(header) => {
-                let leaves: Vec<_> = sealed.iter().map(|event| event.digest).collect();
                 let counted = usize::try_from(header.count) == Ok(leaves.len());
                 if !counted || leaves.is_empty() || merkle::root(&leaves) != header.root {
                     return Err("the block's root is not that of its seals".to_owned());

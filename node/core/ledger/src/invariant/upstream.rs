@@ -27,7 +27,7 @@ pub(super) fn check(ledger: &Ledger, epoch: Epoch) -> Result<u64, String> {
             let energy = i128::from(statement.energy.get());
             let leaves = below.contains(&statement.from);
             let enters = below.contains(&statement.to);
-            if statement.kind_name() == KindName::Contract {
+            if matches!(statement.kind_name(), KindName::Contract | KindName::Market) {
                 due += if enters && !leaves { energy } else { 0 };
                 due -= if leaves && !enters { energy } else { 0 };
             } else {

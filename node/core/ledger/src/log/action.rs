@@ -6,6 +6,7 @@ use crate::crypto::digest::{Digest, digest};
 use crate::crypto::key::PublicKey;
 use crate::log::batch::{AssetUpsert, NewContract};
 use crate::log::voters::{NodeId, Voter};
+use crate::market::{MarketTerms, OrderList};
 use crate::model::allowance::Allowance;
 use crate::model::asset::AssetId;
 use crate::model::balancing_rule::Rule;
@@ -221,6 +222,14 @@ pub enum Action {
         reset: bool,
         limits: BTreeMap<Limit, u64>,
     },
+    /// Under rules 4: creates a market, or replaces its terms beyond the horizon.
+    OpenMarket { market: AssetId, terms: MarketTerms },
+    /// Under rules 4: ends a market's auctions beyond the horizon.
+    CloseMarket { market: AssetId },
+    /// Under rules 4: lets assets place orders in a market.
+    AdmitMembers { market: AssetId, assets: Vec<AssetId> },
+    /// Under rules 4: atomically replaces members' orders.
+    SetOrders { lists: Vec<OrderList> },
 }
 
 /// The entry version of asset and contract batches. A node must not propose one until all members read that version.
@@ -341,4 +350,8 @@ canonical_enum!(Action {
     37 => Cosign { action },
     38 => Record { asset, record },
     39 => SetLimits { key, reset, limits },
+    40 => OpenMarket { market, terms },
+    41 => CloseMarket { market },
+    42 => AdmitMembers { market, assets },
+    43 => SetOrders { lists },
 });

@@ -56,7 +56,11 @@ impl Action {
             | Action::AllowValues { .. }
             | Action::Record { .. }
             | Action::Cosign { .. } => (SAFEGUARDS_VERSION, 3, false),
-            Action::SetLimits { .. } => (LIMITS_VERSION, 4, false),
+            Action::SetLimits { .. }
+            | Action::OpenMarket { .. }
+            | Action::CloseMarket { .. }
+            | Action::AdmitMembers { .. }
+            | Action::SetOrders { .. } => (LIMITS_VERSION, 4, false),
         };
         Properties {
             version,

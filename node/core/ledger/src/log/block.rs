@@ -1,13 +1,12 @@
-//! Seal blocks, which nodes sign. Each log entry that produces seals produces one block, and blocks form a hash chain.
+//! Seal blocks, which nodes sign. Each log entry that produces seals or clearings produces one block, and blocks form a hash chain.
 
 use crate::base::canonical::canonical_struct;
-use crate::base::shared::Shared;
 use crate::crypto::digest::{ClusterId, Digest, digest};
 use crate::crypto::jws;
 use crate::crypto::key::{PublicKey, Signature};
 use crate::log::voters::{NodeId, Voters};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The header of a block.
@@ -18,7 +17,7 @@ pub struct Header {
     pub cluster: ClusterId,
     /// The index of the log entry that made the seals.
     pub index: u64,
-    /// The number of seals; at least 1.
+    /// The number of seals and clearings; at least 1.
     pub count: u32,
     /// The Merkle root over the seals' digests, in creation order.
     pub root: Digest,
@@ -90,7 +89,7 @@ pub struct Block {
     pub digest: Digest,
     /// The voters in force at the block's index, with their keys at that time.
     pub voters: Arc<Voters>,
-    /// The digests of its seals, in order: the leaves of its Merkle tree.
+    /// The digests of its clearings and seals, in order: the leaves of its Merkle tree.
     pub seals: Vec<Digest>,
     /// The signatures so far.
     pub signatures: BTreeMap<NodeId, Signature>,
@@ -106,63 +105,3 @@ canonical_struct!(Block {
     signatures,
     certified
 });
-
-/// All blocks, by index. Invariants: each block contains its predecessor's digest, and certified blocks precede uncertified ones.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Chain {
-    pub(crate) blocks: Shared<BTreeMap<u64, Arc<Block>>>,
-    /// Blocks up to this index are certified.
-    pub(crate) certified: Option<u64>,
-    /// The blocks that received a signature since the last call of [`Chain::certify`].
-    pub(crate) touched: BTreeSet<u64>,
-}
-
-impl Chain {
-    /// Restores a chain from a snapshot. Returns `None` if the blocks don't form a chain.
-    pub(crate) fn restore(blocks: BTreeMap<u64, Arc<Block>>, certified: Option<u64>) -> Option<Chain> {
-        let mut previous = Digest::ZERO;
-        for (index, block) in &blocks {
-            let fits = block.header.index == *index
-                && block.header.previous == previous
-                && block.digest == block.header.digest()
-                && block.certified == certified.is_some_and(|certified| *index <= certified);
-            if !fits {
-                return None;
-            }
-            previous = block.digest;
-        }
-        Some(Chain {
-            blocks: Shared::new(blocks),
-            certified,
-            touched: BTreeSet::new(),
-        })
-    }
-
-    /// The digest of the newest header, zeros if there is none.
-    pub(crate) fn head(&self) -> Digest {
-        self.blocks
-            .last_key_value()
-            .map_or(Digest::ZERO, |(_, block)| block.digest)
-    }
-
-    /// Marks the newly certified blocks and returns their indices in ascending order.
-    pub(crate) fn certify(&mut self) -> Vec<u64> {
-        let newest = std::mem::take(&mut self.touched).into_iter().rev().find(|index| {
-            self.blocks.get(index).is_some_and(|block| {
-                !block.certified
-                    && block
-                        .voters
-                        .certified_by(&block.signatures.keys().copied().collect())
-            })
-        });
-        let Some(newest) = newest else { return Vec::new() };
-        let first = self.certified.map_or(0, |certified| certified + 1);
-        let mut certified = Vec::new();
-        for (index, block) in self.blocks.range_mut(first..=newest) {
-            Arc::make_mut(block).certified = true;
-            certified.push(*index);
-        }
-        self.certified = Some(newest);
-        certified
-    }
-}

@@ -3,7 +3,7 @@
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical_enum};
 use crate::base::units::Timestamp;
 use crate::crypto::key::PublicKey;
-use crate::log::action::ACCESS_VERSION;
+use crate::log::action::{ACCESS_VERSION, LIMITS_VERSION};
 use crate::log::block::Attestation;
 use crate::log::envelope::{Envelope, Nonce};
 use crate::log::genesis::Genesis;
@@ -43,7 +43,7 @@ pub enum Body {
         /// The attestations, each applied independently.
         attestations: Vec<Attestation>,
     },
-    /// Advances the ledger's time.
+    /// Advances the ledger's time, and clears the books that are due.
     Tick {},
     /// Founds the cluster with a rules version later than 1. Valid only as the first entry.
     GenesisWithRules {
@@ -54,6 +54,8 @@ pub enum Body {
     },
     /// Advances the ledger's time after an outage. The skipped time doesn't count towards the expiry of nonces.
     Jump {},
+    /// Has every node capture and sign its state ([`crate::checkpoint`]). To the ledger it is a tick that clears no book.
+    Checkpoint {},
 }
 
 canonical_enum!(Body {
@@ -63,6 +65,7 @@ canonical_enum!(Body {
     3 => Tick {},
     4 => GenesisWithRules { genesis, rules },
     5 => Jump {},
+    6 => Checkpoint {},
 });
 
 impl Body {
@@ -118,6 +121,7 @@ impl Entry {
             }
             Body::GenesisWithRules { .. } => 3,
             Body::Jump {} => JUMP_VERSION,
+            Body::Checkpoint {} => LIMITS_VERSION,
             _ => VERSION,
         }
     }

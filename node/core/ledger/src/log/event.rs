@@ -5,6 +5,7 @@ use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
 use crate::crypto::key::PublicKey;
 use crate::crypto::merkle::Frontier;
+use crate::market::{Cleared, MarketTerms, Placed};
 use crate::model::asset::AssetId;
 use crate::model::audit::AuditRule;
 use crate::model::balance::Balance;
@@ -147,6 +148,25 @@ pub enum Event {
     },
     /// The checksum of the preceding [`Event::RosterBooked`] batch. It detects errors that cancel out in the sums.
     RosterChecksum(BatchChecksum),
+    /// A market's terms were replaced or removed from an epoch on.
+    MarketSet {
+        market: AssetId,
+        terms: Option<MarketTerms>,
+        valid_from: Epoch,
+        epoch_ms: u64,
+    },
+    /// These assets became members of a market, in this order.
+    Admitted { market: AssetId, assets: Vec<AssetId> },
+    /// A book was cleared. These events precede all others of their entry.
+    Cleared(Arc<Cleared>),
+    /// Emitted only by [`crate::Ledger::export`]: a list of orders in an uncleared book.
+    OrdersRestored {
+        market: AssetId,
+        epoch: Epoch,
+        placed: Placed,
+    },
+    /// Emitted only by [`crate::Ledger::export`]: a cleared book, after the other events of its epoch.
+    ClearingRestored(Arc<Cleared>),
 }
 
 impl Event {

@@ -4,6 +4,7 @@ pub mod action;
 mod action_properties;
 pub mod batch;
 pub mod block;
+pub(crate) mod chain;
 pub mod entry;
 pub mod envelope;
 pub mod event;

@@ -153,6 +153,8 @@ pub enum Outcome {
         valid_from: Epoch,
         missing: Missing,
     },
+    /// A market's terms were set or removed from an epoch on.
+    Market { index: u64, valid_from: Epoch },
 }
 
 canonical_enum!(Outcome {
@@ -178,6 +180,7 @@ canonical_enum!(Outcome {
     19 => Access { index },
     20 => Pending { index, action, missing },
     21 => Deferred { index, action, valid_from, missing },
+    22 => Market { index, valid_from },
 });
 
 impl Outcome {
@@ -207,6 +210,7 @@ impl Outcome {
             | Outcome::Access { index }
             | Outcome::Pending { index, .. }
             | Outcome::Deferred { index, .. }
+            | Outcome::Market { index, .. }
             | Outcome::Roster { index, .. }
             | Outcome::AssetFrom { index, .. }
             | Outcome::ContractFrom { index, .. }

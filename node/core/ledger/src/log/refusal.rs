@@ -4,6 +4,7 @@ use crate::base::canonical::canonical_enum;
 use crate::base::id::NodeId;
 use crate::base::units::{Epoch, Timestamp};
 use crate::crypto::digest::Digest;
+use crate::market::MarketRefusal;
 use crate::model::asset::{AssetId, Assets, Handle};
 use crate::model::contract::{ContractId, Contracts, Status};
 use crate::model::role::{Role, Scope};
@@ -355,6 +356,9 @@ pub enum Refusal {
         "limits apply to keys with roles, and this key has no grant or needs none; `access.list` shows the grants"
     )]
     KeyWithoutLimits {},
+    /// The rules of markets forbid the action.
+    #[error("{refusal}")]
+    Market { refusal: MarketRefusal },
 }
 
 canonical_enum!(Refusal {
@@ -434,6 +438,7 @@ canonical_enum!(Refusal {
     73 => AwaitingSeals { used, needed, budget },
     74 => TooManyOutcomes { seconds },
     75 => KeyWithoutLimits {},
+    76 => Market { refusal },
 });
 
 impl Refusal {
@@ -489,6 +494,7 @@ impl Refusal {
             Refusal::RulesTooOld { .. } => "rules_too_old",
             Refusal::DealFailed { .. } => "deal_failed",
             Refusal::InBatch { refusal, .. } => refusal.code(),
+            Refusal::Market { refusal } => refusal.code(),
             Refusal::MissingRole { .. } | Refusal::NotAParty { .. } => "missing_role",
             Refusal::NeedsBothSides { .. } => "needs_both_sides",
             Refusal::TermsDiffer { .. } => "terms_differ",
@@ -535,6 +541,17 @@ impl Refusal {
     pub(crate) fn of_item(self, item: u32) -> Refusal {
         let refusal = Arc::new(self);
         Refusal::InBatch { item, refusal }
+    }
+
+    /// Adds the position of a list of orders, unless it is the action's only one.
+    pub(crate) fn of_list(self, position: u32, lists: usize) -> Refusal {
+        if lists > 1 { self.of_item(position) } else { self }
+    }
+}
+
+impl From<MarketRefusal> for Refusal {
+    fn from(refusal: MarketRefusal) -> Refusal {
+        Refusal::Market { refusal }
     }
 }
 

@@ -19,6 +19,8 @@ pub const LABEL_RESIDUAL: &str = ".end";
 pub const LABEL_NET: &str = ".net";
 /// The label of a contract's two statements.
 pub const LABEL_CONTRACT: &str = ".ppa";
+/// The label of a market's delivery.
+pub const LABEL_MARKET: &str = ".market";
 
 /// The labels of readings for the day and night tariffs.
 pub static LABELS_OF_READINGS: [Label; 2] = [
@@ -64,7 +66,7 @@ impl MeterSide {
 }
 
 string_enum!(
-    /// The four statement kinds, without their data.
+    /// The statement kinds, without their data.
     KindName: "kind" {
         /// A metered amount.
         Metered = "metered",
@@ -74,6 +76,8 @@ string_enum!(
         Contract = "contract",
         /// The offsetting entry of a trade, against the owner's upstream.
         Counter = "counter",
+        /// The backed part of a fill.
+        Market = "market",
     }
 );
 
@@ -107,6 +111,11 @@ pub enum Kind {
     Counter {
         /// The contract's id.
         contract: ContractId,
+    },
+    /// The backed part of a fill, between a member and its market. The clearing has its payment.
+    Market {
+        /// The member's side of the statement.
+        member: MeterSide,
     },
 }
 
@@ -142,6 +151,7 @@ impl Statement {
             Kind::Residual | Kind::Closing { .. } => KindName::Residual,
             Kind::Contract { .. } => KindName::Contract,
             Kind::Counter { .. } => KindName::Counter,
+            Kind::Market { .. } => KindName::Market,
         }
     }
 
@@ -152,6 +162,7 @@ impl Statement {
             Kind::Residual | Kind::Closing { net: false, .. } => LABEL_RESIDUAL,
             Kind::Closing { net: true, .. } => LABEL_NET,
             Kind::Contract { .. } | Kind::Counter { .. } => LABEL_CONTRACT,
+            Kind::Market { .. } => LABEL_MARKET,
         }
     }
 
@@ -173,6 +184,14 @@ impl Statement {
     pub fn closing(&self) -> Option<&AssetId> {
         match self.kind {
             Kind::Closing { by, .. } => Some(self.side(by)),
+            _ => None,
+        }
+    }
+
+    /// The member that owns a market's delivery.
+    pub fn member(&self) -> Option<&AssetId> {
+        match self.kind {
+            Kind::Market { member } => Some(self.side(member)),
             _ => None,
         }
     }
@@ -222,7 +241,7 @@ impl Statement {
             back: self.back,
             kind: self.kind_name(),
             label: self.label(),
-            meter: self.closing().or_else(|| self.meter()),
+            meter: self.closing().or_else(|| self.meter()).or_else(|| self.member()),
             contract: self.contract(),
             value: self.value(),
         }
@@ -240,7 +259,7 @@ struct StatementFields<'a> {
     back: bool,
     kind: KindName,
     label: &'a str,
-    /// The owning meter or, under rules 2, the asset whose closing booked a residual.
+    /// The owning meter or member or, under rules 2, the asset whose closing booked a residual.
     meter: Option<&'a AssetId>,
     contract: Option<&'a ContractId>,
     value: Option<MicroCurrency>,
@@ -372,6 +391,9 @@ impl Canonical for Statement {
             (KindName::Counter, LABEL_CONTRACT, None, Some(contract), Some(MicroCurrency::ZERO)) => {
                 Kind::Counter { contract }
             }
+            (KindName::Market, LABEL_MARKET, Some(member), None, None) => Kind::Market {
+                member: side(member)?,
+            },
             _ => return Err(INVALID),
         };
         if energy.get() < 0 || source == target {

@@ -4,6 +4,7 @@ use crate::base::canonical::{Canonical as _, Decoder};
 use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
 use crate::crypto::key::PublicKey;
+use crate::market::ClearingRecord;
 use crate::model::asset::Handle;
 use crate::model::statement::{Label, Statement};
 use crate::state::archive::{ArchivedEpoch, Row};
@@ -29,7 +30,7 @@ impl Ledger {
             }));
         };
         let (files, part) = self.archive.groups.of(epoch)?;
-        (archived.files == files).then_some(part.extent.block)
+        (*archived.files == *files).then_some(part.extent.block)
     }
 
     /// The statement of a row, with its label if it is metered; `None` if the row is invalid for this ledger.
@@ -53,11 +54,22 @@ impl Ledger {
 }
 
 /// Reads a block's seal digests from an epoch's [`rest`](crate::state::archive::ArchivedEpoch::rest), which contains them only if the block
-/// also has seals of other epochs.
+/// also has clearings, or seals of other epochs.
 pub fn shared_leaves(rest: &[u8], block: u64) -> Option<Vec<Digest>> {
+    decode_leaves(&mut Decoder::new(rest))?.remove(&block)
+}
+
+/// Reads the clearings from an epoch's [`rest`](crate::state::archive::ArchivedEpoch::rest); `None` if it is malformed.
+pub fn clearings(rest: &[u8]) -> Option<Vec<ClearingRecord>> {
     let mut from = Decoder::new(rest);
-    BTreeMap::<Handle, BTreeSet<PublicKey>>::decode(&mut from).ok()?;
-    BTreeMap::<u64, Vec<Digest>>::decode(&mut from)
-        .ok()?
-        .remove(&block)
+    decode_leaves(&mut from)?;
+    match from.remaining() {
+        0 => Some(Vec::new()),
+        _ => Vec::decode(&mut from).ok(),
+    }
+}
+
+fn decode_leaves(from: &mut Decoder<'_>) -> Option<BTreeMap<u64, Vec<Digest>>> {
+    BTreeMap::<Handle, BTreeSet<PublicKey>>::decode(from).ok()?;
+    BTreeMap::decode(from).ok()
 }

@@ -1,4 +1,4 @@
-//! Certificates: offline proofs that a seal is final.
+//! Certificates: offline proofs that a seal or a clearing is final.
 //!
 //! A [`Proof`] contains the seal, its Merkle path to its block's root, the block's header, the following headers up to the first
 //! one with a quorum (none if the block has one), the signatures as a JWS, and the voters. [`verify`] needs only that and the
@@ -24,8 +24,9 @@ use crate::crypto::digest::Digest;
 use crate::crypto::jws;
 use crate::crypto::key::{PublicKey, Signature};
 use crate::crypto::merkle::{self, Path};
-use crate::log::block::Header;
+use crate::log::block::{Block, Header};
 use crate::log::voters::{NodeId, Voter, Voters, quorum};
+use crate::market::{Clearing, FillProof};
 use crate::model::asset::AssetId;
 use crate::model::seal::Seal;
 use crate::state::ledger::Ledger;
@@ -66,6 +67,31 @@ pub struct Proof {
     pub certificate: Certificate,
     /// The voters at the signed header's index.
     pub voters: Voters,
+}
+
+/// Like a [`Proof`], for a clearing and optionally one member's fill.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[allow(missing_docs, reason = "the fields are those of a `Proof`")]
+#[non_exhaustive]
+pub struct ClearingProof {
+    pub clearing: Clearing,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub member: Option<FillProof>,
+    pub path: Path,
+    pub header: Header,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub chain: Vec<Header>,
+    pub certificate: Certificate,
+    pub voters: Voters,
+}
+
+/// The part of a proof that doesn't depend on the kind of its leaf.
+struct Inclusion<'a> {
+    path: &'a Path,
+    header: &'a Header,
+    chain: &'a [Header],
+    certificate: &'a Certificate,
+    voters: &'a Voters,
 }
 
 /// The result of a successful verification.
@@ -147,6 +173,9 @@ pub enum VerifyError {
         /// The number of signatures required.
         needed: usize,
     },
+    /// A member's path doesn't lead to the clearing's root.
+    #[error("the clearing does not contain this fill of `{asset}`")]
+    Fill { asset: AssetId },
 }
 
 /// Verifies a proof against the verifier's own list of node keys. Performs no I/O.
@@ -154,18 +183,57 @@ pub enum VerifyError {
 /// # Errors
 /// Returns the first [`VerifyError`], checking in the order content, path, chain, payload, voters, signatures, quorum.
 pub fn verify(proof: &Proof, trusted: &[(NodeId, PublicKey)]) -> Result<Verdict, VerifyError> {
-    let digest = proof.seal.digest();
+    let inclusion = Inclusion {
+        path: &proof.path,
+        header: &proof.header,
+        chain: &proof.chain,
+        certificate: &proof.certificate,
+        voters: &proof.voters,
+    };
+    verify_leaf(proof.seal.digest(), proof.seal.cluster, &inclusion, trusted)
+}
+
+/// Like [`verify`], for a clearing.
+///
+/// # Errors
+/// The member's fill is not part of the clearing, or as for [`verify`].
+pub fn verify_clearing(
+    proof: &ClearingProof,
+    trusted: &[(NodeId, PublicKey)],
+) -> Result<Verdict, VerifyError> {
+    let clearing = &proof.clearing;
+    if let Some(member) = proof.member.as_ref().filter(|member| !member.is_in(clearing)) {
+        return Err(VerifyError::Fill {
+            asset: member.fill.asset.clone(),
+        });
+    }
+    let inclusion = Inclusion {
+        path: &proof.path,
+        header: &proof.header,
+        chain: &proof.chain,
+        certificate: &proof.certificate,
+        voters: &proof.voters,
+    };
+    verify_leaf(clearing.digest(), clearing.cluster, &inclusion, trusted)
+}
+
+fn verify_leaf(
+    digest: Digest,
+    cluster: Digest,
+    proof: &Inclusion<'_>,
+    trusted: &[(NodeId, PublicKey)],
+) -> Result<Verdict, VerifyError> {
     let root = proof.header.root;
     if proof.path.root(&digest, u64::from(proof.header.count)) != Some(root) {
         return Err(VerifyError::Path { digest, root });
     }
-    if proof.header.cluster != proof.seal.cluster {
+    if proof.header.cluster != cluster {
         return Err(VerifyError::Cluster {
             index: proof.header.index,
         });
     }
-    let mut signed = &proof.header;
-    for next in &proof.chain {
+    let mut signed = proof.header;
+    for next in proof.chain {
         let index = next.index;
         if next.cluster != signed.cluster {
             return Err(VerifyError::Cluster { index });
@@ -183,7 +251,7 @@ pub fn verify(proof: &Proof, trusted: &[(NodeId, PublicKey)]) -> Result<Verdict,
     if proof.voters.digest() != signed.voters {
         return Err(VerifyError::Voters { index });
     }
-    check_list(index, &proof.voters, trusted)?;
+    check_list(index, proof.voters, trusted)?;
     let signers = signers(proof, &payload)?;
     let count = |config: &Vec<Voter>| {
         (
@@ -255,7 +323,7 @@ fn check_list(index: u64, voters: &Voters, trusted: &[(NodeId, PublicKey)]) -> R
 }
 
 /// The voters with a valid signature, and their keys.
-fn signers(proof: &Proof, payload: &str) -> Result<BTreeMap<NodeId, PublicKey>, VerifyError> {
+fn signers(proof: &Inclusion<'_>, payload: &str) -> Result<BTreeMap<NodeId, PublicKey>, VerifyError> {
     let mut signers = BTreeMap::new();
     for (place, signature) in proof.certificate.signatures.iter().enumerate() {
         let broken = |fault| VerifyError::Signature { place, fault };
@@ -284,33 +352,7 @@ impl Ledger {
     /// block is certified. `None` if there is no such seal.
     pub fn proof(&self, asset: &AssetId, epoch: Epoch, version: Option<u32>) -> Option<Proof> {
         let record = self.seal_record(asset, epoch, version)?;
-        let block = self.chain.blocks.get(&record.index)?;
-        let leaves = self.leaves(record.index, epoch)?;
-        let path = merkle::path(leaves, usize::try_from(record.leaf).ok()?)?;
-        let own_quorum = |block: &crate::log::block::Block| {
-            block
-                .voters
-                .certified_by(&block.signatures.keys().copied().collect())
-        };
-        // Until a later block is certified, the block's own signatures are shown.
-        let mut later = self.chain.blocks.range(record.index..);
-        let signed = match block.certified {
-            true => later
-                .by_ref()
-                .map(|(_, block)| block)
-                .find(|block| own_quorum(block))?,
-            false => block,
-        };
-        let between = record.index + 1..=signed.header.index;
-        let chain = if between.is_empty() {
-            Vec::new()
-        } else {
-            self.chain
-                .blocks
-                .range(between)
-                .map(|(_, block)| block.header.clone())
-                .collect()
-        };
+        let (path, [block, signed], chain) = self.locate(epoch, record.index, record.leaf)?;
         Some(Proof {
             seal: Seal::clone(&record.seal),
             path,
@@ -320,10 +362,62 @@ impl Ledger {
             voters: Voters::clone(&signed.voters),
         })
     }
+
+    /// The proof of a clearing, with the member's fill if it had a list. `None` if there is no such clearing.
+    pub fn clearing_proof(
+        &self,
+        market: &AssetId,
+        epoch: Epoch,
+        member: Option<&AssetId>,
+    ) -> Option<ClearingProof> {
+        let record = self.clearing(market, epoch)?;
+        let (path, [block, signed], chain) = self.locate(epoch, record.index, record.leaf)?;
+        Some(ClearingProof {
+            clearing: record.cleared.clearing.clone(),
+            member: member.and_then(|member| record.cleared.fill_proof(member)),
+            path,
+            header: block.header.clone(),
+            chain,
+            certificate: certificate(signed),
+            voters: Voters::clone(&signed.voters),
+        })
+    }
+
+    /// A leaf's path, its block and the one whose signatures cover it, and the headers that lead there.
+    fn locate(&self, epoch: Epoch, index: u64, leaf: u32) -> Option<(Path, [&Block; 2], Vec<Header>)> {
+        let block = self.chain.blocks.get(&index)?;
+        let leaves = self.leaves(index, epoch)?;
+        let path = merkle::path(leaves, usize::try_from(leaf).ok()?)?;
+        let own_quorum = |block: &Block| {
+            block
+                .voters
+                .certified_by(&block.signatures.keys().copied().collect())
+        };
+        // Until a later block is certified, the block's own signatures are shown.
+        let mut later = self.chain.blocks.range(index..);
+        let signed = match block.certified {
+            true => later
+                .by_ref()
+                .map(|(_, block)| block)
+                .find(|block| own_quorum(block))?,
+            false => block,
+        };
+        let between = index + 1..=signed.header.index;
+        let chain = if between.is_empty() {
+            Vec::new()
+        } else {
+            self.chain
+                .blocks
+                .range(between)
+                .map(|(_, block)| block.header.clone())
+                .collect()
+        };
+        Some((path, [&**block, &**signed], chain))
+    }
 }
 
 /// A block's header and signatures as a JWS.
-pub fn certificate(block: &crate::log::block::Block) -> Certificate {
+pub fn certificate(block: &Block) -> Certificate {
     let signature = |(node, signature): (&NodeId, &Signature)| {
         let key = block.voters.key(*node)?;
         Some(JwsSignature {

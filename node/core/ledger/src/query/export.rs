@@ -4,6 +4,7 @@
 //! ledger and yields events lazily, because the events of ten million open statements would take gigabytes.
 
 use crate::base::chunks::Chunks;
+use crate::base::shared::Shared;
 use crate::base::units::Epoch;
 use crate::log::event::{Event, JournalImage};
 use crate::model::asset::{self, AssetId, Handle, Links, ROOT_HANDLE};
@@ -14,6 +15,7 @@ use crate::model::reading::MeterDirection;
 use crate::model::roster::RosterId;
 use crate::state::journal::Book;
 use crate::state::ledger::Ledger;
+use crate::state::markets::Markets;
 use crate::state::rules_version::{InForce, Rules};
 use crate::state::symbols::SymbolTable;
 use std::collections::BTreeMap;
@@ -30,6 +32,8 @@ pub struct Export {
     /// The upstreams that differ between epochs.
     dated: BTreeMap<Handle, ByEpoch<Links>>,
     directions: BTreeMap<Handle, MeterDirection>,
+    /// The markets, and the length of an epoch.
+    markets: Option<(Shared<Markets>, u64)>,
     /// If set, restricts the export to this epoch and omits state that belongs to no epoch.
     only: Option<Epoch>,
 }
@@ -46,6 +50,7 @@ impl Ledger {
             books: books.map(|(epoch, book)| (*epoch, Arc::clone(book))).collect(),
             dated: self.assets.dated().clone(),
             directions: self.safeguards.directions.clone(),
+            markets: self.epoch_ms().map(|ms| (self.markets.clone(), ms)),
             ..self.export_words(None)
         }
     }
@@ -68,6 +73,7 @@ impl Ledger {
             in_force: self.in_force.clone(),
             dated: BTreeMap::new(),
             directions: BTreeMap::new(),
+            markets: None,
             only,
         }
     }
@@ -86,6 +92,7 @@ impl Export {
                 in_force: self.in_force.clone(),
                 dated: BTreeMap::new(),
                 directions: BTreeMap::new(),
+                markets: None,
                 only: Some(epoch),
             };
             (epoch, export)
@@ -93,7 +100,7 @@ impl Export {
         sealed.map(export).collect()
     }
 
-    /// Yields the rules version, assets, rosters, balancing and audit rules, and contracts with their bookings. Then, for each epoch, it
+    /// Yields the rules version, assets, rosters, balancing and audit rules, contracts with their bookings, and markets. Then, for each epoch, it
     /// yields the journal images and approvals by asset, and the open statements in booking order. Under rules 1, sealed statements are
     /// omitted, because a journal's image carries their balance and frontier. The root's journals are omitted too, because the root is
     /// never sealed and is never a contract partner.
@@ -140,6 +147,7 @@ impl Export {
             .chain(directions)
             .chain(audits)
             .chain(contracts)
+            .chain(self.markets.iter().flat_map(|(all, ms)| all.events(*ms)))
             .chain(books)
     }
 
@@ -235,7 +243,9 @@ impl Export {
             epoch,
             rules: rules.number(),
         });
-        images.chain(rules).chain(approvals).chain(open)
+        let clearings = book.clearings.values();
+        let clearings = clearings.map(|record| Event::ClearingRestored(Arc::clone(&record.cleared)));
+        images.chain(rules).chain(approvals).chain(open).chain(clearings)
     }
 }
 

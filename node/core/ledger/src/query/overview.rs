@@ -99,7 +99,10 @@ impl Ledger {
             certified: book.sealed > 0 && self.certified() >= Some(book.newest_block),
         });
         // One in which nothing was booked lies nowhere.
-        let none = (!self.archive.contains(epoch)).then(EpochFigures::default);
+        let archived = self.archive.epochs.get(&epoch);
+        let none = archived
+            .is_none_or(|stored| stored.bitmap.is_empty())
+            .then(EpochFigures::default);
         EpochState {
             epoch,
             figures: figures.or(none),

@@ -235,7 +235,8 @@ impl Ledger {
     /// The epochs in which anything was booked, ascending.
     pub fn epochs(&self) -> impl DoubleEndedIterator<Item = Epoch> {
         let mut all: Vec<Epoch> = self.resident_epochs().collect();
-        all.extend(self.archived_epochs().map(|(epoch, _)| epoch));
+        let archived = self.archive.epochs.iter();
+        all.extend(archived.filter_map(|(epoch, stored)| (!stored.bitmap.is_empty()).then_some(*epoch)));
         all.sort();
         all.into_iter()
     }
@@ -472,6 +473,12 @@ impl Ledger {
             .range(from..)
             .map(|(_, block)| &**block)
             .take(limit)
+    }
+
+    /// The index and the number of leaves of each block from `from` on. Unlike [`Ledger::blocks`], it keeps old blocks packed.
+    pub fn block_sizes(&self, from: u64) -> impl Iterator<Item = (u64, u32)> {
+        let blocks = self.chain.blocks.range(from..);
+        blocks.map(|(index, block)| (*index, block.peek().header.count))
     }
 
     /// The newest blocks from `index` on, at most `limit`, oldest first.

@@ -174,10 +174,12 @@ impl Ledger {
         epochs
     }
 
-    /// The archived epochs of a range, then those in memory.
+    /// The archived epochs of a range, then those in memory, except those with only clearings.
     fn booked_epochs(&self, range: Range<u64>) -> impl Iterator<Item = Epoch> {
-        let archived = self.archive.epochs.range(bounds(&range)).map(|(epoch, _)| *epoch);
-        archived.chain(self.epochs.range(bounds(&range)).map(|(epoch, _)| *epoch))
+        let archived = self.archive.epochs.range(bounds(&range));
+        let archived = archived.filter_map(|(epoch, stored)| (!stored.bitmap.is_empty()).then_some(*epoch));
+        let resident = self.epochs.range(bounds(&range));
+        archived.chain(resident.filter_map(|(epoch, book)| (!book.has_only_clearings()).then_some(*epoch)))
     }
 
     /// The gaps in a range, each as the booked epoch before it and its exclusive end.
@@ -190,7 +192,7 @@ impl Ledger {
     }
 }
 
-fn bounds(range: &Range<u64>) -> (Bound<Epoch>, Bound<Epoch>) {
+pub(super) fn bounds(range: &Range<u64>) -> (Bound<Epoch>, Bound<Epoch>) {
     let start = Epoch::new(range.start.min(range.end).min(EPOCHS - 1)).unwrap_or_default();
     (
         Bound::Included(start),

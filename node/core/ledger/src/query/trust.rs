@@ -56,7 +56,7 @@ fn recovery_signers(recovery: &Recovery, cluster: ClusterId) -> Option<Keys> {
     (recovery.cluster == cluster && is_signed).then(|| [recovery.admin].into())
 }
 
-fn voters_of(nodes: impl Iterator<Item = (NodeId, PublicKey)>) -> Vec<Voter> {
+pub(crate) fn voters_of(nodes: impl Iterator<Item = (NodeId, PublicKey)>) -> Vec<Voter> {
     let mut voters: Vec<Voter> = nodes.map(|(node, key)| Voter { node, key: Some(key) }).collect();
     voters.sort();
     voters
@@ -74,6 +74,16 @@ impl Trust {
     /// # Errors
     /// Returns the first invalid link. A valid link that leads nowhere is not an error.
     pub fn of(genesis: &Genesis, links: &Links) -> Result<Trust, LinkError> {
+        Trust::default().follow(genesis, links, 1)
+    }
+
+    /// Trusts these sets of voters as well.
+    pub(crate) fn add_voters(&mut self, sets: impl Iterator<Item = Vec<Voter>>) {
+        self.voters.extend(sets);
+    }
+
+    /// Follows the links from the genesis and from these sets. A set of fewer than `least` voters endorses nothing.
+    pub(crate) fn follow(self, genesis: &Genesis, links: &Links, least: usize) -> Result<Trust, LinkError> {
         let cluster = genesis.cluster();
         let mut voters: BTreeMap<Vec<Voter>, Keys> = BTreeMap::new();
         let mut admins: BTreeMap<&Keys, Keys> = BTreeMap::new();
@@ -83,7 +93,7 @@ impl Trust {
             voters.entry(sets.0.to_vec()).or_default().insert(envelope.signer);
             admins.entry(sets.1).or_default().insert(envelope.signer);
         }
-        let mut new = Trust::default();
+        let mut new = self;
         new.voters.insert(voters_of(genesis.nodes.iter().copied()));
         new.admins.insert(genesis.admins.iter().copied().collect());
         for (place, recovery) in links.recoveries.iter().enumerate() {
@@ -102,7 +112,8 @@ impl Trust {
         while new != Trust::default() {
             let vouch = |signers: &Keys| {
                 let suffice = |set: &Keys| set.intersection(signers).count() >= threshold(set);
-                new.certifies(signers) || new.admins.iter().any(suffice)
+                let endorse = |set: &Vec<Voter>| set.len() >= least && is_quorum(set, signers);
+                new.voters.iter().any(endorse) || new.admins.iter().any(suffice)
             };
             let voters = voters.extract_if(.., |_, signers| vouch(signers));
             let admins = admins.extract_if(.., |_, signers| vouch(signers));
@@ -134,6 +145,21 @@ impl Trust {
         self.admins.contains(admins)
     }
 
+    /// Whether this key is in a trusted set of admins.
+    pub(crate) fn has_admin(&self, key: &PublicKey) -> bool {
+        self.admins.iter().any(|admins| admins.contains(key))
+    }
+
+    /// Whether this node is in a trusted set of voters.
+    pub fn has_node(&self, node: NodeId) -> bool {
+        self.voters.iter().flatten().any(|voter| voter.node == node)
+    }
+
+    /// Whether one node alone is a trusted set of voters.
+    pub fn has_sole_voter(&self) -> bool {
+        self.voters.iter().any(|voters| voters.len() == 1)
+    }
+
     /// The node that has this key in a trusted set of voters.
     pub fn node_of(&self, key: &PublicKey) -> Option<NodeId> {
         let mut voters = self.voters.iter().flatten();
@@ -154,7 +180,7 @@ impl Ledger {
 
     /// The sets of voters in force, then those of all blocks, newest first and with repetitions.
     pub fn voter_sets(&self) -> impl Iterator<Item = &[Voter]> {
-        let past = self.chain.blocks.values().rev().map(|block| &*block.voters);
+        let past = self.chain.blocks.values().rev().map(|block| block.voters());
         let all = std::iter::once(self.voters()).chain(past);
         all.flat_map(|voters| &voters.0).map(Vec::as_slice)
     }

@@ -17,11 +17,22 @@ pub(crate) struct EpochAllocation {
     /// The contracts' numbers, ascending, and their owners.
     pub(crate) contracts: Vec<(u32, Handle)>,
     pub(crate) parts: IncrementalAllocation,
-    /// The column indices of all assets that are connected to a contract.
+    /// The column indices of all assets that are connected to a contract or a fill.
     pub(crate) places: RadixMap<u32>,
+    /// The members with fills, by market id and admission.
+    pub(crate) members: Vec<Handle>,
+    /// Each of these members' index, and the sender and the receiver of its delivery.
+    pub(crate) fills: RadixMap<(usize, [Handle; 2])>,
 }
 
 impl EpochAllocation {
+    /// The sender, receiver and amount of the backed part of a member's fill, unless it is 0.
+    pub(crate) fn backed(&self, member: Handle) -> Option<([Handle; 2], Flow)> {
+        let (index, sides) = *self.fills.get(member)?;
+        let flow = *self.parts.backed().get(index)?;
+        (flow.energy != 0).then_some((sides, flow))
+    }
+
     fn place(&self, number: u32) -> Option<usize> {
         // Mostly all are valid.
         match self.contracts.get(number as usize) {
@@ -97,6 +108,12 @@ impl AllocationCache {
         self.settled.remove(&epoch);
     }
 
+    /// Drops the cached allocations of an epoch that has new fills.
+    pub(crate) fn cleared(&mut self, epoch: Epoch) {
+        self.newest.take_if(|(known, _)| *known == epoch);
+        self.prepared.take_if(|(known, _)| *known == epoch);
+    }
+
     /// Records a statement booked in an epoch. Only metered statements affect the allocation.
     pub(crate) fn booked(&mut self, epoch: Epoch, stored: &Stored) {
         if !matches!(stored.tag, Tag::Metered { .. }) {
@@ -127,13 +144,14 @@ impl AllocationCache {
         self.settled.insert(epoch, allocation.delivered().collect());
     }
 
-    /// The owners whose deliveries have changed since their last seal. Any other asset needs an adjustment only if
+    /// The owners whose deliveries have changed since their last seal, and all members with fills. Any other asset needs an adjustment only if
     /// something was booked to it. `None` if that is unknown.
     pub(crate) fn unsettled(&self, epoch: Epoch, allocation: &EpochAllocation) -> Option<BTreeSet<Handle>> {
         let settled = self.settled.get(&epoch)?;
         let now = allocation.delivered().zip(allocation.owners());
         let other = now.zip(settled).filter(|((now, _), then)| now != *then);
-        Some(other.map(|((_, owner), _)| owner).collect())
+        let owners = other.map(|((_, owner), _)| owner);
+        Some(owners.chain(allocation.members.iter().copied()).collect())
     }
 }
 

@@ -25,7 +25,7 @@ pub struct Row {
     pub co2eq: i64,
     /// The kind code: 0 metered feed-in; 1 metered consumption; 2 residual; 3 contract; 4 counter. Rules 2 add 5 to 8 for residuals (`.end`,
     /// then `.net`, with the closed asset delivering or receiving), and 9 and 10 for contracts whose value is one more or one less than that
-    /// of their energy. A reversal adds 16.
+    /// of their energy. 11 and 12 are a member's deliveries to and from a market. A reversal adds 16.
     pub kind: u8,
     /// The number of the contract, or of the label: the epoch's labels are numbered in the order in which they were first booked.
     pub subject: u32,
@@ -84,6 +84,7 @@ impl Row {
             0 | 1 => KindName::Metered,
             3 | 9 | 10 => KindName::Contract,
             4 => KindName::Counter,
+            11 | 12 => KindName::Market,
             _ => KindName::Residual,
         }
     }
@@ -114,7 +115,7 @@ impl Row {
         let (kind, back) = (self.kind & !BACK, self.kind & BACK != 0);
         let subjects = match kind {
             0 | 1 => u32::try_from(labels).ok()?,
-            2 | 5..=8 => 1,
+            2 | 5..=8 | 11 | 12 => 1,
             _ => bounds.contracts,
         };
         let tag = Tag::of(kind, self.subject)?;

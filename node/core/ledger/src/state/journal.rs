@@ -12,7 +12,8 @@ use crate::crypto::digest::Digest;
 use crate::crypto::key::PublicKey;
 use crate::crypto::leaf_cache::LeafHashCache;
 use crate::crypto::merkle::Frontier;
-use crate::model::asset::{Handle, ROOT_HANDLE};
+use crate::market::ClearingRecord;
+use crate::model::asset::{AssetId, Handle, ROOT_HANDLE};
 use crate::model::balance::Balance;
 use crate::model::seal::Seal;
 use crate::model::{asset, contract};
@@ -224,13 +225,29 @@ pub(crate) struct Book {
     pub(crate) sealed: usize,
     /// The number of seals that are corrections.
     pub(crate) corrections: usize,
-    /// The index of the newest block with a seal of this epoch.
+    /// The index of the newest block with a seal or clearing of this epoch.
     pub(crate) newest_block: u64,
     /// The rules version of the epoch's first seal.
     pub(crate) rules: Option<Rules>,
+    /// By market.
+    pub(crate) clearings: BTreeMap<AssetId, ClearingRecord>,
+    /// The sum of their weights.
+    pub(crate) cleared_weight: usize,
 }
 
 impl Book {
+    pub(crate) fn add_clearing(&mut self, record: ClearingRecord) {
+        self.newest_block = self.newest_block.max(record.index);
+        self.cleared_weight += record.cleared.weight();
+        self.clearings
+            .insert(record.cleared.clearing.market.clone(), record);
+    }
+
+    /// Whether the epoch was traded, but nothing was booked. It is archived without a seal.
+    pub(crate) fn has_only_clearings(&self) -> bool {
+        self.statements.is_empty() && !self.clearings.is_empty()
+    }
+
     /// Appends a statement to the book and to both journals.
     pub(crate) fn push(
         &mut self,

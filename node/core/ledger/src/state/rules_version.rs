@@ -28,7 +28,8 @@ pub(crate) enum Rules {
     Two,
     /// Like rules 2, but priorities hold across owners, and confirmed contracts are protected against one-sided changes.
     Three,
-    /// Like rules 3, but keys with roles have a horizon and budgets. Seals are the same, so epochs of rules 3 count as these.
+    /// Like rules 3, but keys with roles have a horizon and budgets, and there are markets. Seals without fills are the same, so
+    /// epochs of rules 3 count as these.
     Four,
 }
 
@@ -134,6 +135,11 @@ impl InForce {
             Some(_) if is_older() => Rules::Two,
             _ => self.rules,
         }
+    }
+
+    /// Whether an epoch follows rules 4, whatever seals it has.
+    pub(crate) fn allows_markets(&self, epoch: Epoch) -> bool {
+        self.of_epoch(epoch, Some(Rules::Two)) >= Rules::Four
     }
 
     /// Records the epochs that keep their earlier rules when rules 3 are adopted.

@@ -46,7 +46,7 @@ impl SealProgress {
         self.invalidate(epochs);
     }
 
-    fn invalidate(&mut self, epochs: Range<u64>) {
+    pub(crate) fn invalidate(&mut self, epochs: Range<u64>) {
         for set in [&mut self.complete, &mut self.checked, &mut self.restored] {
             set.remove(epochs.clone());
         }

@@ -23,7 +23,7 @@
 //! | 8 | appends the keys' rights, pending actions and signatures of contracts |
 //! | 9 | appends the data of rules 3: open proposals, deferred actions, meters' directions and allowances |
 //! | 10 | appends the records |
-//! | 11 | appends the data of rules 4: the keys' limits and usage |
+//! | 11 | appends the data of rules 4: the digests of archived epochs, the keys' limits and usage, the markets; each book ends with its clearings |
 //!
 //! A ledger is written in the oldest of versions 3 to 11 that can represent it.
 
@@ -31,8 +31,9 @@ use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::base::chunks::Chunks;
 use crate::base::epoch_map::EpochMap;
 use crate::base::units::Epoch;
-use crate::crypto::digest::{finish, hasher};
+use crate::crypto::digest::{Digest, finish, hasher};
 use crate::crypto::merkle::Frontier;
+use crate::market::ClearingRecord;
 use crate::model::asset;
 use crate::model::asset::{AssetId, Handle, Links};
 use crate::model::contract::Record;
@@ -41,6 +42,7 @@ use crate::state::journal::{Book, SealRecord};
 use crate::state::nonce::CapturedNonces;
 use crate::state::stored::Stored;
 use sha2::{Digest as _, Sha256};
+use std::ops::Range;
 use std::sync::Arc;
 
 pub use crate::state::archive_row::Bounds;
@@ -98,17 +100,37 @@ pub struct Captured {
     pub(crate) contracts: Chunks<Record>,
     pub(crate) rosters: Vec<Arc<[AssetId]>>,
     pub(crate) books: EpochMap<Arc<Book>>,
+    /// Whether the format version has the books' clearings.
+    pub(crate) has_clearings: bool,
     pub(crate) nonces: CapturedNonces,
     /// The encoded fields that follow the nonces.
     pub(crate) behind: Vec<u8>,
+    /// The ranges of `behind` that depend on what this node has evicted, in ascending order.
+    pub(crate) local: Vec<Range<usize>>,
 }
 
 impl Captured {
     /// Encodes the snapshot and passes it to `give` in chunks.
     pub fn encode(self, give: &mut dyn FnMut(Vec<u8>)) {
         let mut out = ChunkedEncoder::new(give);
-        out.append(self.out.into_bytes());
-        let (assets, links) = self.assets;
+        out.copy(self.out.as_bytes());
+        self.encode_tables(true, &mut out);
+        out.next().count(self.books.iter().len());
+        for (epoch, book) in self.books.iter() {
+            epoch.encode(out.next());
+            encode_book(book, &mut out);
+            if self.has_clearings {
+                encode_clearings(book, &mut out);
+            }
+        }
+        self.nonces.encode(|bytes| out.copy(bytes));
+        out.append(self.behind);
+        out.finish();
+    }
+
+    /// Encodes assets, contracts and rosters. `booked` adds the contracts' energy in the epochs that are in memory.
+    pub(crate) fn encode_tables(&self, booked: bool, out: &mut ChunkedEncoder<'_>) {
+        let (assets, links) = &self.assets;
         out.next().count(assets.len());
         for (record, links) in assets.iter().zip(links) {
             let out = out.next();
@@ -119,22 +141,15 @@ impl Captured {
         for record in self.contracts.iter() {
             let out = out.next();
             record.contract.encode(out);
-            record.booked.encode(out);
+            if booked {
+                record.booked.encode(out);
+            }
         }
         out.next().count(self.rosters.len());
         for meters in &self.rosters {
             out.next().count(meters.len());
             meters.iter().for_each(|meter| meter.encode(out.next()));
         }
-        out.next().count(self.books.iter().len());
-        for (epoch, book) in self.books.iter() {
-            epoch.encode(out.next());
-            encode_book(book, &mut out);
-        }
-        self.nonces
-            .encode(|bytes| bytes.chunks(PIECE / 16).for_each(|part| out.next().raw(part)));
-        out.append(self.behind);
-        out.finish();
     }
 }
 
@@ -143,7 +158,7 @@ const PIECE: usize = 1 << 20;
 
 /// Encodes into chunks that are never reallocated once they are large. Snapshots are encoded at low priority, and an
 /// allocator that moves tens of megabytes holds a lock that other threads would wait for.
-struct ChunkedEncoder<'a> {
+pub(crate) struct ChunkedEncoder<'a> {
     give: &'a mut dyn FnMut(Vec<u8>),
     hash: Sha256,
     open: Encoder,
@@ -159,11 +174,26 @@ impl<'a> ChunkedEncoder<'a> {
     }
 
     /// Returns the encoder for the next value, which should be small.
-    fn next(&mut self) -> &mut Encoder {
+    pub(crate) fn next(&mut self) -> &mut Encoder {
         if self.open.as_bytes().len() >= PIECE {
             self.cut(Encoder::with_capacity(PIECE + PIECE / 16));
         }
         &mut self.open
+    }
+
+    /// The digest of what `fill` encodes.
+    pub(crate) fn digest(kind: &str, fill: impl FnOnce(&mut ChunkedEncoder<'_>)) -> Digest {
+        let mut discard = drop::<Vec<u8>>;
+        let mut out = ChunkedEncoder::new(&mut discard);
+        out.hash = hasher(kind);
+        fill(&mut out);
+        out.cut(Encoder::new());
+        finish(out.hash)
+    }
+
+    /// Appends a copy of raw bytes.
+    pub(crate) fn copy(&mut self, bytes: &[u8]) {
+        bytes.chunks(PIECE / 16).for_each(|part| self.next().raw(part));
     }
 
     /// Appends raw bytes.
@@ -195,6 +225,14 @@ pub(crate) fn inconsistent(what: &'static str) -> SnapshotError {
     SnapshotError::Inconsistent { what }
 }
 
+/// The digest that stands for a book in a [checkpoint](crate::checkpoint). Certificates sign it, so its bytes must never change.
+pub(crate) fn book_digest(book: &Book) -> Digest {
+    ChunkedEncoder::digest("checkpoint-epoch", |out| {
+        encode_book(book, out);
+        encode_clearings(book, out);
+    })
+}
+
 fn encode_book(book: &Book, out: &mut ChunkedEncoder<'_>) {
     out.next().count(book.labels.all().len());
     for label in book.labels.all() {
@@ -218,6 +256,28 @@ fn encode_book(book: &Book, out: &mut ChunkedEncoder<'_>) {
         prefix.seals.iter().for_each(|record| record.encode(out));
     }
     book.approvals.encode(out.next());
+}
+
+fn encode_clearings(book: &Book, out: &mut ChunkedEncoder<'_>) {
+    out.next().count(book.clearings.len());
+    for record in book.clearings.values() {
+        out.copy(&record.to_bytes());
+    }
+}
+
+pub(crate) fn restore_clearings(
+    book: &mut Book,
+    epoch: Epoch,
+    from: &mut Decoder<'_>,
+) -> Result<(), SnapshotError> {
+    for record in Vec::<ClearingRecord>::decode(from)? {
+        let clearing = &record.cleared.clearing;
+        if clearing.epoch != epoch || book.clearings.keys().next_back() >= Some(&clearing.market) {
+            return Err(inconsistent("clearings"));
+        }
+        book.add_clearing(record);
+    }
+    Ok(())
 }
 
 /// Restores a journal's sealed part.
@@ -283,7 +343,7 @@ pub(crate) fn decode_stored(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::crypto::digest::{Digest, digest};
+    use crate::crypto::digest::digest;
 
     #[test]
     fn pieces_are_the_bytes_in_order_and_none_outgrows_its_room() {

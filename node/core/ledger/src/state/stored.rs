@@ -48,12 +48,15 @@ pub(crate) enum Tag {
     Counter {
         contract: u32,
     },
+    Market {
+        member: MeterSide,
+    },
 }
 
 impl Tag {
     /// The kind code and subject number: 0 metered feed-in; 1 metered consumption; 2 residual; 3 contract; 4 counter. Rules 2 add 5 to 8 for
     /// residuals (`.end`, then `.net`, with the closed asset delivering or receiving), and 9 and 10 for contracts whose value is one more or
-    /// one less than that of their energy.
+    /// one less than that of their energy. 11 and 12 are a member's deliveries to and from a market.
     pub(crate) fn numbers(self) -> (u8, u32) {
         match self {
             Tag::Metered {
@@ -69,6 +72,7 @@ impl Tag {
             Tag::Contract { contract, odd: 0 } => (3, contract),
             Tag::Contract { contract, odd } => (if odd > 0 { 9 } else { 10 }, contract),
             Tag::Counter { contract } => (4, contract),
+            Tag::Market { member } => (11 + u8::from(member == MeterSide::To), 0),
         }
     }
 
@@ -100,6 +104,12 @@ impl Tag {
                     MeterSide::To
                 },
                 net: kind > 6,
+            },
+            11 => Tag::Market {
+                member: MeterSide::From,
+            },
+            12 => Tag::Market {
+                member: MeterSide::To,
             },
             _ => return None,
         })

@@ -74,6 +74,7 @@ impl<'a> SymbolTable<'a> {
                 label: self.label(label).clone(),
             },
             Tag::Residual => Kind::Residual,
+            Tag::Market { member } => Kind::Market { member },
             Tag::Closing { by, net } => Kind::Closing { by, net },
             Tag::Contract {
                 contract: number,

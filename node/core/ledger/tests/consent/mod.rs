@@ -2,6 +2,7 @@
 
 mod budgets;
 mod future;
+mod market;
 mod meters;
 mod one_sided;
 

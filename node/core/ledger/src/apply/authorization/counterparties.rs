@@ -28,6 +28,8 @@ impl Ledger {
     ///
     /// It reaches upstreams, because a roof that leaves its seller's group drains that seller's deliveries. It passes through contracts,
     /// because energy is resold. From a side of a contract it goes down, because what a group has traded its members can't trade again.
+    ///
+    /// A reached asset with a fill since then counts too, as does its market, because their imbalance may change.
     pub(super) fn counterparties<'a>(
         &self,
         changes: impl IntoIterator<Item = Changed<'a>>,
@@ -42,7 +44,7 @@ impl Ledger {
             self.trading_pairs(since)
         };
         let mut parties = BTreeSet::new();
-        if trades.is_empty() {
+        if trades.is_empty() && self.markets.all.is_empty() {
             return parties;
         }
         let upstreams = |asset: Handle| {
@@ -59,6 +61,12 @@ impl Ledger {
             }
             if !own.is_empty() {
                 parties.insert(self.assets.id(asset).clone());
+            }
+            let id = self.assets.id(asset);
+            for (market, state) in self.markets() {
+                if state.traded.get(id).is_some_and(|(_, last)| *last >= since) {
+                    parties.extend([id.clone(), market.clone()]);
+                }
             }
             open.extend(own.iter().map(|(_, other)| (*other, true)));
             open.extend(upstreams(asset).map(|upstream| (upstream, false)));

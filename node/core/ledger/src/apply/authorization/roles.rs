@@ -54,6 +54,12 @@ impl Ledger {
             Action::SetMeritOrder { asset, .. }
             | Action::SetMeritOrderFrom { asset, .. }
             | Action::Record { asset, .. } => operates(asset),
+            Action::OpenMarket { market, .. }
+            | Action::CloseMarket { market }
+            | Action::AdmitMembers { market, .. } => operates(market),
+            Action::SetOrders { lists } => (0..).zip(lists).try_for_each(|(position, list)| {
+                operates(&list.asset).map_err(|why| why.of_list(position, lists.len()))
+            }),
             Action::Settle { settlements } | Action::SetTotals { totals: settlements } => {
                 settlements.iter().try_for_each(|settlement| {
                     meters(&settlement.meter)?;

@@ -43,7 +43,9 @@ impl Ledger {
             }),
         };
         match action {
-            Action::UpsertAssets { .. } | Action::AddContracts { .. } => holds_anywhere(Role::Operator),
+            Action::UpsertAssets { .. } | Action::AddContracts { .. } | Action::SetOrders { .. } => {
+                holds_anywhere(Role::Operator)
+            }
             Action::SettleRoster { batch } | Action::SetRosterTotals { batch }
                 if self.roster(&batch.roster).is_none() =>
             {

@@ -4,6 +4,7 @@ use crate::base::units::{Epoch, Timestamp, Wh};
 use crate::crypto::key::PublicKey;
 use crate::log::action::Action;
 use crate::log::outcome::Outcome;
+use crate::market::OrderList;
 use crate::model::asset::{AssetId, ROOT_HANDLE};
 use crate::model::balancing_rule::Rule;
 use crate::model::contract::Terms;
@@ -25,6 +26,9 @@ const DETAIL: u64 = 256;
 /// An id in a list.
 const LISTED: u64 = 64;
 const GRANT: u64 = 4096;
+/// Each of a market's auctions leaves a little in memory, so a key must not open many.
+const MARKET: u64 = 1 << 20;
+const ORDER_LIST: u64 = 512;
 const OPEN_EPOCH: u64 = 2560;
 const STATEMENT: u64 = 128;
 const SEAL: u64 = 512;
@@ -44,6 +48,8 @@ pub(in crate::apply) struct Cost {
     /// The estimate of what is charged only after the execution.
     pub(super) expected: u64,
     pub(super) epochs: BTreeMap<Epoch, Before>,
+    /// What orders add to the key's shares.
+    pub(super) orders: BTreeMap<Epoch, u64>,
 }
 
 /// An epoch that an action names, before its execution.
@@ -224,9 +230,20 @@ impl<'a> Tally<'a> {
                     });
                 self.cost.expected += OBJECT * (own.count() + allowances.len()) as u64;
             }
+            Action::OpenMarket { market, .. } => {
+                self.asset(market);
+                self.cost.stored += DETAIL + MARKET * u64::from(ledger.market(market).is_none());
+            }
+            Action::AdmitMembers { market, assets } => {
+                let market = ledger.market(market);
+                let is_new = |asset: &&AssetId| market.is_none_or(|market| !market.is_member(asset));
+                self.cost.stored += DETAIL * assets.iter().filter(is_new).count() as u64;
+            }
+            Action::SetOrders { lists } => lists.iter().for_each(|list| self.orders(list)),
             // These replace something of a fixed size, or are reserved for admins and nodes.
             Action::SetMeterDirection { .. }
             | Action::ExchangeMeter { .. }
+            | Action::CloseMarket { .. }
             | Action::Withdraw { .. }
             | Action::Cosign { .. }
             | Action::Endorse { .. }
@@ -241,6 +258,21 @@ impl<'a> Tally<'a> {
             | Action::SetSealPolicy { .. }
             | Action::SetLimits { .. } => {}
         }
+    }
+
+    fn orders(&mut self, list: &OrderList) {
+        let (ledger, epoch) = (self.ledger, list.epoch);
+        let mut bytes = match ledger.markets.list(&list.market, &list.asset, epoch) {
+            Some(old) if list.orders.len() <= old.orders.len() => return,
+            Some(old) => LISTED * (list.orders.len() - old.orders.len()) as u64,
+            None => ORDER_LIST + LISTED * list.orders.len() as u64,
+        };
+        let share = self.cost.orders.entry(epoch).or_default();
+        if *share == 0 && !ledger.budgets.shares.contains_key(&(epoch, *self.key)) {
+            bytes += OPEN_EPOCH;
+        }
+        *share += bytes;
+        self.cost.expected += bytes;
     }
 
     fn asset(&mut self, id: &'a AssetId) {

@@ -173,6 +173,9 @@ impl Ledger {
                 }
             }
         }
+        for (epoch, bytes) in cost.orders {
+            self.budgets.add_share(epoch, author, bytes);
+        }
         let account = self.budgets.accounts.entry(author).or_default();
         account.stored = (account.stored + stored).saturating_sub(cost.freed);
     }

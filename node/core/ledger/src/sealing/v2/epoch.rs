@@ -69,7 +69,7 @@ impl Ledger {
     }
 
     /// Books the outstanding contract and counter statements, by owner in order of their oldest contract. If the affected owners
-    /// are known, only they are checked.
+    /// are known, only they are checked. The markets' deliveries follow.
     fn book_trades(
         &mut self,
         work: &mut ApplyContext,
@@ -95,8 +95,10 @@ impl Ledger {
         // With room for the seals, because growing the list later would copy it.
         let open = self.epochs.get(&epoch).map_or(0, |book| book.open.len());
         work.make_room(3 * owners.len() + scope.map_or(open, BTreeSet::len));
-        for owner in owners {
-            let Ok(plan) = &self.plan(allocation, owner, epoch, Part::Trades) else {
+        let owners = owners.into_iter().map(|owner| (owner, Part::Trades));
+        let members = allocation.members.iter().filter(|member| within(scope, **member));
+        for (owner, part) in owners.chain(members.map(|member| (*member, Part::Market))) {
+            let Ok(plan) = &self.plan(allocation, owner, epoch, part) else {
                 continue; // It is held when it is closed.
             };
             if plan.drafts.is_empty() || self.check_approvals(owner, epoch).is_err() {
@@ -126,6 +128,7 @@ impl Ledger {
             booked
                 .map(|(asset, _)| asset)
                 .chain(allocation.owners())
+                .chain(allocation.members.iter().copied())
                 .filter(|asset| book.is_none_or(|book| !book.open.contains(*asset)))
                 .collect()
         });

@@ -39,6 +39,18 @@ enum Part {
     All,
     /// Only contract and counter statements.
     Trades,
+    /// Only the backed part of its fill.
+    Market,
+}
+
+impl Part {
+    fn includes(self, subject: Subject) -> bool {
+        match self {
+            Part::All => true,
+            Part::Trades => matches!(subject, Subject::Contract { .. } | Subject::Counter { .. }),
+            Part::Market => subject == Subject::Market,
+        }
+    }
 }
 
 fn out_of_range(_: OutOfRange) -> Refusal {
@@ -129,9 +141,23 @@ impl Ledger {
         };
         let [upstream_from, upstream_to] = Rules::Two.upstreams(self.links_in(asset, epoch));
         let mut target = Postings::default();
+        let backed = allocation
+            .backed(asset)
+            .filter(|_| part != Part::Trades)
+            .map(|([from, to], flow)| {
+                let subject = Subject::Market;
+                (
+                    Posting { from, to, subject },
+                    EnergyCo2::new(flow.energy, flow.co2),
+                )
+            });
         if part == Part::All {
             self.metered(asset, &account, [upstream_from, upstream_to], &mut target);
-            let residual = account.figures.close();
+            let mut flows = account.figures;
+            if let Some((posting, amount)) = backed {
+                flows.got += if posting.to == asset { amount } else { -amount };
+            }
+            let residual = flows.close();
             let mut hand_on = |from: Handle, to: Handle, net: bool, mix: EnergyCo2| {
                 if mix.energy != 0 {
                     let subject = Subject::Residual { net };
@@ -143,7 +169,10 @@ impl Ledger {
             hand_on(upstream_to, asset, true, residual.net_in);
             hand_on(upstream_from, asset, false, residual.end_in);
         }
-        let contracts = self.valid_contracts(allocation, asset, epoch);
+        let contracts = match part {
+            Part::All | Part::Trades => self.valid_contracts(allocation, asset, epoch),
+            Part::Market => SmallVec::new(),
+        };
         for (number, dealt) in contracts.iter().filter(|(_, dealt)| dealt.energy != 0) {
             let record = self.contracts.get(*number);
             let partner = record.partner;
@@ -166,14 +195,13 @@ impl Ledger {
             target.add(counter, EnergyCo2::new(dealt.energy, dealt.counter_co2));
         }
 
-        let gone = account.postings.iter().filter(|(posting, _)| {
-            let looked_at = part == Part::All
-                || matches!(
-                    posting.subject,
-                    Subject::Contract { .. } | Subject::Counter { .. }
-                );
-            looked_at && target.has(posting).is_none()
-        });
+        if let Some((posting, amount)) = backed {
+            target.add(posting, amount);
+        }
+        let gone = account
+            .postings
+            .iter()
+            .filter(|(posting, _)| part.includes(posting.subject) && target.has(posting).is_none());
         let gone = gone.map(|(posting, _)| (*posting, EnergyCo2::default()));
         let mut drafts = SmallVec::new();
         for (posting, target) in gone.chain(target.iter().copied()) {

@@ -31,6 +31,8 @@ pub(crate) enum Subject {
     Counter {
         contract: u32,
     },
+    /// The backed part of the asset's fill.
+    Market,
 }
 
 /// The key of a posting within one asset's account.
@@ -56,7 +58,7 @@ const FEW: usize = 16;
 #[derive(Debug, Default)]
 pub(crate) struct Account {
     pub(crate) postings: Postings,
-    /// The asset's flows, excluding its own residual, contract and counter statements.
+    /// The asset's flows, excluding its own residual, contract, counter and market statements.
     pub(crate) figures: AssetFlows,
     /// The part of `figures` past the watermark.
     pub(crate) open: AssetFlows,
@@ -117,6 +119,7 @@ impl Ledger {
             Tag::Closing { by, net } => (at(by), Subject::Residual { net }),
             Tag::Contract { contract, .. } => (owns(contract), Subject::Contract { contract }),
             Tag::Counter { contract } => (owns(contract), Subject::Counter { contract }),
+            Tag::Market { member } => (at(member), Subject::Market),
             // No epoch of rules 2 has such.
             Tag::Residual => return None,
         };
@@ -136,7 +139,7 @@ impl Account {
         let mix = EnergyCo2::new(stored.energy, stored.co2);
         let undoes = match stored.tag {
             // They always count in what came in.
-            Tag::Contract { .. } => !coming_in,
+            Tag::Contract { .. } | Tag::Market { .. } => !coming_in,
             Tag::Counter { .. } | Tag::Closing { net: true, .. } => !stored.back,
             _ => stored.back,
         };
@@ -218,6 +221,7 @@ impl Postings {
             Subject::Metered { label } => Tag::Metered { meter: by, label },
             Subject::Residual { net } => Tag::Closing { by, net },
             Subject::Counter { contract } => Tag::Counter { contract },
+            Subject::Market => Tag::Market { member: by },
             Subject::Contract { contract } => {
                 let value = |energy: i128| terms.map_or(0, |terms| value(terms, energy));
                 let worth = value(target.energy) - value(has.energy);

@@ -29,6 +29,10 @@ impl AssetBitmap {
         Arc::make_mut(page)[word] |= bit;
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.pages.is_empty()
+    }
+
     pub(crate) fn contains(&self, handle: Handle) -> bool {
         let (page, word, bit) = AssetBitmap::place(handle);
         matches!(self.pages.get(page), Some(Some(page)) if page[word] & bit != 0)

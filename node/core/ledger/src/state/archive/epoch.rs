@@ -5,11 +5,12 @@ use crate::base::canonical::{Canonical, Decoder, Encoder};
 use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
 use crate::crypto::key::PublicKey;
+use crate::market::ClearingRecord;
 use crate::model::asset::Handle;
 use crate::model::statement::Label;
 use crate::state::archive_row::{Bounds, Row, SealRow};
 use crate::state::journal::Book;
-use crate::state::snapshot::{SnapshotError, inconsistent, restore_seals};
+use crate::state::snapshot::{SnapshotError, book_digest, inconsistent, restore_clearings, restore_seals};
 use crate::state::stored::Tag;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,11 +20,12 @@ use std::sync::Arc;
 pub struct ArchivedEpoch {
     pub(crate) epoch: Epoch,
     pub(crate) book: Arc<Book>,
-    /// The blocks with seals of this epoch, each with the number of those seals and all its leaves.
+    /// The blocks with seals or clearings of this epoch, each with their number and all its leaves.
     pub(crate) blocks: BTreeMap<u64, (u32, Vec<Digest>)>,
     /// The energy booked by each contract, in watt-hours.
     pub(crate) booked: BTreeMap<u32, i128>,
     pub(crate) bitmap: AssetBitmap,
+    digest: Option<Digest>,
 }
 
 impl ArchivedEpoch {
@@ -34,6 +36,7 @@ impl ArchivedEpoch {
             blocks: BTreeMap::new(),
             booked: BTreeMap::new(),
             bitmap: AssetBitmap::default(),
+            digest: None,
         }
     }
 
@@ -57,13 +60,32 @@ impl ArchivedEpoch {
         self.book.sealed
     }
 
+    /// The epoch's clearings, by market id.
+    pub fn clearings(&self) -> impl Iterator<Item = &ClearingRecord> {
+        self.book.clearings.values()
+    }
+
     /// Collects the data needed to evict the epoch, in time linear in its size.
     #[must_use]
     pub fn scan(mut self) -> ArchivedEpoch {
+        self.digest = Some(book_digest(&self.book));
+        self.tally()
+    }
+
+    /// The digest of the epoch's content, once it is scanned or restored.
+    pub fn digest(&self) -> Option<Digest> {
+        self.digest
+    }
+
+    /// Like [`ArchivedEpoch::scan`], without the digest.
+    pub(crate) fn tally(mut self) -> ArchivedEpoch {
         for stored in self.book.statements.iter() {
             if let Tag::Contract { contract, .. } = stored.tag {
                 *self.booked.entry(contract).or_default() += stored.signed();
             }
+        }
+        for record in self.book.clearings.values() {
+            self.blocks.entry(record.index).or_default().0 += 1;
         }
         for (handle, journal) in self.book.journals.iter() {
             self.bitmap.add(handle);
@@ -106,18 +128,23 @@ impl ArchivedEpoch {
         })
     }
 
-    /// Encodes the data beyond statements and seals: approvals, and the leaves of blocks shared with other epochs.
+    /// Encodes the data beyond statements and seals: approvals, the leaves of blocks that have more than this epoch's seals,
+    /// and clearings if there are any.
     pub fn rest(&self) -> Vec<u8> {
         let mut out = Encoder::new();
         self.book.approvals.encode(&mut out);
+        let cleared = BTreeSet::from_iter(self.clearings().map(|record| record.index));
         let mixed = || {
             let blocks = self.blocks.iter();
-            blocks.filter(|(_, (own, leaves))| leaves.len() != *own as usize)
+            blocks.filter(|(index, (own, leaves))| leaves.len() != *own as usize || cleared.contains(*index))
         };
         out.count(mixed().count());
         for (index, (_, leaves)) in mixed() {
             index.encode(&mut out);
             leaves.encode(&mut out);
+        }
+        if !cleared.is_empty() {
+            Vec::from_iter(self.clearings().cloned()).encode(&mut out);
         }
         out.into_bytes()
     }
@@ -175,6 +202,9 @@ impl ArchivedEpoch {
         let mut mixed = BTreeMap::new();
         for _ in 0..from.count()? {
             mixed.insert(u64::decode(&mut from)?, Vec::<Digest>::decode(&mut from)?);
+        }
+        if from.remaining() > 0 {
+            restore_clearings(&mut book, epoch, &mut from)?;
         }
         from.finish()?;
         let mut archived = ArchivedEpoch::new(epoch, Arc::new(book)).scan();

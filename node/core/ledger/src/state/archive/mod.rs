@@ -2,7 +2,7 @@
 //!
 //! Archiving is local to a node. Outcomes, seals, digests and proofs don't depend on it, provided that the epochs an entry
 //! [needs](crate::Ledger::needs) are loaded before it is applied. An epoch can be archived when only the root is open and all its
-//! seals are certified.
+//! seals and clearings are certified. It needs no seal if it has only clearings.
 //!
 //! Eviction has three steps, so that the ledger is never locked for long: [`crate::Ledger::snapshot_epoch`] shares the epoch,
 //! [`ArchivedEpoch::scan`] indexes it without the ledger, and once the files are written, [`crate::Ledger::evict`] drops it if it is
@@ -25,9 +25,10 @@ pub use file::ArchiveFile;
 pub(crate) use group::Groups;
 pub use group::{ArchiveTask, Extent, GroupPart, Slice};
 
-use self::asset_bitmap::AssetBitmap;
+pub(crate) use self::asset_bitmap::AssetBitmap;
 use crate::base::canonical::{Canonical, Decoder, Encoder};
 use crate::base::units::Epoch;
+use crate::crypto::digest::Digest;
 use crate::state::journal::Book;
 use crate::state::snapshot::{SnapshotError, inconsistent};
 use std::collections::BTreeMap;
@@ -49,17 +50,17 @@ pub struct EvictionPolicy {
 pub struct MemoryUsage {
     /// The number of seals.
     pub seals: usize,
-    /// The number of statements.
+    /// The number of statements, plus the [weight](crate::market::Cleared::weight) of clearings.
     pub statements: usize,
 }
 
 impl MemoryUsage {
     pub(crate) fn of(book: &Book) -> MemoryUsage {
         match book.sealed {
-            0 => MemoryUsage::default(),
+            0 if !book.has_only_clearings() => MemoryUsage::default(),
             seals => MemoryUsage {
                 seals,
-                statements: book.statements.len(),
+                statements: book.statements.len() + book.cleared_weight,
             },
         }
     }
@@ -80,10 +81,22 @@ impl MemoryUsage {
 /// The in-memory reference to an archived epoch.
 #[derive(Clone, Debug)]
 pub(crate) struct ArchivedEpochRef {
-    pub(crate) files: Vec<ArchiveFile>,
+    pub(crate) files: Arc<[ArchiveFile]>,
     pub(crate) bitmap: AssetBitmap,
+    /// The digest of the epoch's book. Snapshots before rules 4 lack it.
+    pub(crate) digest: Option<Digest>,
     /// The epoch's data, while it is cached for reading.
     pub(crate) cached: Option<Arc<ArchivedEpoch>>,
+}
+
+impl ArchivedEpochRef {
+    /// Stores the list of a group's files once for neighbouring epochs.
+    pub(crate) fn share(files: Vec<ArchiveFile>, neighbour: Option<&ArchivedEpochRef>) -> Arc<[ArchiveFile]> {
+        match neighbour {
+            Some(neighbour) if *neighbour.files == *files => Arc::clone(&neighbour.files),
+            _ => files.into(),
+        }
+    }
 }
 
 /// All archived epochs.
@@ -143,8 +156,9 @@ impl Archive {
             let mut bitmap = AssetBitmap::decode(before.as_ref(), from)?;
             before.iter().for_each(|before| bitmap.share(before));
             let reference = ArchivedEpochRef {
-                files,
+                files: ArchivedEpochRef::share(files, newest.map(|(_, newest)| newest)),
                 bitmap,
+                digest: None,
                 cached: None,
             };
             archive.epochs.insert(epoch, reference);

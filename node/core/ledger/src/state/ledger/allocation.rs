@@ -11,7 +11,7 @@ use crate::state::allocation_cache::EpochAllocation;
 use crate::state::ledger::Ledger;
 use crate::state::rules_version::Rules;
 
-use allocation::{Flow, IncrementalAllocation, ROOT, Values};
+use allocation::{Fill, Flow, IncrementalAllocation, ROOT, Values};
 use std::sync::Arc;
 
 impl Ledger {
@@ -40,11 +40,40 @@ impl Ledger {
         Ok(allocation)
     }
 
+    /// Gives the members with fills their columns, and returns the fills.
+    fn add_fills(
+        &self,
+        epoch: Epoch,
+        numbers: &mut AllocationInput,
+        allocation: &mut EpochAllocation,
+    ) -> Result<Vec<Fill>, Refusal> {
+        let mut fills = Vec::new();
+        for record in self.clearings_in(epoch) {
+            let market = self.assets.known(&record.cleared.clearing.market)?;
+            for fill in record.cleared.trades() {
+                let (member, energy) = (self.assets.known(&fill.asset)?, fill.bought - fill.sold);
+                let sides = if energy < 0 {
+                    [member, market]
+                } else {
+                    [market, member]
+                };
+                allocation.members.push(member);
+                *allocation.fills.entry(member) = (fills.len(), sides);
+                fills.push(Fill {
+                    asset: numbers.place(member),
+                    market,
+                    energy,
+                });
+            }
+        }
+        Ok(fills)
+    }
+
     /// Sets up an epoch's allocation with its values so far. No component is allocated yet.
     pub(super) fn work_out(&mut self, epoch: Epoch) -> Result<EpochAllocation, Refusal> {
         let valid = |(_, record): &(u32, &contract::Record)| record.served_in(epoch);
         let contracts: Vec<_> = (0..).zip(self.contracts.records().iter()).filter(valid).collect();
-        if contracts.is_empty() {
+        if contracts.is_empty() && self.clearings_in(epoch).next().is_none() {
             return Ok(EpochAllocation::default());
         }
         let mut numbers = AllocationInput::default();
@@ -78,21 +107,23 @@ impl Ledger {
             numbers.values.caps.push(i64::try_from(cap).unwrap_or(i64::MAX));
         }
         numbers.values.epoch = epoch.get();
+        let mut allocation = EpochAllocation {
+            contracts: owners,
+            ..EpochAllocation::default()
+        };
+        let fills = self.add_fills(epoch, &mut numbers, &mut allocation)?;
         let (terms, values, places) = numbers.finish(&self.assets, epoch);
         let parts = IncrementalAllocation::cached(&mut self.allocations.components, terms, &values);
         let rules = match self.rules_of(epoch) {
             Rules::One | Rules::Two => allocation::Rules::Two,
             Rules::Three | Rules::Four => allocation::Rules::Three,
         };
-        let parts = parts.map(|parts| parts.under(rules));
-        let mut allocation = EpochAllocation {
-            contracts: owners,
-            parts: parts.map_err(|fault| Refusal::DealFailed {
-                epoch,
-                fault: fault.to_string(),
-            })?,
-            places,
-        };
+        let parts = parts.and_then(|parts| parts.under(rules).with_fills(fills));
+        allocation.parts = parts.map_err(|fault| Refusal::DealFailed {
+            epoch,
+            fault: fault.to_string(),
+        })?;
+        allocation.places = places;
         if let Some(book) = self.book(epoch) {
             book.statements
                 .iter()

@@ -2,6 +2,7 @@
 
 use crate::base::units::{Epoch, Timestamp};
 use crate::log::action::Action;
+use crate::log::chain::StoredBlock;
 use crate::log::entry::{Body, Entry};
 use crate::log::envelope::Envelope;
 use crate::model::asset::{AssetId, ROOT_HANDLE};
@@ -11,6 +12,9 @@ use crate::state::journal::Book;
 use crate::state::ledger::Ledger;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+
+/// The number of archived epochs between two compactions, which take linear time.
+const COMPACTION_EPOCHS: usize = 512;
 
 impl Ledger {
     /// The oldest epoch that the policy selects for eviction and that can be evicted, without regard to groups.
@@ -50,10 +54,10 @@ impl Ledger {
         held
     }
 
-    pub(super) fn can_evict(&self, book: &Book) -> bool {
+    pub(crate) fn can_evict(&self, book: &Book) -> bool {
         let closed = book.open.len() == usize::from(book.open.contains(ROOT_HANDLE));
         let certified = Some(book.newest_block) <= self.chain.certified;
-        book.sealed > 0 && closed && certified
+        (book.sealed > 0 || book.has_only_clearings()) && closed && certified
     }
 
     /// Shares the data of an evictable epoch. Call [`ArchivedEpoch::scan`] on it first.
@@ -100,10 +104,11 @@ impl Ledger {
         for (index, (own, _)) in &archived.blocks {
             let count = self.archive.leaves.entry(*index).or_default();
             *count = count.saturating_add(*own);
-            if let Some(block) = self.chain.blocks.get_mut(index).map(Arc::make_mut)
+            if let Some(block) = self.chain.blocks.get_mut(index).map(StoredBlock::make_mut)
                 && block.header.count == *count
             {
                 block.seals = Vec::new();
+                self.chain.pack(*index);
             }
         }
         let mut bitmap = archived.bitmap.clone();
@@ -112,12 +117,31 @@ impl Ledger {
             bitmap.share(&beside.bitmap);
         }
         let reference = ArchivedEpochRef {
-            files,
+            files: ArchivedEpochRef::share(files, beside.map(|(_, beside)| beside)),
             bitmap,
+            digest: archived.digest(),
             cached: None,
         };
         self.archive.epochs.insert(epoch, reference);
+        if self.archive.epochs.len().is_multiple_of(COMPACTION_EPOCHS) {
+            self.compact();
+        }
         true
+    }
+
+    /// Shrinks the tables that grow with every epoch. Ascending insertions leave a B-tree's nodes half empty, and rebuilding fills them.
+    fn compact(&mut self) {
+        fn rebuild<K: Ord, V>(map: &mut BTreeMap<K, V>) {
+            *map = std::mem::take(map).into_iter().collect();
+        }
+        self.chain.drop_views();
+        rebuild(&mut self.chain.blocks);
+        rebuild(&mut self.archive.epochs);
+        rebuild(&mut self.archive.leaves);
+        rebuild(&mut self.archive.groups.parts);
+        for market in self.markets.all.values_mut() {
+            rebuild(&mut Arc::make_mut(market).clearings);
+        }
     }
 
     /// Loads an epoch back into memory. `false` if that epoch isn't archived.
@@ -128,13 +152,13 @@ impl Ledger {
         };
         self.archive.cached.retain(|cached| *cached != epoch);
         self.archive.groups.released.insert(epoch);
-        let clean = (Arc::downgrade(&archived.book), reference.files);
+        let clean = (Arc::downgrade(&archived.book), reference.files.to_vec());
         self.archive.clean.insert(epoch, clean);
         for (contract, energy) in &archived.booked {
             *self.contracts.get_mut(*contract).booked.entry(epoch) = *energy;
         }
         for (index, (own, leaves)) in &archived.blocks {
-            if let Some(block) = self.chain.blocks.get_mut(index).map(Arc::make_mut)
+            if let Some(block) = self.chain.blocks.get_mut(index).map(StoredBlock::make_mut)
                 && block.seals.is_empty()
             {
                 block.seals.clone_from(leaves);
@@ -172,6 +196,9 @@ impl Ledger {
             };
             self.add_needs_of(envelopes, now, &mut first, &mut needed);
         }
+        let due = self.markets.gates.iter().take_while(|(gate, _, _)| *gate <= now);
+        let due = due.map(|(_, _, epoch)| *epoch);
+        needed.extend(due.filter(|epoch| self.archive.contains(*epoch)));
         needed
     }
 
@@ -246,6 +273,11 @@ impl Ledger {
             | Action::Correct { epoch, .. }
             | Action::SealEpoch { epoch, .. }
             | Action::Approve { epoch, .. } => touch(*epoch),
+            Action::SetOrders { lists } => {
+                // Orders for other epochs are refused without reading them.
+                let epochs = lists.iter().map(|list| list.epoch);
+                epochs.filter(|epoch| *epoch > self.epoch_now()).for_each(touch);
+            }
             Action::UpsertAsset { .. }
             | Action::UpsertAssets { .. }
             | Action::AddContract { .. }
@@ -269,6 +301,9 @@ impl Ledger {
             | Action::ReplaceKey { .. }
             | Action::SetSealPolicy { .. }
             | Action::SetLimits { .. }
+            | Action::OpenMarket { .. }
+            | Action::CloseMarket { .. }
+            | Action::AdmitMembers { .. }
             | Action::Withdraw { .. }
             | Action::Endorse { .. }
             | Action::SetMeterDirection { .. }
@@ -309,7 +344,7 @@ impl Ledger {
     ) -> Vec<Arc<ArchivedEpoch>> {
         let epoch = archived.epoch;
         let reference = self.archive.epochs.get_mut(&epoch);
-        let Some(reference) = reference.filter(|reference| reference.files == files) else {
+        let Some(reference) = reference.filter(|reference| *reference.files == *files) else {
             return vec![archived];
         };
         let mut gone: Vec<Arc<ArchivedEpoch>> = reference.cached.replace(archived).into_iter().collect();
@@ -321,7 +356,8 @@ impl Ledger {
                 .cached
                 .iter()
                 .filter_map(|epoch| self.archive.cached(*epoch));
-            if self.archive.cached.len() < 2 || sizes.map(|archived| archived.len()).sum::<usize>() <= most {
+            let sizes = sizes.map(|archived| MemoryUsage::of(&archived.book).statements);
+            if self.archive.cached.len() < 2 || sizes.sum::<usize>() <= most {
                 return gone;
             }
             let oldest = self.archive.cached.remove(0);

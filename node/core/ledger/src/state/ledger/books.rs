@@ -4,6 +4,7 @@ use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
 use crate::crypto::merkle::{self, Frontier};
 use crate::log::event::Event;
+use crate::market::ClearingRecord;
 use crate::model::asset::{AssetId, Handle, ROOT_HANDLE, Record};
 use crate::model::contract::ContractId;
 use crate::model::statement::{Kind, Statement};
@@ -31,6 +32,12 @@ impl Ledger {
             Some(book) => Some(book),
             None => self.archive.cached(epoch).map(|archived| &*archived.book),
         }
+    }
+
+    /// The clearings of an epoch that is in memory or cached, by market id.
+    pub fn clearings_in(&self, epoch: Epoch) -> impl Iterator<Item = &ClearingRecord> {
+        let book = self.book(epoch).into_iter();
+        book.flat_map(|book| book.clearings.values())
     }
 
     /// A mutable reference to the book of an epoch.
@@ -126,6 +133,7 @@ impl Ledger {
                     label: self.book(statement.epoch)?.labels.known(label)?,
                 },
                 Kind::Residual => Tag::Residual,
+                Kind::Market { member } => Tag::Market { member: *member },
                 Kind::Closing { by, net } => Tag::Closing { by: *by, net: *net },
                 Kind::Contract { .. } => Tag::Contract {
                     contract: traded?,

@@ -67,7 +67,7 @@ fn runs(window: &[Waiting], held: &mut MemoryUsage, policy: &EvictionPolicy) -> 
     runs
 }
 
-/// An epoch with seals that no plan has included yet.
+/// An epoch with seals, or with only clearings, that no plan has included yet.
 struct Waiting {
     epoch: Epoch,
     size: MemoryUsage,
@@ -134,7 +134,7 @@ impl Ledger {
         // The result must not depend on whether this node has already archived a newer epoch.
         let archived = self.archive.epochs.last_key_value().map(|(epoch, _)| epoch);
         let newest = self.epochs.iter().rev().take(EXPECTED_EPOCHS);
-        let unsealed = newest.take_while(|(epoch, book)| book.sealed == 0 && Some(*epoch) > archived);
+        let unsealed = newest.take_while(|(epoch, book)| book.newest_block == 0 && Some(*epoch) > archived);
         let open = unsealed.map(|(_, book)| book.open.len()).max();
         open.unwrap_or(0) / EXPECTED_STEP * EXPECTED_STEP
     }
@@ -144,7 +144,7 @@ impl Ledger {
     fn is_being_sealed(&self, window: &[Waiting], mut epochs: std::ops::Range<u64>) -> bool {
         let newest = window.iter().map(|waiting| waiting.newest_block).max();
         let has_seals = |epoch: Epoch| {
-            self.archive.contains(epoch) || self.epochs.get(&epoch).is_some_and(|book| book.sealed > 0)
+            self.archive.contains(epoch) || self.epochs.get(&epoch).is_some_and(|book| book.newest_block > 0)
         };
         let mut complete = || {
             window.iter().all(|waiting| waiting.evictable)
@@ -162,7 +162,7 @@ impl Ledger {
         let mut taken = taken.into_iter().peekable();
         let waits = |(epoch, book): &(&Epoch, &Arc<Book>)| {
             while taken.next_if(|taken| taken < *epoch).is_some() {}
-            taken.peek() != Some(*epoch) && book.sealed > 0
+            taken.peek() != Some(*epoch) && (book.sealed > 0 || book.has_only_clearings())
         };
         let describe = |(epoch, book): (&Epoch, &Arc<Book>)| Waiting {
             epoch: *epoch,

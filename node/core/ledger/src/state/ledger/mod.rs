@@ -17,8 +17,9 @@
 //! | `09` | roster batch: epoch, label, row count (4 bytes), and per row from and to (handles, 4 bytes each), energy, co2eq |
 //! | `0a`, `0d`, `0e` | roster added: its id; rules adopted: their number; reading: meter, reading |
 //! | `0f`, `10`, `11` | direction set: meter, direction; exchange: meter, reading; link ended: asset, upstream, first epoch |
+//! | `12`, `13`, `14` | market set: market, terms, first epoch; admission: market, new members; clearing: its digest |
 //!
-//! Attestations, ticks and membership changes leave `state` unchanged.
+//! Attestations, membership changes and ticks that clear no book leave `state` unchanged.
 
 mod allocation;
 mod archiving;
@@ -38,7 +39,8 @@ use crate::base::units::{Epoch, Timestamp};
 use crate::crypto::digest::{ClusterId, Digest};
 use crate::crypto::key::PublicKey;
 use crate::crypto::leaf_cache::LeafHashCache;
-use crate::log::block::{Chain, Header};
+use crate::log::block::Header;
+use crate::log::chain::Chain;
 use crate::log::envelope::EnvelopeRef;
 use crate::log::event::Event;
 use crate::log::generation::Generations;
@@ -56,7 +58,9 @@ use crate::state::allocation_cache::AllocationCache;
 use crate::state::archive::Archive;
 use crate::state::archive_row::Bounds;
 use crate::state::budgets::Budgets;
+use crate::state::contract_sides::ContractSides;
 use crate::state::journal::Book;
+use crate::state::markets::Markets;
 use crate::state::nonce::NonceTable;
 use crate::state::records::Records;
 use crate::state::rules_version::InForce;
@@ -85,6 +89,8 @@ pub struct Ledger {
     pub(crate) access: Shared<Access>,
     pub(crate) safeguards: Shared<Safeguards>,
     pub(crate) budgets: Shared<Budgets>,
+    pub(crate) markets: Shared<Markets>,
+    pub(crate) contract_sides: Shared<ContractSides>,
     pub(crate) records: Shared<BTreeMap<AssetId, Records>>,
     pub(crate) chain: Chain,
     pub(crate) generations: Generations,
@@ -115,7 +121,7 @@ pub struct Applied {
     pub attestations: Vec<AttestationResult>,
     /// The state changes, in exact execution order.
     pub events: Vec<Event>,
-    /// The header of the entry's block, if it created seals.
+    /// The header of the entry's block, if it created seals or clearings.
     pub block: Option<Header>,
     /// The indices of the blocks that the entry certified, in ascending order.
     pub certified: Vec<u64>,
@@ -172,6 +178,8 @@ impl Ledger {
             access: Shared::default(),
             safeguards: Shared::default(),
             budgets: Shared::default(),
+            markets: Shared::default(),
+            contract_sides: Shared::default(),
             records: Shared::default(),
             chain: Chain::default(),
             generations: Generations::default(),
@@ -286,7 +294,7 @@ impl Ledger {
 pub(crate) struct ApplyContext {
     pub(crate) index: u64,
     pub(crate) applied: Applied,
-    /// The digests of the seals that the entry created.
+    /// The digests of the clearings and seals that the entry created.
     pub(crate) seals: Vec<Digest>,
     booked: u32,
     pub(crate) transcript: Sha256,
@@ -394,6 +402,21 @@ impl ApplyContext {
                 sealed.digest.encode(out);
             }),
             Event::RosterAdded { roster, .. } => self.record(10, |out| roster.encode(out)),
+            Event::MarketSet {
+                market,
+                terms,
+                valid_from,
+                ..
+            } => self.record(18, |out| {
+                market.encode(out);
+                terms.encode(out);
+                valid_from.encode(out);
+            }),
+            Event::Admitted { market, assets } => self.record(19, |out| {
+                market.encode(out);
+                assets.encode(out);
+            }),
+            Event::Cleared(cleared) => self.record(20, |out| cleared.clearing.digest().encode(out)),
             // Recorded row by row where it is booked.
             Event::RosterBooked { .. } | Event::RosterChecksum(_) => {}
             // Made by exports only, never while applying.
@@ -401,6 +424,8 @@ impl ApplyContext {
             | Event::ContractRestored { .. }
             | Event::EpochRulesRestored { .. }
             | Event::JournalRestored(_)
+            | Event::OrdersRestored { .. }
+            | Event::ClearingRestored(_)
             | Event::OpenRestored { .. } => {}
         }
         self.applied.events.push(event);

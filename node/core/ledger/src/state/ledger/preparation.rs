@@ -134,7 +134,8 @@ impl Ledger {
             return self.prepared.epoch;
         }
         let unsealed = self.epochs.iter().rev().take_while(|(_, book)| book.sealed == 0);
-        let epoch = unsealed.last().map(|(epoch, _)| *epoch);
+        let booked = unsealed.filter(|(_, book)| !book.has_only_clearings());
+        let epoch = booked.last().map(|(epoch, _)| *epoch);
         if epoch != self.prepared.epoch {
             self.prepared = Prepared {
                 epoch,

@@ -30,6 +30,8 @@ impl Ledger {
             access: self.access.clone(),
             safeguards: self.safeguards.clone(),
             budgets: self.budgets.clone(),
+            markets: self.markets.clone(),
+            contract_sides: self.contract_sides.clone(),
             records: self.records.clone(),
             chain: self.chain.clone(),
             generations: self.generations.clone(),

@@ -1,0 +1,5 @@
+//! Markets: their terms and members, orders, and gates.
+
+mod gate;
+mod orders;
+mod setup;

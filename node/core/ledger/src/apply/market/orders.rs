@@ -1,0 +1,152 @@
+//! Puts lists of orders into their books, all or none.
+
+use crate::apply::batch::accepted;
+use crate::base::units::{Epoch, Timestamp};
+use crate::crypto::key::Signature;
+use crate::log::outcome::Outcome;
+use crate::log::refusal::Refusal;
+use crate::market::{MarketRefusal, MarketTerms, OrderList, Placed};
+use crate::model::asset::{AssetId, Handle, ROOT_HANDLE};
+use crate::state::ledger::{ApplyContext, Ledger};
+use crate::state::markets::OpenBook;
+use allocation::auction::MAX_ORDERS;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The effect of an action's earlier lists.
+#[derive(Default)]
+struct Earlier<'a> {
+    assets: BTreeSet<(&'a AssetId, Epoch)>,
+    /// The number of orders that each book would have.
+    sizes: BTreeMap<(&'a AssetId, Epoch), u64>,
+}
+
+impl Ledger {
+    pub(crate) fn set_orders(
+        &mut self,
+        work: &ApplyContext,
+        lists: &[OrderList],
+        signature: &Signature,
+    ) -> Result<Outcome, Refusal> {
+        self.contract_sides.update(&self.contracts);
+        let (mut earlier, mut checked) = (Earlier::default(), Vec::with_capacity(lists.len()));
+        for (position, list) in (0..).zip(lists) {
+            let result = self.check_list(list, &mut earlier);
+            checked.push(result.map_err(|why| Refusal::from(why).of_list(position, lists.len()))?);
+        }
+        for (list, (terms, gate_at)) in lists.iter().zip(checked) {
+            let empty = OpenBook {
+                terms,
+                gate_at,
+                since: work.index,
+                orders: 0,
+                lists: BTreeMap::new(),
+            };
+            let placed = Placed::new(list, signature);
+            self.markets.place(&list.market, list.epoch, placed, empty);
+        }
+        Ok(accepted(work, lists.len()))
+    }
+
+    /// Returns the terms and the gate of an acceptable list's book.
+    fn check_list<'a>(
+        &self,
+        list: &'a OrderList,
+        earlier: &mut Earlier<'a>,
+    ) -> Result<(MarketTerms, Timestamp), MarketRefusal> {
+        let (market, asset, epoch) = (&list.market, &list.asset, list.epoch);
+        if !self.markets.known(market)?.is_member(asset) {
+            return Err(MarketRefusal::NotAdmitted {
+                market: market.clone(),
+                asset: asset.clone(),
+            });
+        }
+        let (terms, gate_at) = self.check_open(market, epoch)?;
+        if !earlier.assets.insert((asset, epoch)) {
+            return Err(MarketRefusal::RepeatedList {
+                asset: asset.clone(),
+                epoch,
+            });
+        }
+        terms.check_orders(list)?;
+        let old = self.markets.list(market, asset, epoch);
+        let (revision, replaced) = old.map_or((0, &[][..]), |old| (old.revision, &old.orders[..]));
+        if list.revision < revision || (list.revision == revision && list.orders != replaced) {
+            return Err(MarketRefusal::StaleRevision { revision });
+        }
+        if !list.orders.is_empty() {
+            self.check_other_markets(list)?;
+            self.check_above(asset, epoch)?;
+        }
+        let stored = self.markets.book(market, epoch).map_or(0, |book| book.orders);
+        let size = earlier.sizes.entry((market, epoch)).or_insert(stored);
+        *size = *size + list.orders.len() as u64 - replaced.len() as u64;
+        match *size > MAX_ORDERS as u64 {
+            true => Err(MarketRefusal::BookFull { epoch }),
+            false => Ok((terms, gate_at)),
+        }
+    }
+
+    fn check_open(&self, market: &AssetId, epoch: Epoch) -> Result<(MarketTerms, Timestamp), MarketRefusal> {
+        let (known, now) = (self.markets.known(market)?, self.now);
+        let gate_at = self
+            .gate_at(market, epoch)
+            .filter(|_| !known.voided.contains(&epoch));
+        if epoch <= self.epoch_now() || gate_at.is_some_and(|gate| gate <= now) {
+            return Err(MarketRefusal::GateClosed { epoch, now });
+        }
+        let Some((terms, gate_at)) = known.terms(epoch).zip(gate_at) else {
+            return Err(MarketRefusal::MarketClosed {
+                market: market.clone(),
+                epoch,
+            });
+        };
+        let last = self.epoch_now().get().saturating_add(terms.horizon);
+        match epoch.get() > last {
+            true => Err(MarketRefusal::BeyondHorizon { epoch, last }),
+            false => Ok((*terms, gate_at)),
+        }
+    }
+
+    fn check_other_markets(&self, list: &OrderList) -> Result<(), MarketRefusal> {
+        let epoch = list.epoch;
+        let open = self
+            .markets
+            .books
+            .get(&epoch)
+            .into_iter()
+            .flat_map(BTreeMap::keys);
+        let cleared = self.clearings_in(epoch).map(|one| &one.cleared.clearing.market);
+        for market in open.chain(cleared).filter(|market| **market != list.market) {
+            let placed = self.orders(market, &list.asset, epoch);
+            if placed.is_some_and(|placed| !placed.orders.is_empty()) {
+                return Err(MarketRefusal::OtherMarket {
+                    market: market.clone(),
+                    epoch,
+                });
+            }
+        }
+        Ok(())
+    }
+
+    /// Refuses an asset whose energy a community bills or an upstream trades.
+    fn check_above(&self, asset: &AssetId, epoch: Epoch) -> Result<(), MarketRefusal> {
+        let mut above = BTreeSet::new();
+        let mut stack = Vec::from_iter(self.assets.handle(asset.as_str()));
+        while let Some(lower) = stack.pop() {
+            let upstreams = self.links_in(lower, epoch).upstreams().into_iter();
+            stack.extend(upstreams.filter(|upper| *upper != ROOT_HANDLE && above.insert(*upper)));
+        }
+        let mut ids = above.iter().map(|upper| self.assets.id(*upper)).chain([asset]);
+        if ids.any(|id| self.records.contains_key(id)) {
+            return Err(MarketRefusal::CommunityBilled { asset: asset.clone() });
+        }
+        let contracts = |upper: &Handle| self.contract_sides.valid(&self.contracts, *upper, epoch);
+        match above.iter().flat_map(contracts).next() {
+            Some(_) => Err(MarketRefusal::ContractAbove {
+                asset: asset.clone(),
+                epoch,
+            }),
+            None => Ok(()),
+        }
+    }
+}
