@@ -1,6 +1,6 @@
 """Studies of energy communities, with the results of `gridseal study`.
 
-`Client` calls a cluster's API and signs writes with your key.
+`Client` calls a cluster's API and signs writes with your key. `gridseal.agent` trades in a cluster's market.
 
 `gridseal.env` has a market for learning agents; it needs the extra `gridseal[agents]`.
 """

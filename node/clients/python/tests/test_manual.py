@@ -49,3 +49,12 @@ def test_a_function_leads_to_a_certified_comparison(tmp_path, command):
         finally:
             node.kill()
     assert "<strong>Certified." in (tmp_path / "paper/results/report.html").read_text(encoding="utf-8")
+
+
+def test_five_commands_lead_from_an_agent_to_a_report_on_a_partition(tmp_path):
+    page = (DOCS / "agents.md").read_text(encoding="utf-8")
+    script, shown = ("".join(re.findall(rf"(?ms)^```{kind}\n(.*?)^```$", page)) for kind in ("sh", "text"))
+    done = subprocess.run(["sh", "-ec", script], cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert re.search(".*".join(re.escape(part.strip()) for part in shown.split("…")), done.stdout, re.DOTALL), done.stdout
+    assert "The market</h2>" in (tmp_path / "agents/scenario-results/report.html").read_text(encoding="utf-8")
