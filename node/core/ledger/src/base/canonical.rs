@@ -86,6 +86,13 @@ pub struct Encoder {
 }
 
 impl Encoder {
+    /// Runs `fill`, and returns the range of the bytes that it wrote.
+    pub(crate) fn range_of(&mut self, fill: impl FnOnce(&mut Encoder)) -> std::ops::Range<usize> {
+        let start = self.as_bytes().len();
+        fill(self);
+        start..self.as_bytes().len()
+    }
+
     /// Creates an empty encoder.
     pub fn new() -> Self {
         Encoder::default()

@@ -130,11 +130,11 @@ pub(crate) struct CapturedNonces {
 
 impl CapturedNonces {
     /// Writes all bytes, in pieces.
-    pub(crate) fn encode(self, mut write: impl FnMut(&[u8])) {
+    pub(crate) fn encode(&self, mut write: impl FnMut(&[u8])) {
         let (mut out, mut written) = (Encoder::new(), 0);
-        for (offset, outcome) in self.deferred {
-            write(&self.bytes[written..offset]);
-            written = offset;
+        for (offset, outcome) in &self.deferred {
+            write(&self.bytes[written..*offset]);
+            written = *offset;
             out.clear();
             outcome.to_outcome().encode(&mut out);
             write(out.as_bytes());

@@ -1,0 +1,116 @@
+//! The digest of a ledger's state, whichever epochs are archived.
+//!
+//! It covers a snapshot's fields except the format's version, the contracts' energy by epoch, the blocks' leaves and the references to
+//! files. Each epoch counts as the digest of its book and the bitmap of its assets, which both stay in memory after eviction.
+//!
+//! Stored certificates sign this digest. A later snapshot format must keep these bytes, or add a domain beside `checkpoint-state/v1`.
+
+use crate::base::canonical::Canonical;
+use crate::base::units::Epoch;
+use crate::crypto::digest::Digest;
+use crate::state::archive::{ArchiveFile, ArchivedEpoch, AssetBitmap};
+use crate::state::journal::Book;
+use crate::state::ledger::Ledger;
+use crate::state::snapshot::{Captured, ChunkedEncoder, book_digest};
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+
+type EpochSummary = (Digest, AssetBitmap);
+
+/// A captured state that can be hashed without the ledger or any file.
+#[derive(Debug)]
+pub struct Checkpoint {
+    captured: Captured,
+    archived: Vec<(Epoch, EpochSummary)>,
+}
+
+/// The digests of the books that were in memory at the last checkpoint. A book that changes moves, so its address identifies it.
+#[derive(Debug, Default)]
+pub struct DigestCache(BTreeMap<Epoch, (Weak<Book>, EpochSummary)>);
+
+impl DigestCache {
+    fn update(&mut self, captured: &Captured) {
+        let mut known = std::mem::take(&mut self.0);
+        for (epoch, book) in captured.books.iter() {
+            let address = Arc::downgrade(book);
+            let unchanged = known.remove(epoch).filter(|(known, _)| known.ptr_eq(&address));
+            let entry = unchanged.unwrap_or_else(|| {
+                let mut bitmap = AssetBitmap::default();
+                book.journals.iter().for_each(|(asset, _)| bitmap.add(asset));
+                (address, (book_digest(book), bitmap))
+            });
+            self.0.insert(*epoch, entry);
+        }
+    }
+}
+
+impl Checkpoint {
+    /// The digest of the state and of `kept_log`, the digests of the parts of the log if the cluster keeps it.
+    pub fn digest(&self, kept_log: &[Digest], cache: &mut DigestCache) -> Digest {
+        let captured = &self.captured;
+        cache.update(captured);
+        let resident = cache.0.iter().map(|(epoch, (_, summary))| (epoch, summary));
+        let archived = self.archived.iter().map(|(epoch, summary)| (epoch, summary));
+        let epochs: BTreeMap<&Epoch, &EpochSummary> = archived.chain(resident).collect();
+        ChunkedEncoder::digest("checkpoint-state", |out| {
+            kept_log.to_vec().encode(out.next());
+            out.next().raw(&captured.out.as_bytes()[1..]);
+            captured.encode_tables(false, out);
+            out.next().count(epochs.len());
+            let mut before = None;
+            for (epoch, (digest, bitmap)) in epochs {
+                let out = out.next();
+                epoch.encode(out);
+                digest.encode(out);
+                bitmap.encode(before.replace(bitmap), out);
+            }
+            captured.nonces.encode(|bytes| out.copy(bytes));
+            let mut start = 0;
+            for local in &captured.local {
+                out.copy(&captured.behind[start..local.start]);
+                start = local.end;
+            }
+            out.copy(&captured.behind[start..]);
+        })
+    }
+
+    /// The same state, to be written as a snapshot.
+    pub fn into_captured(self) -> Captured {
+        self.captured
+    }
+}
+
+impl Ledger {
+    /// Captures the state for a checkpoint; `None` while there are [epochs without a digest](Ledger::epochs_without_digest).
+    pub fn checkpoint(&self) -> Option<Checkpoint> {
+        let archived = self.archive.epochs.iter();
+        let archived =
+            archived.map(|(epoch, stored)| Some((*epoch, (stored.digest?, stored.bitmap.clone()))));
+        Some(Checkpoint {
+            archived: archived.collect::<Option<_>>()?,
+            captured: self.capture(),
+        })
+    }
+
+    /// The archived epochs that came from a snapshot of earlier rules, and whose files must be read once.
+    pub fn epochs_without_digest(&self) -> impl Iterator<Item = Epoch> {
+        let epochs = self.archive.epochs.iter();
+        epochs
+            .filter(|(_, stored)| stored.digest.is_none())
+            .map(|(epoch, _)| *epoch)
+    }
+
+    /// The files of an archived epoch, and its digest if that is known.
+    pub fn archived_epoch(&self, epoch: Epoch) -> Option<(&[ArchiveFile], Option<Digest>)> {
+        let stored = self.archive.epochs.get(&epoch)?;
+        Some((&stored.files, stored.digest))
+    }
+
+    /// Records the digest of an epoch that was read from these files, if it is still archived in them and has none.
+    pub fn add_epoch_digest(&mut self, archived: &ArchivedEpoch, files: &[ArchiveFile]) {
+        let stored = self.archive.epochs.get_mut(&archived.epoch);
+        if let Some(stored) = stored.filter(|stored| *stored.files == *files) {
+            stored.digest = stored.digest.or(archived.digest());
+        }
+    }
+}

@@ -1,0 +1,185 @@
+//! A checkpoint's digest covers the whole state, and only a majority of trusted voters certifies it.
+
+use crate::common::{ADMIN, Cluster, attestation, genesis, key, node_key, public, script};
+use ed25519_dalek::Signer as _;
+use ledger::checkpoint::CertificateError::{NoMajority, Unendorsed};
+use ledger::checkpoint::{Anchor, Certificate, CertificateError, Context, DigestCache};
+use ledger::log::generation::Lineage;
+use ledger::{Action, Body, Digest, Ledger, NodeId, Signature};
+use loggen::Archiving;
+
+fn digest(ledger: &Ledger) -> Option<Digest> {
+    Some(ledger.checkpoint()?.digest(&[], &mut DigestCache::default()))
+}
+
+/// Two sealed epochs with a trade each, of which the first is corrected.
+fn traded() -> Cluster {
+    let mut cluster = Cluster::with_rules(4);
+    let lines = "settle a 1 50, b 1 -50, a 2 70, b 2 -70;contract k a->b 20 price=7;epoch 1;epoch 2;settle a 1 5;epoch 1";
+    for line in lines.split(';') {
+        assert_eq!(
+            cluster.act(script::parse(line).expect("an action")).refusal(),
+            None,
+            "{line}"
+        );
+        if let Some(header) = cluster.ledger.head().map(|block| block.header.clone()) {
+            let attestations = (1..=2)
+                .map(|node| attestation(node, &node_key(node), &header))
+                .collect();
+            cluster.apply(Body::Attestations { attestations });
+        }
+    }
+    cluster
+}
+
+#[test]
+fn the_digest_depends_on_neither_eviction_nor_restarts_nor_the_cache() {
+    let (mut plain, mut archiving, mut cache) = (Ledger::new(), Archiving::default(), DigestCache::default());
+    for (index, bytes) in &traded().log {
+        plain.apply_raw(*index, bytes);
+        archiving.apply(*index, bytes);
+        while archiving.evict() {}
+        archiving.restart().expect("its own snapshot");
+        let cached = plain
+            .checkpoint()
+            .expect("nothing is archived")
+            .digest(&[], &mut cache);
+        assert_eq!(digest(&archiving.ledger), Some(cached), "entry {index}");
+        assert_eq!(archiving.ledger.check_derived(), Ok(()), "entry {index}");
+    }
+    assert_eq!((archiving.evicted, archiving.loaded), (3, 1));
+}
+
+#[test]
+fn every_changed_byte_is_noticed_or_only_names_other_files() {
+    let mut archiving = Archiving::default();
+    archiving.ledger = traded().ledger;
+    assert!(archiving.evict());
+    let (honest, expected) = (&archiving.ledger, digest(&archiving.ledger));
+    let snapshot = honest.snapshot();
+    // The last 32 bytes are the checksum.
+    for place in 0..snapshot.len() - 32 {
+        let mut bytes = snapshot.clone();
+        bytes[place] ^= 1 << (place % 3);
+        let Ok(forged) = Ledger::restore_unchecked(&bytes) else {
+            continue;
+        };
+        if digest(&forged) == expected && forged.check_derived().is_ok() {
+            assert!(
+                forged.snapshot() == snapshot || forged.snapshot_files().ne(honest.snapshot_files()),
+                "byte {place}"
+            );
+        }
+    }
+}
+
+fn anchor(founders: u64) -> Anchor {
+    Anchor::new(genesis(founders), Lineage::default())
+}
+
+fn certificate(cluster: &Cluster, signers: &[NodeId]) -> Certificate {
+    let message = Context::new(&cluster.ledger, [1; 32]).message(Digest::ZERO);
+    let keys = signers.iter().map(|node| node_key(*node));
+    let signatures = keys.map(|key| (public(&key), Signature(key.sign(&message.0).to_bytes())));
+    Certificate::new(
+        Digest::ZERO,
+        signatures.collect(),
+        cluster.ledger.links().endorsements,
+    )
+}
+
+fn verify(anchor: &Anchor, cluster: &Cluster, signers: &[NodeId]) -> Result<(), CertificateError> {
+    anchor.verify(
+        &Context::new(&cluster.ledger, [1; 32]),
+        &certificate(cluster, signers),
+    )
+}
+
+/// A cluster whose voters have changed, as these founders endorse before any of them is removed.
+fn changed(founders: u64, voters: &[NodeId], endorsers: &[NodeId]) -> Cluster {
+    let mut cluster = Cluster::begun(genesis(founders));
+    cluster.index += 1;
+    cluster
+        .ledger
+        .apply_membership(cluster.index, vec![voters.iter().copied().collect()]);
+    let act = |cluster: &mut Cluster, signer, action| {
+        let envelope = cluster.signed(&signer, action);
+        assert_eq!(cluster.submit(envelope).refusal(), None);
+    };
+    for &node in voters {
+        act(
+            &mut cluster,
+            key(ADMIN),
+            Action::RegisterNode {
+                node,
+                key: public(&node_key(node)),
+                peer: None,
+            },
+        );
+        act(&mut cluster, key(ADMIN), Action::PromoteNode { node });
+    }
+    for node in endorsers {
+        let (voters, admins) = (cluster.ledger.voters().0[0].clone(), [public(&key(ADMIN))].into());
+        act(&mut cluster, node_key(*node), Action::Endorse { voters, admins });
+    }
+    for node in (1..=founders).filter(|node| !voters.contains(node)) {
+        act(&mut cluster, key(ADMIN), Action::RevokeNode { node });
+    }
+    cluster
+}
+
+#[test]
+fn a_majority_of_each_endorsed_configuration_certifies() {
+    let five = Cluster::begun(genesis(5));
+    assert_eq!(verify(&anchor(5), &five, &[1, 3, 5]), Ok(()));
+    assert_eq!(verify(&anchor(5), &five, &[1, 3, 6]), Err(NoMajority));
+    assert_eq!(
+        verify(&anchor(3), &changed(3, &[1, 4, 5], &[1]), &[1, 4, 5]),
+        Err(Unendorsed)
+    );
+    let mut joint = changed(3, &[1, 2, 3, 4, 5], &[1, 2]);
+    assert_eq!(verify(&anchor(3), &joint, &[3, 4, 5]), Ok(()));
+    joint
+        .ledger
+        .apply_membership(joint.index + 1, vec![(1..=3).collect(), (1..=5).collect()]);
+    assert_eq!(verify(&anchor(3), &joint, &[3, 4, 5]), Err(NoMajority));
+    assert_eq!(verify(&anchor(3), &joint, &[2, 3, 4]), Ok(()));
+}
+
+#[test]
+fn revoked_keys_and_a_former_sole_voter_neither_certify_nor_endorse() {
+    for (founders, voters, former) in [(3, [3, 4, 5], &[1, 2][..]), (1, [1, 4, 5], &[1])] {
+        let honest = changed(founders, &voters, former);
+        let informed = anchor(founders).knowing(&honest.ledger);
+        assert_eq!(verify(&informed, &honest, &[4, 5]), Ok(()));
+        assert_eq!(
+            verify(&informed, &Cluster::begun(genesis(founders)), former),
+            Err(NoMajority)
+        );
+        assert_eq!(
+            verify(&informed, &changed(founders, &[7, 8], former), &[7, 8]),
+            Err(Unendorsed)
+        );
+    }
+}
+
+#[test]
+fn a_certificate_holds_only_unchanged_and_at_its_position() {
+    let cluster = Cluster::new();
+    let holds = |bytes: &[u8], position| match Certificate::split(bytes) {
+        Ok((Some(certificate), [])) => anchor(3)
+            .verify(&Context::new(&cluster.ledger, position), &certificate)
+            .is_ok(),
+        _ => false,
+    };
+    let bytes = certificate(&cluster, &[1, 2]).to_prefix();
+    assert!(holds(&bytes, [1; 32]) && !holds(&bytes, [2; 32]));
+    for place in 0..bytes.len() {
+        let mut changed = bytes.clone();
+        changed[place] ^= 1 << (place % 8);
+        assert!(
+            !holds(&changed, [1; 32]) && !holds(&bytes[..place], [1; 32]),
+            "byte {place}"
+        );
+    }
+}
