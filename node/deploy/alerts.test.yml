@@ -23,6 +23,10 @@ tests:
       - {series: 'gridseal_key_registered{job="gridseal",instance="bad"}', values: '0+0x15'}
       - {series: 'gridseal_unendorsed_sets{job="gridseal",instance="good"}', values: '0+0x15'}
       - {series: 'gridseal_unendorsed_sets{job="gridseal",instance="bad"}', values: '1+0x15'}
+      - {series: 'gridseal_checkpoint_stalled{job="gridseal",instance="good"}', values: '0+0x15'}
+      - {series: 'gridseal_checkpoint_stalled{job="gridseal",instance="bad"}', values: '1+0x15'}
+      - {series: 'gridseal_snapshots_refused_total{job="gridseal",instance="good"}', values: '0+0x15'}
+      - {series: 'gridseal_snapshots_refused_total{job="gridseal",instance="bad"}', values: '1+0x15'}
       - {series: 'gridseal_archive_damaged_files{job="gridseal",instance="good"}', values: '0+0x15'}
       - {series: 'gridseal_archive_damaged_files{job="gridseal",instance="bad"}', values: '1+0x15'}
       - {series: 'gridseal_disk_wait_seconds{job="gridseal",instance="good"}', values: '4+0x15'}
@@ -61,6 +65,8 @@ tests:
           - {labels: '{alertname="GridSealUncertified",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealKeyNotRegistered",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealEndorsementMissing",instance="bad"}', value: 1}
+          - {labels: '{alertname="GridSealCheckpointStalled",instance="bad"}', value: 1}
+          - {labels: '{alertname="GridSealSnapshotRefused",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealArchiveDamaged",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealDiskHung",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealDiskLow",instance="bad"}', value: 1}

@@ -60,6 +60,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Bills may not verify. Run `gridseal member endorse`.
+      - alert: GridSealCheckpointStalled
+        expr: gridseal_checkpoint_stalled > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: No snapshot can be certified, so the log grows. `gridseal status` says why.
+      - alert: GridSealSnapshotRefused
+        expr: gridseal_snapshots_refused_total > 0
+        labels: {severity: critical}
+        annotations:
+          summary: A member sent a forged snapshot or archive file. `gridseal status` names it.
       - alert: GridSealArchiveDamaged
         expr: gridseal_archive_damaged_files > 0
         for: 10m

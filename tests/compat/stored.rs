@@ -115,6 +115,16 @@ pub(crate) fn opens(archive: &Path) {
     }
     let chain = cluster.certified(&[1, 2], blocks + 5);
     assert_eq!(chain.last().expect("a block")["signatures"], 2);
+
+    // Under rules 4 both nodes sign the same digest of the old data, and the old archive files pass a recovery's check.
+    cluster.adopt_rules(4);
+    for id in [1, 2] {
+        cluster.ok(id, "balancing.late", &json!({}));
+    }
+    cluster.drop_log(&[1, 2]);
+    cluster.ids().into_iter().for_each(|id| cluster.kill9(id));
+    let (code, out, error) = cluster.cli(&["recover", "--yes", "--data", &cluster.data()]);
+    assert!(code == 0 && !out.contains("has no certificate"), "{out}{error}");
 }
 
 /// The proof of a seal holds against keys that the data directory has.

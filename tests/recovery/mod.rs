@@ -1,6 +1,7 @@
 //! Lost disks, restored copies, backups and recovery must never fork the history. Tested with real processes.
 
 mod backups;
+mod certified;
 mod copies;
 mod data_directory;
 mod generations;

@@ -4,6 +4,8 @@
 //! compares the ledger with the oracle on them, resumes from snapshots at random indexes, and compares it with a ledger that archives.
 
 use checkers::consensus::replay::{self, Files, Snapshots};
+use checkers::history::History;
+use checkers::market;
 use checkers::oracle::comparison::Payload;
 use checkers::oracle::invariants;
 use loggen::{Archiving, Log, Rng};
@@ -25,6 +27,8 @@ fn check_log(seed: u64, log: &Log) -> Vec<(&'static str, String)> {
     let mismatches = comparison.differences.iter();
     violations.extend(mismatches.map(|d| (d.kind.checker(), format!("at entry {}, {}", d.index, d.what))));
     violations.extend(invariants::check(&comparison.book));
+    let broken = market::check::<Product>(&comparison.markets, &History::default());
+    violations.extend(broken.into_iter().map(|what| (market::CHECKER, what)));
     for (_, what) in &mut violations {
         *what = format!("ledger fuzzing, generated log {seed}: {what}");
     }
@@ -79,6 +83,15 @@ fn compare_with_archiving(log: &Log, rng: &mut Rng) -> (Snapshots, Vec<(&'static
             _ => {}
         }
         if rng.chance(8) {
+            let digest =
+                |ledger: &ledger::Ledger| Some(ledger.checkpoint()?.digest(&[], &mut Default::default()));
+            let differs = digest(&archiving.ledger).is_some_and(|found| Some(found) != digest(&in_memory));
+            if differs || archiving.ledger.check_derived().is_err() {
+                violations.push((
+                    "replay",
+                    format!("at entry {index} the archiving ledger's checkpoint would be refused"),
+                ));
+            }
             let node = 1 + snapshots.len() as u64;
             snapshots.insert(*index, vec![(node, in_memory.snapshot().into())]);
         }

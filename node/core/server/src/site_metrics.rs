@@ -1,4 +1,4 @@
-//! Metrics of a node's site: its links to the other members, its resources, its certificate and the keys that it refuses.
+//! Metrics of a node's site: its links to the other members, its resources, its certificate, its checkpoints and the keys that it refuses.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -18,6 +18,10 @@ pub(crate) struct SiteMetrics {
     round_trip: ByPeer<Real>,
     elections: Real,
     unendorsed: Real,
+    checkpoint_index: Real,
+    checkpoint_digest: Real,
+    checkpoint_stalled: Real,
+    snapshots_refused: Counter,
     disk_free: Real,
     memory_free: Real,
     low_resources: Real,
@@ -51,7 +55,27 @@ impl SiteMetrics {
             "Requests refused for a key's rate, budget or rights, by key and error code",
             site.key_refusals.clone(),
         );
+        registry.register(
+            "snapshots_refused",
+            "Snapshots and files from peers that failed their check",
+            site.snapshots_refused.clone(),
+        );
         for (name, help, gauge) in [
+            (
+                "checkpoint_index",
+                "The log index of the newest certified snapshot; 0 without one",
+                &site.checkpoint_index,
+            ),
+            (
+                "checkpoint_digest_seconds",
+                "How long the last checkpoint took to capture and hash",
+                &site.checkpoint_digest,
+            ),
+            (
+                "checkpoint_stalled",
+                "1 if a snapshot is due and can't be certified",
+                &site.checkpoint_stalled,
+            ),
             (
                 "memory_free_bytes",
                 "Memory that the node can still get",
@@ -117,6 +141,14 @@ impl SiteMetrics {
         });
         self.elections.set(health.recent_elections as f64);
         self.unendorsed.set(health.unendorsed as f64);
+        let checkpoints = &health.checkpoints;
+        self.checkpoint_index
+            .set(checkpoints.certified.unwrap_or(0) as f64);
+        self.checkpoint_digest.set(checkpoints.digest_time.as_secs_f64());
+        self.checkpoint_stalled.set(checkpoints.problem.is_some().into());
+        self.snapshots_refused
+            .inner()
+            .fetch_max(checkpoints.refused, Ordering::Relaxed);
         self.disk_free.set(real(host.disk_free_bytes));
         self.memory_free.set(real(host.memory_free_bytes));
         self.low_resources.set(host.low_on.is_some().into());

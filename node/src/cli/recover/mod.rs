@@ -122,7 +122,10 @@ impl Recover {
         let _locks = lock(&disks).await?;
         let (path, image) = source::open(from, &genesis).await?;
         let (survivor, last) = (image.owner().node, image.last());
-        let source = Source::load(image, &genesis).await.map_err(at(&path))?;
+        let current = identity::load_lineage(data, &genesis).unwrap_or_default();
+        let source = Source::load_knowing(image, &genesis, current.clone())
+            .await
+            .map_err(at(&path))?;
         let access = source.ledger().access();
         if !access.admins().contains(&identity::public(&admin)) {
             let message = format!("is not an admin's key of cluster {}", genesis.cluster());
@@ -133,7 +136,9 @@ impl Recover {
 
         let mut warnings = source::newer_elsewhere(&disks, &running, &genesis, &source, last).await;
         warnings.extend(source::loss_warning(&path).await?);
-        let current = identity::load_lineage(data, &genesis).unwrap_or_default();
+        if !source.is_verified() {
+            warnings.push("Its snapshot is from before rules 4 and has no certificate. Go on only if you trust its source.".to_owned());
+        }
         warnings.extend(plan::sibling_warning(&current, &source.ledger().lineage()));
         outln!("{}", plan::describe(&path, &source, &members, &warnings));
         self.confirm(match access.threshold() > 1 && signed.is_none() {

@@ -212,6 +212,25 @@ impl Table {
         Ok(values)
     }
 
+    /// Whether this table has the columns and rows of `other`, however they are encoded. The `ignored` column's values may differ.
+    pub fn has_rows_of(&self, other: &Table, ignored: Option<&str>) -> io::Result<bool> {
+        let [own, expected] = [self, other].map(|table| table.file.metadata().file_metadata());
+        if own.schema() != expected.schema() || own.num_rows() != expected.num_rows() {
+            return Ok(false);
+        }
+        let mut rows = self.file.get_row_iter(None)?;
+        for expected in other.file.get_row_iter(None)? {
+            let (Some(row), expected) = (rows.next().transpose()?, expected?) else {
+                return Ok(false);
+            };
+            let mut fields = row.get_column_iter().zip(expected.get_column_iter());
+            if !fields.all(|(found, expected)| found == expected || Some(found.0.as_str()) == ignored) {
+                return Ok(false);
+            }
+        }
+        Ok(rows.next().is_none())
+    }
+
     /// The number of row groups.
     pub fn groups(&self) -> usize {
         self.file.metadata().num_row_groups()

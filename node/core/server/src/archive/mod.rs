@@ -14,6 +14,8 @@
 mod archiver;
 mod dry_run;
 mod file_names;
+pub(crate) mod file_set;
+pub(crate) mod forgery;
 mod format;
 mod group;
 mod history;
@@ -364,19 +366,26 @@ impl Archive {
         epoch: Epoch,
         reader: AttachmentReader,
     ) -> Result<Option<(ArchivedEpoch, Vec<ArchiveFile>)>, AttachmentError> {
-        let (tables, bounds, held) = {
+        let (tables, bounds, digest, held) = {
             let ledger = self.view.read();
             let Some(tables) = Source::all(&ledger, epoch) else {
                 return Ok(None);
             };
             let held = self.hold(&tables);
-            (tables, ledger.bounds(), held)
+            let digest = ledger.archived_epoch(epoch).and_then(|(_, digest)| digest);
+            (tables, ledger.bounds(), digest, held)
         };
         let contents = self.read(&tables, reader).await?;
         drop(held);
         let files: Vec<ArchiveFile> = tables.into_iter().map(|table| table.file).collect();
         self.loads.fetch_add(1, Ordering::Relaxed);
         let decoded = raft::block_in_place(|| format::decode(epoch, bounds, &contents));
+        let decoded = decoded.and_then(|archived| match digest.is_none() || digest == archived.digest() {
+            true => Ok(archived),
+            false => Err(io::Error::other(format!(
+                "epoch {epoch} doesn't have the digest that the ledger recorded"
+            ))),
+        });
         match decoded {
             Ok(archived) => Ok(Some((archived, files))),
             // Its checksum fits, so it was written so: no other copy would be better.

@@ -3,19 +3,24 @@
 //! The chunks are attachments of the snapshot, and the records after them are part of it. So a node that catches up from a snapshot
 //! gets the whole log, backups contain it, and a damaged chunk is fetched from another node.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use ledger::Digest;
 use ledger::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
+use ledger::checkpoint::Certificate;
 use parking_lot::Mutex;
-use raft::{Attachment, AttachmentReader, Attachments, BoxFuture, Capture};
+use raft::{Attachment, AttachmentReader, Attachments, BoxFuture};
+use sha2::{Digest as _, Sha256};
 
 use super::record::{self, CHUNK_BYTES, Record};
 
 /// The first byte of a snapshot with a kept log. A ledger's snapshot begins with its version, which is far lower.
 const MARKER: u8 = 0xa0;
+/// Replaces [`MARKER`] in a certified snapshot, where each chunk comes with the digest of its records.
+const MARKER_WITH_DIGESTS: u8 = 0xa2;
 
 /// The contents of a kept log: every record since the genesis.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -25,24 +30,31 @@ pub struct Contents {
     /// The encoded records after the last full chunk.
     tail: VecDeque<Bytes>,
     tail_bytes: usize,
+    /// The digests of the chunks' records, by the SHA-256 of their files, which depends on the build's compression.
+    digests: BTreeMap<[u8; 32], Digest>,
 }
 
 impl Contents {
-    /// Splits a node's snapshot into its kept log, if it has one, and the ledger's bytes.
+    /// Splits a node's snapshot into its kept log, if it has one, and the ledger's bytes. A certificate is skipped.
     ///
     /// # Errors
     /// The kept log can't be decoded.
     pub fn split(snapshot: &[u8]) -> Result<(Option<Contents>, &[u8]), DecodeError> {
-        let Some(rest) = snapshot.strip_prefix(&[MARKER]) else {
+        let (_, snapshot) = Certificate::split(snapshot)?;
+        let [marker @ (MARKER | MARKER_WITH_DIGESTS), rest @ ..] = snapshot else {
             return Ok((None, snapshot));
         };
         let (mut from, mut contents) = (Decoder::new(rest), Contents::default());
         for _ in 0..from.count()? {
-            contents.chunks.push(Attachment {
+            let chunk = Attachment {
                 name: Canonical::decode(&mut from)?,
                 bytes: from.uint()?,
                 digest: from.array()?,
-            });
+            };
+            if *marker == MARKER_WITH_DIGESTS {
+                contents.add_digest(&chunk, Digest::decode(&mut from)?);
+            }
+            contents.chunks.push(chunk);
         }
         for _ in 0..from.count()? {
             let length = from.count()?;
@@ -54,34 +66,60 @@ impl Contents {
         Ok((Some(contents), &rest[rest.len() - from.remaining()..]))
     }
 
-    /// Adds the kept log and its chunk files to a ledger's snapshot.
-    pub(crate) fn add_to(self, ledger: Capture) -> Capture {
-        let Capture {
-            encode,
-            mut attachments,
-        } = ledger;
-        attachments.extend(self.chunks.iter().cloned());
-        let encode = move |give: &mut dyn FnMut(Bytes)| {
-            let mut out = Encoder::new();
-            out.byte(MARKER);
-            out.count(self.chunks.len());
-            for chunk in &self.chunks {
-                chunk.name.encode(&mut out);
-                out.uint(chunk.bytes);
-                out.raw(&chunk.digest);
+    /// The kept log's part of a snapshot.
+    pub(crate) fn encode(&self, with_digests: bool) -> Vec<u8> {
+        let mut out = Encoder::new();
+        out.byte(if with_digests { MARKER_WITH_DIGESTS } else { MARKER });
+        out.count(self.chunks.len());
+        for chunk in &self.chunks {
+            chunk.name.encode(&mut out);
+            out.uint(chunk.bytes);
+            out.raw(&chunk.digest);
+            if with_digests {
+                self.digest_of(chunk).unwrap_or_default().encode(&mut out);
             }
-            out.count(self.tail.len());
-            for record in &self.tail {
-                out.count(record.len());
-                out.raw(record);
-            }
-            give(out.into_bytes().into());
-            encode(give);
-        };
-        Capture {
-            encode: Box::new(encode),
-            attachments,
         }
+        out.count(self.tail.len());
+        for record in &self.tail {
+            out.count(record.len());
+            out.raw(record);
+        }
+        out.into_bytes()
+    }
+
+    /// The digest of a chunk's records, unless it came from an uncertified snapshot.
+    pub(crate) fn digest_of(&self, chunk: &Attachment) -> Option<Digest> {
+        self.digests.get(&chunk.digest).copied()
+    }
+
+    pub(crate) fn add_digest(&mut self, chunk: &Attachment, digest: Digest) {
+        self.digests.insert(chunk.digest, digest);
+    }
+
+    pub(crate) fn chunks_without_digest(&self) -> Vec<Attachment> {
+        self.chunks
+            .iter()
+            .filter(|chunk| self.digest_of(chunk).is_none())
+            .cloned()
+            .collect()
+    }
+
+    /// The digests of all full chunks, whether or not they are written yet, and then that of the remaining records.
+    pub(crate) fn digests(&self) -> Vec<Digest> {
+        let written = self
+            .chunks
+            .iter()
+            .map(|chunk| self.digest_of(chunk).unwrap_or_default());
+        let (mut digests, mut start, mut bytes) = (Vec::from_iter(written), 0, 0);
+        for (place, record) in self.tail.iter().enumerate() {
+            bytes += record.len();
+            if bytes >= CHUNK_BYTES {
+                digests.push(records_digest(self.tail.range(start..=place)));
+                (start, bytes) = (place + 1, 0);
+            }
+        }
+        digests.push(records_digest(self.tail.range(start..)));
+        digests
     }
 
     /// Appends a record.
@@ -131,6 +169,28 @@ impl Contents {
     }
 }
 
+fn records_digest(records: impl IntoIterator<Item = impl AsRef<[u8]>>) -> Digest {
+    let mut hash = Sha256::new_with_prefix(b"gridseal/checkpoint-log/v1\0");
+    for record in records {
+        hash.update((record.as_ref().len() as u64).to_be_bytes());
+        hash.update(record);
+    }
+    Digest(hash.finalize().into())
+}
+
+/// The digest of the records in a chunk's file.
+pub(crate) fn chunk_digest(content: &[u8]) -> io::Result<Digest> {
+    let records = record::unpack(content)?.into_iter();
+    Ok(records_digest(
+        records.map(|(index, record)| record.encode(index)),
+    ))
+}
+
+/// Another build may compress differently, so a chunk's name includes its file's SHA-256.
+pub(crate) fn chunk_name(number: usize, digest: &[u8; 32]) -> String {
+    format!("log-{number:08}-{}.gz", hex::encode(&digest[..8]))
+}
+
 /// One part of the log, for an auditor.
 #[derive(Clone, Debug)]
 pub struct Part {
@@ -143,7 +203,7 @@ pub struct Part {
 /// The kept log of a running node.
 pub(crate) struct KeptLog {
     attachments: Attachments,
-    contents: Mutex<Contents>,
+    pub(crate) contents: Mutex<Contents>,
 }
 
 impl KeptLog {
@@ -191,15 +251,16 @@ impl KeptLog {
     }
 
     async fn write(&self, records: &[Bytes]) -> io::Result<()> {
-        let content = raft::block_in_place(|| record::pack(records))?;
+        let (content, digest) = raft::block_in_place(|| (record::pack(records), records_digest(records)));
+        let content = content?;
         let mut chunk = Attachment::of(String::new(), &content);
-        // Another build may compress differently, so the name includes the digest.
         let number = self.contents.lock().chunks.len();
-        chunk.name = format!("log-{number:08}-{}.gz", hex::encode(&chunk.digest[..8]));
+        chunk.name = chunk_name(number, &chunk.digest);
         let _held = self.attachments.write(&chunk, content).await?;
         let mut contents = self.contents.lock();
         contents.tail.drain(..records.len());
         contents.tail_bytes -= records.iter().map(Bytes::len).sum::<usize>();
+        contents.add_digest(&chunk, digest);
         contents.chunks.push(chunk);
         Ok(())
     }
@@ -226,5 +287,40 @@ impl KeptLog {
             })),
             (None, None) => Ok(None),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn the_digests_are_the_same_before_and_after_chunks_are_written() {
+        let directory = tempfile::tempdir().expect("a directory");
+        std::fs::create_dir(directory.path().join("archive")).expect("a directory");
+        let log = KeptLog::new(Attachments::new(Arc::new(raft::FileDisk::new(directory.path()))));
+        for index in 0..5 {
+            log.push(
+                index,
+                &Record::Entry(raft::Payload::App(vec![7; CHUNK_BYTES / 2].into())),
+            );
+        }
+        let digests = log.contents().digests();
+        log.flush().expect("full chunks").await.expect("a disk");
+        let stored = |certified| {
+            Contents::split(&log.contents().encode(certified))
+                .expect("its own bytes")
+                .0
+                .expect("a log")
+        };
+        assert_eq!(stored(true).digests(), digests);
+        let chunks = stored(false).chunks_without_digest();
+        assert_eq!((chunks.len(), digests.len()), (2, 3));
+        let content = log
+            .attachments
+            .read(&chunks[1], AttachmentReader::Guest)
+            .await
+            .expect("a file");
+        assert_eq!(chunk_digest(&content).ok(), Some(digests[1]));
     }
 }

@@ -10,7 +10,7 @@ use raft::offline::Image;
 
 use crate::audit::kept_log::Contents;
 use crate::audit::record::Record;
-use crate::state_machine;
+use crate::checkpoint::snapshot::Snapshot;
 
 /// Returns the whole log, and the newest certified block according to the snapshot.
 ///
@@ -22,7 +22,7 @@ pub async fn read(image: &Image) -> io::Result<(Contents, Option<(u64, Digest)>)
     })?;
     let (mut kept, certified) = match image.snapshot().await? {
         Some(bytes) => {
-            let (ledger, kept) = state_machine::decode(&bytes).map_err(io::Error::other)?;
+            let Snapshot { ledger, kept, .. } = Snapshot::decode(&bytes).map_err(io::Error::other)?;
             let newest = ledger.certified().and_then(|index| ledger.block(index));
             (
                 kept.ok_or_else(|| io::Error::other("its snapshot lacks the kept log"))?,

@@ -5,8 +5,9 @@
 
 use std::time::Duration;
 
+use ledger::log::voters::Voter;
 use ledger::query::trust::{Links, Trust, endorsed};
-use ledger::{Action, Genesis, Ledger, PublicKey};
+use ledger::{Action, Genesis, Ledger, NodeId, PublicKey};
 
 use crate::gateway::{Backend as _, Gateway};
 
@@ -25,12 +26,14 @@ pub(crate) async fn run(gateway: Gateway) {
             let ledger = gateway.read_ledger().await;
             let state = in_force(&ledger, &key).map(|action| (action, ledger.access().endorsement_count()));
             let state = state.filter(|state| settled.as_ref() != Some(state));
-            state.and_then(|state| Some((state, ledger.genesis()?.clone(), ledger.links())))
+            state.and_then(|state| Some((state, ledger.genesis()?.clone(), ledger.links(), chosen(&ledger))))
         };
         match changed {
             // A member may stay away for good, and waiting for it in the gateway would hold a request's place all that time.
             Some(((action, _), ..)) if gateway.prober().check_readable(&action).is_err() => {}
-            Some(((action, _), genesis, links)) if helps(&action, &key, &genesis, &links) => {
+            Some(((action, _), genesis, links, chosen))
+                if helps(&action, &key, &genesis, &links, &chosen) =>
+            {
                 if let Err(error) = gateway.act_as_node(action).await {
                     tracing::debug!(%error, "endorsing the voters failed; will retry");
                 }
@@ -54,8 +57,25 @@ fn in_force(ledger: &Ledger, key: &PublicKey) -> Option<Action> {
     })
 }
 
+/// The voters that the admins chose, which Raft's membership follows.
+fn chosen(ledger: &Ledger) -> Vec<Voter> {
+    let voter = |node: &NodeId| Voter {
+        node: *node,
+        key: ledger.node_keys().get(node).copied(),
+    };
+    ledger.members().voters.iter().map(voter).collect()
+}
+
+/// Raft's membership entries aren't signed, so a dishonest leader could drop voters. Only those that have never voted may be missing.
+fn is_authorized(voters: &[Voter], chosen: &[Voter], trust: &Trust) -> bool {
+    voters.iter().all(|voter| chosen.contains(voter))
+        && chosen
+            .iter()
+            .all(|voter| voters.contains(voter) || !trust.has_node(voter.node))
+}
+
 /// Whether one of the action's sets is unlinked, and this key's signature is missing and would count.
-fn helps(action: &Action, key: &PublicKey, genesis: &Genesis, links: &Links) -> bool {
+fn helps(action: &Action, key: &PublicKey, genesis: &Genesis, links: &Links, chosen: &[Voter]) -> bool {
     let (Action::Endorse { voters, admins }, Ok(trust)) = (action, Trust::of(genesis, links)) else {
         return false;
     };
@@ -66,7 +86,46 @@ fn helps(action: &Action, key: &PublicKey, genesis: &Genesis, links: &Links) -> 
             .filter(|kept| kept.signer == *key)
             .filter_map(endorsed)
     };
-    let lacks_voters = !trust.has_voters(voters) && !own().any(|(set, _)| set == voters);
+    // A former sole voter links any set by itself, which a node that checks a snapshot doesn't accept.
+    let is_linked = trust.has_voters(voters) && !(trust.has_sole_voter() && voters.len() > 1);
+    let lacks_voters = !is_linked && !own().any(|(set, _)| set == voters);
     let lacks_admins = !trust.has_admins(admins) && !own().any(|(_, set)| set == admins);
-    trust.node_of(key).is_some() && (lacks_voters || lacks_admins)
+    trust.node_of(key).is_some() && (lacks_voters || lacks_admins) && is_authorized(voters, chosen, &trust)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_voters_that_the_admins_chose_are_endorsed() {
+        let key = |node: u8| PublicKey([node; 32]);
+        let set = |nodes: &[u8]| {
+            Vec::from_iter(nodes.iter().map(|node| Voter {
+                node: (*node).into(),
+                key: Some(key(*node)),
+            }))
+        };
+        let genesis = Genesis {
+            nodes: (1..=3).map(|node| (u64::from(node), key(node))).collect(),
+            ..crate::testing::genesis()
+        };
+        let endorses = |in_force: &[u8], chosen: &[u8]| {
+            let action = Action::Endorse {
+                voters: set(in_force),
+                admins: genesis.admins.iter().copied().collect(),
+            };
+            helps(&action, &key(2), &genesis, &Links::default(), &set(chosen))
+        };
+        assert!(endorses(&[1, 2], &[1, 2]));
+        assert!(
+            endorses(&[1, 2, 3, 4], &[1, 2, 3, 4, 5]),
+            "node 5 is about to vote"
+        );
+        assert!(!endorses(&[1], &[1, 2, 3]), "the leader dropped the others");
+        assert!(
+            !endorses(&[1, 2, 3, 4], &[1, 2, 3]),
+            "the leader promoted a learner"
+        );
+    }
 }

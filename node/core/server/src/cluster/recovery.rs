@@ -8,15 +8,21 @@ use std::io;
 use std::sync::Arc;
 
 use ed25519_dalek::{Signer as _, SigningKey};
+use ledger::checkpoint::{Anchor, Certificate, Context, DigestCache, RULES};
 use ledger::log::generation::{Cosignatures, Lineage, Member, Recovery};
-use ledger::{Action, Body, Digest, Entry, Genesis, Ledger, NodeId, Refusal, Signature, Timestamp};
+use ledger::{
+    Action, Body, Digest, Entry, Genesis, Ledger, NodeId, PublicKey, Refusal, Signature, Timestamp,
+};
+use parking_lot::{Mutex, RwLock};
 use raft::offline::Image;
-use raft::{Disk, Payload, PeerAddr};
+use raft::{Capture, Disk, Payload, PeerAddr, Position, VerifyError};
 
+use crate::archive;
 use crate::audit::kept_log::Contents;
 use crate::audit::record::Record;
+use crate::checkpoint::files::{Known, add_digests, check_files};
+use crate::checkpoint::snapshot::{self, Snapshot, State};
 use crate::keys::identity;
-use crate::{archive, state_machine};
 
 /// Why a recovery is not possible.
 #[derive(Debug, thiserror::Error)]
@@ -33,6 +39,9 @@ pub enum RecoveryError {
     /// The ledger refuses the recovery.
     #[error("the ledger refuses the recovery: {0}")]
     Refused(Refusal),
+    /// The snapshot or one of its files is not what the voters certified.
+    #[error("its snapshot is refused: {0}. Use another backup or node")]
+    Snapshot(String),
 }
 
 /// The Raft group id of a generation.
@@ -49,13 +58,26 @@ pub struct Source {
     cut: u64,
     /// The entries after the cut that are applied in the new generation.
     tail: Vec<Entry>,
+    is_verified: bool,
+    /// The admins who proposed a recovery. The one whose recovery is carried out also signs the new generation's first snapshot.
+    proposers: Mutex<BTreeMap<PublicKey, SigningKey>>,
 }
 
 impl Source {
-    /// Replays the disk up to its cut.
+    /// Checks the disk's snapshot and its files, and replays the log up to the cut.
     pub async fn load(image: Image, genesis: &Genesis) -> Result<Source, RecoveryError> {
+        Source::load_knowing(image, genesis, Lineage::default()).await
+    }
+
+    /// [`Source::load`] for a caller that knows these recoveries to be genuine, even if their admins aren't endorsed.
+    pub async fn load_knowing(
+        image: Image,
+        genesis: &Genesis,
+        lineage: Lineage,
+    ) -> Result<Source, RecoveryError> {
         raft::generation_of(&image.owner().group, &genesis.cluster().0).ok_or(RecoveryError::OtherCluster)?;
         let marked = image.committed().ok_or(RecoveryError::Empty)?;
+        let is_verified = verify(&image, &Anchor::new(genesis.clone(), lineage)).await?;
         let mut tail = BTreeMap::new();
         for index in image.indexes().filter(|index| *index > marked) {
             if let Payload::App(bytes) = image.entry(index).await? {
@@ -108,7 +130,14 @@ impl Source {
             kept,
             cut,
             tail: requests,
+            is_verified,
+            proposers: Mutex::default(),
         })
+    }
+
+    /// False if the ledger comes from a snapshot from before rules 4, which can't be checked.
+    pub fn is_verified(&self) -> bool {
+        self.is_verified
     }
 
     /// The ledger at the cut.
@@ -169,10 +198,12 @@ impl Source {
             signature: Signature([0; 64]),
         };
         recovery.signature = Signature(admin.sign(&recovery.digest().0).to_bytes());
+        self.proposers.lock().insert(recovery.admin, admin.clone());
         recovery
     }
 
-    /// The second half of [`Source::recover`], for a recovery that further admins may have signed.
+    /// The second half of [`Source::recover`], for a recovery that further admins may have signed. From rules 4 on, its admin must have
+    /// called [`Source::propose`] on this source.
     pub async fn carry_out(
         mut self,
         recovery: &Recovery,
@@ -197,12 +228,55 @@ impl Source {
         let lineage = ledger.lineage();
         let group = group_id(ledger.genesis().ok_or(RecoveryError::Empty)?, &lineage);
         let voters = recovery.members.iter();
-        let voters = voters
+        let voters: BTreeMap<NodeId, PeerAddr> = voters
             .map(|member| (member.node, PeerAddr(member.peer.clone())))
             .collect();
-        let state = (index, state_machine::capture(ledger, self.kept));
-        self.image.seed(to, (group, node), voters, state).await?;
+        let state = match ledger.rules() >= RULES {
+            true => {
+                self.certify(&recovery.admin, &Position::seed(index, voters.clone())?)
+                    .await?
+            }
+            false => snapshot::uncertified(ledger, self.kept),
+        };
+        self.image.seed(to, (group, node), voters, (index, state)).await?;
         Ok(lineage)
+    }
+
+    /// The first snapshot of a generation. There is no majority to sign it, so the recovery's admin does.
+    async fn certify(&mut self, admin: &PublicKey, position: &Position) -> io::Result<Capture> {
+        let key = self.proposers.get_mut().remove(admin);
+        let key = key.ok_or_else(|| {
+            io::Error::other("the recovery's admin must sign the new snapshot: call `propose` first")
+        })?;
+        let ledger = Arc::new(RwLock::new(std::mem::take(&mut self.ledger)));
+        let kept = self.kept.take().map(Mutex::new);
+        add_digests(&ledger, kept.as_ref(), &self.image).await?;
+        let ledger = ledger.read();
+        let state = State::capture(&ledger, kept.map(Mutex::into_inner));
+        let state = state.ok_or_else(|| io::Error::other("an archived epoch has no digest"))?;
+        let digest = state.digest(&mut DigestCache::default());
+        let message = Context::new(&ledger, position.digest()).message(digest);
+        let signatures = [(*admin, Signature(key.sign(&message.0).to_bytes()))].into();
+        Ok(state.certified(Certificate::new(digest, signatures, ledger.links().endorsements)))
+    }
+}
+
+/// Checks a disk's snapshot and its files. Returns `false` if it is from before rules 4.
+async fn verify(image: &Image, anchor: &Anchor) -> Result<bool, RecoveryError> {
+    let Some((body, position)) = image.snapshot().await?.zip(image.position()) else {
+        return Ok(true);
+    };
+    let snapshot = Snapshot::decode(&body).map_err(io::Error::other)?;
+    snapshot
+        .check(anchor, position)
+        .map_err(RecoveryError::Snapshot)?;
+    if snapshot.certificate.is_none() {
+        return Ok(false);
+    }
+    match check_files(snapshot, image.attachments(), image, &Known::default()).await {
+        Ok(_) => Ok(true),
+        Err(VerifyError::Unavailable(error)) => Err(error.into()),
+        Err(invalid) => Err(RecoveryError::Snapshot(invalid.to_string())),
     }
 }
 
@@ -233,7 +307,10 @@ fn keep(kept: &mut Option<Contents>, index: u64, record: impl FnOnce() -> Record
 /// Returns the ledger and the kept log after the entry at `last`.
 async fn replay(image: &Image, genesis: &Genesis, last: u64) -> io::Result<(Ledger, Option<Contents>)> {
     let (mut ledger, mut kept) = match image.snapshot().await? {
-        Some(bytes) => state_machine::decode(&bytes).map_err(io::Error::other)?,
+        Some(bytes) => {
+            let snapshot = Snapshot::decode(&bytes).map_err(io::Error::other)?;
+            (snapshot.ledger, snapshot.kept)
+        }
         None => (Ledger::new(), genesis.keeps_log().then(Contents::default)),
     };
     for index in image.indexes().take_while(|index| *index <= last) {

@@ -9,6 +9,7 @@ use raft::{ChangeError, Replica, Role, WaitError};
 
 use super::membership_check::roll_call;
 use crate::runtime::admin_command::{AdminError, AdminOutcome, AdminTask};
+use crate::runtime::checkpoints::Checkpoints;
 
 /// The timeout for a requested snapshot.
 const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(60);
@@ -48,7 +49,11 @@ pub(super) async fn transfer(replica: &Replica, to: NodeId) -> Result<(), AdminE
 }
 
 /// Executes a command's task.
-pub(super) async fn execute(replica: &Replica, task: AdminTask) -> Result<AdminOutcome, AdminError> {
+pub(super) async fn execute(
+    replica: &Replica,
+    checkpoints: &Checkpoints,
+    task: AdminTask,
+) -> Result<AdminOutcome, AdminError> {
     match task {
         AdminTask::Transfer { to } => transfer(replica, to).await.map(|()| AdminOutcome::Leads(to)),
         AdminTask::Snapshot {} => {
@@ -60,10 +65,11 @@ pub(super) async fn execute(replica: &Replica, task: AdminTask) -> Result<AdminO
                 WaitError::Stopped => AdminError::Stopping,
             }
             };
-            let covered = replica
-                .trigger_snapshot(SNAPSHOT_PATIENCE)
-                .await
-                .map_err(waited)?;
+            let covered = tokio::select! {
+                biased;
+                covered = replica.trigger_snapshot(SNAPSHOT_PATIENCE) => covered.map_err(waited)?,
+                why = checkpoints.stalled() => return Err(AdminError::Unknown(format!("the snapshot is still waiting: {why}"))),
+            };
             if let Some(index) = covered {
                 replica.purge(index).await.map_err(waited)?;
             }

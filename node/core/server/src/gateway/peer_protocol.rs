@@ -33,6 +33,12 @@ pub(crate) enum Request {
     ConfirmRun(crate::community::Query),
     /// Tells any member what the sender is low on, if anything. It is answered like a probe, and not sent to older builds.
     Shortage(Option<crate::runtime::host::Resource>),
+    /// Asks the leader to log a checkpoint, unless there is one at this index or later. Sent only under rules 4.
+    Checkpoint(u64),
+    /// Asks any member for the signatures that it has under the checkpoint at this index. Sent only under rules 4.
+    CheckpointSignatures(u64),
+    /// Asks any member whether its rules require certified snapshots. Older builds answer `Malformed`.
+    RequiresCertificates,
 }
 
 impl Request {
@@ -93,6 +99,10 @@ pub(crate) enum Response {
     BillConfirmed(ledger::Signature),
     /// The answer to [`Request::Progress`]; a node that is starting answers `Busy`.
     Progress(Progress),
+    /// The canonical bytes of [`crate::runtime::checkpoints::Signatures`].
+    CheckpointSignatures(Bytes),
+    /// The answer to [`Request::RequiresCertificates`].
+    RequiresCertificates(bool),
 }
 
 const VERSION: u8 = 1;

@@ -21,6 +21,7 @@ use super::peer_prober::PeerProber;
 use super::peer_protocol::{self, Request, Response};
 use super::{Gateway, Inner, membership_check};
 use crate::bill::{Caveats, Query};
+use crate::runtime::checkpoints::Checkpoints;
 use crate::runtime::read_view::ReadView;
 
 /// The service that handles requests on the peer port.
@@ -41,6 +42,7 @@ pub(crate) struct PeerService {
     pub(super) billing: Semaphore,
     pub(super) runs: Runs,
     pub(super) shortages: Shortages,
+    pub(super) checkpoints: Arc<Checkpoints>,
 }
 
 /// The leader's handling of an envelope from a peer.
@@ -60,6 +62,7 @@ impl PeerService {
         view: ReadView,
         replica: Arc<OnceLock<Replica>>,
         prober: Arc<PeerProber>,
+        checkpoints: Arc<Checkpoints>,
     ) -> Self {
         PeerService {
             offers,
@@ -73,6 +76,7 @@ impl PeerService {
             billing: Semaphore::new(2),
             runs: Runs::default(),
             shortages: Shortages::default(),
+            checkpoints,
         }
     }
 
@@ -237,6 +241,19 @@ impl Service for PeerService {
                     let progress = inner.and_then(|inner| Gateway { inner }.progress());
                     progress.map_or(Response::Busy, Response::Progress)
                 }
+                Some(Request::Checkpoint(index)) => {
+                    if let Some(replica) = self.replica.get() {
+                        self.checkpoints.propose(replica, index).await;
+                    }
+                    // The asking node watches its log.
+                    Response::Unknown
+                }
+                Some(Request::CheckpointSignatures(index)) => {
+                    Response::CheckpointSignatures(self.checkpoints.signatures(index).to_bytes().into())
+                }
+                Some(Request::RequiresCertificates) => {
+                    Response::RequiresCertificates(self.checkpoints.is_required())
+                }
                 Some(Request::ReadPoint) => self.read_point().await,
                 None => {
                     tracing::warn!(from, bytes = request.len(), "malformed peer request");
@@ -274,7 +291,13 @@ mod tests {
             StatusCell::new(),
             Sealing::default(),
         );
-        PeerService::new(offers, ReadView::new(ledger), Arc::default(), prober)
+        PeerService::new(
+            offers,
+            ReadView::new(ledger),
+            Arc::default(),
+            prober,
+            Arc::default(),
+        )
     }
 
     fn epoch(n: u64) -> Epoch {

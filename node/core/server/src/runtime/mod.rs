@@ -3,6 +3,7 @@
 pub mod admin_command;
 pub mod alarm;
 pub(crate) mod arbiter;
+pub(crate) mod checkpoints;
 pub(crate) mod disk_watchdog;
 pub mod events;
 pub(crate) mod feed;

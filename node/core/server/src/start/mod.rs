@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use ed25519_dalek::SigningKey;
 use futures::future::LocalBoxFuture;
+use ledger::checkpoint::Anchor;
 use ledger::log::block::Header;
 use ledger::log::generation::Lineage;
 use ledger::{Genesis, Ledger, NodeId, PublicKey};
@@ -34,6 +35,8 @@ use crate::backend::waiters::Waiters;
 use crate::base::config::{Actors, Cluster};
 use crate::base::seams::Seams;
 use crate::byzantine::ByzantineConfig;
+use crate::checkpoint::certifier::Certifier;
+use crate::checkpoint::verifier::{Local, Verifier};
 use crate::cluster::founding::{FoundingGuard, RunRecord};
 use crate::cluster::{membership, recovery, restored, rules_announcer};
 use crate::gateway::{self, Backend as _, Batcher, Gateway, Inner, PeerProber, PeerService};
@@ -43,6 +46,7 @@ use crate::keys::peer_keys::PeerKeys;
 use crate::limits::rate::RateLimiter;
 use crate::limits::refusal_counts::RefusalCounts;
 use crate::runtime::alarm::Alarms;
+use crate::runtime::checkpoints::Checkpoints;
 use crate::runtime::disk_watchdog::DiskWatchdog;
 use crate::runtime::events::Events;
 use crate::runtime::feed::Backlog;
@@ -168,7 +172,7 @@ pub fn start_encrypted(
             disk: Arc::<MonitoredDisk>::clone(&disk),
             ..seams
         };
-        let run_record = directory.map(|home| RunRecord { home, group });
+        let run_record = directory.clone().map(|home| RunRecord { home, group });
         if let Some(record) = &run_record {
             check_disk(id, record, &lineage, &seams.disk).await?;
         }
@@ -204,7 +208,22 @@ pub fn start_encrypted(
         let kept_log = genesis
             .keeps_log()
             .then(|| KeptLog::new(archive.attachments().clone()));
+        let (known_replica, notices) = (Arc::new(OnceLock::new()), Notices::default());
+        let checkpoints = Arc::new(Checkpoints::new(notices.clone()));
+        let local = Arc::new(Local {
+            node: id,
+            anchor: Anchor::new(genesis.clone(), lineage.clone()),
+            ledger: Arc::clone(&ledger),
+            kept_log: kept_log.clone(),
+            checkpoints: Arc::clone(&checkpoints),
+            replica: Arc::downgrade(&known_replica),
+        });
+        let certifier = Arc::new(Certifier::new(Arc::clone(&local), archive.attachments().clone()));
+        let listed = cluster.nodes.iter().map(|node| node.id).collect();
         let machine = Machine {
+            certifier: Arc::clone(&certifier),
+            verifier: Arc::new(Verifier::new(local, listed, directory)),
+            forger: crate::forger::new(falsify, archive.attachments()),
             kept_log: kept_log.clone(),
             view: view.clone(),
             ledger: Arc::clone(&ledger),
@@ -225,7 +244,6 @@ pub fn start_encrypted(
             falsify: falsify.zip(gateway_key.clone()),
         };
 
-        let known_replica = Arc::new(OnceLock::new());
         let supervisor = Supervisor::new(alarms.clone(), status_cell.clone(), Arc::clone(&known_replica));
         let disk_watchdog = DiskWatchdog::default();
         supervisor.spawn("disk watchdog", disk_watchdog.clone().run(disk));
@@ -256,6 +274,7 @@ pub fn start_encrypted(
             view,
             Arc::clone(&known_replica),
             prober,
+            checkpoints,
         ));
         let mut raft_config = raft_config(
             id,
@@ -286,7 +305,10 @@ pub fn start_encrypted(
         let replica = replica.inspect_err(|_| supervisor.stop())?;
         let _ = known_replica.set(replica.clone());
         begun.send_replace(Some(replica.clone()));
-        let notices = Notices::default();
+        supervisor.spawn(
+            "certifier",
+            certifier.run(replica.clone(), node_key.clone(), alarms.clone()),
+        );
         if let Some(tls) = tls {
             if let Some(keys) = encryption.spare_keys {
                 supervisor.spawn_once("key monitor", encryption::follow_spare_keys(tls.clone(), keys));

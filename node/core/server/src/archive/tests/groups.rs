@@ -10,6 +10,7 @@ use parquet::record::Field;
 use tokio::sync::watch;
 
 use super::{Archive, Archiving, Solo, archive_of, asset, columns, epoch, place, seal, settle, settle_many};
+use crate::archive::file_set::FileSet;
 
 /// A ledger with an archive.
 struct Node {
@@ -339,4 +340,64 @@ async fn archiving_gets_normal_priority_once_a_second_group_waits() {
             Some(expected)
         );
     }
+}
+
+/// Checks a node's archive as the receiver of its snapshot does, but with the contents of `source`'s files.
+fn check_files(node: &Node, source: &Node) -> std::io::Result<()> {
+    let [sets, others] = [node, source].map(|node| FileSet::all(&node.archive.ledger.read()));
+    assert!(!sets.is_empty() && sets.len() == others.len());
+    sets.values().zip(others.values()).try_for_each(|(set, other)| {
+        let files = set.files().into_iter().zip(other.files());
+        let contents = files.map(|(file, other)| (file.digest, source.content(&other.name)));
+        set.check(&node.archive.ledger, &contents.collect())
+    })
+}
+
+#[tokio::test]
+async fn files_pass_their_check_only_with_the_epochs_that_the_ledger_recorded() {
+    let mut nodes = [Node::small(), Node::small()];
+    for (node, late) in nodes.iter_mut().zip([5, 6]) {
+        node.live(3..14).await;
+        // One epoch of a group gets a supplement, and another stays in memory.
+        node.book(5, late).await;
+        node.act(vec![settle("pv", 6, 1)]).await;
+        node.archive().await;
+        assert_eq!(node.layout(), ["3", "4-7", "5-late"]);
+        assert_eq!(node.archive.ledger.read().check_derived(), Ok(()));
+        check_files(node, node).expect("its own files");
+    }
+    let error = check_files(&nodes[0], &nodes[1]).expect_err("another late value");
+    assert!(
+        error.to_string().contains("digest of an archived epoch"),
+        "{error}"
+    );
+}
+
+#[test]
+fn a_file_is_refused_for_a_column_that_only_other_tools_read() {
+    let mut ledger = super::story().ledger;
+    let lent = super::lent(&ledger, 7);
+    // The numbers are right, but the names of assets and contracts are missing.
+    let encoded =
+        super::format::encode(&lent, None, ledger.cluster(), &Default::default()).expect("in memory");
+    assert!(
+        ledger.evict(
+            &lent,
+            encoded
+                .iter()
+                .map(|(file, _)| crate::archive::file(file))
+                .collect()
+        )
+    );
+    let contents = encoded
+        .into_iter()
+        .map(|(file, content)| (ledger::Digest(file.digest), content));
+    let sets = FileSet::all(&ledger);
+    let error = sets[&epoch(7)]
+        .check(&ledger.into(), &contents.collect())
+        .expect_err("other names");
+    assert!(
+        error.to_string().starts_with("a row of 0000000000007-statements"),
+        "{error}"
+    );
 }

@@ -1,0 +1,242 @@
+//! Checks archive files that another node wrote.
+//!
+//! An epoch's digest covers only what the ledger reads from its files, while bills and other tools read further columns. So the files
+//! are encoded again from the checked epochs and compared: byte for byte, or row by row if another release wrote them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+
+use bytes::Bytes;
+use gridseal_table::Table;
+use ledger::state::archive::{ArchiveFile, ArchivedEpoch, Extent, GroupPart, Slice};
+use ledger::{Digest, Epoch, Ledger};
+use parking_lot::RwLock;
+use raft::Attachment;
+use sha2::{Digest as _, Sha256};
+
+use super::format::{self, Names};
+use super::group;
+
+/// The contents of files, by their SHA-256.
+type Contents = BTreeMap<Digest, Bytes>;
+
+/// The files of a group with its supplements, or of one epoch without a group.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct FileSet {
+    group: Vec<ArchiveFile>,
+    epochs: Vec<StoredEpoch>,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+struct StoredEpoch {
+    epoch: Epoch,
+    part: Option<GroupPart>,
+    /// Its files besides the group's.
+    own: Vec<ArchiveFile>,
+    /// An epoch of a group may be in memory again.
+    is_archived: bool,
+    digest: Option<Digest>,
+}
+
+impl StoredEpoch {
+    fn lacks_digest(&self) -> bool {
+        self.is_archived && self.digest.is_none()
+    }
+}
+
+impl FileSet {
+    /// All files of a ledger, by each set's first epoch.
+    pub(crate) fn all(ledger: &Ledger) -> BTreeMap<Epoch, FileSet> {
+        let archived = ledger.archived_epochs().map(|(epoch, _)| epoch);
+        let (mut sets, mut firsts) = (BTreeMap::<Epoch, FileSet>::new(), BTreeMap::new());
+        for epoch in archived.chain(ledger.grouped_epochs()).collect::<BTreeSet<_>>() {
+            let (group, part) = ledger.group_of(epoch).unzip();
+            // The epochs of a group share one list of files.
+            let first = group.map_or(epoch, |files| *firsts.entry(files.as_ptr()).or_insert(epoch));
+            let group = group.unwrap_or_default();
+            let (files, digest) = ledger.archived_epoch(epoch).unzip();
+            let set = sets.entry(first).or_insert_with(|| FileSet {
+                group: group.to_vec(),
+                epochs: Vec::new(),
+            });
+            set.epochs.push(StoredEpoch {
+                epoch,
+                part: part.cloned(),
+                own: files
+                    .and_then(|files| files.get(group.len()..))
+                    .unwrap_or_default()
+                    .to_vec(),
+                is_archived: files.is_some(),
+                digest: digest.flatten(),
+            });
+        }
+        sets
+    }
+
+    pub(crate) fn files(&self) -> Vec<&ArchiveFile> {
+        self.group
+            .iter()
+            .chain(self.epochs.iter().flat_map(|stored| &stored.own))
+            .collect()
+    }
+
+    pub(crate) fn lacks_digests(&self) -> bool {
+        self.epochs.iter().any(StoredEpoch::lacks_digest)
+    }
+
+    /// Gives the ledger the digests that these epochs lack.
+    pub(crate) fn add_digests(&self, ledger: &RwLock<Ledger>, contents: &Contents) -> io::Result<()> {
+        let bounds = ledger.read().bounds();
+        for stored in self.epochs.iter().filter(|stored| stored.lacks_digest()) {
+            let archived = format::decode(stored.epoch, bounds, &self.tables(stored, contents))?;
+            ledger
+                .write()
+                .add_epoch_digest(&archived, &[&self.group[..], &stored.own[..]].concat());
+        }
+        Ok(())
+    }
+
+    /// An epoch's slices of the group's files, then its own files.
+    fn tables(&self, stored: &StoredEpoch, contents: &Contents) -> Vec<Bytes> {
+        let slices = stored
+            .part
+            .iter()
+            .flat_map(|part| self.group.iter().zip(&part.slices));
+        let own = stored.own.iter().map(|file| contents[&file.digest].clone());
+        slices
+            .map(|(file, slice)| table(&contents[&file.digest], slice))
+            .chain(own)
+            .collect()
+    }
+
+    /// Checks the files against a certified ledger that nothing else uses.
+    pub(crate) fn check(&self, shared: &RwLock<Ledger>, contents: &Contents) -> io::Result<()> {
+        let ledger = shared.read();
+        let mut grouped = Vec::new();
+        for stored in &self.epochs {
+            let decode = |tables: &[Bytes]| format::decode(stored.epoch, ledger.bounds(), tables);
+            let extent = stored.part.as_ref().map(|part| part.extent);
+            let encode = |whole: &ArchivedEpoch| {
+                format::encode(
+                    whole,
+                    extent,
+                    ledger.cluster(),
+                    &names(std::slice::from_ref(whole), shared),
+                )
+            };
+            let mut tables = self.tables(stored, contents);
+            let read = decode(&tables)?;
+            match ledger.resident_epoch(stored.epoch) {
+                None => ledger.check_archived(&read).map_err(io::Error::other)?,
+                // Its next eviction writes only what the group lacks, so both together must give the epoch back.
+                Some(resident) => {
+                    let mut resident = resident.scan();
+                    ledger.add_leaves(&mut resident);
+                    if extent != Some(Extent::of(&resident)) {
+                        tables.extend(encode(&resident)?.into_iter().map(|(_, content)| content));
+                    }
+                    ensure(
+                        decode(&tables)?.digest() == resident.digest(),
+                        "the part of an epoch in memory",
+                    )?;
+                    ledger.check_leaves(&read).map_err(io::Error::other)?;
+                }
+            }
+            if stored.own.is_empty() {
+                grouped.push(read);
+                continue;
+            }
+            // Builds from before groups numbered the labels across all epochs.
+            let ignored = extent.is_none().then_some("subject_number");
+            compare(&stored.own, &encode(&read)?, contents, ignored)?;
+            if extent.is_some() {
+                grouped.push(decode(&tables[..self.group.len()])?);
+            }
+        }
+        match grouped.is_empty() {
+            true => Ok(()),
+            false => self.compare_group(
+                &group::encode(&grouped, ledger.cluster(), &names(&grouped, shared))?,
+                contents,
+            ),
+        }
+    }
+
+    fn compare_group(&self, expected: &group::Encoded, contents: &Contents) -> io::Result<()> {
+        compare(&self.group, &expected.files, contents, None)?;
+        for (stored, expected_part) in self.epochs.iter().zip(&expected.parts) {
+            let part = stored
+                .part
+                .as_ref()
+                .filter(|part| part.extent == expected_part.extent);
+            let part = part.ok_or_else(|| io::Error::other("the extent of an epoch is wrong"))?;
+            for (place, (file, slice)) in self.group.iter().zip(&part.slices).enumerate() {
+                let ((expected_file, expected_content), expected_slice) =
+                    (&expected.files[place], &expected_part.slices[place]);
+                if file.digest.0 == expected_file.digest && slice == expected_slice {
+                    continue;
+                }
+                let content = &contents[&file.digest];
+                let found = table(content, slice);
+                let fits = Sha256::digest(range(content, slice.offset, slice.bytes))[..] == slice.digest.0
+                    && group::table_of(stored.epoch, content)? == found
+                    && same_table(&found, &table(expected_content, expected_slice), None)?;
+                ensure(fits, "the slice of an epoch")?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Compares files with those that this build would have written.
+fn compare(
+    files: &[ArchiveFile],
+    expected: &[(Attachment, Bytes)],
+    contents: &Contents,
+    ignored: Option<&str>,
+) -> io::Result<()> {
+    ensure(files.len() == expected.len(), "the number of files")?;
+    for (file, (expected, content)) in files.iter().zip(expected) {
+        let name = expected.name.replace(
+            &hex::encode(&expected.digest[..8]),
+            &hex::encode(&file.digest.0[..8]),
+        );
+        ensure(file.name == name, "the name of a file")?;
+        ensure(
+            same_table(&contents[&file.digest], content, ignored)?,
+            &format!("a row of {name}"),
+        )?;
+    }
+    Ok(())
+}
+
+fn same_table(found: &Bytes, expected: &Bytes, ignored: Option<&str>) -> io::Result<bool> {
+    if found == expected {
+        return Ok(true);
+    }
+    let (found, expected) = (Table::open(found.clone())?, Table::open(expected.clone())?);
+    let same_note = |key: &&str| found.metadata(key) == expected.metadata(key);
+    Ok(["format", "table", "cluster", "rest"].iter().all(same_note)
+        && found.has_rows_of(&expected, ignored)?)
+}
+
+fn names(epochs: &[ArchivedEpoch], ledger: &RwLock<Ledger>) -> Names {
+    let mut names = Names::meet(epochs);
+    names.learn(ledger);
+    names
+}
+
+fn table(content: &Bytes, slice: &Slice) -> Bytes {
+    range(content, slice.offset, slice.table_bytes)
+}
+
+/// The ledger accepts only slices within their file's length, which was checked when the file was read.
+fn range(content: &Bytes, offset: u64, bytes: u64) -> Bytes {
+    content.slice(offset as usize..(offset + bytes) as usize)
+}
+
+fn ensure(holds: bool, what: &str) -> io::Result<()> {
+    holds
+        .then_some(())
+        .ok_or_else(|| io::Error::other(format!("{what} is wrong")))
+}

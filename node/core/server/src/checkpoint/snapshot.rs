@@ -1,0 +1,159 @@
+//! A node's snapshot: its certificate, the kept log and the ledger, in this order. The first two are optional.
+
+use bytes::Bytes;
+use ledger::checkpoint::{Anchor, Certificate, Checkpoint, Context, DigestCache, RULES};
+use ledger::state::snapshot::Captured;
+use ledger::{Digest, Ledger};
+use raft::{Attachment, Capture, Position};
+
+use crate::archive::attachment;
+use crate::audit::kept_log::Contents;
+
+/// Why a snapshot of earlier rules is refused.
+const UNCERTIFIED: &str = "it has no certificate, which this cluster requires";
+
+/// A decoded snapshot. Nothing in it is checked yet.
+pub(crate) struct Snapshot {
+    pub(crate) certificate: Option<Certificate>,
+    pub(crate) kept: Option<Contents>,
+    pub(crate) ledger: Ledger,
+}
+
+impl Snapshot {
+    pub(crate) fn decode(body: &[u8]) -> Result<Snapshot, String> {
+        let (certificate, _) =
+            Certificate::split(body).map_err(|error| format!("the snapshot's certificate: {error}"))?;
+        let (kept, ledger) =
+            Contents::split(body).map_err(|error| format!("the snapshot's kept log: {error}"))?;
+        let ledger = match certificate {
+            Some(_) => Ledger::restore_unchecked(ledger),
+            None => Ledger::restore(ledger),
+        };
+        Ok(Snapshot {
+            certificate,
+            kept,
+            ledger: ledger.map_err(|error| error.to_string())?,
+        })
+    }
+
+    /// Checks all that needs no files. Only a snapshot of earlier rules may lack a certificate.
+    pub(crate) fn check(&self, anchor: &Anchor, position: &Position) -> Result<(), String> {
+        let (ledger, genesis) = (&self.ledger, anchor.genesis());
+        let (cluster, reached, index) = (ledger.cluster(), ledger.applied(), position.index());
+        if ledger.genesis().is_some_and(|own| own != genesis) {
+            return Err(format!(
+                "the snapshot is of cluster {cluster}, not {}",
+                genesis.cluster()
+            ));
+        }
+        if reached != Some(index) {
+            return Err(format!(
+                "the snapshot's ledger has applied {reached:?}, not {index}"
+            ));
+        }
+        if genesis.keeps_log() && self.kept.is_none() {
+            return Err("the snapshot lacks the log that this cluster keeps".to_owned());
+        }
+        self.check_certificate(anchor, position)
+    }
+
+    fn check_certificate(&self, anchor: &Anchor, position: &Position) -> Result<(), String> {
+        let Some(certificate) = &self.certificate else {
+            let is_required = anchor.genesis().rules() >= Some(RULES) || self.ledger.rules() >= RULES;
+            return if is_required {
+                Err(UNCERTIFIED.to_owned())
+            } else {
+                Ok(())
+            };
+        };
+        self.check_signers(anchor, position)?;
+        let state = State::capture(&self.ledger, self.kept.clone());
+        if state.map(|state| state.digest(&mut DigestCache::default())) != Some(certificate.digest) {
+            return Err("its state is not the one that the voters signed".to_owned());
+        }
+        self.ledger.check_derived().map_err(|error| error.to_string())
+    }
+
+    /// Checks the certificate's signatures, but not that the state has its digest.
+    pub(crate) fn check_signers(&self, anchor: &Anchor, position: &Position) -> Result<(), String> {
+        let certificate = self.certificate.as_ref().ok_or(UNCERTIFIED)?;
+        let context = Context::new(&self.ledger, position.digest());
+        anchor
+            .verify(&context, certificate)
+            .map_err(|error| error.to_string())
+    }
+}
+
+/// A node's state at a checkpoint.
+pub(crate) struct State {
+    ledger: Checkpoint,
+    kept: Option<Contents>,
+    /// The files that it refers to.
+    pub(crate) files: Vec<Attachment>,
+}
+
+impl State {
+    /// Captures the state; `None` while files from before rules 4 lack their digests.
+    pub(crate) fn capture(ledger: &Ledger, kept: Option<Contents>) -> Option<State> {
+        if kept
+            .as_ref()
+            .is_some_and(|kept| !kept.chunks_without_digest().is_empty())
+        {
+            return None;
+        }
+        Some(State {
+            ledger: ledger.checkpoint()?,
+            files: files_of(ledger, kept.as_ref()),
+            kept,
+        })
+    }
+
+    /// The digest that the voters sign. It reads no file.
+    pub(crate) fn digest(&self, cache: &mut DigestCache) -> Digest {
+        let kept = self.kept.as_ref().map(Contents::digests);
+        self.ledger.digest(&kept.unwrap_or_default(), cache)
+    }
+
+    /// The snapshot with this certificate.
+    pub(crate) fn certified(self, certificate: Certificate) -> Capture {
+        assemble(
+            Some(certificate),
+            self.kept,
+            self.ledger.into_captured(),
+            self.files,
+        )
+    }
+}
+
+/// A snapshot without a certificate, in the format of earlier releases.
+pub(crate) fn uncertified(ledger: &Ledger, kept: Option<Contents>) -> Capture {
+    let files = files_of(ledger, kept.as_ref());
+    assemble(None, kept, ledger.capture(), files)
+}
+
+/// The files that a snapshot refers to.
+pub(crate) fn files_of(ledger: &Ledger, kept: Option<&Contents>) -> Vec<Attachment> {
+    let chunks = kept.into_iter().flat_map(|kept| kept.chunks.iter().cloned());
+    ledger.snapshot_files().map(attachment).chain(chunks).collect()
+}
+
+fn assemble(
+    certificate: Option<Certificate>,
+    kept: Option<Contents>,
+    ledger: Captured,
+    attachments: Vec<Attachment>,
+) -> Capture {
+    let encode = move |give: &mut dyn FnMut(Bytes)| {
+        if let Some(certificate) = &certificate {
+            give(certificate.to_prefix().into());
+        }
+        if let Some(kept) = kept {
+            give(kept.encode(certificate.is_some()).into());
+        }
+        ledger.encode(&mut |piece| give(piece.into()));
+    };
+    Capture {
+        encode: Box::new(encode),
+        attachments,
+    }
+}

@@ -1,0 +1,189 @@
+//! Decides whether a running node takes over a snapshot, from a peer or from its own disk.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock, Weak};
+
+use bytes::Bytes;
+use futures::future::join_all;
+use ledger::checkpoint::Anchor;
+use ledger::{Ledger, NodeId};
+use parking_lot::{Mutex, RwLock};
+use raft::{BoxFuture, Disk, Offer, Position, Replica, SnapshotVerifier, VerifyError};
+
+use super::files::{Known, check_files, run_check};
+use super::snapshot::Snapshot;
+use crate::archive::file_set::FileSet;
+use crate::audit::kept_log::KeptLog;
+use crate::gateway::peer_protocol::{self, Request, Response};
+use crate::runtime::checkpoints::Checkpoints;
+use crate::runtime::status;
+
+/// The file beside a node's key with which its operator says that the cluster has adopted rules 4.
+const CERTIFIED_ONLY: &str = "certified-only";
+
+/// What checkpoints need of a node.
+pub(crate) struct Local {
+    pub(crate) node: NodeId,
+    pub(crate) anchor: Anchor,
+    pub(crate) ledger: Arc<RwLock<Ledger>>,
+    pub(crate) kept_log: Option<Arc<KeptLog>>,
+    pub(crate) checkpoints: Arc<Checkpoints>,
+    /// Set once the replica has started. The replica owns the state machine, which owns this.
+    pub(crate) replica: Weak<OnceLock<Replica>>,
+}
+
+impl Local {
+    pub(super) fn replica(&self) -> Option<Replica> {
+        self.replica.upgrade()?.get().cloned()
+    }
+}
+
+/// One node's check of snapshots.
+pub(crate) struct Verifier {
+    local: Arc<Local>,
+    /// The nodes of the cluster file.
+    listed: BTreeSet<NodeId>,
+    /// The directory of the node's key.
+    home: Option<Arc<dyn Disk>>,
+    /// Whether a peer has said that certificates are required. A forger must not be able to wait until that peer is down.
+    told: AtomicBool,
+    /// The snapshot that was accepted last, so that installing it doesn't decode it again.
+    accepted: Mutex<Option<(Position, Bytes, Snapshot)>>,
+}
+
+impl Verifier {
+    pub(crate) fn new(local: Arc<Local>, listed: BTreeSet<NodeId>, home: Option<Arc<dyn Disk>>) -> Verifier {
+        Verifier {
+            local,
+            listed,
+            home,
+            told: AtomicBool::new(false),
+            accepted: Mutex::default(),
+        }
+    }
+
+    /// Decodes and checks a snapshot on this node's disk, which is about to become its state.
+    pub(crate) fn open(&self, body: &Bytes, position: &Position) -> Result<Snapshot, String> {
+        let accepted = self.accepted.lock().take();
+        let snapshot = match accepted.filter(|accepted| accepted.0 == *position && accepted.1 == *body) {
+            Some((_, _, snapshot)) => snapshot,
+            None => decode_and_check(&self.local.anchor, body, position)?,
+        };
+        if let Some(certificate) = &snapshot.certificate {
+            // This node passes the signatures on. It adds none, because it didn't compute this state.
+            let keys = snapshot.ledger.node_keys().values();
+            let signed =
+                keys.filter_map(|key| Some((*key, (certificate.digest, *certificate.signatures.get(key)?))));
+            self.local
+                .checkpoints
+                .remember(position.index(), signed.collect());
+            self.local.checkpoints.set_certified(position.index());
+        }
+        Ok(snapshot)
+    }
+
+    /// Frees an accepted snapshot that the log has overtaken.
+    pub(crate) fn applied(&self, index: Option<u64>) {
+        self.accepted
+            .lock()
+            .take_if(|accepted| Some(accepted.0.index()) <= index);
+    }
+
+    /// Checks a peer's snapshot against what this node's own state adds to the genesis, and then its files.
+    async fn check_offer(&self, snapshot: Snapshot, offer: &Offer<'_>) -> Result<Snapshot, VerifyError> {
+        if snapshot.certificate.is_none() && !self.requires_certificates(offer.sender).await? {
+            return Ok(snapshot);
+        }
+        let (anchor, sets) = {
+            let own = status::read_async(&self.local.ledger).await;
+            if own.applied() >= Some(offer.position.index()) {
+                return Err(io::Error::other("this node is already past the snapshot").into());
+            }
+            (self.local.anchor.knowing(&own), FileSet::all(&own))
+        };
+        snapshot
+            .check_signers(&anchor, offer.position)
+            .map_err(VerifyError::Invalid)?;
+        let kept = self
+            .local
+            .kept_log
+            .as_ref()
+            .map(|log| log.contents())
+            .unwrap_or_default();
+        check_files(snapshot, offer.attachments, offer, &Known { sets, kept }).await
+    }
+
+    /// Whether the cluster has adopted rules 4. A new member doesn't know, nor does a node that was down then, so they ask the others.
+    async fn requires_certificates(&self, sender: NodeId) -> io::Result<bool> {
+        if self.local.checkpoints.is_required() || self.told.load(Ordering::Relaxed) {
+            return Ok(true);
+        }
+        if let Some(home) = &self.home {
+            match home.open(CERTIFIED_ONLY, false).await {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                opened => return opened.map(|_| true),
+            }
+        }
+        let replica = &self
+            .local
+            .replica()
+            .ok_or_else(|| io::Error::other("this node is starting"))?;
+        let mut others = self.listed.clone();
+        others.extend(replica.status().addrs.into_keys());
+        others.retain(|node| ![self.local.node, sender].contains(node));
+        let answers = join_all(
+            others
+                .into_iter()
+                .map(|node| ask(replica, node, Request::RequiresCertificates)),
+        )
+        .await;
+        let is_required = answers.contains(&Some(Response::RequiresCertificates(true)));
+        self.told.fetch_or(is_required, Ordering::Relaxed);
+        Ok(is_required)
+    }
+}
+
+impl SnapshotVerifier for Verifier {
+    fn verify<'a>(&'a self, offer: &'a Offer<'a>) -> BoxFuture<'a, Result<(), VerifyError>> {
+        Box::pin(async move {
+            let (local, body, position) = (
+                Arc::clone(&self.local),
+                offer.body.clone(),
+                offer.position.clone(),
+            );
+            // The next restart checks it from the genesis alone, so that must succeed too.
+            let snapshot = run_check(move || decode_and_check(&local.anchor, &body, &position)).await?;
+            let snapshot = self.check_offer(snapshot, offer).await?;
+            *self.accepted.lock() = Some((offer.position.clone(), offer.body.clone(), snapshot));
+            Ok(())
+        })
+    }
+
+    fn refused(&self, sender: u64, reason: &str) {
+        self.local.checkpoints.refused(self.local.node, sender, reason);
+    }
+
+    fn may_send(&self, index: u64) -> bool {
+        let first = self.local.checkpoints.progress.lock().first_certified;
+        !self.local.checkpoints.is_required() || first.is_some_and(|first| first <= index)
+    }
+}
+
+fn decode_and_check(anchor: &Anchor, body: &[u8], position: &Position) -> Result<Snapshot, String> {
+    let snapshot = Snapshot::decode(body)?;
+    if snapshot.ledger.lineage() != *anchor.lineage() {
+        return Err("the snapshot belongs to another generation than this node".to_owned());
+    }
+    snapshot.check(anchor, position)?;
+    Ok(snapshot)
+}
+
+/// Sends a request to a peer; `None` if it doesn't answer.
+pub(super) async fn ask(replica: &Replica, peer: NodeId, request: Request) -> Option<Response> {
+    let answer = replica
+        .call(peer, peer_protocol::encode(&request), replica.timing().read)
+        .await;
+    peer_protocol::decode(&answer.ok()?)
+}
