@@ -19,6 +19,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use crate::attachments::{AttachmentGuard, MISSING};
+use crate::checkpoint::Position;
 use crate::codec;
 use crate::config::SnapshotPolicy;
 use crate::error::{FatalError, FatalErrorKind};
@@ -42,6 +43,8 @@ pub(crate) enum SnapshotData {
     Stored(SnapshotFile),
     /// A received snapshot, made durable when it is installed. Its attachments are already stored locally.
     Received(Box<Draft>, Vec<AttachmentGuard>),
+    /// No data, for a snapshot that covers no entry. openraft only processes its vote.
+    Empty,
 }
 
 /// The state machine and its applied state.
@@ -55,6 +58,28 @@ struct Applied {
     extra_work: u64,
     /// Whether a requested snapshot is waiting for the state machine to settle.
     awaited: bool,
+    /// Whether the next snapshot is written at normal priority.
+    urgent: bool,
+    /// The number of entries that the newest snapshot covered when a checkpoint was last requested.
+    requested_after: Option<u64>,
+}
+
+impl Applied {
+    /// Starts counting towards the next snapshot, whose threshold is `due`.
+    fn restart_interval(&mut self, due: u64) {
+        let since = std::mem::take(&mut self.bytes);
+        let extra_work = std::mem::take(&mut self.extra_work);
+        // It is urgent if the previous one took so long that this one is overdue, or if it saves a restart much extra work.
+        self.urgent |= since >= due.saturating_mul(2) || extra_work >= due / 2;
+        self.awaited = false;
+    }
+}
+
+/// A state that is still to be written, with a hold on its files.
+struct Captured {
+    meta: SnapshotMeta,
+    capture: Capture,
+    held: AttachmentGuard,
 }
 
 /// Applies entries to the state machine. Clones share it.
@@ -62,12 +87,15 @@ struct Applied {
 pub(crate) struct Applier {
     applied: Arc<FatalOnPanic<Applied>>,
     newest: Arc<Mutex<Option<(SnapshotMeta, SnapshotFile)>>>,
+    /// The certified state that becomes the next snapshot.
+    certified: Arc<Mutex<Option<Captured>>>,
     store: SnapshotStore,
     log: LogStore,
     progress: Arc<watch::Sender<Option<u64>>>,
-    /// Notified when a snapshot is due by size.
+    /// Notified when a snapshot is due by size, or certified.
     due: Arc<tokio::sync::Notify>,
     due_bytes: u64,
+    due_entries: u64,
     batch_bytes: usize,
     faults: FatalReporter,
 }
@@ -93,10 +121,13 @@ impl Applier {
             bytes: 0,
             extra_work: 0,
             awaited: false,
+            urgent: false,
+            requested_after: None,
         };
         let applier = Applier {
             applied: Arc::new(FatalOnPanic::new(empty, "the state machine", faults.clone())),
             newest: Arc::new(Mutex::new(None)),
+            certified: Arc::default(),
             store,
             log,
             progress: Arc::new(watch::Sender::new(None)),
@@ -106,6 +137,7 @@ impl Applier {
             } else {
                 policy.every_bytes
             },
+            due_entries: policy.every_entries,
             batch_bytes,
             faults,
         };
@@ -136,9 +168,54 @@ impl Applier {
         membership.nodes().map(|(id, addr)| (*id, addr.clone())).collect()
     }
 
-    /// Waits until a snapshot is due by size.
+    /// Waits until a snapshot is due by size, or certified.
     pub(crate) async fn snapshot_due(&self) {
         self.due.notified().await;
+    }
+
+    /// The newest durable snapshot.
+    pub(crate) fn newest(&self) -> Option<(SnapshotMeta, SnapshotFile)> {
+        self.newest.lock().clone()
+    }
+
+    /// The last entry that the newest durable snapshot covers.
+    pub(crate) fn covered(&self) -> Option<LogId> {
+        self.newest.lock().as_ref().and_then(|(meta, _)| meta.last_log_id)
+    }
+
+    /// Queues a certified state as the next snapshot, unless a newer one is queued.
+    pub(crate) fn queue_certified(&self, position: Position, capture: Capture) {
+        let captured = self.hold(position.into_meta(), capture);
+        let mut queued = self.certified.lock();
+        if queued
+            .as_ref()
+            .is_none_or(|queued| queued.meta.last_log_id < captured.meta.last_log_id)
+        {
+            *queued = Some(captured);
+            self.due.notify_one();
+        }
+    }
+
+    /// Whether a certified state is queued.
+    pub(crate) fn has_certified(&self) -> bool {
+        self.certified.lock().is_some()
+    }
+
+    fn hold(&self, meta: SnapshotMeta, capture: Capture) -> Captured {
+        let names = capture.attachments.iter().map(|a| a.name.clone());
+        let held = self.store.attachments.hold(names);
+        Captured { meta, capture, held }
+    }
+
+    fn builder(&self, applied: &mut Applied, captured: Captured) -> Builder {
+        Builder {
+            captured: Mutex::new(Some(captured)),
+            priority: match std::mem::take(&mut applied.urgent) {
+                true => Priority::Beside,
+                false => Priority::Behind,
+            },
+            applier: self.clone(),
+        }
     }
 
     async fn restore(
@@ -149,9 +226,10 @@ impl Applier {
     ) -> Result<(), FatalError> {
         let body = file.load().await.map_err(|e| FatalError::disk(&e))?;
         // One that covers no entry is the state that every machine begins with.
-        if let Some(last) = meta.last_log_id {
+        if let Some(position) = Position::of(&meta) {
+            let last = position.last;
             let mut applied = self.applied.lock();
-            let restore = || applied.machine.restore(body, last.index());
+            let restore = || applied.machine.restore_at(body, &position);
             // Before the start nothing goes on beside.
             let restored = block_in_place_if(!starting, restore);
             restored.map_err(|e| FatalError {
@@ -182,35 +260,42 @@ impl Applier {
         self.store.attachments.sweep(keep).await
     }
 
-    async fn apply_batch(&self, batch: Vec<Entry>) -> io::Result<()> {
+    /// Applies entries in batches that end at checkpoints.
+    async fn apply_entries(&self, entries: Vec<Entry>) -> io::Result<()> {
+        let mut committed: Vec<Committed> = entries.iter().map(to_committed).collect();
+        let mut entries = &entries[..];
+        while !entries.is_empty() {
+            let checkpoint = {
+                let applied = self.applied.lock();
+                committed
+                    .iter()
+                    .position(|entry| applied.machine.is_checkpoint(entry))
+            };
+            let end = checkpoint.map_or(entries.len(), |at| at + 1);
+            let rest = committed.split_off(end);
+            self.apply_batch(&entries[..end], committed, checkpoint.is_some())
+                .await?;
+            (entries, committed) = (&entries[end..], rest);
+        }
+        Ok(())
+    }
+
+    async fn apply_batch(
+        &self,
+        batch: &[Entry],
+        committed: Vec<Committed>,
+        is_checkpoint: bool,
+    ) -> io::Result<()> {
         let Some(last) = batch.last().map(|entry| entry.log_id) else {
             return Ok(());
         };
-        let mut bytes = 0;
-        let mut newest_membership = None;
-        let committed: Vec<Committed> = batch
-            .into_iter()
-            .map(|entry| {
-                bytes += codec::entry_bytes(&entry);
-                let log_id = entry.log_id;
-                let leader = log_id.committed_leader_id();
-                let payload = match entry.payload {
-                    Kind::Blank => Payload::Blank,
-                    Kind::Normal(data) => Payload::App(data.0),
-                    Kind::Membership(membership) => {
-                        let voters = membership.get_joint_config().clone();
-                        newest_membership = Some(StoredMembership::new(Some(log_id), membership));
-                        Payload::Membership(voters)
-                    }
-                };
-                Committed {
-                    index: log_id.index(),
-                    term: leader.term,
-                    leader: leader.node_id,
-                    payload,
-                }
-            })
-            .collect();
+        let bytes: usize = batch.iter().map(codec::entry_bytes).sum();
+        let newest_membership = batch.iter().rev().find_map(|entry| match &entry.payload {
+            Kind::Membership(membership) => {
+                Some(StoredMembership::new(Some(entry.log_id), membership.clone()))
+            }
+            _ => None,
+        });
         let room = self.applied.lock().machine.room();
         if let Some(room) = room {
             room.await;
@@ -233,9 +318,14 @@ impl Applier {
         if let Some(membership) = newest_membership {
             applied.membership = membership;
         }
+        if is_checkpoint {
+            let membership = applied.membership.clone();
+            block_in_place(|| applied.machine.checkpoint(Position { last, membership }));
+            applied.restart_interval(self.due());
+        }
         let due = match applied.awaited {
             true => self.is_ripe(&applied),
-            false => applied.bytes >= self.due(),
+            false => applied.bytes >= self.due() || self.is_checkpoint_due(&applied),
         };
         drop(applied);
         self.progress.send_replace(Some(last.index()));
@@ -245,10 +335,16 @@ impl Applier {
         Ok(())
     }
 
+    /// Whether enough entries follow the newest checkpoint. openraft counts from its last trigger, which can be much later.
+    fn is_checkpoint_due(&self, applied: &Applied) -> bool {
+        let covered = next(self.covered());
+        applied.requested_after.is_some_and(|earlier| earlier < covered)
+            && (1..=next(applied.last).saturating_sub(covered)).contains(&self.due_entries)
+    }
+
     /// Whether a snapshot may be taken now; see [`StateMachine::is_settled`].
     fn is_ripe(&self, applied: &Applied) -> bool {
-        let next = |last: Option<LogId>| last.map_or(0, |last| last.index() + 1);
-        let covered = next(self.newest.lock().as_ref().and_then(|(meta, _)| meta.last_log_id));
+        let covered = next(self.covered());
         applied.machine.is_settled()
             || next(applied.last).saturating_sub(covered) >= PATIENCE_ENTRIES
             || applied.bytes >= self.due().saturating_mul(2)
@@ -264,6 +360,25 @@ impl Applier {
     fn fail(&self, error: io::Error) -> io::Error {
         self.faults.disk(&error);
         error
+    }
+}
+
+/// The number of entries up to and including `last`.
+fn next(last: Option<LogId>) -> u64 {
+    last.map_or(0, |last| last.index() + 1)
+}
+
+fn to_committed(entry: &Entry) -> Committed {
+    let leader = entry.log_id.committed_leader_id();
+    Committed {
+        index: entry.log_id.index(),
+        term: leader.term,
+        leader: leader.node_id,
+        payload: match &entry.payload {
+            Kind::Blank => Payload::Blank,
+            Kind::Normal(data) => Payload::App(data.0.clone()),
+            Kind::Membership(membership) => Payload::Membership(membership.get_joint_config().clone()),
+        },
     }
 }
 
@@ -304,7 +419,7 @@ impl RaftStateMachine<TypeConfig> for Applier {
                     }
                 }
             }
-            self.apply_batch(batch).await?;
+            self.apply_entries(batch).await?;
             for responder in responders {
                 responder.send(());
             }
@@ -317,46 +432,41 @@ impl RaftStateMachine<TypeConfig> for Applier {
     }
 
     async fn try_create_snapshot_builder(&mut self, force: bool) -> Option<Builder> {
-        let ripe = {
+        if !force {
             let mut applied = self.applied.lock();
-            let ripe = force || self.is_ripe(&applied);
-            applied.awaited = !ripe;
-            ripe
-        };
-        match ripe {
-            true => Some(self.get_snapshot_builder().await),
-            false => None,
+            let certified = self.certified.lock().take();
+            if let Some(certified) = certified {
+                let is_newer = certified.meta.last_log_id > self.covered();
+                return is_newer.then(|| self.builder(&mut applied, certified));
+            }
+            applied.awaited = !self.is_ripe(&applied);
+            if applied.awaited {
+                return None;
+            }
+            if applied.machine.request_checkpoint() {
+                applied.requested_after = Some(next(self.covered()));
+                applied.restart_interval(self.due());
+                return None;
+            }
         }
+        Some(self.get_snapshot_builder().await)
     }
 
     async fn get_snapshot_builder(&mut self) -> Builder {
-        let due = self.due();
         let mut applied = self.applied.lock();
-        let since = std::mem::take(&mut applied.bytes);
+        applied.restart_interval(self.due());
         let meta = SnapshotMeta {
             last_log_id: applied.last,
             last_membership: applied.membership.clone(),
         };
-        // It is urgent if the previous one took so long that this one is overdue, or if it saves a restart much extra work.
-        let extra_work = std::mem::take(&mut applied.extra_work);
-        let priority = match since >= due.saturating_mul(2) || extra_work >= due / 2 {
-            true => Priority::Beside,
-            false => Priority::Behind,
-        };
         let capture = block_in_place(|| applied.machine.snapshot());
-        let names = capture.attachments.iter().map(|a| a.name.clone());
-        let held = self.store.attachments.hold(names);
-        Builder {
-            capture: Mutex::new(Some((capture, held))),
-            priority,
-            meta,
-            applier: self.clone(),
-        }
+        self.builder(&mut applied, self.hold(meta, capture))
     }
 
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, snapshot: SnapshotData) -> io::Result<()> {
         let (meta, file, received) = match snapshot {
             SnapshotData::Stored(file) => (meta.clone(), file, None),
+            SnapshotData::Empty => return Err(io::Error::other("an empty snapshot can't be installed")),
             SnapshotData::Received(draft, held) => {
                 self.log.flush().await?;
                 let (meta, file) = self.store.finish(*draft).await.map_err(|e| self.fail(e))?;
@@ -378,7 +488,7 @@ impl RaftStateMachine<TypeConfig> for Applier {
     }
 
     async fn get_current_snapshot(&mut self) -> io::Result<Option<Snapshot<SnapshotData>>> {
-        Ok(self.newest.lock().clone().map(|(meta, file)| Snapshot {
+        Ok(self.newest().map(|(meta, file)| Snapshot {
             meta,
             snapshot: SnapshotData::Stored(file),
         }))
@@ -387,9 +497,8 @@ impl RaftStateMachine<TypeConfig> for Applier {
 
 /// Writes a captured state to disk while the state machine keeps running.
 pub(crate) struct Builder {
-    capture: Mutex<Option<(Capture, AttachmentGuard)>>,
+    captured: Mutex<Option<Captured>>,
     priority: Priority,
-    meta: SnapshotMeta,
     applier: Applier,
 }
 
@@ -397,14 +506,14 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
     type SnapshotData = SnapshotData;
 
     async fn build_snapshot(&mut self) -> io::Result<Snapshot<SnapshotData>> {
-        let capture = self.capture.lock().take();
-        let Some((capture, held)) = capture else {
+        let captured = self.captured.lock().take();
+        let Some(Captured { meta, capture, held }) = captured else {
             return Err(io::Error::other("a snapshot is built once"));
         };
         self.applier.log.flush().await?;
         let body = ChunkStream::of(self.priority, capture.encode).map_err(|e| self.applier.fail(e))?;
         let store = &self.applier.store;
-        let saved = store.save(self.meta.clone(), capture.attachments, body).await;
+        let saved = store.save(meta, capture.attachments, body).await;
         let (meta, file) = saved.map_err(|e| self.applier.fail(e))?;
         {
             let mut newest = self.applier.newest.lock();

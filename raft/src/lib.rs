@@ -19,7 +19,7 @@
 //! - Interpreting payloads. Clients, retries and signatures are the caller's concern.
 //! - Lease reads, which assume that all clocks run at the same speed. [`Replica::read_barrier`] confirms leadership with a
 //!   majority instead, and shares one round among concurrent readers, so it costs little more.
-//! - Byzantine leaders. Raft assumes honest members; the seals built on top of it don't.
+//! - Byzantine leaders. Raft assumes honest members; the seals built on top of it and a [`SnapshotVerifier`] don't.
 //!
 //! # Where to look
 //!
@@ -28,6 +28,7 @@
 
 mod applier;
 mod attachments;
+mod checkpoint;
 mod codec;
 mod compat;
 mod config;
@@ -57,6 +58,7 @@ mod types;
 mod wal;
 
 pub use attachments::{Attachment, AttachmentError, AttachmentGuard, AttachmentReader, Attachments};
+pub use checkpoint::{Forger, Offer, Outgoing, Position, SnapshotVerifier, VerifyError};
 #[doc(hidden)]
 pub use compat::*;
 pub use config::{Config, LogPolicy, Secret, SnapshotPolicy, Timing};

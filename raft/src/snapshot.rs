@@ -88,9 +88,9 @@ pub(crate) struct Draft {
     written: u64,
     unsynced: usize,
     crc: u32,
-    meta: SnapshotMeta,
+    pub(crate) meta: SnapshotMeta,
     encoded_meta: Vec<u8>,
-    attachments: Arc<[Attachment]>,
+    pub(crate) attachments: Arc<[Attachment]>,
     file: Arc<dyn DiskFile>,
     /// Set once the draft has become a snapshot. Shared, so that its creator can check after handing it over.
     pub(crate) finished: Arc<AtomicBool>,
@@ -123,6 +123,25 @@ impl Draft {
                 &self.path,
                 "the bytes don't match the announced length or checksum",
             )),
+        }
+    }
+
+    /// Reads back the state machine's data.
+    ///
+    /// # Errors
+    /// A disk error, or `InvalidData` if the data is corrupt.
+    pub(crate) async fn load(&self) -> io::Result<Bytes> {
+        self.as_file(self.path.clone()).load().await
+    }
+
+    fn as_file(&self, path: String) -> SnapshotFile {
+        SnapshotFile {
+            path,
+            body_bytes: self.written,
+            body_crc: self.crc,
+            attachments: Arc::clone(&self.attachments),
+            body_at: self.body_at,
+            file: Arc::clone(&self.file),
         }
     }
 
@@ -347,14 +366,7 @@ impl SnapshotStore {
         draft.finished.store(true, Ordering::Relaxed);
         self.disk.sync_dir(DIR).await?;
         self.disk.remove(&marker).await?;
-        let body = SnapshotFile {
-            path,
-            body_bytes: draft.written,
-            body_crc: draft.crc,
-            attachments: draft.attachments,
-            body_at: draft.body_at,
-            file: draft.file,
-        };
+        let body = draft.as_file(path);
         Ok((draft.meta, body))
     }
 

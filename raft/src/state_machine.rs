@@ -2,11 +2,13 @@
 
 use std::collections::BTreeSet;
 use std::io;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
 
 use crate::attachments::{Attachment, Attachments};
+use crate::checkpoint::{Forger, Position, SnapshotVerifier};
 
 /// A committed entry, as passed to the state machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -106,6 +108,42 @@ pub trait StateMachine: Send + 'static {
     /// # Errors
     /// The bytes are not a snapshot of this machine: the replica stops with a machine fault.
     fn restore(&mut self, snapshot: Bytes, index: u64) -> Result<(), RestoreError>;
+
+    /// Like [`StateMachine::restore`], with the snapshot's whole position. The replica calls this one.
+    ///
+    /// # Errors
+    /// As [`StateMachine::restore`].
+    fn restore_at(&mut self, snapshot: Bytes, position: &Position) -> Result<(), RestoreError> {
+        self.restore(snapshot, position.index())
+    }
+
+    /// Called when a snapshot is due. If it returns `true`, the replica takes none: the application has a checkpoint appended to the
+    /// log, and passes the state there to [`crate::Replica::save_snapshot`]. The request is repeated only after another interval.
+    fn request_checkpoint(&mut self) -> bool {
+        false
+    }
+
+    /// Whether an entry is a checkpoint, and therefore ends its batch. Earlier entries may not be applied yet.
+    fn is_checkpoint(&self, entry: &Committed) -> bool {
+        let _ = entry;
+        false
+    }
+
+    /// Called right after a checkpoint was applied, so that the state can be captured.
+    fn checkpoint(&mut self, position: Position) {
+        let _ = position;
+    }
+
+    /// The check of the peers' snapshots. Without one, all are accepted. Called once, at startup.
+    fn verifier(&self) -> Option<Arc<dyn SnapshotVerifier>> {
+        None
+    }
+
+    /// For tests and the simulator. Called once, at startup.
+    #[doc(hidden)]
+    fn forger(&self) -> Option<Arc<dyn Forger>> {
+        None
+    }
 
     /// The store of the files that snapshots refer to. Called once, at startup.
     fn attachments(&self) -> Option<Attachments> {

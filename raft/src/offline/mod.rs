@@ -9,18 +9,19 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use openraft::{EntryPayload as Kind, Membership};
+use openraft::EntryPayload as Kind;
 
 pub use self::copy::copy;
 use self::read_only::ReadOnly;
 use crate::attachments::{self, Attachment, Attachments};
+use crate::checkpoint::Position;
 use crate::codec::Reader;
 use crate::disk::Disk;
 use crate::manifest;
 use crate::snapshot::{self, SnapshotFile, SnapshotStore};
 use crate::state_machine::{Capture, Payload};
 use crate::threads::{ChunkStream, Priority};
-use crate::types::{LeaderId, LogId, PeerAddr, SnapshotMeta, StoredMembership};
+use crate::types::{LogId, PeerAddr};
 use crate::wal::{self, FrameLocation};
 
 /// The owner of a disk, according to the header of its first file. [`Image::open`] verifies the checksums.
@@ -61,7 +62,7 @@ impl Owner {
 pub struct Image {
     disk: Arc<dyn Disk>,
     owner: Owner,
-    snapshot: Option<(LogId, SnapshotFile)>,
+    snapshot: Option<(Position, SnapshotFile)>,
     /// The entries after the snapshot, without a gap.
     entries: Vec<(LogId, FrameLocation)>,
     committed: Option<u64>,
@@ -80,8 +81,8 @@ impl Image {
         let attachments = Attachments::new(Arc::clone(&disk));
         let (_, newest) =
             SnapshotStore::open(Arc::clone(&disk), attachments, owner.group, owner.node).await?;
-        let snapshot = newest.and_then(|(meta, file)| Some((meta.last_log_id?, file)));
-        let covered = snapshot.as_ref().map(|(last, _)| *last);
+        let snapshot = newest.and_then(|(meta, file)| Some((Position::of(&meta)?, file)));
+        let covered = snapshot.as_ref().map(|(position, _)| position.last);
         if let Some(purged) = log
             .state
             .purged
@@ -121,7 +122,7 @@ impl Image {
     /// The term and index of the last entry. Of two disks of one group, the one with the greater pair is more up to date.
     pub fn last(&self) -> Option<(u64, u64)> {
         let last = self.entries.last().map(|(id, _)| id);
-        let last = last.or(self.snapshot.as_ref().map(|(id, _)| id))?;
+        let last = last.or(self.position().map(|position| &position.last))?;
         Some((last.committed_leader_id().term, last.index()))
     }
 
@@ -164,6 +165,11 @@ impl Image {
         }
     }
 
+    /// The position of the snapshot, if there is one.
+    pub fn position(&self) -> Option<&Position> {
+        self.snapshot.as_ref().map(|(position, _)| position)
+    }
+
     /// The files that the snapshot refers to.
     pub fn attachments(&self) -> &[Attachment] {
         self.snapshot.as_ref().map_or(&[], |(_, file)| &file.attachments)
@@ -194,13 +200,7 @@ impl Image {
             write_file(&*to, &attachment.path()?, self.attachment(attachment).await?).await?;
         }
         to.sync_dir(attachments::DIR).await?;
-        let last = LogId::new(LeaderId { term: 0, node_id: 0 }, index);
-        let membership =
-            Membership::new(vec![voters.keys().copied().collect()], voters).map_err(io::Error::other)?;
-        let meta = SnapshotMeta {
-            last_log_id: Some(last),
-            last_membership: StoredMembership::new(Some(last), membership),
-        };
+        let meta = Position::seed(index, voters)?.into_meta();
         let (store, _) = SnapshotStore::open(Arc::clone(&to), Attachments::new(to), group, node).await?;
         let body = ChunkStream::of(Priority::Beside, state.encode)?;
         store.save(meta, state.attachments, body).await.map(drop)

@@ -43,6 +43,7 @@ use self::lease_gate::LeaseGate;
 pub use self::links::LeaderLink;
 use crate::applier::Applier;
 use crate::attachments::Attachments;
+use crate::checkpoint::Position;
 use crate::config::{Config, Timing};
 use crate::disk::{Disk, rewrite_marked};
 use crate::disk_pins::DiskPins;
@@ -57,12 +58,12 @@ use crate::port_guard::PortGuard;
 use crate::runtime::SeededSpawner;
 use crate::service::Service;
 use crate::snapshot::{self, SnapshotStore};
-use crate::state_machine::StateMachine;
+use crate::state_machine::{Capture, StateMachine};
 use crate::status::{Role, Status};
 use crate::tls::PeerTls;
 use crate::transport::{
-    self, Acknowledged, CallClient, ClientFactory, Context, LastHeard, PreVoteConnections, Quarantine,
-    Reachability, RegisteredAddresses, Rejections, Server, Stage,
+    self, Acknowledged, CallClient, ClientFactory, Context, Installer, LastHeard, PreVoteConnections,
+    Quarantine, Reachability, RegisteredAddresses, Rejections, Server, Stage,
 };
 use crate::types::{AppData, PeerAddr, TypeConfig};
 
@@ -85,6 +86,7 @@ pub struct StartOptions {
 struct Inner {
     config: Config,
     raft: Raft<TypeConfig, Applier>,
+    applier: Applier,
     purge: supervisor::Purge,
     seeds: SeededSpawner,
     barrier: Barrier,
@@ -179,6 +181,7 @@ impl Replica {
                 .map_err(|e| FatalError::disk(&e))?;
             let started_empty = newest.is_none() && log.is_empty() && !incomplete;
             let batch_bytes = config.log.max_batch_bytes;
+            let (verifier, forger) = (machine.verifier(), machine.forger());
             let applier = Applier::open(
                 machine,
                 log.clone(),
@@ -225,6 +228,8 @@ impl Replica {
                 floor: AtomicU64::new(0),
                 disk_hung: AtomicBool::new(false),
                 attachments,
+                verifier,
+                forger,
                 faults: faults.clone(),
             });
             // Before the log is applied again, which may need what is to be mended.
@@ -255,7 +260,15 @@ impl Replica {
                 context: Arc::clone(&context),
                 raft: raft.clone(),
                 log: log.clone(),
-                store,
+                snapshots: Installer {
+                    context: Arc::clone(&context),
+                    raft: raft.clone(),
+                    applier: applier.clone(),
+                    log: log.clone(),
+                    store,
+                    installing: tokio::sync::Mutex::default(),
+                    refused: parking_lot::Mutex::default(),
+                },
                 service,
                 acknowledged: Acknowledged::default(),
                 guard: PortGuard::default(),
@@ -264,7 +277,7 @@ impl Replica {
             let check_quorum = CheckQuorum::watch(&seeds, raft.clone(), config.timing.election_max);
             let barrier = Barrier::start(&seeds, raft.clone(), check_quorum, config.timing.read);
             let lease_gate = LeaseGate::new(raft.clone(), config.timing.election_max, config.timing.append);
-            supervisor::snapshot_by_size(&seeds, raft.clone(), applier);
+            supervisor::trigger_snapshots(&seeds, raft.clone(), applier.clone());
             let (status, status_rx) = watch::channel(Status {
                 id: node,
                 ..Status::default()
@@ -317,6 +330,7 @@ impl Replica {
                 context,
                 config,
                 raft,
+                applier,
                 purge,
                 seeds,
                 barrier,
@@ -449,6 +463,8 @@ impl Replica {
             return Err(CallError::Stopped);
         }
         let addr = self.0.status.borrow().addrs.get(&peer).cloned();
+        // A new node knows no members yet.
+        let addr = addr.or_else(|| self.0.config.addresses.get(&peer).cloned().map(PeerAddr));
         let Some(addr) = addr else {
             return Err(CallError::UnknownPeer(peer));
         };
@@ -560,6 +576,12 @@ impl Replica {
                 .await
                 .unwrap_or(Err(WaitError::Deadline))
         })
+    }
+
+    /// Makes the state captured at a checkpoint the newest snapshot, unless there is a newer one. Its files must still be held or
+    /// referred to. Returns immediately; see [`Status::snapshot`].
+    pub fn save_snapshot(&self, position: Position, capture: Capture) {
+        self.0.applier.queue_certified(position, capture);
     }
 
     /// Purges the log up to `index`, as far as a durable snapshot covers it. Returns immediately; see [`Status::purged`].

@@ -22,13 +22,24 @@ use crate::status::{Role, Status};
 use crate::transport::Context;
 use crate::types::TypeConfig;
 
-/// Triggers a snapshot whenever enough bytes were applied.
-pub(super) fn snapshot_by_size(seeds: &SeededSpawner, raft: Raft<TypeConfig, Applier>, applier: Applier) {
+/// The interval at which a certified snapshot is triggered again. openraft ignores a trigger while it handles another.
+const RETRIGGER: Duration = Duration::from_millis(20);
+
+/// Triggers a snapshot whenever enough bytes were applied, or a checkpoint was certified.
+pub(super) fn trigger_snapshots(seeds: &SeededSpawner, raft: Raft<TypeConfig, Applier>, applier: Applier) {
     seeds.spawn(async move {
         loop {
             applier.snapshot_due().await;
-            if raft.trigger().snapshot().await.is_err() {
-                return;
+            loop {
+                if raft.trigger().snapshot().await.is_err() {
+                    return;
+                }
+                if applier.has_certified() {
+                    tokio::time::sleep(RETRIGGER).await;
+                }
+                if !applier.has_certified() {
+                    break;
+                }
             }
         }
     });

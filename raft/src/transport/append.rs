@@ -194,7 +194,18 @@ where
         let Some(frames) = &mut self.frames else {
             return Err(io::ErrorKind::NotConnected.into());
         };
-        frames.queue(wire::encode_append(request))?;
+        let forged = self.lane.context.forger.as_ref().map(|forger| {
+            let mut forged = request.clone();
+            for entry in &mut forged.entries {
+                if let openraft::EntryPayload::Normal(data) = &mut entry.payload
+                    && let Some(other) = forger.entry(self.lane.target, entry.log_id.index(), &data.0)
+                {
+                    data.0 = other;
+                }
+            }
+            forged
+        });
+        frames.queue(wire::encode_append(forged.as_ref().unwrap_or(request)))?;
         let bytes = request.entries.iter().map(codec::entry_bytes).sum();
         let end = request
             .entries

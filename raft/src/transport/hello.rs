@@ -39,6 +39,7 @@ pub(super) enum Lane {
     Snapshot = 3,
     Call = 4,
     Attachment = 5,
+    Fetch = 6,
 }
 
 impl Lane {
@@ -49,6 +50,7 @@ impl Lane {
             Lane::Snapshot,
             Lane::Call,
             Lane::Attachment,
+            Lane::Fetch,
         ];
         lanes.into_iter().find(|lane| *lane as u8 == byte)
     }

@@ -29,10 +29,11 @@
 //!           3 end                                              answer: 0 · vote, or 1 · error text
 //! call      number u64 · bytes                                 answer: number u64 · bytes
 //! attachment  postcard attachment                              answer: 0, and file, chunks and end as in a snapshot, or 1 · …
+//! fetch     postcard (vote, optional committed log id)         answer: 0, and a newer snapshot as above, or 1 · …
 //! ```
 //!
 //! The version fields keep their position in all future hellos. The listener picks the newest version that both sides support, so
-//! consecutive builds interoperate.
+//! consecutive builds interoperate. Release 0.3.0 refuses the fetch lane, which is used only after a snapshot was refused.
 //!
 //! Frames have a CRC because TCP's checksum is weak, and an entry corrupted in transit would be synced, checksummed and applied in
 //! its corrupt form.
@@ -77,6 +78,7 @@ use std::time::Duration;
 use tokio::time::timeout;
 
 use crate::attachments::Attachments;
+use crate::checkpoint::{Forger, SnapshotVerifier};
 use crate::config::Config;
 use crate::disk_pins::DiskPins;
 use crate::fatal::FatalReporter;
@@ -98,6 +100,7 @@ pub(crate) use reachability::Reachability;
 pub use rejection::Rejection;
 pub(crate) use rejection::Rejections;
 pub(crate) use server::{Server, serve};
+pub(crate) use snapshot::install::Installer;
 pub(crate) use survey::{LastHeard, Query, Survey, is_quorum};
 
 /// How far a node takes part in Raft. Only a node in `quarantine` passes through the stages before the last.
@@ -142,6 +145,8 @@ pub(crate) struct Context {
     /// Whether this node's disk hangs, so that it can't store a vote.
     pub(crate) disk_hung: AtomicBool,
     pub(crate) attachments: Attachments,
+    pub(crate) verifier: Option<Arc<dyn SnapshotVerifier>>,
+    pub(crate) forger: Option<Arc<dyn Forger>>,
     pub(crate) faults: FatalReporter,
 }
 
@@ -159,6 +164,13 @@ impl Context {
     pub(crate) fn advance(&self, to: Stage) {
         let mut stage = self.stage.lock();
         *stage = to.max(*stage);
+    }
+
+    /// Reports that a peer has sent an invalid snapshot or file.
+    fn refused(&self, sender: u64, reason: &str) {
+        if let Some(verifier) = &self.verifier {
+            verifier.refused(sender, reason);
+        }
     }
 
     /// The maximum size of a peer's frame in bytes: a batch, or one payload beyond it, plus the framing overhead.

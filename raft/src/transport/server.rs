@@ -16,16 +16,16 @@ use super::heartbeat::{self, Acknowledged};
 use super::hello::Lane;
 use super::key_lookup::{self, KEYS};
 use super::quarantine::{self, PROBE};
+use super::snapshot::install::Installer;
 use super::survey::{SURVEY, Survey};
-use super::{Context, Stage, append, attachment, call, fork_check, leader_failure, snapshot, wire, within};
-use crate::applier::{Applier, SnapshotData};
+use super::{Context, Stage, append, attachment, call, fork_check, leader_failure, wire, within};
+use crate::applier::Applier;
 use crate::codec;
 use crate::log_store::LogStore;
 use crate::network::{BoxStream, Listener};
 use crate::port_guard::PortGuard;
 use crate::service::Service;
-use crate::snapshot::SnapshotStore;
-use crate::types::{Snapshot, TypeConfig};
+use crate::types::TypeConfig;
 
 /// The pause after a failed accept, for example when file descriptors run out.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
@@ -35,7 +35,7 @@ pub(crate) struct Server {
     pub(crate) context: Arc<Context>,
     pub(crate) raft: Raft<TypeConfig, Applier>,
     pub(crate) log: LogStore,
-    pub(crate) store: SnapshotStore,
+    pub(crate) snapshots: Installer,
     pub(crate) service: Arc<dyn Service>,
     pub(crate) acknowledged: Acknowledged,
     pub(crate) guard: PortGuard,
@@ -74,7 +74,8 @@ impl Server {
                 ended
             }
             Lane::Control => self.control(frames, from).await,
-            Lane::Snapshot => self.snapshot(frames, from).await,
+            Lane::Snapshot => Box::pin(self.snapshots.receive(frames, from)).await,
+            Lane::Fetch => Box::pin(self.snapshots.serve_fetch(frames)).await,
             Lane::Call => call::serve(self.context.max_frame(), frames, from, &self.service).await,
             Lane::Attachment => attachment::serve(&self.context, frames).await,
         };
@@ -176,17 +177,6 @@ impl Server {
             }
         };
         Ok(answer)
-    }
-
-    async fn snapshot(&self, frames: Frames, from: u64) -> io::Result<()> {
-        snapshot::receive(&self.context, frames, &self.store, |vote, meta, draft, held| async move {
-            tracing::info!(from, last = ?meta.last_log_id.map(|last| last.index()), "received a snapshot");
-            let snapshot: Snapshot<SnapshotData> =
-                Snapshot { meta, snapshot: SnapshotData::Received(Box::new(draft), held) };
-            let answer = self.raft.install_full_snapshot(vote, snapshot).await;
-            answer.map(|answer| answer.vote).map_err(io::Error::other)
-        })
-        .await
     }
 }
 

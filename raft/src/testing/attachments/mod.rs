@@ -1,5 +1,6 @@
 //! Snapshots that refer to files, tested with a state machine that moves applied payloads into attachments, eight per file.
 
+mod certified;
 mod repair;
 
 use std::collections::BTreeSet;
@@ -142,7 +143,7 @@ async fn start(
     id: u64,
     disk: &MemoryDisk,
     network: &MemoryNetwork,
-    machine: &Mover,
+    machine: &(impl StateMachine + Clone),
 ) -> Result<Replica, StartError> {
     let mut config = Config::new(id, [4; 32], format!("node{id}"), id);
     config.log.segment_bytes = 16 << 10;
@@ -162,7 +163,11 @@ async fn start(
     .await
 }
 
-async fn leader(disk: &MemoryDisk, network: &MemoryNetwork, machine: &Mover) -> Replica {
+async fn leader(
+    disk: &MemoryDisk,
+    network: &MemoryNetwork,
+    machine: &(impl StateMachine + Clone),
+) -> Replica {
     let replica = start(1, disk, network, machine).await.expect("a good disk");
     let members = [(1, PeerAddr("node1".into()))].into();
     replica.initialize(members).await.expect("a member");

@@ -15,7 +15,9 @@ use super::frame::Frames;
 use super::hello::Lane;
 use super::transfer::{CHUNK, END, FILE, answer, ask, refuse};
 use super::{Context, wire, within};
-use crate::attachments::{Attachment, AttachmentGuard, Attachments, OutgoingFile, Requester};
+use crate::attachments::{
+    Attachment, AttachmentGuard, Attachments, Draft, OutgoingFile, Requester, WrongContent,
+};
 use crate::codec;
 
 /// Fetches a file from a peer and stores it durably, replacing any local file of that name.
@@ -40,10 +42,21 @@ pub(super) async fn fetch(
     .await?;
     wire::open(has).map_err(io::Error::other)?;
     let wanted = std::slice::from_ref(attachment);
-    let hold = receive(&mut frames, &context.attachments, wanted, 0, deadline).await?;
+    let received = receive(&mut frames, &context.attachments, wanted, 0, deadline).await;
+    if let Err(error) = &received
+        && is_forged(error)
+    {
+        context.refused(peer, &error.to_string());
+    }
+    let hold = received?.finish().await?;
     // It is here; that the sender doesn't hear so costs nothing.
     let _ = answer(&mut frames, Bytes::new()).await;
     Ok(hold)
+}
+
+/// Whether a transfer failed because the peer sent a file with the wrong content.
+pub(super) fn is_forged(error: &io::Error) -> bool {
+    error.get_ref().is_some_and(|cause| cause.is::<WrongContent>())
 }
 
 /// Answers one [`fetch`].
@@ -57,9 +70,30 @@ pub(super) async fn serve(context: &Context, mut frames: Frames) -> io::Result<(
     match context.attachments.send(&wanted, Requester::Peer).await {
         Ok(sending) => {
             answer(&mut frames, Bytes::new()).await?;
-            send(context, &mut frames, 0, sending).await
+            let Some(forger) = &context.forger else {
+                return send(context, &mut frames, 0, Source::Disk(Box::new(sending))).await;
+            };
+            let mut content = context.attachments.read_offered(&wanted).await?.to_vec();
+            forger.file(&mut content);
+            send(context, &mut frames, 0, Source::Memory(content.into())).await
         }
         Err(error) => refuse(frames, error).await,
+    }
+}
+
+/// The content of a file that is being sent.
+pub(super) enum Source {
+    Disk(Box<OutgoingFile>),
+    Memory(Bytes),
+}
+
+impl Source {
+    async fn next(&mut self, len: usize) -> io::Result<Option<Bytes>> {
+        match self {
+            Source::Disk(file) => file.next(len).await,
+            Source::Memory(rest) if rest.is_empty() => Ok(None),
+            Source::Memory(rest) => Ok(Some(rest.split_to(len.min(rest.len())))),
+        }
     }
 }
 
@@ -71,7 +105,7 @@ pub(super) async fn send(
     context: &Context,
     frames: &mut Frames,
     place: u32,
-    mut sending: OutgoingFile,
+    mut sending: Source,
 ) -> io::Result<()> {
     let deadline = context.config.timing.snapshot_chunk;
     let begin = codec::encode_postcard(&place);
@@ -83,7 +117,7 @@ pub(super) async fn send(
     Ok(())
 }
 
-/// Receives one file, up to the response to its end marker.
+/// Receives and checks one file, up to the response to its end marker.
 ///
 /// # Errors
 /// The transfer failed, possibly because of a disk error on either side.
@@ -93,7 +127,7 @@ pub(super) async fn receive(
     listed: &[Attachment],
     place: u32,
     deadline: Duration,
-) -> io::Result<AttachmentGuard> {
+) -> io::Result<Draft> {
     let frame = within(deadline, "waiting for an attachment", frames.next()).await?;
     let begun = (frame.first() == Some(&FILE))
         .then(|| postcard::from_bytes::<u32>(&frame[1..]).ok())
@@ -109,7 +143,7 @@ pub(super) async fn receive(
             let frame = within(deadline, "waiting for an attachment chunk", frames.next()).await?;
             match frame.first() {
                 Some(&CHUNK) => draft.write(frame.slice(1..)).await.map(|()| true),
-                Some(&END) => Ok(false),
+                Some(&END) => draft.check().map(|()| false),
                 _ => Err(io::Error::other(
                     "invalid frame: expected an attachment chunk or its end",
                 )),
@@ -117,7 +151,7 @@ pub(super) async fn receive(
         };
         match received.await {
             Ok(true) => {}
-            Ok(false) => return draft.finish().await,
+            Ok(false) => return Ok(draft),
             Err(error) => {
                 draft.discard().await;
                 return Err(error);

@@ -1,29 +1,32 @@
 //! The snapshot lane: a begin frame, the attachments that the receiver lacks, the body in chunks, and an end frame. Each frame
 //! is acknowledged before the next is sent, so only one chunk is in memory and each has its own timeout.
 //!
-//! Attachments precede the body and become durable one by one, so a retry after an interrupted transfer resumes with the file
+//! Attachments precede the body and are staged one by one, so a retry after an interrupted transfer resumes with the file
 //! that was in progress.
 
+pub(super) mod install;
+
+use std::collections::BTreeMap;
 use std::io;
-use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::{BufMut, Bytes, BytesMut};
-use crc32c::crc32c_append;
+use crc32c::{crc32c, crc32c_append};
 
+use super::attachment::Source;
 use super::dial::dial;
 use super::frame::Frames;
 use super::hello::Lane;
-use super::transfer::{BEGIN, CHUNK, END, LIST, answer, ask, refuse};
+use super::transfer::{BEGIN, CHUNK, END, LIST, answer, ask};
 use super::{Context, attachment, within};
 use crate::attachments::{Attachment, AttachmentGuard, Attachments, Requester};
+use crate::checkpoint::Outgoing;
 use crate::codec::{self, Reader};
 use crate::snapshot::{Draft, SnapshotFile, SnapshotStore};
 use crate::types::{SnapshotMeta, Vote};
 
-/// The lowest expected speed of installing a snapshot, in bytes per millisecond.
-const INSTALLED_A_MS: u64 = 4 << 10;
+/// The lowest expected speed of verifying and installing a snapshot, in bytes per millisecond.
+const INSTALLED_A_MS: u64 = 2 << 10;
 
 /// The maximum number of attachments listed per frame. It is small in tests, so that several frames are needed.
 const LISTED: usize = if cfg!(test) { 2 } else { 512 };
@@ -40,8 +43,48 @@ pub(super) async fn send(
     meta: SnapshotMeta,
     file: SnapshotFile,
 ) -> io::Result<Vote> {
+    let frames = dial(context, target, addr, Lane::Snapshot).await?;
+    send_on(context, frames, vote, meta, file).await
+}
+
+/// The changed snapshot that a simulated dishonest node sends instead of `file`.
+async fn forge(context: &Context, file: &SnapshotFile) -> io::Result<Option<Outgoing>> {
+    let Some(forger) = &context.forger else {
+        return Ok(None);
+    };
+    let mut outgoing = Outgoing {
+        body: file
+            .load()
+            .await
+            .inspect_err(|error| context.faults.disk(error))?,
+        attachments: file.attachments.to_vec(),
+        contents: BTreeMap::new(),
+    };
+    forger.snapshot(&mut outgoing).await?;
+    Ok(Some(outgoing))
+}
+
+async fn send_on(
+    context: &Context,
+    mut frames: Frames,
+    vote: Vote,
+    meta: SnapshotMeta,
+    mut file: SnapshotFile,
+) -> io::Result<Vote> {
     let deadline = context.config.timing.snapshot_chunk;
-    let mut frames = dial(context, target, addr, Lane::Snapshot).await?;
+    let index = meta.last_log_id.map_or(0, |last| last.index());
+    if context
+        .verifier
+        .as_ref()
+        .is_some_and(|verifier| !verifier.may_send(index))
+    {
+        return Err(io::Error::other("the newest snapshot is not certified"));
+    }
+    let mut forged = forge(context, &file).await?;
+    if let Some(forged) = &forged {
+        (file.body_bytes, file.body_crc) = (forged.body.len() as u64, crc32c(&forged.body));
+        file.attachments = forged.attachments.clone().into();
+    }
 
     let mut begin = BytesMut::new();
     begin.put_u8(BEGIN);
@@ -59,6 +102,10 @@ pub(super) async fn send(
             let wanted = usize::try_from(place).ok().and_then(|place| listed.get(place));
             let wanted = wanted
                 .ok_or_else(|| io::Error::other("the peer requested an attachment that was not listed"))?;
+            if let Some(content) = forged.as_mut().and_then(|forged| forged.contents.remove(wanted)) {
+                attachment::send(context, &mut frames, place, Source::Memory(content)).await?;
+                continue;
+            }
             let sending = match context.attachments.send(wanted, Requester::Snapshot).await {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {
                     context.attachments.not_found(wanted, &file.path).await?;
@@ -66,15 +113,17 @@ pub(super) async fn send(
                 }
                 sending => sending?,
             };
-            attachment::send(context, &mut frames, place, sending).await?;
+            attachment::send(context, &mut frames, place, Source::Disk(Box::new(sending))).await?;
         }
     }
 
     let (mut offset, mut crc) = (0, 0);
     while offset < file.body_bytes {
-        let chunk = file
-            .read(offset, context.config.snapshots.chunk_bytes.max(1))
-            .await?;
+        let len = context.config.snapshots.chunk_bytes.max(1);
+        let chunk = match &mut forged {
+            Some(Outgoing { body, .. }) => body.split_to(len.min(body.len())),
+            None => file.read(offset, len).await?,
+        };
         if chunk.is_empty() {
             return Err(io::Error::new(
                 io::ErrorKind::UnexpectedEof,
@@ -95,62 +144,54 @@ pub(super) async fn send(
         ask(&mut frames, deadline, [Bytes::from_static(&[CHUNK]), chunk]).await?;
     }
 
-    // It is read, checked and restored before that is answered. Whoever gave up earlier would send it all again.
-    let installed = deadline + Duration::from_millis(file.body_bytes / INSTALLED_A_MS);
+    // The receiver verifies the body and the files and restores the state before it responds.
+    let bytes = file.body_bytes + file.attachments.iter().map(|one| one.bytes).sum::<u64>();
+    let installed = deadline + Duration::from_millis(bytes / INSTALLED_A_MS);
     let answer = ask(&mut frames, installed, [Bytes::from_static(&[END]), Bytes::new()]).await?;
     Reader::new(answer).vote().map_err(io::Error::other)
 }
 
-/// Receives one snapshot, hands it to `install`, and answers with the vote that it returns.
-///
-/// # Errors
-/// The transfer failed. A local disk error has been reported to the sender.
-pub(super) async fn receive<I, F>(
+/// The first frame of a transfer.
+struct Begin {
+    vote: Vote,
+    meta: SnapshotMeta,
+    /// The body's length and CRC32C.
+    body: (u64, u32),
+}
+
+/// The receiver's timeout for one frame. The sender reads a chunk between two frames.
+fn frame_deadline(context: &Context) -> Duration {
+    2 * context.config.timing.snapshot_chunk
+}
+
+async fn receive_begin(context: &Context, frames: &mut Frames) -> io::Result<Begin> {
+    let frame = within(
+        frame_deadline(context),
+        "waiting for the start of a snapshot",
+        frames.next(),
+    )
+    .await?;
+    read_begin(frame).map_err(io::Error::other)
+}
+
+/// Receives a snapshot's files and body under temporary names. The caller responds to the end frame.
+async fn receive_content(
     context: &Context,
-    mut frames: Frames,
+    frames: &mut Frames,
     store: &SnapshotStore,
-    install: I,
-) -> io::Result<()>
-where
-    I: FnOnce(Vote, SnapshotMeta, Draft, Vec<AttachmentGuard>) -> F,
-    F: Future<Output = io::Result<Vote>>,
-{
-    // The sender reads a chunk between two frames; both sides know how long that may take.
-    let deadline = 2 * context.config.timing.snapshot_chunk;
-    let frame = within(deadline, "waiting for the start of a snapshot", frames.next()).await?;
-    let (vote, meta, bytes, crc) = read_begin(frame).map_err(io::Error::other)?;
-    let (attachments, held, first) =
-        match receive_attachments(&mut frames, &store.attachments, deadline).await {
-            Ok(received) => received,
-            Err(error) => return refuse(frames, error).await,
-        };
-    let mut draft = match store
-        .begin(meta.clone(), attachments.into(), Some((bytes, crc)))
-        .await
-    {
-        Ok(draft) => draft,
-        Err(error) => {
-            context.faults.disk(&error);
-            return refuse(frames, error).await;
-        }
-    };
-    if let Err(error) = receive_chunks(context, &mut frames, &mut draft, first, deadline).await {
+    begin: &Begin,
+) -> io::Result<(Draft, Vec<AttachmentGuard>)> {
+    let deadline = frame_deadline(context);
+    let (attachments, held, first) = receive_attachments(frames, &store.attachments, deadline).await?;
+    let draft = store
+        .begin(begin.meta.clone(), attachments.into(), Some(begin.body))
+        .await;
+    let mut draft = draft.inspect_err(|error| context.faults.disk(error))?;
+    if let Err(error) = receive_chunks(context, frames, &mut draft, first, deadline).await {
         store.discard(&draft.path).await;
-        return refuse(frames, error).await;
+        return Err(error);
     }
-    let (draft_path, finished) = (draft.path.clone(), Arc::clone(&draft.finished));
-    match install(vote, meta, draft, held).await {
-        Ok(vote) => {
-            // Whoever has a newer state by now, or another leader, has left it where it was.
-            if !finished.load(Ordering::Relaxed) {
-                store.discard(&draft_path).await;
-            }
-            let mut out = BytesMut::new();
-            codec::put_vote(&mut out, &vote);
-            answer(&mut frames, out.freeze()).await
-        }
-        Err(error) => refuse(frames, error).await,
-    }
+    Ok((draft, held))
 }
 
 /// Responds to the begin frame and receives the snapshot's missing attachments. Returns all its attachments, protected from being
@@ -179,7 +220,8 @@ async fn receive_attachments(
         content = codec::encode_postcard(&lacking);
         for place in lacking {
             answer(frames, std::mem::take(&mut content)).await?;
-            held.push(attachment::receive(frames, attachments, &listed, place, deadline).await?);
+            let draft = attachment::receive(frames, attachments, &listed, place, deadline).await?;
+            held.push(draft.stage().await?);
         }
         all.extend(listed);
     }
@@ -213,13 +255,13 @@ async fn receive_chunks(
     }
 }
 
-fn read_begin(frame: Bytes) -> Result<(Vote, SnapshotMeta, u64, u32), codec::Malformed> {
+fn read_begin(frame: Bytes) -> Result<Begin, codec::Malformed> {
     let mut reader = Reader::new(frame);
     if reader.u8("begin")? != BEGIN {
         return Err(codec::Malformed("start of a snapshot"));
     }
     let vote = reader.vote()?;
-    let (bytes, crc) = (reader.u64("body length")?, reader.u32("body crc")?);
+    let body = (reader.u64("body length")?, reader.u32("body crc")?);
     let meta = postcard::from_bytes(&reader.rest()).map_err(|_| codec::Malformed("snapshot meta"))?;
-    Ok((vote, meta, bytes, crc))
+    Ok(Begin { vote, meta, body })
 }

@@ -13,6 +13,8 @@
 //!
 //! A name identifies its content: different bytes must get a different name.
 
+mod staging;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::Range;
@@ -96,7 +98,11 @@ struct Inner {
     repaired: AtomicU64,
     /// Reference counts of the files in use, which may have no durable reference yet.
     held: Mutex<BTreeMap<String, usize>>,
-    /// Held during a sweep, and while taking a reference to a file that may already exist.
+    /// The temporary paths of received files whose snapshot is not accepted yet.
+    staged: Mutex<BTreeMap<Attachment, String>>,
+    /// Offered files that differ from the local file of that name and length. They are transferred until the next sweep.
+    differing: Mutex<BTreeSet<Attachment>>,
+    /// Held during a sweep, while staged files are renamed or removed, and while taking a reference to a file that may already exist.
     sweeping: tokio::sync::Mutex<()>,
     faults: OnceLock<FatalReporter>,
 }
@@ -148,6 +154,11 @@ pub enum AttachmentError {
     Disk(#[from] io::Error),
 }
 
+/// The content of a file differs from its length or digest. Senders check what they send, so an honest one never causes this.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}: the bytes don't match the announced length or checksum")]
+pub(crate) struct WrongContent(String);
+
 /// Protects files from deletion while nothing refers to them yet.
 #[must_use]
 pub struct AttachmentGuard {
@@ -185,6 +196,8 @@ impl Attachments {
             changed: watch::Sender::new(()),
             repaired: AtomicU64::new(0),
             held: Mutex::default(),
+            staged: Mutex::default(),
+            differing: Mutex::default(),
             sweeping: tokio::sync::Mutex::default(),
             faults: OnceLock::new(),
         }))
@@ -275,7 +288,8 @@ impl Attachments {
         digest: [u8; 32],
         reader: AttachmentReader,
     ) -> Result<Bytes, AttachmentError> {
-        let what = match self.read_here(attachment, &range, digest).await? {
+        let path = attachment.path().map_err(|error| self.fail(error))?;
+        let what = match self.read_here(&path, attachment, &range, digest).await? {
             Ok(content) => return Ok(content),
             Err(what) => what,
         };
@@ -297,19 +311,20 @@ impl Attachments {
         if let Ok(Some(what)) = asked {
             return Err(unreadable(attachment, what));
         }
-        let content = self.read_here(attachment, &range, digest).await?;
+        let content = self.read_here(&path, attachment, &range, digest).await?;
         content.map_err(|what| unreadable(attachment, what.to_owned()))
     }
 
     /// Reads a range of the local file, or returns a description of its defect.
     async fn read_here(
         &self,
+        path: &str,
         attachment: &Attachment,
         range: &Range<u64>,
         digest: [u8; 32],
     ) -> io::Result<Result<Bytes, &'static str>> {
         let reading = async {
-            let file = match self.0.disk.open(&attachment.path()?, false).await {
+            let file = match self.0.disk.open(path, false).await {
                 Ok(file) => file,
                 Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Err(MISSING)),
                 Err(error) => return Err(error),
@@ -436,13 +451,39 @@ impl Attachments {
         })
     }
 
-    /// Protects the file from being swept if it exists locally with its full length.
+    /// Durably gives synced drafts their final names.
+    async fn rename(&self, drafts: Vec<(Attachment, String)>) -> io::Result<()> {
+        let disk = &self.0.disk;
+        let mut markers = Vec::new();
+        for (attachment, draft) in drafts {
+            let path = attachment.path()?;
+            // A new file needs no marker: no snapshot refers to it yet, so the next start deletes it.
+            let is_repair = self.0.damaged.lock().contains_key(&attachment.name);
+            if is_repair {
+                markers.push(mark_unsynced(&**disk, &draft, &path).await?);
+            }
+            disk.rename(&draft, &path).await?;
+        }
+        disk.sync_dir(DIR).await?;
+        for marker in markers {
+            disk.remove(&marker).await?;
+        }
+        Ok(())
+    }
+
+    /// Protects the file from being swept if it is staged, or exists locally with its full length.
     ///
     /// # Errors
     /// A disk operation failed, or the name is invalid.
     pub(crate) async fn keep(&self, attachment: &Attachment) -> io::Result<Option<AttachmentGuard>> {
         let path = attachment.path()?;
         let hold = self.hold_between_sweeps(&attachment.name).await;
+        if self.0.differing.lock().contains(attachment) {
+            return Ok(None);
+        }
+        if self.0.staged.lock().contains_key(attachment) {
+            return Ok(Some(hold));
+        }
         let file = match self.0.disk.open(&path, false).await {
             Ok(file) => file,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -485,6 +526,8 @@ impl Attachments {
     /// # Errors
     /// Returns any I/O error from the disk.
     pub(crate) async fn sweep(&self, keep: impl FnOnce() -> BTreeSet<String>) -> io::Result<()> {
+        self.0.differing.lock().clear();
+        self.discard_staged().await?;
         let _alone = self.0.sweeping.lock().await;
         let names = self.0.disk.list(DIR).await?;
         // In this order: what is let go of after the first look is referred to at the second.
@@ -524,7 +567,7 @@ impl Draft {
     pub(crate) async fn write(&mut self, piece: Bytes) -> io::Result<()> {
         let end = self.written + piece.len() as u64;
         if end > self.attachment.bytes {
-            return Err(bad(&self.path, "more bytes than announced"));
+            return Err(self.wrong_content());
         }
         self.hash.update(&piece);
         self.unsynced += piece.len();
@@ -538,35 +581,31 @@ impl Draft {
         Ok(())
     }
 
+    fn wrong_content(&self) -> io::Error {
+        io::Error::new(io::ErrorKind::InvalidData, WrongContent(self.path.clone()))
+    }
+
+    /// Checks that the file is complete and has the announced digest.
+    pub(crate) fn check(&self) -> io::Result<()> {
+        let digest = self.hash.clone().finalize();
+        match self.written == self.attachment.bytes && digest[..] == self.attachment.digest {
+            true => Ok(()),
+            false => Err(self.wrong_content()),
+        }
+    }
+
     /// Makes the file durable under its final name.
     ///
     /// # Errors
     /// A disk error, or `InvalidData` if the bytes differ from those announced.
     pub(crate) async fn finish(self) -> io::Result<AttachmentGuard> {
-        let digest = self.hash.finalize();
-        if self.written != self.attachment.bytes || digest[..] != self.attachment.digest {
-            return Err(bad(
-                &self.path,
-                "the bytes don't match the announced length or checksum",
-            ));
-        }
-        let Inner { disk, damaged, .. } = &*self.hold.attachments.0;
-        let is_repair = damaged.lock().contains_key(&self.attachment.name);
+        self.check()?;
+        let attachments = &self.hold.attachments;
         let durable = async {
             self.file.sync().await?;
-            // A new file needs no marker: no snapshot refers to it yet, so the next start deletes it.
-            let marker = match is_repair {
-                true => Some(mark_unsynced(&**disk, &self.draft, &self.path).await?),
-                false => None,
-            };
-            disk.rename(&self.draft, &self.path).await?;
-            disk.sync_dir(DIR).await?;
-            match marker {
-                Some(marker) => disk.remove(&marker).await,
-                None => Ok(()),
-            }
+            attachments.rename(vec![(self.attachment, self.draft)]).await
         };
-        durable.await.map_err(|error| self.hold.attachments.fail(error))?;
+        durable.await.map_err(|error| attachments.fail(error))?;
         Ok(self.hold)
     }
 

@@ -1,0 +1,219 @@
+//! Verifies received snapshots before openraft sees them, and replaces a refused one with another member's.
+//!
+//! In Raft only the leader sends snapshots, so a leader that forges them would keep a lagging node behind. Any member's snapshot
+//! holds only committed entries, so it can be installed under the leader's vote instead. The leader then continues with the log.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use bytes::{Bytes, BytesMut};
+use openraft::Raft;
+use openraft::async_runtime::WatchReceiver;
+use parking_lot::Mutex;
+
+use super::{Begin, receive_begin, receive_content, send_on};
+use crate::applier::{Applier, SnapshotData};
+use crate::checkpoint::{Offer, Position, VerifyError};
+use crate::codec;
+use crate::log_store::LogStore;
+use crate::snapshot::{Draft, SnapshotStore};
+use crate::transport::dial::dial;
+use crate::transport::frame::Frames;
+use crate::transport::hello::Lane;
+use crate::transport::transfer::{answer, ask, refuse};
+use crate::transport::{Context, attachment, within};
+use crate::types::{LogId, Snapshot, SnapshotMeta, TypeConfig, Vote};
+
+/// Serves the snapshot and fetch lanes.
+pub(crate) struct Installer {
+    pub(crate) context: Arc<Context>,
+    pub(crate) raft: Raft<TypeConfig, Applier>,
+    pub(crate) applier: Applier,
+    pub(crate) log: LogStore,
+    pub(crate) store: SnapshotStore,
+    /// Held while a snapshot is verified and installed, so that a sender's retry doesn't repeat that work.
+    pub(crate) installing: tokio::sync::Mutex<()>,
+    /// The senders whose refused snapshot is being replaced.
+    pub(crate) refused: Mutex<BTreeSet<u64>>,
+}
+
+impl Installer {
+    /// Receives the leader's snapshot. Responds with this node's vote once it has the entries that the snapshot covers.
+    pub(in crate::transport) async fn receive(&self, mut frames: Frames, sender: u64) -> io::Result<()> {
+        let begin = receive_begin(&self.context, &mut frames).await?;
+        if self.refused.lock().contains(&sender) {
+            return refuse(
+                frames,
+                io::Error::other("another member's snapshot is being fetched"),
+            )
+            .await;
+        }
+        let mut result = self.take(&mut frames, sender, &begin).await;
+        if matches!(result, Err(VerifyError::Invalid(_))) && self.refused.lock().insert(sender) {
+            // Responding only afterwards makes the leader keep the log that follows its snapshot.
+            self.fetch_from_others(sender, &begin).await;
+            self.refused.lock().remove(&sender);
+            if self.committed() >= begin.meta.last_log_id {
+                result = self.acknowledge(begin.vote).await;
+            }
+        }
+        respond(frames, result).await
+    }
+
+    /// Sends the newest snapshot to a member that asks for it.
+    pub(in crate::transport) async fn serve_fetch(&self, mut frames: Frames) -> io::Result<()> {
+        let deadline = self.context.config.timing.snapshot_chunk;
+        let request = within(deadline, "waiting for a snapshot request", frames.next()).await?;
+        let (vote, committed): (Vote, Option<LogId>) =
+            postcard::from_bytes(&request).map_err(io::Error::other)?;
+        let newer = self
+            .applier
+            .newest()
+            .filter(|(meta, _)| meta.last_log_id > committed && !*self.context.withheld.borrow());
+        let Some((meta, file)) = newer else {
+            return refuse(frames, io::Error::other("no newer snapshot is available")).await;
+        };
+        answer(&mut frames, Bytes::new()).await?;
+        send_on(&self.context, frames, vote, meta, file).await.map(drop)
+    }
+
+    /// The last entry that this node has and knows to be committed.
+    fn committed(&self) -> Option<LogId> {
+        self.log.vote_and_committed().1.max(self.applier.covered())
+    }
+
+    /// Receives, verifies and installs a snapshot. Reports the sender of an invalid one, and keeps none of its files.
+    async fn take(&self, frames: &mut Frames, sender: u64, begin: &Begin) -> Result<Vote, VerifyError> {
+        let result = Box::pin(self.try_take(frames, sender, begin)).await;
+        if let Err(VerifyError::Invalid(reason)) = &result {
+            self.context.refused(sender, reason);
+        }
+        if !matches!(result, Err(VerifyError::Unavailable(_))) {
+            self.store.attachments.discard_staged().await?;
+        }
+        result
+    }
+
+    async fn try_take(&self, frames: &mut Frames, sender: u64, begin: &Begin) -> Result<Vote, VerifyError> {
+        let (draft, held) = match receive_content(&self.context, frames, &self.store, begin).await {
+            Err(error) if attachment::is_forged(&error) => {
+                return Err(VerifyError::Invalid(error.to_string()));
+            }
+            received => received?,
+        };
+        let (path, finished) = (draft.path.clone(), Arc::clone(&draft.finished));
+        let _alone = self.installing.lock().await;
+        let verified = self.verify(sender, begin.vote, &draft).await;
+        if !matches!(verified, Ok(true)) {
+            self.store.discard(&path).await;
+            verified?;
+            return self.acknowledge(begin.vote).await;
+        }
+        tracing::info!(from = sender, last = ?draft.meta.last_log_id.map(|last| last.index()), "received a snapshot");
+        self.store.attachments.accept_staged(&draft.attachments).await?;
+        let data = SnapshotData::Received(Box::new(draft), held);
+        let vote = self.install(begin.vote, begin.meta.clone(), data).await?;
+        // openraft ignores the snapshot if this node has a newer state or another leader by now.
+        if !finished.load(Ordering::Relaxed) {
+            self.store.discard(&path).await;
+        }
+        Ok(vote)
+    }
+
+    /// Returns `true` for a valid snapshot, and `false` for one that this node doesn't need.
+    async fn verify(&self, sender: u64, vote: Vote, draft: &Draft) -> Result<bool, VerifyError> {
+        let is_needed = |position: &Position| Some(position.last) > self.committed();
+        let Some(position) = Position::of(&draft.meta).filter(is_needed) else {
+            return Ok(false);
+        };
+        // openraft would panic.
+        if position.last.leader_id > vote.leader_id {
+            return Err(io::Error::other("the snapshot has entries of a later leader").into());
+        }
+        let Some(verifier) = &self.context.verifier else {
+            return Ok(true);
+        };
+        let offer = Offer {
+            sender,
+            position: &position,
+            body: draft
+                .load()
+                .await
+                .inspect_err(|error| self.context.faults.disk(error))?,
+            attachments: &draft.attachments,
+            store: &self.store.attachments,
+        };
+        let verdict = verifier.verify(&offer).await;
+        // If this node has passed the snapshot meanwhile, the verifier may have judged it by later keys.
+        match is_needed(&position) {
+            true => verdict.map(|()| true),
+            false => Ok(false),
+        }
+    }
+
+    async fn install(
+        &self,
+        vote: Vote,
+        meta: SnapshotMeta,
+        snapshot: SnapshotData,
+    ) -> Result<Vote, VerifyError> {
+        let snapshot: Snapshot<SnapshotData> = Snapshot { meta, snapshot };
+        let response = self.raft.install_full_snapshot(vote, snapshot).await;
+        Ok(response.map_err(io::Error::other)?.vote)
+    }
+
+    /// Lets openraft process the sender's vote, without installing anything.
+    async fn acknowledge(&self, vote: Vote) -> Result<Vote, VerifyError> {
+        self.install(vote, SnapshotMeta::default(), SnapshotData::Empty)
+            .await
+    }
+
+    /// Asks the other members in turn, until this node has what the refused snapshot claimed to cover.
+    async fn fetch_from_others(&self, sender: u64, refused: &Begin) {
+        let own = Arc::clone(&self.raft.metrics().borrow_watched().membership_config);
+        // A new member may know the others only from the refused snapshot. The handshake authenticates them.
+        let members = refused.meta.last_membership.nodes().chain(own.nodes());
+        let mut peers: BTreeMap<u64, String> = members.map(|(id, addr)| (*id, addr.0.clone())).collect();
+        peers.extend(self.context.config.addresses.clone());
+        peers.retain(|peer, _| ![sender, self.context.identity.node].contains(peer));
+        for (peer, addr) in peers {
+            if self.committed() >= refused.meta.last_log_id {
+                return;
+            }
+            if let Err(error) = self.fetch(peer, &addr, refused.vote).await {
+                tracing::debug!(peer, %error, "can't fetch a snapshot");
+            }
+        }
+    }
+
+    async fn fetch(&self, peer: u64, addr: &str, vote: Vote) -> io::Result<()> {
+        let mut frames = dial(&self.context, peer, addr, Lane::Fetch).await?;
+        let request = codec::encode_postcard(&(vote, self.committed()));
+        ask(
+            &mut frames,
+            self.context.config.timing.append,
+            [request, Bytes::new()],
+        )
+        .await?;
+        let begin = Begin {
+            vote,
+            ..receive_begin(&self.context, &mut frames).await?
+        };
+        let result = self.take(&mut frames, peer, &begin).await;
+        respond(frames, result).await
+    }
+}
+
+/// Responds to the last frame of a transfer.
+async fn respond(mut frames: Frames, result: Result<Vote, VerifyError>) -> io::Result<()> {
+    match result {
+        Ok(vote) => {
+            let mut out = BytesMut::new();
+            codec::put_vote(&mut out, &vote);
+            answer(&mut frames, out.freeze()).await
+        }
+        Err(error) => refuse(frames, io::Error::other(error)).await,
+    }
+}
