@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+pub use crate::oracle::orders::TRADED;
+
 /// States that some run within a few hundred seeds must reach.
 pub const STATES: &[&str] = &[
     "a batch of assets or contracts accepted",
@@ -21,6 +23,7 @@ pub const STATES: &[&str] = &[
     "a crash amid a change to the log's segments",
     "a crash amid a change to the snapshots",
     "a damaged archive file fetched again",
+    "a forgery refused",
     "a full disk had no room",
     "a gap in an event stream",
     "a hung disk reported",
@@ -78,6 +81,12 @@ pub const STATES: &[&str] = &[
     "the leader was removed",
     "three voters",
     "time went on while nobody asked",
+    TRADED,
+    "a clearing over a second late",
+    "a backed fill corrected",
+    "a fill backed",
+    "an older revision of orders refused",
+    "an order after the gate refused",
 ];
 
 /// States that a sweep of jointly founded clusters must reach.
@@ -86,6 +95,7 @@ pub const PARTIES: &[&str] = &[
     "a contract refused to one side alone",
     "a contract served",
     "a corrected seal",
+    "a forgery refused",
     "a grant revoked",
     "a key replaced",
     "a learner was promoted",
@@ -110,6 +120,11 @@ pub const PARTIES: &[&str] = &[
     "an epoch sealed by a node's key",
     "the past changed with the admins' consent",
     "the past changed with the counterparties' consent",
+    TRADED,
+    "a backed fill corrected",
+    "a fill backed",
+    "an older revision of orders refused",
+    "an order after the gate refused",
 ];
 
 /// Returns the members of [`STATES`] that no run of a sweep reached.

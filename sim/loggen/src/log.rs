@@ -28,13 +28,15 @@ pub struct Log {
 }
 
 impl Log {
-    /// The logs that one simulator run checks, each with its own seed: six general logs, two market logs and two multi-party logs.
+    /// The logs that one simulator run checks, each with its own seed: six general logs, two market logs, two multi-party logs and
+    /// an auction log.
     pub fn of_run(seed: u64) -> impl Iterator<Item = (u64, Log)> {
         let mut seeds = Rng(seed);
-        (0..10).map(move |index| match (index, seeds.roll()) {
+        (0..11).map(move |index| match (index, seeds.roll()) {
             (0..6, seed) => (seed, Log::draw(seed, 60)),
             (6..8, seed) => (seed, Log::market(seed, 40)),
-            (_, seed) => (seed, Log::parties(seed, 120)),
+            (8..10, seed) => (seed, Log::parties(seed, 120)),
+            (_, seed) => (seed, Log::auctions(seed, 60)),
         })
     }
 
@@ -118,7 +120,12 @@ impl Log {
                 // Sometimes step the leader's clock back; the ledger's time must not follow it.
                 let steps_back = self.rng.chance(20);
                 self.cluster.now -= u64::from(steps_back) * 900;
-                self.cluster.apply(Body::Tick {});
+                let is_checkpoint = self.cluster.now.is_multiple_of(4);
+                self.cluster.apply(if is_checkpoint {
+                    Body::Checkpoint {}
+                } else {
+                    Body::Tick {}
+                });
             }
             76..88 => self.attest(),
             88..93 => self.membership(),

@@ -5,6 +5,7 @@
 pub(crate) mod agreement;
 pub(crate) mod assessment;
 pub mod expect;
+mod forger;
 pub(crate) mod guarantees;
 mod read;
 pub(crate) mod related;
@@ -47,7 +48,7 @@ pub struct Case {
     pub drawn: bool,
     /// Whether every disk acknowledges syncs without performing them.
     pub lying_disks: bool,
-    /// Whether three parties found the cluster jointly. Its clients sign, and of `mix` only the rules apply.
+    /// Whether three parties found the cluster jointly. Its clients sign, and of `mix` only the rules and the market apply.
     pub parties: bool,
     /// The Byzantine nodes, each with its misbehaviour and the log index at which that starts.
     pub corrupt: BTreeMap<u64, ByzantineConfig>,
@@ -144,6 +145,7 @@ impl Case {
             steps: plan.steps,
             ..Case::default()
         }
+        .with_forger()
     }
 
     /// Like [`Case::of_seed`], for a jointly founded cluster. If `nodes` is `None`, the seed chooses three to five.
@@ -160,10 +162,11 @@ impl Case {
             duration_ms,
             rough: true,
             parties: true,
-            mix: Mix::default().with_newest_rules(),
+            mix: Mix::of_parties(),
             steps,
             ..Case::default()
         }
+        .with_forger()
     }
 
     /// Whether the case describes links between sites, in which case its cluster runs with `network = "wan"`.
@@ -237,7 +240,7 @@ mod tests {
                 Misbehaviour::Books,
                 Misbehaviour::Seals,
                 Misbehaviour::Signs,
-                Misbehaviour::Withholds,
+                [Misbehaviour::Withholds, Misbehaviour::ForgedGrant][seed as usize % 2],
             ];
             let byzantine = (2..).zip(all.map(|what| ByzantineConfig { from: 77, what }));
             let case = Case {
@@ -250,8 +253,7 @@ mod tests {
             let text = case.to_toml();
             let read = parse("case.toml", &text).unwrap_or_else(|e| panic!("{e}\n{text}"));
             assert_eq!(read, case, "{text}");
-            let drawn = Plan::draw_with_operations(seed, 5, 30_000).steps;
-            assert_eq!(read.plan().steps, drawn, "the same plan is run");
+            assert_eq!(read.plan().steps, case.steps, "the same plan is run");
         }
     }
 

@@ -165,9 +165,10 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
     };
     let corrupt =
         read_corrupt(&raw.corrupt, nodes, Misbehaviour::Books).map_err(|(at, what)| error_at(at, what))?;
-    if let Some(entry) = raw.corrupt.first().filter(|_| raw.parties) {
-        let what =
-            "`corrupt` needs a gateway key, which a cluster with `parties` doesn't have; remove one of them";
+    let is_no_forger =
+        |entry: &&Spanned<Corrupt>| !entry.get_ref().what.is_some_and(Misbehaviour::forges_snapshots);
+    if let Some(entry) = raw.corrupt.iter().find(is_no_forger).filter(|_| raw.parties) {
+        let what = "with `parties`, a node in `corrupt` can only forge snapshots; expected a `what` such as `forged-balance`";
         return Err(error_at(entry.span().start, what.to_owned()));
     }
     let joiners: BTreeSet<u64> = raw

@@ -46,6 +46,7 @@ impl Line {
             }
             EventKind::CutOff(true) => "is cut off from the majority".to_owned(),
             EventKind::CutOff(false) => "is no longer cut off".to_owned(),
+            EventKind::Refuses { notice, .. } => notice.clone(),
             EventKind::Alarm(why) => format!("raises an alarm: {why}"),
             EventKind::Attempt(attempt) => {
                 let outcome = match &attempt.heard {

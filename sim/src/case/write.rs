@@ -40,10 +40,8 @@ impl Case {
         }
         let corrupt = self.corrupt.iter().map(|(node, ByzantineConfig { from, what })| {
             let what = match what {
-                Misbehaviour::Books => "",
-                Misbehaviour::Seals => ", what = \"seals\"",
-                Misbehaviour::Signs => ", what = \"signs\"",
-                Misbehaviour::Withholds => ", what = \"withholds\"",
+                Misbehaviour::Books => String::new(),
+                other => format!(", what = {}", serde_json::json!(other)),
             };
             format!("{{ node = {node}, from_entry = {from}{what} }}")
         });

@@ -92,6 +92,8 @@ pub enum EventKind {
     },
     /// Checkers report what they have examined.
     Checked(Box<Evidence>),
+    /// A node's status first shows that it has refused a snapshot or an archive file of this sender.
+    Refuses { sender: u64, notice: String },
 }
 
 /// A node's Raft role, as the node itself sees it.

@@ -2,6 +2,7 @@
 
 pub mod cluster;
 pub mod disaster;
+mod dishonest;
 pub(crate) mod final_phase_faults;
 pub(crate) mod ledger_fuzz;
 pub mod observer;

@@ -12,9 +12,11 @@ use parking_lot::Mutex;
 
 use crate::case::Case;
 use crate::case::report::Report;
+use crate::env::clock::EPOCH_MS;
 use crate::env::world::{Setup, World};
 use crate::faults::{Fault, Plan, timeline};
 use crate::harness::cluster::{ClusterSetup, ClusterView};
+use crate::harness::dishonest::Dishonest;
 use crate::harness::final_phase_faults::FinalPhaseFaults;
 use crate::harness::ledger_fuzz;
 use crate::harness::observer::Observer;
@@ -64,7 +66,19 @@ impl Case {
 /// checkers reports a violation, for at most [`AFTER_VIOLATION_MS`]: with a planted bug, it matters which checker detects it.
 pub fn run(case: &Case, expected_checkers: &[&str]) -> io::Result<Report> {
     let mut run = Run::set_up(case)?;
-    run.step_until_done(expected_checkers)?;
+    if run.dishonest.forges_log && case.programs.is_empty() {
+        return run.with_forged_log();
+    }
+    // Other checkers notice an accepted forgery before it is certified.
+    let awaits_forgery = case
+        .expect
+        .iter()
+        .any(|expect| expect.broken() == Some("forgery"));
+    run.step_until_done(if awaits_forgery {
+        &["forgery"]
+    } else {
+        expected_checkers
+    })?;
     run.check_at_rest();
     let report = run.begin_report();
     run.check_encryption();
@@ -80,6 +94,7 @@ struct Run<'a> {
     final_faults: FinalPhaseFaults,
     setup: ClusterSetup,
     observer: Observer,
+    dishonest: Dishonest,
     case: &'a Case,
     /// Virtual time after the last fault within which the clients must finish.
     time_limit_ms: u64,
@@ -109,12 +124,16 @@ impl<'a> Run<'a> {
             observer.grace_ms = WIDE_AREA_GRACE_MS;
         }
         for node in false_signers {
-            observer.watch.distrust_signer(node);
+            if case.is_forger(node) {
+                observer.forgers.insert(node);
+            } else {
+                observer.watch.distrust_signer(node);
+            }
         }
         let setup = ClusterSetup::new(case, &plan.joiners(), Arc::clone(&view)).map_err(io::Error::other)?;
         let options = workload_options(case, &plan, &setup, Arc::clone(&roster), corrupt_ledgers);
         // With one node down the others are a quorum, provided that all founding nodes vote and none is otherwise faulty.
-        let can_spare_a_node = options.unmoved && corrupt.is_empty() && !case.parties;
+        let can_spare_a_node = options.unmoved && corrupt.len() == observer.forgers.len() && !case.parties;
         let final_faults = FinalPhaseFaults::draw(seed, nodes, can_spare_a_node, roster, Arc::clone(&view));
         let time_limit_ms = time_limit_ms(&options, &final_faults, observer.grace_ms);
 
@@ -145,6 +164,7 @@ impl<'a> Run<'a> {
         let cluster = program::Cluster {
             seed,
             genesis: setup.genesis.clone(),
+            origin_ms: EPOCH_MS,
             end_ms: case.duration_ms,
             history: Arc::clone(&history),
         };
@@ -154,6 +174,7 @@ impl<'a> Run<'a> {
             final_faults,
             setup,
             observer,
+            dishonest: Dishonest::new(case),
             case,
             time_limit_ms,
             first_violation_ms: None,
@@ -176,6 +197,8 @@ impl<'a> Run<'a> {
                 self.observer.watch.count(label, 1);
             }
             self.observer.look(&self.world);
+            let found = self.dishonest.look(&self.world, &self.view.lock());
+            self.view.lock().violations.extend(found);
             if !at_rest && self.history.lock().phase == workload::AT_REST {
                 at_rest = true;
                 self.time_limit_ms += READ_STATE_MS;
@@ -187,6 +210,19 @@ impl<'a> Run<'a> {
             }
         }
         Ok(())
+    }
+
+    /// Runs a case whose leader forges the log to its end, without the final checks; see [`Dishonest`].
+    fn with_forged_log(mut self) -> io::Result<Report> {
+        let mut violations = Vec::new();
+        while self.world.now_ms() < self.case.duration_ms {
+            self.world.step()?;
+            violations.extend(self.dishonest.look(&self.world, &self.view.lock()));
+        }
+        Ok(Report {
+            violations,
+            ..self.begin_report()
+        })
     }
 
     /// Records the time of the first violation, and returns whether the run must end now; see [`run`].
@@ -217,14 +253,8 @@ impl<'a> Run<'a> {
     fn begin_report(&mut self) -> Report {
         self.world.miss_armed();
         let mut report = Report::new(self.case.seed, &self.world);
-        report.programs = self.programs.finish(self.world.now_ms());
-        if !report.programs.is_empty() {
-            let programs = || report.programs.iter();
-            let succeeded = programs().filter(|program| program.exit_code == Some(0)).count();
-            let requests = programs().map(|program| program.requests).sum();
-            report.checked("program", succeeded as u64, "program(s) exited with code 0");
-            report.checked("lockstep", requests, "request(s) of programs relayed");
-        }
+        report.add_programs(self.programs.finish(self.world.now_ms()));
+        self.dishonest.add_to(&mut report);
         report.count("rules", self.view.lock().rules());
         for service in self.case.mix.services().filter(|_| !self.case.parties) {
             report.checked(service, 0, "response(s)");

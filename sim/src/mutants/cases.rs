@@ -29,8 +29,11 @@ pub(super) const CASES: &[(&str, &[&str])] = &[
     ("services", &[
         "bill-of-first-seals", "resumed-one-entry-late", "reading-rounded", "kept-log-not-restored", "billed-again", "fees-vanish",
     ]),
+    ("market", &["gate-with-grace"]),
     ("parties", &["read-without-scope", "peers-in-plain-text"]),
     ("scenarios/failed-directory-sync", &["repeated-sync-trusted"]),
+    ("scenarios/forged-majority", &["snapshots-believed"]),
+    ("forgeries/forged-archive-3", &["archive-files-believed", "only-the-leader-asked"]),
     ("scenarios/zeroed-log-end", &["zeroed-end-unnoticed"]),
     ("scenarios/hung-disk", &["hung-disk-unnoticed", "hung-leader-stays"]),
     ("scenarios/lost-log-file", &["lost-segment-unnoticed"]),

@@ -96,6 +96,9 @@ fn describe_setup(case: &Case) -> String {
             Misbehaviour::Seals => ("the ledger of ", "seals incorrectly"),
             Misbehaviour::Signs => ("", "signs forged headers"),
             Misbehaviour::Withholds => ("", "withholds its signatures"),
+            Misbehaviour::ForgedArchive => ("", "sends forged archive files"),
+            what if what.forges_snapshots() => ("", "sends forged snapshots"),
+            _ => ("", "sends forged log entries"),
         };
         let _ = write!(text, "; {part}n{node} {does} from entry {from} on");
     }
@@ -142,6 +145,7 @@ fn timeline_lines(report: &Report) -> Vec<Line> {
                 | EventKind::CutOff(_)
                 | EventKind::Up
                 | EventKind::Sync { failed: true, .. }
+                | EventKind::Refuses { .. }
                 | EventKind::Alarm(_),
                 _,
             ) => String::new(),

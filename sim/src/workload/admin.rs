@@ -22,7 +22,7 @@ use crate::faults::Fault;
 use crate::faults::timeline::{self, EventKind};
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
-use crate::workload::genesis::{node_key, peer, public};
+use crate::workload::genesis::{key, node_key, peer, public};
 use crate::workload::http::{Http, Response};
 use checkers::history::History;
 
@@ -165,6 +165,29 @@ impl Admin {
             let what = format!("n{node} was removed while another of the three nodes was down");
             self.history.lock().oddities.push((self.time.now_ms(), what));
         }
+    }
+
+    /// Endorses the voters that the nodes couldn't, as `gridseal member endorse` does, if checkpoints need that.
+    pub(super) async fn endorse(&mut self, node: u64) {
+        let status = self.call(node, "cluster.status", &json!({})).await;
+        if status.is_none_or(|status| status.body["checkpoints"]["required"] != true) {
+            return;
+        }
+        let Some(Response { body, .. }) = self.call(node, "cluster.unlinked", &json!({})).await else {
+            return;
+        };
+        let sets: Vec<_> = serde_json::from_value(body["voters"].clone()).unwrap_or_default();
+        // A gateway's key may change the members of a development cluster, but its endorsement doesn't count.
+        let usual = std::mem::replace(&mut self.key, key(self.load.seed, "admin", 0));
+        for voters in sets {
+            let admins = serde_json::from_value(body["admins"].clone()).unwrap_or_default();
+            self.submit(
+                Action::Endorse { voters, admins },
+                "the admin endorsed the voters",
+            )
+            .await;
+        }
+        self.key = usual;
     }
 
     /// Registers a node that is never started.

@@ -1,5 +1,6 @@
 //! Deliberate misbehaviour for demonstrations and tests: a ledger that miscalculates, which its own node must detect, and a
-//! signer that signs wrong headers, which the other nodes must detect.
+//! signer that signs wrong headers, which the other nodes must detect. The `forger` module implements the faults that only
+//! the simulator has.
 
 use std::sync::Arc;
 
@@ -33,22 +34,70 @@ impl ByzantineConfig {
 }
 
 /// A kind of misbehaviour.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize)]
-#[serde(rename_all = "snake_case")]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize, serde::Serialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum Misbehaviour {
     /// The ledger adds one watt-hour to every settlement and slightly raises every new contract's price.
     #[default]
     Books,
-    /// The ledger books correctly, but the first seal of every block has one extra incoming watt-hour, which also changes the
-    /// seal's digest and the block's header.
+    /// The ledger books correctly, but the first seal or clearing of every block has one extra watt-hour, which also changes
+    /// its digest and the block's header.
     Seals,
     /// The ledger is correct, but the signer signs a different header, instead of or in addition to the computed one.
     Signs,
     /// The ledger is correct, but the signer withholds its signatures.
     Withholds,
+    /// The snapshots that the node sends have a higher meter value.
+    ForgedBalance,
+    /// They have a contract with a higher price.
+    ForgedContract,
+    /// They have an additional grant.
+    ForgedGrant,
+    /// They lack a voter.
+    ForgedVoters,
+    /// They have an open order with another price.
+    ForgedOrder,
+    /// They are genuine, but the archive files that the node sends are not.
+    ForgedArchive,
+    /// They have an additional grant and no certificate, and claim rules that need none.
+    NoCertificate,
+    /// As the leader, the node removes the settlements from the entries that it sends to nodes with odd ids.
+    TwoLogs,
+    /// As the leader, it acknowledges settlements, but removes them from all entries that it sends.
+    DropsWrites,
+    /// As the leader, it tells the others that all signatures are for another header.
+    FalseAlarms,
+    /// As the leader, it sends timestamps that are a day ahead.
+    WrongTime,
     /// The signer panics.
     #[cfg(test)]
     Dies,
+}
+
+impl Misbehaviour {
+    /// The kinds that forge the snapshots or archive files that a node sends.
+    pub const FORGERIES: &[Misbehaviour] = &[
+        Self::ForgedBalance,
+        Self::ForgedContract,
+        Self::ForgedGrant,
+        Self::ForgedVoters,
+        Self::ForgedOrder,
+        Self::ForgedArchive,
+        Self::NoCertificate,
+    ];
+
+    /// Whether this is one of [`Misbehaviour::FORGERIES`].
+    pub fn forges_snapshots(self) -> bool {
+        Self::FORGERIES.contains(&self)
+    }
+
+    /// Whether the node sends other entries than those in its log, which Raft doesn't tolerate.
+    pub fn forges_log(self) -> bool {
+        matches!(
+            self,
+            Self::TwoLogs | Self::DropsWrites | Self::FalseAlarms | Self::WrongTime
+        )
+    }
 }
 
 /// Falsifies an entry to imitate a faulty ledger: adds one watt-hour to every settlement that will be booked, and slightly raises
@@ -108,10 +157,16 @@ pub(crate) fn entry(ledger: &Ledger, entry: &Entry, key: &SigningKey, cluster: C
     entry
 }
 
-/// Adds one watt-hour to the first seal in an entry's result.
+/// Adds one watt-hour to the first seal or clearing in an entry's result.
 pub(crate) fn seals(applied: &mut Applied) {
     let mut digests = Vec::new();
     for event in &mut applied.events {
+        if let Event::Cleared(cleared) = event {
+            if digests.is_empty() {
+                Arc::make_mut(cleared).clearing.volume += 1;
+            }
+            digests.push(cleared.clearing.digest());
+        }
         let Event::Sealed(sealed) = event else { continue };
         if digests.is_empty() {
             let sealed = Arc::make_mut(sealed);

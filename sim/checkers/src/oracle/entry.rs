@@ -9,6 +9,7 @@ pub use super::digest::Key;
 use super::digest::{Hash, digest};
 use super::grant::{AccessChange, Grant, Policy, Scope};
 use super::model::Terms;
+use super::orders::{MarketAction, MarketTerms, Order, Placed};
 
 /// Identifies an envelope among those of its signer, so that retries are recognized.
 pub type Nonce = [u8; 16];
@@ -247,6 +248,7 @@ pub enum Action {
     Allow(Vec<Allowance>),
     Cosign(Hash),
     Record(String, Record),
+    Market(MarketAction),
 }
 
 /// A document or a billing run. The oracle doesn't keep the content itself.
@@ -301,6 +303,12 @@ pub fn decode(bytes: &[u8]) -> Option<Entry> {
     };
     let entry = reader.entry()?;
     (reader.at == bytes.len()).then_some(entry)
+}
+
+/// Decodes the action with which these bytes begin.
+pub(crate) fn decode_action(bytes: &[u8]) -> Option<Action> {
+    let (at, newer) = (0, false);
+    Reader { bytes, at, newer }.action()
 }
 
 struct Reader<'a> {
@@ -391,6 +399,11 @@ impl Reader<'_> {
                 return (version == expected).then_some(Entry { at, body });
             }
             5 => return (version == 3).then_some(Entry { at, body: Body::Jump }),
+            // A checkpoint has the effect of an entry without signatures. Unlike a tick, it clears no market.
+            6 => {
+                let body = Body::Attestations(Vec::new());
+                return (version == 6).then_some(Entry { at, body });
+            }
             _ => return None,
         };
         // The version must be exactly the lowest that supports the entry's content.
@@ -598,7 +611,42 @@ impl Reader<'_> {
                 self.flag()?,
                 self.list(|reader| Some((reader.name()?, reader.uint()?)))?,
             )),
+            40 => Action::Market(MarketAction::SetTerms(self.name()?, Some(self.market_terms()?))),
+            41 => Action::Market(MarketAction::SetTerms(self.name()?, None)),
+            42 => Action::Market(MarketAction::Admit(self.name()?, self.list(Self::name)?)),
+            43 => Action::Market(MarketAction::SetOrders(self.list(Self::order_list)?)),
             _ => return None,
+        })
+    }
+
+    fn market_terms(&mut self) -> Option<MarketTerms> {
+        Some(MarketTerms {
+            kind: self.name()?,
+            price_rule: self.name()?,
+            k: self.uint()?,
+            gate: self.uint()?,
+            horizon: self.uint()?,
+            max_energy: self.int()?.into(),
+            min_price: self.int()?.into(),
+            max_price: self.int()?.into(),
+            imbalance_buy: self.int()?.into(),
+            imbalance_sell: self.int()?.into(),
+        })
+    }
+
+    fn order_list(&mut self) -> Option<Placed> {
+        Some(Placed {
+            market: self.name()?,
+            asset: self.name()?,
+            epoch: self.uint()?,
+            revision: self.uint()?,
+            orders: self.list(|reader| {
+                Some(Order {
+                    is_bid: reader.name()? == "bid",
+                    energy: reader.int()?.into(),
+                    price: reader.int()?.into(),
+                })
+            })?,
         })
     }
 

@@ -44,6 +44,7 @@ pub(crate) const CHECKERS: &[&str] = &[
     "events",
     "exactly once",
     "fail-stop",
+    "forgery",
     "honest answers",
     "immutability",
     "isolation",
@@ -53,6 +54,7 @@ pub(crate) const CHECKERS: &[&str] = &[
     "liveness",
     "log matching",
     "majority progress",
+    "market",
     "metrics",
     "monotonic",
     "one header",
@@ -91,7 +93,7 @@ pub const SENTENCES: [&str; 15] = [
 ];
 
 /// The other templates. They are separate because the length of [`SENTENCES`] is part of its public type.
-const MORE_SENTENCES: &str = "at most N of COUNT; writes resume within TIME; bill of MEMBER is AMOUNT; delivery from SELLER to BUYER is ENERGY";
+const MORE_SENTENCES: &str = "at most N of COUNT; node N refuses a forgery of node N; writes resume within TIME; bill of MEMBER is AMOUNT; delivery from SELLER to BUYER is ENERGY";
 
 /// An expectation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -138,6 +140,8 @@ pub enum Expect {
     AtMost(u64, String),
     /// After every fault, clients wait at most this many milliseconds until some node acknowledges a new write.
     WritesResume(u64),
+    /// `(node, sender)`: a notice of the node says that it has refused a snapshot or an archive file of the sender.
+    Refuses(u64, u64),
     /// An expectation that needs a community.
     Community(Box<CommunityExpectation>),
 }
@@ -164,6 +168,7 @@ impl fmt::Display for Expect {
             }
             Expect::Answers(node, ms) => write!(f, "node {node} answers within {}", duration(*ms)),
             Expect::Alarm(node) => write!(f, "alarm on node {node}"),
+            Expect::Refuses(node, sender) => write!(f, "node {node} refuses a forgery of node {sender}"),
             Expect::Stops(node) => write!(f, "node {node} stops"),
             Expect::CatchesUp(node, ms) => write!(f, "node {node} catches up within {}", duration(*ms)),
             Expect::Leads(node, ms) => write!(f, "node {node} leads at {}", duration(*ms)),
@@ -226,6 +231,9 @@ impl Expect {
             }
             ["node", n, "answers", "within", within] => Expect::Answers(node(n)?, time(within)?),
             ["alarm", "on", "node", n] => Expect::Alarm(node(n)?),
+            ["node", n, "refuses", "a", "forgery", "of", "node", sender] => {
+                Expect::Refuses(node(n)?, node(sender)?)
+            }
             ["node", n, "stops"] => Expect::Stops(node(n)?),
             ["node", n, "catches", "up", "within", within] => Expect::CatchesUp(node(n)?, time(within)?),
             ["node", n, "leads", "at", at] => Expect::Leads(node(n)?, time(at)?),
@@ -293,7 +301,9 @@ impl Expect {
         let reached = |ms: u64| end_ms >= ms.min(case.duration_ms);
         match self {
             Expect::Promises | Expect::Breaks(_) | Expect::NothingLost | Expect::Agreement => true,
-            Expect::Alarm(_) | Expect::Stops(_) | Expect::AtLeast(..) => verdict.is_met(),
+            Expect::Alarm(_) | Expect::Refuses(..) | Expect::Stops(_) | Expect::AtLeast(..) => {
+                verdict.is_met()
+            }
             Expect::Acknowledges { yes: true, to_ms, .. } => verdict.is_met() || reached(*to_ms),
             Expect::Acknowledges { to_ms, .. } => verdict.is_violated() || reached(*to_ms),
             Expect::MinorityRefuses | Expect::Answers(..) => verdict.is_violated() || reached(u64::MAX),
@@ -348,6 +358,20 @@ impl Expect {
                 let is_alarm = |what: &EventKind| matches!(what, EventKind::Alarm(_));
                 first_event(events, *node, is_alarm, "alarm(s)", "the node raised no alarm")
             }
+            Expect::Refuses(..) if !report.counts.contains_key("a forgery refused") => {
+                Verdict::NotChecked("this kind of run doesn't record refusals".into())
+            }
+            Expect::Refuses(node, forger) => {
+                let names_it =
+                    |what: &EventKind| matches!(what, EventKind::Refuses { sender, .. } if sender == forger);
+                first_event(
+                    events,
+                    *node,
+                    names_it,
+                    "notice(s)",
+                    "no notice names that sender",
+                )
+            }
             Expect::Stops(node) => {
                 let is_exit = |what: &EventKind| matches!(what, EventKind::Stopped(_));
                 first_event(events, *node, is_exit, "exit(s)", "the node never stopped")
@@ -387,6 +411,7 @@ mod tests {
             "node 2 answers within 1500ms",
             "alarm on node 3",
             "node 1 stops",
+            "node 3 refuses a forgery of node 1",
             "node 4 catches up within 10s",
             "node 2 leads at 12s",
             "at least 100 of answered by a retry",

@@ -5,6 +5,7 @@
 //! product's verifier reports it. The [`operator`] draws the disasters; partitions and crashes go on meanwhile in most seeds.
 
 mod certificates;
+mod market;
 mod operator;
 mod site;
 
@@ -17,7 +18,6 @@ use std::time::Duration;
 
 use checkers::Violation;
 use serde_json::json;
-use server::gateway::Backend as _;
 
 use self::operator::Operator;
 use self::site::{SharedSite, Site};
@@ -28,8 +28,9 @@ use crate::env::world::{Setup, World};
 use crate::faults::{Fault, Plan};
 use crate::harness::cluster::ClusterSetup;
 use crate::support::rng::{PerMillion, Rng};
-use crate::workload::Mix;
 use crate::workload::http::Http;
+use crate::workload::roster::Roster;
+use crate::workload::{Mix, Options, Trader};
 
 /// The coverage states that 200 seeds must reach between them.
 pub const STATES: &[&str] = &[
@@ -41,8 +42,11 @@ pub const STATES: &[&str] = &[
     "a recovery from a backup",
     "a recovery from a survivor",
     "a node of an earlier generation stopped",
+    "a log compacted after a recovery",
+    "a forgery refused",
     "a contradiction was reported",
     "an abandoned certificate was reported",
+    checkers::coverage::TRADED,
 ];
 
 /// Virtual time after the last fault within which the operator must be done.
@@ -67,7 +71,8 @@ pub fn run(seed: u64, nodes: Option<u64>, duration_ms: u64) -> io::Result<Report
         nodes,
         mix: Mix::standard(rules),
         ..Case::default()
-    };
+    }
+    .with_forger();
     let setup = ClusterSetup::new(&case, &BTreeSet::new(), Arc::default()).map_err(io::Error::other)?;
     let site = Rc::new(RefCell::new(Site::new(seed, nodes, setup)));
     let (for_nodes, for_clients, for_leader) = (Rc::clone(&site), Rc::clone(&site), Rc::clone(&site));
@@ -117,6 +122,8 @@ pub fn run(seed: u64, nodes: Option<u64>, duration_ms: u64) -> io::Result<Report
     let mut violations = site.certificates.check(&mut report);
     report.checked("alarm", nodes, "node(s) without an unexpected one");
     report.checked("liveness", nodes, "node(s) certify again");
+    let is_rolled_back = !site.certificates.rolled_back.is_empty();
+    violations.extend(site.market.check(is_rolled_back, &mut report));
     violations.append(&mut site.violations);
     violations.extend(failed.map(|why| ("liveness", why)));
     let violations = violations
@@ -143,7 +150,7 @@ fn is_partition_or_crash(fault: &Fault) -> bool {
         )
 }
 
-/// Runs the operator and a client until the operator is done.
+/// Runs the operator, a client and a trader until the operator is done.
 async fn operator_and_client(site: SharedSite, rough: bool, machine: Machine) -> Result<(), String> {
     let network: Arc<dyn raft::Network> = Arc::new(machine.network);
     let seed = site.borrow().seed;
@@ -153,10 +160,22 @@ async fn operator_and_client(site: SharedSite, rough: bool, machine: Machine) ->
         http: Http::new(Arc::clone(&network)),
         rough,
     };
+    let load = Options {
+        seed,
+        cluster: site.borrow().setup.id(),
+        roster: Roster::new(site.borrow().nodes, 0),
+        ..Options::default()
+    };
+    let (http, history) = (
+        Http::new(Arc::clone(&network)),
+        Arc::clone(&site.borrow().market.history),
+    );
+    let mut trader = Trader::new(Arc::new(load), http, machine.time, history);
     tokio::select! {
         biased;
         done = operator.run() => done,
         never = client(site, Http::new(network), Rng::fork(seed, "client")) => never,
+        () = Box::pin(trader.work()), if Mix::of_seed(seed).rules() >= Some(4) => Ok(()),
     }
 }
 
@@ -169,7 +188,7 @@ async fn client(site: SharedSite, mut http: Http, mut rng: Rng) -> Result<(), St
         let Some(gateway) = site.borrow().gateways.get(&node).cloned() else {
             continue;
         };
-        let newest = gateway.ledger().read().epochs().next_back();
+        let newest = site::newest_epoch(&gateway);
         let epoch = newest.map_or(1, |epoch| epoch.get() + 1);
         let value = json!({"meterId": site::METER, "epoch": epoch, "consumption": rng.within(1..=1_000_000), "label": "solar"});
         let booked = http

@@ -14,13 +14,15 @@ use server::gateway::{Backend as _, Gateway};
 use server::start::{Home, start_at};
 
 use super::certificates::{Certificates, Certified};
+use super::market::Market;
 use crate::env::disk::SimDisk;
 use crate::env::host::Machine;
 use crate::faults::Fault;
 use crate::harness::cluster::ClusterSetup;
+use crate::harness::dishonest::{REFUSED, refusals};
 use crate::support::rng::Rng;
 
-/// The one meter that has values.
+/// The meter whose certificates are compared.
 pub(super) const METER: &str = "roof";
 /// How often a node's certificates are collected.
 const COLLECT_INTERVAL: Duration = Duration::from_millis(50);
@@ -36,6 +38,10 @@ pub(super) struct Site {
     pub(super) directories: BTreeMap<NodeId, SimDisk>,
     /// Each machine's `generation.json`.
     pub(super) lineages: BTreeMap<NodeId, Lineage>,
+    /// The node that forges its snapshots.
+    pub(super) forger: Option<NodeId>,
+    /// The first node of the newest generation. It doesn't forge, because no other node could supply the first state.
+    pub(super) recovered_on: Option<NodeId>,
     /// Nodes that the operator keeps down.
     pub(super) kept_down: BTreeSet<NodeId>,
     /// The gateway of each node's latest process.
@@ -43,6 +49,7 @@ pub(super) struct Site {
     /// Faults that the operator has requested and that are not scheduled yet.
     pub(super) requested: Vec<Fault>,
     pub(super) certificates: Certificates,
+    pub(super) market: Market,
     pub(super) reached: Vec<&'static str>,
     /// The violations, each with its checker.
     pub(super) violations: Vec<(&'static str, String)>,
@@ -54,6 +61,8 @@ impl Site {
         Site {
             seed,
             nodes,
+            forger: (1..=nodes).find(|node| setup.config(*node).falsify.is_some()),
+            recovered_on: None,
             setup,
             disks: BTreeMap::new(),
             directories: (1..=nodes).map(home).collect(),
@@ -62,6 +71,7 @@ impl Site {
             gateways: BTreeMap::new(),
             requested: Vec::new(),
             certificates: Certificates::default(),
+            market: Market::default(),
             reached: Vec::new(),
             violations: Vec::new(),
         }
@@ -87,7 +97,9 @@ pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), Strin
             lineage: site.lineages[&id].clone(),
             directory: Some(Arc::new(site.directories[&id].mount())),
         };
-        (home, site.setup.config(id))
+        let mut config = site.setup.config(id);
+        config.falsify.take_if(|_| site.recovered_on == Some(id));
+        (home, config)
     };
     let seams = Seams {
         disk: Arc::new(machine.disk),
@@ -106,22 +118,36 @@ pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), Strin
     }
 }
 
-/// Passes every certificate of a node to the checker, and reports unexpected alarms.
+/// Passes every certificate and clearing of a node to the checkers, and reports unexpected alarms.
 async fn collect(site: &SharedSite, gateway: &Gateway) -> Result<(), String> {
     let mut collected = BTreeSet::new();
     loop {
         tokio::time::sleep(COLLECT_INTERVAL).await;
-        let epochs: Vec<Epoch> = gateway.ledger().read().epochs().collect();
+        let mut epochs: Vec<Epoch> = gateway.ledger().read().epochs().collect();
+        for (_, market) in gateway.ledger().read().markets() {
+            epochs.extend(market.clearings().keys());
+        }
         for epoch in epochs {
             if !collected.contains(&epoch)
                 && gateway.readable(epoch).await.is_ok()
-                && certified(site, gateway, epoch).is_some()
+                && (certified(site, gateway, epoch).is_some()
+                    || site.borrow_mut().market.collect(&gateway.ledger().read(), epoch))
             {
                 collected.insert(epoch);
             }
         }
         let (status, mut site) = (gateway.status(), site.borrow_mut());
         let expected = site.certificates.rolled_back.contains(&gateway.lineage());
+        for (sender, notice) in refusals(gateway) {
+            if site.forger == Some(sender) && !site.reached.contains(&REFUSED) {
+                site.reached.push(REFUSED);
+            } else if site.forger != Some(sender) && !expected && site.violations.is_empty() {
+                site.violations.push((
+                    "forgery",
+                    format!("n{sender} is honest, but n{} {notice}", status.node),
+                ));
+            }
+        }
         if !status.alarms.is_empty() && !expected && site.violations.is_empty() {
             site.violations.push((
                 "alarm",
@@ -129,6 +155,15 @@ async fn collect(site: &SharedSite, gateway: &Gateway) -> Result<(), String> {
             ));
         }
     }
+}
+
+/// The newest epoch with a value of [`METER`]. Those count from 1, while the market's are in the present.
+pub(super) fn newest_epoch(gateway: &Gateway) -> Option<Epoch> {
+    gateway
+        .ledger()
+        .read()
+        .epochs()
+        .rfind(|epoch| epoch.get() < 1_000_000)
 }
 
 /// The first seal of a readable epoch, if it has a valid certificate. Also passes it to the checker.

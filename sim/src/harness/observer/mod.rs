@@ -56,6 +56,8 @@ pub struct Observer {
     pub origin_ms: u64,
     /// Added to the deadlines for progress and recovery.
     pub(crate) grace_ms: u64,
+    /// Nodes that forge their snapshots. A majority that includes one may be unable to catch up.
+    pub(crate) forgers: BTreeSet<u64>,
     stable: Debounce<Option<Vec<u64>>>,
     serving: Debounce<Option<Vec<u64>>>,
     quiet: Debounce<bool>,
@@ -112,6 +114,7 @@ impl Observer {
             watch: Monitor::new(excused.clone(), corrupt_ledgers.clone()),
             origin_ms: EPOCH_MS,
             grace_ms: 0,
+            forgers: BTreeSet::new(),
             stable: Debounce::default(),
             serving: Debounce::default(),
             quiet: Debounce::default(),
@@ -421,6 +424,10 @@ impl Observer {
             // A leader purges its last entries only when the next entry arrives.
             let keep = match status.leader == Some(host.id()) {
                 true => cluster.log.keep_entries,
+                // A later order to another node may have made a newer checkpoint.
+                false if gateway.ledger().read().rules() >= ledger::checkpoint::RULES => {
+                    cluster.log.keep_entries.min(20)
+                }
                 false => 0,
             };
             let violation = retention::at_rest(host.id(), host.disk(), keep, &paths, &needed);
@@ -537,7 +544,7 @@ impl Observer {
         let is_slow =
             |host: &Host| *host.disk().faults().slow_sync_ms.end() > MAX_SYNC_MS || host.disk().is_hung();
         awake.retain(|host| !host.is_newer() && !is_slow(host) && !self.excused.contains(&host.id()));
-        awake.retain(|host| world.net().is_diallable(host.ip()));
+        awake.retain(|host| world.net().is_diallable(host.ip()) && !self.forgers.contains(&host.id()));
         let stable = self.stable.after(self.grace_ms, now, majority(&awake));
         // A node that is still starting receives no messages yet.
         let healthy = self.healthy_members();

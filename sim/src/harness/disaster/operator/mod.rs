@@ -1,5 +1,7 @@
 //! An operator who loses disks, makes mistakes, and then recovers the cluster as the manual says.
 
+mod compaction;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -55,6 +57,7 @@ impl Operator {
             }
             self.wait_until_certifying().await?;
             self.check_kept().await;
+            self.compact_without_one_node().await?;
         }
         Ok(())
     }
@@ -217,6 +220,7 @@ impl Operator {
             .await;
         let (_, lineage) = recovered.map_err(failed)?;
 
+        self.site.borrow_mut().recovered_on = Some(first);
         let first_batch_len = usize::try_from(self.rng.within(1..=nodes.len() as u64)).unwrap_or(1);
         for batch in [&nodes[..first_batch_len], &nodes[first_batch_len..]] {
             self.stop(batch).await;
@@ -236,8 +240,13 @@ impl Operator {
 
     /// Waits until every node has a certificate for an epoch that no node has yet.
     async fn wait_until_certifying(&self) -> Result<(), String> {
-        let newest = |gateway: &Gateway| gateway.ledger().read().epochs().next_back();
-        let before = self.site.borrow().gateways.values().filter_map(newest).max();
+        let before = self
+            .site
+            .borrow()
+            .gateways
+            .values()
+            .filter_map(site::newest_epoch)
+            .max();
         let deadline = Instant::now() + RECOVERY_TIMEOUT;
         for node in self.all() {
             while !self.gateway(node).is_some_and(|gateway| {

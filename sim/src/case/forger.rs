@@ -1,0 +1,44 @@
+//! Adds a node that forges its snapshots to some generated cases, from a random stream of its own.
+
+use server::byzantine::{ByzantineConfig, Misbehaviour};
+
+use super::Case;
+use crate::faults::Fault;
+use crate::support::rng::{PerMillion, Rng};
+
+impl Case {
+    /// Makes a node a forger in half of the seeds that start with certified snapshots and have no other faulty node. The forger
+    /// then takes the lead, and purges its log while another node is down.
+    pub(crate) fn with_forger(mut self) -> Case {
+        let rng = &mut Rng::fork(self.seed, "forger");
+        let is_eligible = self.nodes >= 3
+            && self.mix.rules() >= Some(ledger::checkpoint::RULES)
+            && self.corrupt.is_empty()
+            && self.plan().at_risk().is_empty();
+        if !is_eligible || rng.chance(PerMillion::percent(50)) {
+            return self;
+        }
+        let (forger, what) = (rng.within(1..=self.nodes), *rng.pick(Misbehaviour::FORGERIES));
+        self.corrupt.insert(forger, ByzantineConfig { from: 0, what });
+        let victim = (forger + rng.below(self.nodes - 1)) % self.nodes + 1;
+        for at in [1_000, rng.within(5_000..=self.duration_ms)] {
+            if at + 3_000 < self.duration_ms {
+                self.steps.extend([
+                    (at, Fault::Transfer(forger)),
+                    (at + 500, Fault::crash(victim, None)),
+                    (at + 1_500, Fault::Snapshot(forger)),
+                    (at + 3_000, Fault::Start(victim)),
+                ]);
+            }
+        }
+        self.steps = self.plan().steps;
+        self
+    }
+
+    /// Whether a node forges the snapshots that it sends.
+    pub(crate) fn is_forger(&self, node: u64) -> bool {
+        self.corrupt
+            .get(&node)
+            .is_some_and(|how| how.what.forges_snapshots())
+    }
+}
