@@ -1,5 +1,6 @@
 //! The ways in which a key with the roles `operator` and `metering` on [`SCOPE`] can try to grow a node's memory and disk.
 
+use ledger::market::{MarketKind, MarketTerms, Order, OrderList, PriceRule, Side};
 use ledger::model::allowance::Allowance;
 use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::{Delivery, Direction, Status, Terms};
@@ -91,6 +92,7 @@ pub(super) const KINDS: &[(&str, u64, Build)] = &[
         )
     }),
     ("allowances", 1, allowances),
+    ("orders", 1, orders),
     ("pending actions", 1, |n, _| {
         values(n, BATCH, |i| value("x/bound", 1, &noise(i, 32)))
     }),
@@ -249,4 +251,45 @@ fn allowances(n: u64, _now: u64) -> Built {
         Ok(allowance)
     })?;
     Ok(Action::AllowValues { allowances })
+}
+
+/// Opens a market, admits a member, and fills one book after another with the longest lists.
+fn orders(n: u64, now: u64) -> Built {
+    let (market, member): (AssetId, AssetId) = ("x/market".parse()?, "x/bound".parse()?);
+    let terms = MarketTerms {
+        kind: MarketKind::Uniform,
+        price_rule: PriceRule::Range,
+        k: 0,
+        gate: 0,
+        horizon: 10_000,
+        max_energy: 1_000,
+        min_price: 0,
+        max_price: 1_000,
+        imbalance_buy: 1_000,
+        imbalance_sell: 0,
+    };
+    let bid = |price| Order {
+        side: Side::Bid,
+        energy: 1,
+        price,
+    };
+    let list = |i| {
+        Ok(OrderList {
+            market: market.clone(),
+            asset: member.clone(),
+            epoch: Epoch::new(now + 2 + i % 9_000)?,
+            revision: n,
+            orders: (0..1_000).map(bid).collect(),
+        })
+    };
+    Ok(match n {
+        0 => Action::OpenMarket { market, terms },
+        1 => Action::AdmitMembers {
+            market,
+            assets: vec![member],
+        },
+        _ => Action::SetOrders {
+            lists: items(n, 20, list)?,
+        },
+    })
 }

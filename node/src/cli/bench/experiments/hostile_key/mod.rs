@@ -80,8 +80,13 @@ pub(super) async fn run(setup: &Setup, duration: Option<Duration>) -> Result<Fin
             until,
         )
     });
-    let (counts, mut latencies) =
-        try_join(try_join_all(floods), book(&client_of(other), epoch, until)).await?;
+    let (counts, times) = try_join(try_join_all(floods), book(&client_of(other), epoch, until)).await?;
+    let mut latencies = Latencies::default();
+    times.iter().for_each(|took| latencies.add(*took));
+    let slowest: Vec<_> = times
+        .chunks(50)
+        .map(|times| times.iter().max().map(Duration::as_millis))
+        .collect();
     let mut responses: BTreeMap<&str, BTreeMap<String, u64>> = BTreeMap::new();
     for ((name, ..), counts) in clients().zip(counts) {
         for (code, count) in counts {
@@ -117,6 +122,7 @@ pub(super) async fn run(setup: &Setup, duration: Option<Duration>) -> Result<Fin
         json: json!({
             "seconds": duration.as_secs_f64(), "peak_rss_bytes": peaks, "disk_growth_bytes": growth, "other_writes": latencies.len(),
             "other_p50_us": latencies.at(0.5), "other_p99_us": p99_us, "targets_met": is_met, "responses": responses,
+            "other_slowest_ms_of_each_50": slowest,
         }),
     })
 }
@@ -168,7 +174,7 @@ async fn flood(
 }
 
 /// Books a value at every interval, and checks that the journal has each once.
-async fn book(client: &Client, epoch: u64, until: Instant) -> Result<Latencies, Failure> {
+async fn book(client: &Client, epoch: u64, until: Instant) -> Result<Vec<Duration>, Failure> {
     let value = &json!({"meterId": "other", "epoch": epoch, "consumption": 1, "label": "m"});
     let times = std::iter::successors(Some(Instant::now()), |due| {
         Some(*due + INTERVAL).filter(|due| *due < until)
@@ -179,11 +185,7 @@ async fn book(client: &Client, epoch: u64, until: Instant) -> Result<Latencies, 
         client.call(n, &request).await?.done("the other key's write")?;
         Ok::<_, Failure>(due.elapsed())
     });
-    let mut latencies = Latencies::default();
-    try_join_all(writes)
-        .await?
-        .into_iter()
-        .for_each(|took| latencies.add(took));
+    let latencies = try_join_all(writes).await?;
     let request = ApiRequest::new("balancing.journal", &json!({"assetId": "other", "epoch": epoch}));
     let journal = client.call(0, &request).await?.ok(&request.action)?;
     let booked = journal["statements"]
