@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use ledger::AssetId;
+use ledger::base::units::round_div;
 
 use super::check::{Invalid, require};
 use super::proof::EpochProof;
@@ -15,6 +16,14 @@ pub(super) struct MarketLine {
     pub(super) counterparty: AssetId,
     pub(super) is_imbalance: bool,
     pub(super) buys: bool,
+}
+
+impl MarketLine {
+    /// The mean price of the line's sums, in millionths per kWh; `None` without energy.
+    pub(super) fn mean_price(&self, energy: i128, amount: i128) -> Option<i128> {
+        let cost = if self.buys { amount } else { -amount };
+        round_div(cost * 1000, energy)
+    }
 }
 
 /// Adds the energy of a checked epoch, and the amount that the asset pays, to its lines.

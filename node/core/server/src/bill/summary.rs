@@ -128,6 +128,8 @@ pub(super) struct MarketTrade {
     /// The market; on the market's own bill, a member.
     pub(super) counterparty: String,
     pub(super) energy_kwh: String,
+    /// The amount divided by the energy, rounded; null without energy.
+    pub(super) mean_price_per_kwh: Option<String>,
     pub(super) amount: String,
 }
 
@@ -403,6 +405,7 @@ impl Part {
                 direction: if line.buys { "bought" } else { "sold" },
                 counterparty: line.counterparty.to_string(),
                 energy_kwh: kwh(*energy),
+                mean_price_per_kwh: line.mean_price(*energy, *amount).map(|price| decimal(price, 6)),
                 amount: decimal(*amount, 6),
             });
         Part {

@@ -166,6 +166,7 @@ fn part(part: &Part, add: &mut dyn FnMut(Row<'_>)) {
             direction: line.direction,
             counterparty: &line.counterparty,
             energy: &line.energy_kwh,
+            price: line.mean_price_per_kwh.as_deref().unwrap_or_default(),
             amount: &line.amount,
             ..dated
         });

@@ -143,11 +143,20 @@ fn part(part: &Part, blocks: &mut Vec<Block>) {
                 line.direction,
                 &line.counterparty,
                 &line.energy_kwh,
+                line.mean_price_per_kwh.as_deref().unwrap_or_default(),
                 &line.amount,
             ])
         });
-        let rows = rows.chain([row(["total", "", "", "", "", &part.markets_amount])]);
-        let head = &["market", "kind", "direction", "counterparty", "kWh", "amount"];
+        let rows = rows.chain([row(["total", "", "", "", "", "", &part.markets_amount])]);
+        let head = &[
+            "market",
+            "kind",
+            "direction",
+            "counterparty",
+            "kWh",
+            "mean price",
+            "amount",
+        ];
         blocks.push(table(head, 4, rows.collect()));
         blocks.push(Block::Paragraph(IMBALANCE.to_owned()));
     }

@@ -123,8 +123,13 @@ fn a_seller_pays_for_what_it_lacked_and_the_market_mirrors_its_members() {
             "market imbalance bought 0.400 0.180000"
         ]
     );
+    let market = cluster.bill("market", EPOCHS).period.markets;
+    assert_eq!(
+        Vec::from_iter(market.iter().map(|line| line.mean_price_per_kwh.as_deref())),
+        [Some("0.150000"), None, Some("0.150000"), Some("0.450000")]
+    );
     for text in Format::ALL.map(|format| seller.render(format)) {
-        let shown = ["fills", "-0.150000", "imbalance", "0.400", "0.180000"];
+        let shown = ["fills", "-0.150000", "imbalance", "0.400", "0.450000", "0.180000"];
         assert!(shown.iter().all(|part| text.contains(part)), "{text}");
     }
     let [seller, idle] = ["seller", "idle"].map(|asset| cluster.proof(asset, EPOCHS, &[]).to_json());
@@ -218,10 +223,9 @@ fn a_correction_changes_only_the_imbalance() {
         proof.since = Some(Box::new(Since { earlier, current }));
         let bill = cluster.verify(&proof).expect("valid");
         assert_eq!(change.split(' ').nth(1), Some(&*bill.due));
-        assert_eq!(
-            lines(&bill.corrections.expect("corrections").changes),
-            [format!("market imbalance bought {change}")]
-        );
+        let changes = bill.corrections.expect("corrections").changes;
+        assert_eq!(changes.markets[0].mean_price_per_kwh.as_deref(), Some("0.450000"));
+        assert_eq!(lines(&changes), [format!("market imbalance bought {change}")]);
     }
 }
 
