@@ -171,7 +171,10 @@ impl Audit {
                     .and_then(base64url_decode)
                     .ok_or_else(malformed)?,
             )?;
-            run.withheld_from = body["withheld_from"].as_u64();
+            // Without a market a node has nothing to withhold, so its log must reach the others' newest blocks.
+            run.withheld_from = body["withheld_from"]
+                .as_u64()
+                .filter(|_| run.replay.has_markets());
             if run.withheld_from.is_some() {
                 // The nodes' newest blocks are out of reach, so compare their versions of the newest replayed one.
                 let Some(newest) = run.replay.certified() else {

@@ -119,6 +119,11 @@ impl Replay {
             .sum()
     }
 
+    /// Whether a market has been opened so far.
+    pub fn has_markets(&self) -> bool {
+        self.ledger.markets().next().is_some()
+    }
+
     /// The number of order books cleared so far.
     pub fn clearings(&self) -> usize {
         self.ledger
