@@ -67,7 +67,9 @@ impl MetricConstructor<Histogram> for Buckets {
 struct Chain {
     next: u64,
     blocks: u64,
-    seals: u64,
+    /// The number of seals and clearings.
+    leaves: u64,
+    clearings: u64,
     /// The index up to which the chain is certified; `uncertified` counts the later blocks.
     certified: u64,
     uncertified: u64,
@@ -84,8 +86,12 @@ impl Chain {
         for (index, leaves) in ledger.block_sizes(self.next) {
             self.next = index.saturating_add(1);
             self.blocks += 1;
-            self.seals += u64::from(leaves);
+            self.leaves += u64::from(leaves);
         }
+        self.clearings = ledger
+            .markets()
+            .map(|(_, market)| market.clearings().len() as u64)
+            .sum();
         self
     }
 }
@@ -123,6 +129,7 @@ struct Gauges {
     written: Total,
     blocks: Number,
     seals: Number,
+    clearings: Number,
     certified: Number,
     uncertified: Number,
     held_assets: Number,
@@ -214,7 +221,8 @@ impl Metrics {
                 &gauges.actor_mismatch,
             ),
             ("blocks", "Seal blocks in the chain", &gauges.blocks),
-            ("seals", "Seals and market clearings in the chain", &gauges.seals),
+            ("seals", "Seals in the chain", &gauges.seals),
+            ("clearings", "Market clearings in the chain", &gauges.clearings),
             ("held_assets", "Assets that can't be sealed", &gauges.held_assets),
             ("held_epochs", "Epochs with held assets", &gauges.held_epochs),
             (
@@ -400,7 +408,8 @@ impl Metrics {
             gauges.held_epochs.set(held.epochs.len() as u64);
         }
         gauges.blocks.set(chain.blocks);
-        gauges.seals.set(chain.seals);
+        gauges.seals.set(chain.leaves.saturating_sub(chain.clearings));
+        gauges.clearings.set(chain.clearings);
         gauges.certified.set(chain.certified);
         gauges.uncertified.set(chain.uncertified);
     }

@@ -13,7 +13,8 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
         .filter(|(_, shown)| !shown.metrics.is_empty());
     for (node, shown) in with_metrics {
         let count = |list: &str| shown.status[list].as_array().map_or(0, Vec::len) as u64;
-        let seals = shown.blocks.iter().filter_map(|block| block["count"].as_u64());
+        let clearings = shown.metrics.get("clearings").copied().unwrap_or(0);
+        let leaves = shown.blocks.iter().filter_map(|block| block["count"].as_u64());
         let uncertified = shown.blocks.iter().filter(|block| block["certified"] != true);
         for (name, expected) in [
             ("node", *node),
@@ -22,7 +23,7 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
             ("voters", count("voters")),
             ("learners", count("learners")),
             ("blocks", shown.blocks.len() as u64),
-            ("seals", seals.sum()),
+            ("seals", leaves.sum::<u64>().saturating_sub(clearings)),
             ("uncertified_blocks", uncertified.count() as u64),
         ] {
             let actual = shown.metrics.get(name);

@@ -247,7 +247,7 @@ fn blocks_come_from_either_end_and_oldest_first() {
 }
 
 /// Asserts that the metrics contain these lines.
-fn assert_metrics(client: &Client, lines: &[&str]) {
+pub(super) fn assert_metrics(client: &Client, lines: &[&str]) {
     let text = client.get("/metrics").body;
     let text = text.as_str().expect("text");
     for line in lines {
