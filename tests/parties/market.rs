@@ -83,6 +83,15 @@ fn clearings_last_and_a_recovery_voids_open_books() {
         "market.admit",
         json!({"marketId": "m", "assets": ["s", "b"]}),
     );
+    let (_, _, error) = coop.run(&[
+        "call",
+        "market.admit",
+        "marketId=m",
+        r#"assets=["s"]"#,
+        "--key",
+        KEY,
+    ]);
+    assert!(error.contains("write a list as assets:="), "{error}");
     let first = eventually("orders arrive before their gate", SOON, || {
         let first = call(coop, "market.get", json!({"marketId": "m"}))["open"][2]["epoch"].as_u64()?;
         // An archive group begins at an even epoch.

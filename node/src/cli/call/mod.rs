@@ -134,6 +134,14 @@ fn notes(action: &str, answer: &ApiResponse) -> Vec<String> {
         )),
         _ => None,
     });
+    let error = &answer.body["error"];
+    if let (Some(field), Some(got)) = (error["field"].as_str(), error["got"].as_str())
+        && got.starts_with("\"[")
+    {
+        notes.push(format!(
+            "{field} was sent as a string; write a list as {field}:='[…]'"
+        ));
+    }
     notes
 }
 

@@ -76,15 +76,12 @@ pub(super) fn check(json: &str, trusted: &TrustedKeys) -> Result<String, Failure
         proved.market, proved.epoch
     )];
     if let Some(fill) = proof.member.as_ref().map(|member| &member.fill) {
-        let (verb, energy, value) = match fill.sold {
-            0 => ("bought", fill.bought, fill.payment),
-            sold => ("sold", sold, fill.payment.saturating_neg()),
+        let traded = match (fill.bought, fill.sold) {
+            (0, 0) => "traded nothing".to_owned(),
+            (bought, 0) => format!("bought {bought} Wh for {}", amount(fill.payment)),
+            (_, sold) => format!("sold {sold} Wh for {}", amount(fill.payment.saturating_neg())),
         };
-        lines.push(format!(
-            "{} {verb} {energy} Wh for {}.",
-            fill.asset,
-            amount(value)
-        ));
+        lines.push(format!("{} {traded}.", fill.asset));
     }
     lines.push(format!(
         "{} certified block {} of cluster {}, generation {}, with keys on your list.",

@@ -4,6 +4,7 @@ use ledger::Body;
 use serde_json::{Value, json};
 
 use super::errors::is_error;
+use super::node::assert_metrics;
 use super::schemas::check;
 use super::{BEGUN, Client, EPOCH_MS};
 
@@ -74,6 +75,14 @@ fn terms_and_gates_are_shown_and_closing_applies_beyond_the_horizon() {
         [terms_of(EPOCH + 6), terms_of(EPOCH + 7)],
         [shown["terms"].clone(), Value::Null]
     );
+    let mut early = terms("m");
+    early["gate"] = json!(8);
+    is_error(
+        &client.post("market.open", &early),
+        422,
+        "invalid_parameter",
+        Some("gate"),
+    );
     is_error(
         &Client::new().post("market.open", &terms("m")),
         409,
@@ -113,6 +122,7 @@ fn a_book_clears_at_its_gate_and_a_correction_changes_only_the_imbalance() {
         pick(&clearing, "price volume cleared_at certified"),
         json!([150_000, 1000, GATE, true])
     );
+    assert_metrics(&client, &["gridseal_clearings 1", "gridseal_seals 0"]);
     let page = check(
         &client,
         "market.book",
@@ -236,6 +246,7 @@ fn a_bad_order_is_refused_with_its_reason_and_the_earlier_ones_stay() {
             "invalid_parameter",
             "orders[0].side",
         ),
+        (with("/orders", json!({})), 422, "invalid_parameter", "orders"),
         (orders(&[("bid", -1, 1)]), 422, "out_of_range", "orders[0].energy"),
         (
             with("/orders/0/energy", json!(1.5)),

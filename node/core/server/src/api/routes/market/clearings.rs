@@ -184,7 +184,8 @@ fn not_cleared(ledger: &Ledger, market: &AssetId, epoch: Epoch) -> ApiError {
         (_, None) => "the market has no terms for it".to_owned(),
         (BookState::Void, _) => "a recovery voided its book".to_owned(),
         (_, Some(gate)) if gate > ledger.now() => {
-            format!("its gate is at {gate}, and the ledger's time is {}", ledger.now())
+            let seconds = (gate.get() - ledger.now().get()).div_ceil(1000);
+            format!("its gate is {seconds} s after the ledger's time")
         }
         _ => "it had no orders, or waits for earlier books to clear".to_owned(),
     };

@@ -216,6 +216,14 @@ fn open(input: &Input) -> Result<Action, ApiError> {
         imbalance_buy: price("imbalance_buy")?,
         imbalance_sell: price("imbalance_sell")?,
     };
+    // The ledger's refusal would count the gate in millionths.
+    if terms.gate >= terms.horizon * u64::from(MILLION) {
+        let expected = format!(
+            "fewer epochs than the horizon of {}; the default is 1",
+            terms.horizon
+        );
+        return Err(params.invalid("gate", expected));
+    }
     Ok(Action::OpenMarket { market, terms })
 }
 
