@@ -182,6 +182,7 @@ fn the_market_experiment_compares_every_clearing() {
         "--market=6",
         "--market-rounds=1",
         "--market-auctions=3",
+        "--market-epoch-ms=10",
         "--json",
     ]);
     assert_eq!(code, 0, "{error}");
@@ -189,8 +190,10 @@ fn the_market_experiment_compares_every_clearing() {
     let market = &report["experiments"]["market"];
     assert_eq!(market["books"][0]["orders"], 6);
     assert_eq!(market["books"][1]["orders"], 600);
-    assert_eq!(market["memory"]["auctions"], 3);
-    assert_eq!(market["memory"]["compared"], 6, "with the warm-up");
+    for memory in [&market["memory"], &market["memory_with_seals"]] {
+        assert_eq!(memory["auctions"], 96);
+        assert_eq!(memory["compared"], 192, "with the warm-up");
+    }
 }
 
 #[test]

@@ -14,6 +14,8 @@ use super::{Actors, Archiving, Cluster, ConfigError, Limits, Log, Member, Sealin
 
 /// The allowed epoch lengths in milliseconds: one second to one day.
 const EPOCH_MS: std::ops::RangeInclusive<u64> = 1_000..=86_400_000;
+/// The further lengths of a development cluster, with which a benchmark gets through months of auctions in minutes.
+const DEVELOPMENT_EPOCH_MS: std::ops::Range<u64> = 10..1_000;
 
 impl Cluster {
     /// Parses and validates the text of a cluster file; `source` names it in messages.
@@ -25,7 +27,7 @@ impl Cluster {
         let file: File = toml::from_str(text).map_err(|error| at.syntax(&error))?;
 
         let epoch_ms = *file.epoch_ms.get_ref();
-        if !EPOCH_MS.contains(&epoch_ms) {
+        if !(EPOCH_MS.contains(&epoch_ms) || (file.development && DEVELOPMENT_EPOCH_MS.contains(&epoch_ms))) {
             let message =
                 format!("expected 1000 (a second) to 86400000 (a day) milliseconds, found {epoch_ms}");
             return Err(at.field(&file.epoch_ms, "epoch_ms", message));
@@ -398,6 +400,10 @@ mod tests {
     fn every_mistake_is_named_with_line_field_and_expectation() {
         let cases = [
             ("", "c.toml: node: expected at least one [[node]], found none"),
+            (
+                "epoch_ms = 999",
+                "c.toml:1: epoch_ms: expected 1000 (a second) to 86400000 (a day) milliseconds, found 999",
+            ),
             (
                 "epoch_ms = 7",
                 "c.toml:1: epoch_ms: expected 1000 (a second) to 86400000 (a day) milliseconds, found 7",

@@ -7,25 +7,22 @@ use serde_json::{Value, json};
 use crate::cli::Failure;
 use crate::cli::bench::population::mixed;
 
-/// The books of one market. Even members bid, and odd ones offer.
+pub(super) const MARKET: &str = "market";
+
+pub(super) fn member_id(member: u64) -> String {
+    format!("member-{member}")
+}
+
+/// The market's books. Even members bid, and odd ones offer.
 pub(super) struct Books {
-    pub(super) market: u64,
     pub(super) members: u64,
     pub(super) orders_each: u64,
 }
 
 impl Books {
-    pub(super) fn id(&self) -> String {
-        format!("market-{}", self.market)
-    }
-
-    pub(super) fn member(&self, member: u64) -> String {
-        format!("member-{}-{member}", self.market)
-    }
-
     /// A member's orders, as price and energy. Offers are from 5 to 25 ct, and bids from 15 to 35.
     fn orders(&self, member: u64, epoch: u64) -> Vec<(u64, u64)> {
-        let seed = mixed(mixed(mixed(epoch) ^ self.market) ^ member);
+        let seed = mixed(mixed(epoch) ^ member);
         let lowest = if member.is_multiple_of(2) { 150_000 } else { 50_000 };
         let random = (0..self.orders_each).map(|order| mixed(seed ^ order));
         random
@@ -39,7 +36,7 @@ impl Books {
             let side = if member.is_multiple_of(2) { "bid" } else { "offer" };
             let order = |(price, energy): (u64, u64)| json!({"side": side, "price": price, "energy": energy});
             let orders: Value = self.orders(member, epoch).into_iter().map(order).collect();
-            json!({"marketId": self.id(), "assetId": self.member(member), "epoch": epoch, "revision": 1, "orders": orders})
+            json!({"marketId": MARKET, "assetId": member_id(member), "epoch": epoch, "revision": 1, "orders": orders})
         })
     }
 
@@ -52,7 +49,7 @@ impl Books {
                 .map(|(_, wh)| wh.cast_signed())
                 .sum();
             let drawn = if member.is_multiple_of(2) { wh } else { -wh };
-            json!({"meterId": self.member(member), "epoch": epoch, "drawn": drawn, "label": "meter"})
+            json!({"meterId": member_id(member), "epoch": epoch, "drawn": drawn, "label": "meter"})
         })
     }
 
@@ -71,8 +68,7 @@ impl Books {
         match fields.all(|(name, value)| clearing[name] == *value) {
             true => Ok(()),
             false => Err(Failure::Broken(format!(
-                "{} cleared as {clearing}, but its orders imply {expected}",
-                self.id()
+                "the book cleared as {clearing}, but its orders imply {expected}"
             ))),
         }
     }
@@ -113,7 +109,6 @@ mod tests {
     #[test]
     fn a_clearing_that_lacks_a_watt_hour_fails_the_check() {
         let books = Books {
-            market: 0,
             members: 2,
             orders_each: 50,
         };

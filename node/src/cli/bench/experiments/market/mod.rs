@@ -5,10 +5,14 @@
 mod book;
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::time::Duration;
 
 use clap::Args;
+use ledger::base::canonical::Canonical as _;
+use ledger::market::MAX_HORIZON;
 use ledger::query::certificate::{ClearingProof, verify_clearing};
+use ledger::{Action, Epoch};
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
@@ -16,43 +20,49 @@ use super::Finding;
 use crate::cli::Failure;
 use crate::cli::bench::cluster::{Cluster, Layout, Setup};
 use crate::cli::bench::latency::Latencies;
-use crate::cli::support::sealing::seal_epochs;
 use crate::cli::table::thousands;
-use book::Books;
+use book::{Books, MARKET, member_id};
 use server::base::seams::{Clock as _, SystemClock};
-use server::client::{ApiRequest, Client};
+use server::client::{ApiRequest, Client, new_nonce};
 use server::keys::identity;
 
-/// The shortest that a cluster file allows.
+/// The epoch length while gates are timed.
 const EPOCH_MS: u64 = 1_000;
-/// The most epochs by which orders precede their delivery.
-const HORIZON: u64 = 64;
+/// The longest time by which orders precede their delivery.
+const MOST_LEAD_MS: u64 = 64_000;
 const ORDERS_PER_REQUEST: u64 = 10_000;
 const POLL: Duration = Duration::from_millis(5);
 const TIMEOUT_MS: u64 = 120_000;
-/// The most clearings that one request lists.
-const PAGE: usize = 1_000;
-/// The members of each market while memory is measured.
+/// The market's members while memory is measured.
 const MEMBERS: u64 = 10;
-/// Sealed epochs are archived after this many, so that the resident ones reach their full number during the warm-up.
-const RESIDENT_EPOCHS: usize = 4;
+/// The epochs that get their orders and values together. They are one group in the archive.
+const BATCH: u64 = 96;
+/// Bounded memory must reach its bound during the warm-up, so the log is short. No epoch is archived before its values arrive.
+const MEMORY_OPTIONS: &str =
+    "[archive]\nafter_epochs = 384\n[log]\nsnapshot_after_entries = 2000\nkeep_entries = 200\n";
+/// How long the nodes keep a seal request's outcome. The usual 15 minutes would cover all epochs here, instead of one.
+const LIFETIME_MS: u64 = 20_000;
+/// The auctions after which the log, the resident epochs and the retained events and outcomes have stopped growing.
+const WARM_UP: u64 = 3_000;
+/// Memory rises and falls with each snapshot, so the lowest of this many batches counts.
+const WINDOW: usize = 10;
 
 /// The options of this experiment.
 #[derive(Debug, Clone, Args)]
 pub(super) struct MarketOptions {
     /// Time auctions from gate to certificate, for this many members (by default 1 000) with one order each and with 100; measure
-    /// the memory per auction. It takes about three minutes.
+    /// the memory per auction. It takes about ten minutes.
     #[arg(long, value_name = "MEMBERS", num_args = 0..=1, default_missing_value = "1000", value_parser = clap::value_parser!(u64).range(2..=10_000))]
     pub(super) market: Option<u64>,
     /// The auctions that are timed with one order per member; a third as many have 100.
     #[arg(long, value_name = "N", default_value_t = 9, requires = "market", value_parser = clap::value_parser!(u64).range(1..=1_000))]
     market_rounds: u64,
-    /// The auctions over which memory is measured, after a third as many for warming up.
+    /// The auctions over which memory is measured, rounded up to a multiple of 96. Fewer than 9 000 shorten the warm-up.
     #[arg(long, value_name = "N", default_value_t = 10_000, requires = "market", value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     market_auctions: u64,
-    /// The markets that hold those auctions, each one a second. They share what an epoch costs.
-    #[arg(long, value_name = "N", default_value_t = 100, requires = "market", value_parser = clap::value_parser!(u64).range(1..=1_000))]
-    market_count: u64,
+    /// The epoch length while memory is measured. Raise it if the nodes don't keep up, so that clearings share blocks.
+    #[arg(long, value_name = "MS", default_value_t = 20, requires = "market", value_parser = clap::value_parser!(u64).range(10..=1_000))]
+    market_epoch_ms: u64,
 }
 
 pub(super) async fn run(setup: &Setup, members: u64, options: &MarketOptions) -> Result<Finding, Failure> {
@@ -61,61 +71,55 @@ pub(super) async fn run(setup: &Setup, members: u64, options: &MarketOptions) ->
     }
     let small = time_gates(setup, members, 1, options.market_rounds).await?;
     let large = time_gates(setup, members, 100, options.market_rounds.div_ceil(3)).await?;
-    let memory = measure_memory(setup, options.market_auctions, options.market_count).await?;
+    let unsealed = measure_memory(setup, options, false).await?;
+    let sealed = measure_memory(setup, options, true).await?;
     Ok(Finding {
-        json: json!({"books": [small.json, large.json], "memory": memory.json}),
-        text: [small.text, large.text, memory.text].join("\n    "),
+        json: json!({"books": [small.json, large.json], "memory": unsealed.json, "memory_with_seals": sealed.json}),
+        text: [small.text, large.text, unsealed.text, sealed.text].join("\n    "),
     })
 }
 
-/// Starts a cluster with these markets. Their gates are spread over an epoch, and the first one's is at the start of delivery.
-async fn start(setup: &Setup, markets: &[Books], options: String) -> Result<Cluster, Failure> {
+/// Starts a cluster with the market, whose gate is at the start of delivery.
+async fn start(setup: &Setup, books: &Books, epoch_ms: u64, options: &str) -> Result<Cluster, Failure> {
     let layout = Layout {
         nodes: 3,
         rules: setup.rules,
-        options,
+        options: options.to_owned(),
         keeps_log: false,
     };
-    let cluster = Cluster::start_with_epochs(setup, &layout, EPOCH_MS).await?;
-    for books in markets {
-        let gate = (books.market * EPOCH_MS / markets.len() as u64) as f64 / EPOCH_MS as f64;
-        let terms = json!({"marketId": books.id(), "gate": gate, "horizon": HORIZON,
-            "price_rule": "last-pair", "max_energy": 100_000, "min_price": 0, "max_price": 400_000, "imbalance_sell": 0,
-            "imbalance_buy": 400_000});
-        call(&cluster.client, "market.open", terms).await?;
-        let members: Vec<String> = (0..books.members).map(|member| books.member(member)).collect();
-        let assets = members.iter().map(|id| json!({"assetId": id}));
-        call(&cluster.client, "asset.upsertMany", assets.collect()).await?;
-        call(
-            &cluster.client,
-            "market.admit",
-            json!({"marketId": books.id(), "assets": members}),
-        )
-        .await?;
-    }
+    let cluster = Cluster::start_with_epochs(setup, &layout, epoch_ms).await?;
+    let client = &cluster.client;
+    let terms = json!({"marketId": MARKET, "gate": 0, "horizon": MAX_HORIZON, "price_rule": "last-pair", "max_energy": 100_000,
+        "min_price": 0, "max_price": 400_000, "imbalance_sell": 0, "imbalance_buy": 400_000});
+    call(client, "market.open", terms).await?;
+    let members: Vec<String> = (0..books.members).map(member_id).collect();
+    let assets = members.iter().map(|id| json!({"assetId": id}));
+    call(client, "asset.upsertMany", assets.collect()).await?;
+    call(
+        client,
+        "market.admit",
+        json!({"marketId": MARKET, "assets": members}),
+    )
+    .await?;
     Ok(cluster)
 }
 
 async fn time_gates(setup: &Setup, members: u64, orders_each: u64, rounds: u64) -> Result<Finding, Failure> {
-    let markets = [Books {
-        market: 0,
-        members,
-        orders_each,
-    }];
-    let cluster = start(setup, &markets, String::new()).await?;
-    let (client, books) = (&cluster.client, &markets[0]);
+    let books = &Books { members, orders_each };
+    let cluster = start(setup, books, EPOCH_MS, "").await?;
+    let client = &cluster.client;
     let genesis = identity::load_genesis(&cluster.path("data"))?;
-    let (mut times, mut ahead) = (Latencies::default(), 2);
+    let (mut times, mut lead_ms) = (Latencies::default(), 2 * EPOCH_MS);
     for _ in 0..rounds {
-        let epoch = order(client, &markets, &mut ahead).await?;
-        until_begun(epoch).await;
-        until_certified(client, books, epoch).await?;
+        let epoch = order(client, books, 1, &mut lead_ms, |time| time / EPOCH_MS).await?;
+        until(epoch * EPOCH_MS).await;
+        until_certified(client, epoch).await?;
         times.add(Duration::from_millis(now().saturating_sub(epoch * EPOCH_MS)));
 
         let answer = call(
             client,
             "market.clearing",
-            json!({"marketId": books.id(), "epoch": epoch}),
+            json!({"marketId": MARKET, "epoch": epoch}),
         )
         .await?;
         books.check(epoch, &answer["proof"]["clearing"])?;
@@ -140,103 +144,124 @@ async fn time_gates(setup: &Setup, members: u64, orders_each: u64, rounds: u64) 
     })
 }
 
-/// One market would take hours, so many trade at once. Each has its own gate, because clearings at one gate share a block.
-async fn measure_memory(setup: &Setup, auctions: u64, count: u64) -> Result<Finding, Failure> {
-    let books = |market| Books {
-        market,
+/// Runs one market in short epochs, so that each auction has an epoch and a block of its own, as it has in production.
+async fn measure_memory(setup: &Setup, options: &MarketOptions, seals: bool) -> Result<Finding, Failure> {
+    let books = &Books {
         members: MEMBERS,
         orders_each: 1,
     };
-    let markets: Vec<Books> = (0..count.min(auctions)).map(books).collect();
-    let cluster = start(
-        setup,
-        &markets,
-        format!("[archive]\nafter_epochs = {RESIDENT_EPOCHS}\n"),
-    )
-    .await?;
+    let epoch_ms = options.market_epoch_ms;
+    let cluster = start(setup, books, epoch_ms, MEMORY_OPTIONS).await?;
     let client = &cluster.client;
-    let measured = auctions.div_ceil(count) as usize;
-    let warm_up = measured.div_ceil(3);
-    // The epochs with orders, and the memory after each one's seal.
-    let (mut epochs, mut samples, mut ahead) = (Vec::new(), Vec::new(), 3);
-    while samples.len() < warm_up + measured {
-        let mut current = now() / EPOCH_MS;
-        if epochs.len() < warm_up + measured {
-            let epoch = order(client, &markets, &mut ahead).await?;
-            epochs.push(epoch);
-            current = epoch - ahead;
+    let auctions = options.market_auctions.next_multiple_of(BATCH);
+    let warm_up = WARM_UP.min(auctions / 3).next_multiple_of(BATCH);
+    let count = ((warm_up + auctions) / BATCH) as usize;
+    // The first epoch of each batch, and the memory after it.
+    let (mut batches, mut samples, mut lead_ms) = (Vec::<u64>::new(), Vec::new(), 100);
+    for batch in 0..count {
+        while batches.len() < count.min(batch + 3) {
+            let next = batches.last().map_or(0, |last| last + BATCH);
+            let first = |time: u64| next.max((time / epoch_ms + 1).next_multiple_of(BATCH));
+            batches.push(order(client, books, BATCH, &mut lead_ms, first).await?);
         }
-        for &epoch in epochs[samples.len()..]
-            .iter()
-            .take_while(|epoch| **epoch < current)
-        {
-            let values = markets.iter().flat_map(|books| books.values(epoch));
-            call(client, "balancing.setSettlements", values.collect()).await?;
-            seal_epochs(client, 0, &[epoch], &format!("seal-{epoch}")).await?;
-            samples.push(cluster.rss()?);
+        let epochs = batches[batch]..batches[batch] + BATCH;
+        until(epochs.end * epoch_ms).await;
+        until_certified(client, epochs.end - 1).await?;
+        if seals {
+            meter_and_seal(&cluster, books, epochs).await?;
         }
-        until_begun(current + 1).await;
+        samples.push(cluster.rss()?);
     }
-    let mut blocks = 0;
-    for page in epochs.chunks(PAGE) {
-        blocks += check_history(client, &markets, page).await?;
+    let mut blocks = BTreeSet::new();
+    for first in batches {
+        blocks.extend(check_batch(client, books, first, seals).await?);
     }
     cluster.agreed().await?;
 
-    // Memory rises and falls with each archive file and snapshot, so the lowest of several samples counts.
-    let window = warm_up.min(3 * RESIDENT_EPOCHS);
-    let [before, after] =
-        [warm_up, samples.len()].map(|end| samples[end - window..end].iter().copied().min().unwrap_or(0));
-    let (auctions, compared) = (measured * markets.len(), epochs.len() * markets.len());
+    let warm = (warm_up / BATCH) as usize;
+    let lowest = |end: usize| samples[end - warm.min(WINDOW)..end].iter().copied().min();
+    let [before, after] = [warm, count].map(|end| lowest(end).unwrap_or(0));
     let each = ((after as f64 - before as f64) / auctions as f64).round();
     Ok(Finding {
-        json: json!({"auctions": auctions, "markets": markets.len(), "members": MEMBERS, "bytes_each": each, "compared": compared,
-            "blocks": blocks, "warm_up_epochs": warm_up, "rss_bytes_by_epoch": samples}),
+        json: json!({"auctions": auctions, "members": MEMBERS, "bytes_each": each, "compared": warm_up + auctions,
+            "blocks": blocks.len(), "warm_up": warm_up, "rss_bytes_every_96": samples}),
         text: format!(
-            "resident memory grew by {each} bytes for each of {} auctions ({} to {} MiB), with {} markets of {MEMBERS} members \
-             sharing each sealed epoch; {} clearings in {} blocks compared",
-            thousands(auctions as i128),
+            "resident memory grew by {each} bytes for each of {} auctions of one market, {} ({} to {} MiB{}); {} clearings in {} \
+             blocks compared",
+            thousands(auctions.into()),
+            if seals {
+                "each epoch metered and sealed"
+            } else {
+                "without meter values"
+            },
             before >> 20,
             after >> 20,
-            markets.len(),
-            thousands(compared as i128),
-            thousands(blocks as i128)
+            if warm_up < WARM_UP {
+                ", while caches still filled"
+            } else {
+                ""
+            },
+            thousands((warm_up + auctions).into()),
+            thousands(blocks.len() as i128)
         ),
     })
 }
 
-/// Checks every clearing, and that the seals back one member's fills. Returns the number of the clearings' blocks.
-async fn check_history(client: &Client, markets: &[Books], epochs: &[u64]) -> Result<usize, Failure> {
-    let (mut blocks, last) = (BTreeSet::new(), epochs[epochs.len() - 1]);
-    for books in markets {
-        until_certified(client, books, last).await?;
-        let clearings = call(
-            client,
-            "market.clearings",
-            json!({"marketId": books.id(), "to": last, "limit": epochs.len()}),
-        )
-        .await?;
-        for (place, epoch) in epochs.iter().rev().enumerate() {
-            books.check(*epoch, &clearings[place])?;
-            blocks.extend(clearings[place]["block"].as_u64());
-        }
+/// Books the members' values, and seals each epoch in a block of its own.
+async fn meter_and_seal(cluster: &Cluster, books: &Books, epochs: Range<u64>) -> Result<(), Failure> {
+    let (client, data) = (&cluster.client, cluster.path("data"));
+    let values = epochs.clone().flat_map(|epoch| books.values(epoch));
+    call(client, "balancing.setSettlements", values.collect()).await?;
+    let id = identity::load_genesis(&data)?.cluster();
+    let key = identity::read_key(&identity::gateway_key_path(&data))?;
+    for epoch in epochs.flat_map(Epoch::new) {
+        let (seal, not_after) = (
+            Action::SealEpoch { epoch, under: None },
+            SystemClock.now().plus(LIFETIME_MS),
+        );
+        let bytes = identity::sign_envelope(&key, id, new_nonce()?, not_after, seal).to_bytes();
+        let request = ApiRequest::bytes("envelope.submit", "application/octet-stream", bytes.into());
+        client.call(0, &request).await?.done("sealing")?;
     }
-    let body = json!({"marketId": markets[0].id(), "assetId": markets[0].member(0), "to": last, "limit": epochs.len()});
-    let fills = call(client, "market.fills", body).await?;
-    let mut fills = (0..epochs.len()).map(|place| &fills[place]);
-    match fills.find(|fill| fill["imbalance"] != 0 || fill["backed"] != fill["bought"]) {
-        None => Ok(blocks.len()),
-        Some(fill) => Err(Failure::Broken(format!("a metered fill is not backed: {fill}"))),
-    }
+    Ok(())
 }
 
-/// Places all orders `ahead` epochs from now, and returns that epoch. If the gate comes first, it doubles `ahead` and starts over.
-async fn order(client: &Client, markets: &[Books], ahead: &mut u64) -> Result<u64, Failure> {
+/// Checks a batch's clearings, and that its seals back one member's fills. Returns the clearings' blocks.
+async fn check_batch(client: &Client, books: &Books, first: u64, seals: bool) -> Result<Vec<u64>, Failure> {
+    let mut body = json!({"marketId": MARKET, "from": first, "to": first + BATCH - 1});
+    let clearings = call(client, "market.clearings", body.clone()).await?;
+    body["assetId"] = member_id(0).into();
+    let fills = call(client, "market.fills", body).await?;
+    let mut blocks = Vec::new();
+    for (place, epoch) in (first..first + BATCH).rev().enumerate() {
+        books.check(epoch, &clearings[place])?;
+        blocks.extend(clearings[place]["block"].as_u64());
+        let fill = &fills[place];
+        if fill["sealed"] != seals || (seals && fill["backed"] != fill["bought"]) {
+            return Err(Failure::Broken(format!(
+                "a fill of epoch {epoch} doesn't match its meter values: {fill}"
+            )));
+        }
+    }
+    Ok(blocks)
+}
+
+/// Orders for `count` epochs, from the one that `first` picks for the time `lead_ms` from now, and returns that epoch. If its gate
+/// comes first, it doubles `lead_ms` and starts over.
+async fn order(
+    client: &Client,
+    books: &Books,
+    count: u64,
+    lead_ms: &mut u64,
+    first: impl Fn(u64) -> u64,
+) -> Result<u64, Failure> {
     'attempt: loop {
-        let epoch = now() / EPOCH_MS + *ahead;
-        let lists: Vec<Value> = markets.iter().flat_map(|books| books.lists(epoch)).collect();
+        let epoch = first(now() + *lead_ms);
+        let lists: Vec<Value> = (epoch..epoch + count)
+            .flat_map(|epoch| books.lists(epoch))
+            .collect();
         for (part, lists) in lists
-            .chunks((ORDERS_PER_REQUEST / markets[0].orders_each) as usize)
+            .chunks((ORDERS_PER_REQUEST / books.orders_each) as usize)
             .enumerate()
         {
             let request = ApiRequest::once(
@@ -245,8 +270,8 @@ async fn order(client: &Client, markets: &[Books], ahead: &mut u64) -> Result<u6
                 format!("orders-{epoch}-{part}"),
             );
             let answer = client.call(0, &request).await?;
-            if answer.code() == "gate_closed" && *ahead * 2 < HORIZON {
-                *ahead *= 2;
+            if answer.code() == "gate_closed" && *lead_ms * 2 <= MOST_LEAD_MS {
+                *lead_ms *= 2;
                 continue 'attempt;
             }
             answer.ok(&request.action)?;
@@ -256,8 +281,8 @@ async fn order(client: &Client, markets: &[Books], ahead: &mut u64) -> Result<u6
 }
 
 /// Waits until every node has the certificate of a clearing.
-async fn until_certified(client: &Client, books: &Books, epoch: u64) -> Result<(), Failure> {
-    let body = json!({"marketId": books.id(), "from": epoch, "to": epoch});
+async fn until_certified(client: &Client, epoch: u64) -> Result<(), Failure> {
+    let body = json!({"marketId": MARKET, "from": epoch, "to": epoch});
     let (request, deadline) = (
         ApiRequest::new("market.clearings", &body).local(),
         now() + TIMEOUT_MS,
@@ -283,8 +308,8 @@ async fn until_certified(client: &Client, books: &Books, epoch: u64) -> Result<(
     Ok(())
 }
 
-async fn until_begun(epoch: u64) {
-    while let Some(left @ 1..) = (epoch * EPOCH_MS).checked_sub(now()) {
+async fn until(time: u64) {
+    while let Some(left @ 1..) = time.checked_sub(now()) {
         sleep(Duration::from_millis(left)).await;
     }
 }

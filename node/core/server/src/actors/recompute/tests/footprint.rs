@@ -1,9 +1,14 @@
-//! The heap that an open epoch takes in the ledger and the shadow ledger together.
+//! The heap that an open epoch or a past auction takes in the ledger and the shadow ledger together.
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
 
+use ledger::Signature;
+use ledger::log::block::Attestation;
+use ledger::state::archive::{ArchiveTask, ArchivedEpoch, Extent, GroupPart, Slice};
+
 use super::*;
+use crate::base::config::Archiving;
 
 thread_local! {
     /// The bytes that this thread has allocated less those it has freed, with wrapping.
@@ -80,4 +85,88 @@ fn sparse_epochs_take_little_memory_per_value_and_still_seal() {
             assert!(book.packed.is_some(), "epoch {epoch} is completely sealed");
         }
     }
+}
+
+/// Applies an entry, certifies its block, and archives what is due, without writing files.
+fn apply_and_archive(both: &mut Both, at: Timestamp, action: Action) {
+    let ((key, public), nonce) = (testing::key(), u128::from(both.index).to_be_bytes());
+    let envelopes = vec![sign_envelope(&key, both.ledger.cluster(), nonce, at, action)];
+    let body = Body::Envelopes { envelopes };
+    both.apply_entry(&Entry { at, body }).expect("no alarm");
+    if let Some(block) = both.ledger.block(both.index) {
+        let attestations = vec![Attestation {
+            node: 1,
+            index: both.index,
+            header: block.digest,
+            signature: Signature::create(&key, block.header.signing_input(&public).as_bytes()),
+        }];
+        both.apply(Body::Attestations { attestations }).expect("no alarm");
+    }
+    both.ledger.plan_archive(&Archiving::default().policy());
+    if let Some(ArchiveTask::Group(epochs)) = both.ledger.next_archive_task() {
+        let mut epochs: Vec<_> = epochs.into_iter().map(ArchivedEpoch::scan).collect();
+        epochs.iter_mut().for_each(|one| both.ledger.add_leaves(one));
+        let slice = Slice {
+            offset: 0,
+            bytes: 0,
+            table_bytes: 0,
+            digest: Digest::ZERO,
+        };
+        let parts = epochs.iter().map(|one| GroupPart {
+            slices: vec![slice; 2],
+            extent: Extent::of(one),
+        });
+        assert!(both.ledger.add_group(&epochs, Vec::new(), parts.collect()));
+        for one in &epochs {
+            assert!(both.ledger.evict(one, Vec::new()));
+            both.memory.forget(one.epoch());
+        }
+    }
+}
+
+/// The bytes that each epoch leaves behind with an auction, with seals, or with both.
+fn bytes_per_epoch(trades: bool, seals: bool) -> usize {
+    // A whole number of archive groups and of compactions.
+    const MEASURED: u64 = 1536;
+    const WARM_UP: u64 = 288;
+    let (mut both, market, mut before) = (founded(4).0, asset(9), 0);
+    let admit = Action::AdmitMembers {
+        market: market.clone(),
+        assets: vec![asset(0), asset(1)],
+    };
+    for action in [settle(0..2, 0), testing::open_market(market.clone()), admit] {
+        apply_and_archive(&mut both, Timestamp::ZERO, action);
+    }
+    for number in 0..WARM_UP + MEASURED {
+        if number == WARM_UP {
+            before = ALLOCATED.get();
+        }
+        let [epoch, next] = [number, number + 1].map(|number| Epoch::new(number).expect("small"));
+        let (at, members) = (Timestamp::ZERO.plus(number * 900_000), [(0, 90), (1, -70)]);
+        if trades {
+            let lists = members.map(|(n, wh)| testing::order_list(market.clone(), asset(n), next, wh));
+            apply_and_archive(&mut both, at, Action::SetOrders { lists: lists.into() });
+        }
+        if seals {
+            let settlements = members
+                .map(|(n, wh)| Settlement {
+                    epoch,
+                    ..settlement(n, 0, wh)
+                })
+                .into();
+            apply_and_archive(&mut both, at, Action::Settle { settlements });
+            apply_and_archive(&mut both, at, Action::SealEpoch { epoch, under: None });
+        }
+    }
+    assert!(both.ledger.archived_epochs().count() as u64 >= MEASURED);
+    ALLOCATED.get().wrapping_sub(before) / MEASURED as usize
+}
+
+#[test]
+fn an_auction_leaves_less_than_a_kilobyte_whether_or_not_its_epoch_is_sealed() {
+    let [auction, seals, both] =
+        [(true, false), (false, true), (true, true)].map(|(trades, seals)| bytes_per_epoch(trades, seals));
+    eprintln!("bytes per epoch: {auction} with an auction, {seals} with seals, {both} with both");
+    // Three nodes store a second signature, of 72 bytes.
+    assert!(auction <= 850 && (100..=500).contains(&(both - seals)));
 }
