@@ -1,7 +1,7 @@
 """Watches the street's market in a headless Chromium: a clearing, its certificate, a node that is cut off, and the actors.
 
-usage: browser_market.py URL
-The cluster is that of `gridseal up --market`.
+usage: browser_market.py URL [GENESIS MEMBER_TOKEN OBSERVER_TOKEN]
+The cluster is that of `gridseal up --market`. With tokens, its reads are private, and `roof` sells 1 kWh to `bakery` in the market `m`.
 """
 
 import re
@@ -68,6 +68,21 @@ def certificate(page: Page, _url: str) -> None:
     page.unroute_all(behavior="wait")
 
 
+def settlement(page: Page, url: str) -> None:
+    """A seller's view shows its fill, and offers a bill although a month has too many of these epochs."""
+    epoch = int(page.url.rsplit("/", 1)[1])
+    seller = min(call(url, "market/book", marketId="street", epoch=epoch)["orders"], key=lambda order: order["payment"])
+    page.get_by_role("link", name=re.compile(f"House_ ?{seller['assetId'][-2:]}")).click()
+    fill = page.get_by_role("region", name="Market")
+    expect(fill).to_contain_text(f"It sold {seller['filled'] / 1000:.3f} kWh in the auction of street. Its meter values back all of it.")
+    with page.expect_download() as download:
+        page.get_by_role("button", name="Table (CSV)").click()
+    assert "street" in download.value.path().read_text()
+    call(url, "balancing/setSettlement", meterId=seller["assetId"], epoch=epoch, drawn=0, label="meter")
+    call(url, "balancing/sealEpoch", epoch=epoch)
+    expect(fill).to_contain_text(f"{seller['filled'] / 1000:.3f} kWh is imbalance")
+
+
 def partition(page: Page, url: str) -> None:
     """The six houses at node 3 miss the auctions while it is cut off."""
     page.goto(url)
@@ -104,7 +119,36 @@ def without_clearings(page: Page, url: str) -> None:
         expect(page.get_by_role("main")).to_contain_text(text)
 
 
-def main(url: str) -> None:
+def private(page: Page, url: str, genesis: str, member: str, observer: str) -> None:
+    """A member sees the price, the certificate and its own orders. Only a reader of the market sees the others' and the curves."""
+    main = page.get_by_role("main")
+    for token in (member, observer):
+        page.goto("about:blank")
+        page.goto(f"{url}/#token={token}")
+        expect(page.get_by_role("region", name="Market m")).to_contain_text("1.000 kWh at 15.0 ct/kWh")
+        page.get_by_role("link", name="Supply, demand and certificates").click()
+        page.get_by_role("link", name="Its orders and certificate").click()
+        expect(main).to_contain_text("Enough of them computed the same result")
+        page.locator("#keys").set_input_files(genesis)
+        expect(page.locator("#verdict")).to_contain_text("genesis.json")
+        page.get_by_role("button", name="Check this clearing").click()
+        expect(page.locator("#verdict")).to_contain_text("Verified against the keys in genesis.json")
+        if token == observer:
+            assert traces(page)["demand: bids to buy"]["y"] == [20, 20]
+            expect(page.get_by_role("row").filter(has_text="bakery")).to_contain_text("pays 15.00 ct")
+            continue
+        cells = page.get_by_role("region", name="Your orders").get_by_role("cell")
+        expect(cells).to_have_text(["roof", "sell 1.000 kWh for at least 10.0 ct/kWh", "1.000 kWh", "gets 15.00 ct"])
+        expect(main).to_contain_text("they need the role “reader” on “m”")
+        expect(page.locator(".chart")).to_have_count(0)
+        page.get_by_text("Check it without this page").click()
+        with page.expect_download() as download:
+            page.get_by_role("link", name="Download proof.json").click()
+        proof = download.value.path().read_text()
+        assert '"volume":1000' in proof and "bakery" not in proof + page.content(), proof
+
+
+def main(url: str, *access: str) -> None:
     troubles = []
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=shutil.which("chromium"), args=FLAGS)
@@ -113,8 +157,8 @@ def main(url: str) -> None:
         expect.set_options(timeout=60_000)
         page.on("pageerror", lambda error: troubles.append(str(error)))
         page.on("console", lambda said: "Content Security" in said.text and troubles.append(said.text))
-        for step in (clearing, certificate, partition, actors, without_clearings):
-            step(page, url)
+        for step in [private] if access else [clearing, certificate, settlement, partition, actors, without_clearings]:
+            step(page, url, *access)
         browser.close()
     assert not troubles, troubles
 

@@ -6,10 +6,12 @@ use ledger::base::canonical::Canonical as _;
 use ledger::crypto::jws::base64url;
 use ledger::model::contract::{Delivery, Direction, Terms};
 use ledger::{Action, Epoch, GramsCo2, Grant, MicroCurrency, Role, Settlement, Timestamp, Wh};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::api::browser::walk;
-use crate::common::parties::Parties;
+use crate::common::cluster::SOON;
+use crate::common::eventually;
+use crate::common::parties::{Parties, Party};
 
 fn values(meter: &str, epoch: Epoch, energy: i64) -> Action {
     let settlements = vec![Settlement {
@@ -113,6 +115,52 @@ fn external_the_page_signs_in_and_lists_what_waits() {
     walk("browser_parties.py", &[&file.display().to_string()]);
     // Every token begins with this.
     assert!(!coop.log().contains("eyJ"), "{}", coop.log());
+}
+
+#[test]
+#[ignore = "needs Chromium: run by `.ci/run`"]
+fn external_the_page_shows_a_book_only_to_readers_of_its_market() {
+    let mut parties = Parties::found_with("", &["--epoch-seconds=1"]);
+    parties.all.iter_mut().for_each(Party::spawn);
+    parties.all.iter_mut().for_each(Party::wait_ready);
+    let coop = &parties.all[0];
+    let [operator, member, observer] = ["operator", "member", "observer"].map(|name| coop.key(name));
+    parties.grant(&operator, Role::Operator, "*");
+    let call = |action: &str, body: Value| {
+        std::fs::write(coop.dir.join("body.json"), body.to_string()).expect("written");
+        let (code, _, error) = coop.run(&["call", action, "@body.json", "--key", "operator"]);
+        assert!(code == 0 || error.contains("gate_closed"), "{error}");
+        code == 0
+    };
+    let terms = json!({"marketId": "m", "gate": 0, "max_energy": 1000, "min_price": 0, "max_price": 400_000,
+        "imbalance_buy": 400_000, "imbalance_sell": 0});
+    call("market.open", terms);
+    call(
+        "asset.upsertMany",
+        json!([{"assetId": "roof"}, {"assetId": "bakery"}]),
+    );
+    call(
+        "market.admit",
+        json!({"marketId": "m", "assets": ["roof", "bakery"]}),
+    );
+    eventually("orders arrive before their gate", SOON, || {
+        let epoch = coop.now().get() / 1000 + 3;
+        let lists = [("roof", "offer", 100_000), ("bakery", "bid", 200_000)].map(|(asset, side, price)| {
+            let orders = json!([{"side": side, "energy": 1000, "price": price}]);
+            json!({"marketId": "m", "assetId": asset, "epoch": epoch, "revision": 1, "orders": orders})
+        });
+        call("market.setOrdersMany", json!(lists)).then_some(())
+    });
+    let [member, observer] = [(member, "roof"), (observer, "m")].map(|(key, scope)| {
+        let grant = reader_of(&key, scope);
+        coop.submit(&operator, Action::Grant { grant }).ok();
+        reader_token::issue(&key, coop.genesis().cluster(), coop.now().plus(3_600_000))
+    });
+    let (url, genesis) = (format!("http://{}", coop.api), coop.dir.join("data/genesis.json"));
+    walk(
+        "browser_market.py",
+        &[&url, &genesis.display().to_string(), &member, &observer],
+    );
 }
 
 #[test]

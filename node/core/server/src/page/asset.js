@@ -3,6 +3,7 @@
 import { ROOT, assetLink, clock, energy, flow, genesis, h, name, plural, read, section, span, table, to, write } from './base.js'
 import { billOffer } from './bill.js'
 import { course as draw } from './chart.js'
+import { sealedFill } from './market.js'
 import { PRICE_COLUMNS, partnerContracts, priced } from './money.js'
 import { proofCheck } from './proof.js'
 
@@ -116,8 +117,9 @@ export async function asset(id, given, version) {
         seal ? check(seal, seals.length) : h('p', {}, 'Not sealed in this epoch yet.'),
         lateValues(id, at, late, development),
         contracts(order, seal),
+        seal?.market && sealedFill(seal.market, at),
         isWhole && partnerContracts(theirs, statements, at),
-        billOffer(id, at * ms),
+        billOffer(id, at, ms),
         section('Journal',
           h('p', { class: 'soft' }, 'All statements, in booking order. None is ever removed: an excess is reversed by another statement.'),
           table(['from → to', '#energy', 'reason'], statements.map((one, place) => [

@@ -60,6 +60,13 @@ export function marketSections(markets) {
   return [charted, others.length > 0 && section('More markets', h('ul', { class: 'members' }, others))]
 }
 
+/** What a member traded in an epoch, and how much of it a seal delivers. */
+export function sealedFill({ marketId, bought, sold, backed }, epoch) {
+  const rest = bought + sold - backed
+  return section('Market', h('p', {}, `It ${bought > 0 ? 'bought' : 'sold'} ${kwh(bought + sold)} in `, h('a', { href: toClearing(marketId, epoch) }, `the auction of ${marketId}`),
+    rest > 0 ? `. Its meter values back ${kwh(backed)}, and ${kwh(rest)} is imbalance.` : '. Its meter values back all of it.'))
+}
+
 function rules(terms, ms) {
   if (!terms) return 'This market is closed.'
   const seconds = terms.gate * ms / 1000
