@@ -149,12 +149,12 @@ impl<'a> StreetMarket<'a> {
              (https://simbench.de, Open Database License). Each house reaches only its own node:",
             epoch.as_secs_f64()
         );
-        let mut sites = Vec::new();
+        let (mut sites, current) = (Vec::new(), SystemClock.now().get() / cluster.epoch_ms);
         for (first, node) in cluster.nodes.iter().enumerate().take(HOUSES) {
             let houses: Vec<usize> = (first..HOUSES).step_by(cluster.nodes.len()).collect();
             let listed: Vec<String> = houses.iter().copied().map(name).collect();
             outln!("  node {}: {}", node.id, listed.join(" "));
-            // An earlier run was stopped between its last orders and their delivery.
+            // An earlier run was stopped between its last orders and their delivery. The next epoch's book may still be open.
             let fills = call(
                 client,
                 "market.fills",
@@ -170,7 +170,10 @@ impl<'a> StreetMarket<'a> {
                 node: node.id,
                 client: Client::new([node.api.clone()], epoch),
                 houses,
-                unreported: unsealed.filter_map(|fill| fill["epoch"].as_u64()).collect(),
+                unreported: unsealed
+                    .filter_map(|fill| fill["epoch"].as_u64())
+                    .chain([current + 1])
+                    .collect(),
             });
         }
         Ok(Self {
@@ -178,7 +181,7 @@ impl<'a> StreetMarket<'a> {
             epoch_ms: cluster.epoch_ms,
             sites,
             unsealed: BTreeSet::new(),
-            unprinted: SystemClock.now().get() / cluster.epoch_ms,
+            unprinted: current,
         })
     }
 
