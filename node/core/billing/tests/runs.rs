@@ -1,17 +1,19 @@
 //! Billing runs whose amounts can be checked by hand. The study's tests compare random communities with their studies.
 
+use billing::layout::{self, Ids, Reader};
 use billing::{
     ALWAYS, Agreement, Billed, Calendar, Certificate, Error, Head, Invoicing, Item, Member, Meter, Month,
     Proof, Quantities, Rate, Run, RunResult, Schedule, Series, SeriesSet, Sharing, Stored, Tariff, Terms,
     When,
 };
 use ed25519_dalek::Signer as _;
+use ledger::market::OrderList;
 use ledger::model::record;
 use ledger::query::trust::Links;
-use ledger::{Digest, Epoch, Signature};
+use ledger::{Action, Digest, Epoch, GramsCo2, Settlement, Signature, Wh};
 use loggen::Rng;
-use loggen::cluster::{genesis, node_key, public};
-use serde_json::json;
+use loggen::cluster::{Cluster, genesis, node_key, public};
+use serde_json::{from_value, json};
 
 /// 1 October 2026, 00:00 in Vienna. That month has 2,980 quarter-hours.
 const START: u64 = 1_989_784;
@@ -553,4 +555,64 @@ fn the_bytes_and_results_of_version_1_never_change() {
         digests,
         ["3cf4db48ac0ebc2e", "bb7f5c12a10d8f74", "4f4f3bb2b99236e9"]
     );
+}
+
+#[test]
+fn energy_that_was_traded_before_joining_is_not_billed_twice() -> Result<(), Box<dyn std::error::Error>> {
+    let (mut terms, ids, mut cluster) = (street(2), Ids::new("street")?, Cluster::with_rules(4));
+    let run = |cluster: &mut Cluster, action| assert_eq!(cluster.act(action).refusal(), None);
+    let (market, epoch) = (ledger::AssetId::try_from("fair")?, Epoch::new(START)?);
+    let (seller, buyer) = (ids.meter(&terms.members[0].meters[0].id)?, ids.member("m1")?);
+    let buyers_meter = ids.meter(&terms.members[1].meters[0].id)?;
+    cluster.now = (START - 1) * 900_000;
+    for (meter, drawn) in [(seller.clone(), -600), (buyer.clone(), 0), (buyers_meter, 400)] {
+        let (consumption, label) = (Wh::new(drawn)?, "meter".parse()?);
+        let totals = vec![Settlement {
+            meter,
+            epoch,
+            consumption,
+            label,
+            co2eq: GramsCo2::ZERO,
+            autoseal: None,
+        }];
+        run(&mut cluster, Action::SetTotals { totals });
+    }
+    let rules = from_value(json!({
+        "kind": "uniform", "price_rule": "range", "k": 0, "gate": 0, "horizon": 1, "max_energy": 500,
+        "min_price": 0, "max_price": 9, "imbalance_buy": 9, "imbalance_sell": 0,
+    }))?;
+    run(
+        &mut cluster,
+        Action::OpenMarket {
+            market: market.clone(),
+            terms: rules,
+        },
+    );
+    for (asset, side) in [(seller, "offer"), (buyer, "bid")] {
+        let (market, assets) = (market.clone(), vec![asset.clone()]);
+        let orders = from_value(json!([{"side": side, "energy": 500, "price": 5}]))?;
+        let lists = vec![OrderList {
+            market: market.clone(),
+            asset,
+            epoch,
+            revision: 1,
+            orders,
+        }];
+        run(&mut cluster, Action::AdmitMembers { market, assets });
+        run(&mut cluster, Action::SetOrders { lists });
+    }
+    cluster.now += 2 * 900_000;
+    let mut apply_and_read = |terms: &Terms| {
+        for action in layout::actions(&cluster.ledger, &ids, terms, &SeriesSet::new())? {
+            run(&mut cluster, action);
+        }
+        run(&mut cluster, Action::SealEpoch { epoch, under: None });
+        let reader = Reader::new(&cluster.ledger, &ids, terms)?;
+        reader.read_resident(&cluster.ledger, START, &mut Quantities::new(terms))
+    };
+    assert_refused(apply_and_read(&terms), "bills 400 Wh of `street/member/m1`");
+    terms.members[1].span.start = START + 96;
+    assert_refused(apply_and_read(&terms), "bills 500 Wh of `street/meter/");
+    terms.members[0].span.start = START + 96;
+    Ok(apply_and_read(&terms)?)
 }

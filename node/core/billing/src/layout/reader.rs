@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use ledger::Ledger;
 use ledger::model::statement::{KindName, MeterSide};
 use ledger::state::archive::Row;
+use ledger::{AssetId, Ledger};
 
 use super::ids::Ids;
 use super::wanted::{self, overlap};
@@ -37,6 +37,8 @@ pub struct Reader {
     meters: Vec<Vec<(Span, usize)>>,
     /// By contract number.
     contracts: Vec<Subject>,
+    /// By asset number: the community's assets that a market has admitted, and whether each is a meter.
+    traders: BTreeMap<u32, (AssetId, bool)>,
 }
 
 fn add(sum: &mut i64, energy: i64) -> Result<(), Error> {
@@ -82,6 +84,11 @@ impl Reader {
                 };
                 subject.unwrap_or(Subject::Obsolete)
             });
+        let admitted = ledger.markets().flat_map(|(_, market)| market.members());
+        let traders = admitted.filter(|asset| ids.manages(asset)).filter_map(|asset| {
+            let is_meter = ids.meter_id(asset).is_some();
+            Some((ledger.asset_number(asset)?, (asset.clone(), is_meter)))
+        });
         Ok(Reader {
             calendar: terms.calendar.clone(),
             first_meter,
@@ -89,6 +96,7 @@ impl Reader {
                 .map(|number| owners.remove(&number).unwrap_or_default())
                 .collect(),
             contracts: contracts.collect(),
+            traders: traders.collect(),
         })
     }
 
@@ -99,7 +107,7 @@ impl Reader {
         rows: impl IntoIterator<Item = Row>,
         quantities: &mut Quantities,
     ) -> Result<(), Error> {
-        let mut obsolete = 0;
+        let (mut obsolete, mut traded) = (0, BTreeMap::new());
         for row in rows {
             // A reversal counts against the direction that it takes back.
             let signed = row.signed();
@@ -124,19 +132,26 @@ impl Reader {
                     Some(Subject::Unrelated) | None => continue,
                 };
                 add(sum, signed.energy)?;
+            } else if row.kind_name() == KindName::Market
+                && let Some(asset) = self.billed_trader(&row, epoch)
+            {
+                add(traded.entry(asset).or_default(), signed.energy)?;
             }
         }
         for member in &mut quantities.members {
             let own_use = member.drawn.min(member.produced);
             (member.drawn, member.fed_in) = (member.drawn - own_use, member.produced - own_use);
         }
-        match obsolete {
-            0 => Ok(()),
-            _ => Err(Error::Quantities {
-                time: self.calendar.time(epoch).strftime("%Y-%m-%d %H:%M").to_string(),
-                reason: format!("{obsolete} Wh were delivered under earlier terms; seal it again"),
-            }),
-        }
+        let reason = match traded.into_iter().find(|(_, energy)| *energy != 0) {
+            _ if obsolete != 0 => format!("{obsolete} Wh were delivered under earlier terms; seal it again"),
+            // The ledger refuses a member's orders, but it may have placed them before it joined.
+            Some((asset, energy)) => format!(
+                "a market already bills {energy} Wh of `{asset}`; set the `from` of its member or meter to after its last trade, and apply the file again"
+            ),
+            None => return Ok(()),
+        };
+        let time = self.calendar.time(epoch).strftime("%Y-%m-%d %H:%M").to_string();
+        Err(Error::Quantities { time, reason })
     }
 
     /// [`Self::read`] for an epoch that is in the ledger's memory.
@@ -152,6 +167,14 @@ impl Reader {
             resident.iter().flat_map(|resident| resident.rows()),
             quantities,
         )
+    }
+
+    /// The side of a market's delivery whose energy the community bills in this epoch.
+    fn billed_trader(&self, row: &Row, epoch: u64) -> Option<&AssetId> {
+        [row.from, row.to].into_iter().find_map(|side| {
+            let (asset, is_meter) = self.traders.get(&side)?;
+            (!is_meter || self.member_of(side, epoch).is_some()).then_some(asset)
+        })
     }
 
     fn member_of(&self, meter: u32, epoch: u64) -> Option<usize> {
