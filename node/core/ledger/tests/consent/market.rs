@@ -1,6 +1,7 @@
 //! Who may trade, what orders cost, and whose consent a change of a traded epoch needs.
 
 use super::*;
+use crate::common::script;
 use crate::market::{TERMS, admit, list, open, set};
 
 #[test]
@@ -35,5 +36,21 @@ fn members_sign_their_own_orders_and_the_market_consents_to_changes_of_the_past(
         act(cluster, SELLER, &rule("a/roof", None, Some(at + 1))),
         format!("from {}", at + 1)
     );
+
+    // Cleared orders count until their epoch is sealed, and then for the key that reopens it.
+    assert_eq!(share(cluster), 2560 + 512 + 64);
+    let line = |text: String| script::parse(&text).expect("an action");
+    assert_eq!(
+        act(cluster, METERING, &line(format!("total c/shop {at} 5"))),
+        "done"
+    );
+    let metering = |cluster: &Cluster| cluster.ledger.usage(&public(&key(METERING))).unsealed;
+    let first_value = metering(cluster);
+    assert_eq!(act(cluster, THIRD, &line(format!("seal c/shop {at}"))), "done");
     assert_eq!(share(cluster), 0);
+    assert_eq!(
+        act(cluster, METERING, &line(format!("total c/shop {at} 6"))),
+        "done"
+    );
+    assert_eq!(metering(cluster), first_value + 512 + 128 + 2 * (512 + 64));
 }

@@ -83,7 +83,15 @@ pub(super) fn of_seal(seal: &Seal) -> u64 {
 
 fn of_book(book: &Book) -> u64 {
     let seals = book.journals.iter().flat_map(|(_, journal)| journal.seals());
-    of_growth(book, Before::default()) + seals.map(|record| of_seal(&record.seal)).sum::<u64>()
+    let lists = book
+        .clearings
+        .values()
+        .flat_map(|record| &record.cleared.positions);
+    of_growth(book, Before::default())
+        + seals.map(|record| of_seal(&record.seal)).sum::<u64>()
+        + lists
+            .map(|list| ORDER_LIST + LISTED * list.results.len() as u64)
+            .sum::<u64>()
 }
 
 /// The cost of keeping an outcome, without its list of seals.

@@ -180,13 +180,19 @@ impl Ledger {
         account.stored = (account.stored + stored).saturating_sub(cost.freed);
     }
 
+    /// Frees the keys' shares of an epoch, unless it has unsealed statements or uncleared orders.
+    pub(super) fn release_shares(&mut self, epoch: Epoch) {
+        if !(self.budgets.shares.is_empty()
+            || self.has_unsealed(epoch)
+            || self.markets.books.contains_key(&epoch))
+        {
+            self.budgets.release(epoch);
+        }
+    }
+
     /// Frees the shares of the epochs that the action with this outcome has closed, for any signer.
     pub(super) fn release_sealed(&mut self, outcome: &Outcome) {
-        let mut release = |epoch: Epoch| {
-            if !self.budgets.shares.is_empty() && !self.has_unsealed(epoch) {
-                self.budgets.release(epoch);
-            }
-        };
+        let mut release = |epoch: Epoch| self.release_shares(epoch);
         match outcome {
             Outcome::Sealed { seal, .. } => release(seal.epoch),
             Outcome::EpochSealed { seals, .. } => seals.iter().take(1).for_each(|seal| release(seal.epoch)),

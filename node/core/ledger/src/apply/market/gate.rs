@@ -18,7 +18,10 @@ impl Ledger {
             && let Some((market, epoch, book)) = self.markets.pop()
         {
             weight += self.clear_book(work, &market, epoch, book);
-            self.release_orders(epoch);
+            // Until it is sealed, one value would keep the cleared orders in memory.
+            if self.book(epoch).is_some_and(|book| book.sealed > 0) {
+                self.release_shares(epoch);
+            }
         }
         weight > 0
     }
@@ -55,14 +58,7 @@ impl Ledger {
     pub(crate) fn void_books(&mut self) {
         while let Some((market, epoch, _)) = self.markets.pop() {
             self.markets.entry(&market).voided.insert(epoch);
-            self.release_orders(epoch);
-        }
-    }
-
-    /// Frees the keys' shares of an epoch that can now leave memory.
-    fn release_orders(&mut self, epoch: Epoch) {
-        if !self.markets.books.contains_key(&epoch) && !self.has_unsealed(epoch) {
-            self.budgets.release(epoch);
+            self.release_shares(epoch);
         }
     }
 }
