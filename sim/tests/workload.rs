@@ -45,6 +45,7 @@ fn the_market_trades_in_a_development_cluster_and_between_parties() {
             "{text}"
         );
         assert!(report.reached["a clearing with fills"] >= 2, "{text}");
+        assert!(report.reached["an order after the gate refused"] >= 2, "{text}");
         assert!(report.counts["bills with fills"] >= 3, "{text}");
         assert!(report.counts["reads of a market"] >= 2, "{text}");
     }

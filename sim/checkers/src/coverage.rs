@@ -6,12 +6,15 @@ pub use crate::oracle::orders::TRADED;
 
 /// States that some run within a few hundred seeds must reach.
 pub const STATES: &[&str] = &[
+    "a backed fill corrected",
     "a batch of assets or contracts accepted",
     "a batch of assets or contracts refused",
     "a batch ordered in a joint configuration",
     "a block certified by a later one",
     "a block made in a joint configuration",
     "a block of a joint configuration certified",
+    "a clearing over a second late",
+    TRADED,
     "a client gave up without an answer",
     "a contract served",
     "a contract skipped: below its least load",
@@ -23,6 +26,7 @@ pub const STATES: &[&str] = &[
     "a crash amid a change to the log's segments",
     "a crash amid a change to the snapshots",
     "a damaged archive file fetched again",
+    "a fill backed",
     "a forgery refused",
     "a full disk had no room",
     "a gap in an event stream",
@@ -72,6 +76,8 @@ pub const STATES: &[&str] = &[
     "an epoch archived in a group",
     "an epoch of a group archived again",
     "an epoch sealed by the leader itself",
+    "an older revision of orders refused",
+    "an order after the gate refused",
     "entries waited for the archive",
     "forged envelopes answered",
     "leadership was handed over by order",
@@ -81,20 +87,17 @@ pub const STATES: &[&str] = &[
     "the leader was removed",
     "three voters",
     "time went on while nobody asked",
-    TRADED,
-    "a clearing over a second late",
-    "a backed fill corrected",
-    "a fill backed",
-    "an older revision of orders refused",
-    "an order after the gate refused",
 ];
 
 /// States that a sweep of jointly founded clusters must reach.
 pub const PARTIES: &[&str] = &[
+    "a backed fill corrected",
+    TRADED,
     "a contract changed by both sides",
     "a contract refused to one side alone",
     "a contract served",
     "a corrected seal",
+    "a fill backed",
     "a forgery refused",
     "a grant revoked",
     "a key replaced",
@@ -118,13 +121,10 @@ pub const PARTIES: &[&str] = &[
     "a write of a revoked key refused",
     "an action of the admins' majority",
     "an epoch sealed by a node's key",
-    "the past changed with the admins' consent",
-    "the past changed with the counterparties' consent",
-    TRADED,
-    "a backed fill corrected",
-    "a fill backed",
     "an older revision of orders refused",
     "an order after the gate refused",
+    "the past changed with the admins' consent",
+    "the past changed with the counterparties' consent",
 ];
 
 /// Returns the members of [`STATES`] that no run of a sweep reached.

@@ -25,6 +25,7 @@ use super::wal::{self, DiskView, Record, Tail};
 use crate::Violation;
 use crate::evidence::Evidence;
 use crate::examined;
+use crate::history::services::Services;
 use crate::history::{History, Outcome};
 use crate::oracle::comparison::Payload;
 use crate::oracle::digest::Hash;
@@ -78,6 +79,7 @@ pub struct Monitor {
     raft: Raft,
     attestations: Attestations,
     recovery: Recovery,
+    services: Services,
     states: States,
     growth: LogGrowth,
     /// The periods in which a majority was running, unpaused and connected.
@@ -349,6 +351,11 @@ impl Monitor {
         self.evidence.add(checker, count, what);
     }
 
+    /// Adds what the services' clients and the programs recorded. It is checked when the run is concluded.
+    pub fn set_services(&mut self, services: Services) {
+        self.services = services;
+    }
+
     /// What the checkers have examined so far, and the nodes that they ignore.
     pub fn evidence(&self) -> Evidence {
         let mut evidence = self.evidence.clone();
@@ -471,7 +478,7 @@ impl Monitor {
             .map(|((_, name), content)| (name.as_str(), content))
             .collect();
         examined::replay(history, &comparison, &mut self.evidence);
-        market::examined(&comparison.markets, &mut self.evidence);
+        market::examined(&comparison.book.markets, &mut self.evidence);
         self.evidence
             .add("archive", tables.len() as u64, "file(s) compared with the log");
         for (checker, findings) in [
@@ -486,7 +493,10 @@ impl Monitor {
             ("answers", answers::check(history, book)),
             ("certificates", certificates::check::<S>(history, book)),
             ("tokens", tokens::check(history, book)),
-            (market::CHECKER, market::check::<S>(&comparison.markets, history)),
+            (
+                market::CHECKER,
+                market::check::<S>(&comparison.book.markets, &self.services),
+            ),
         ] {
             self.record_violations(at_ms, findings.into_iter().map(|what| (checker, what)));
         }
@@ -507,11 +517,21 @@ impl Monitor {
             self.record_violations(at_ms, [(checker, what)]);
         }
         let last_index = log.keys().next_back().copied().unwrap_or_default();
-        programs::examined(history, last_index, &mut self.evidence);
-        for (at_ms, checker, what) in programs::check(history, &comparison.first_answers, last_index) {
+        programs::examined(
+            history,
+            &self.services.program_writes,
+            last_index,
+            &mut self.evidence,
+        );
+        for (at_ms, checker, what) in programs::check(
+            history,
+            &self.services.program_writes,
+            &comparison.first_answers,
+            last_index,
+        ) {
             self.record_violations(at_ms, [(checker, what)]);
         }
-        for (checker, unit, findings) in services::check(history, log, book) {
+        for (checker, unit, findings) in services::check(history, &self.services, log, book) {
             // Only the caller knows whether a service without responses was part of the run.
             if findings.compared > 0 {
                 self.checked(checker, findings.compared, unit);

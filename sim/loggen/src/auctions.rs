@@ -32,6 +32,11 @@ impl Log {
         for step in 0..steps * 3 / 2 {
             let now = &mut parties.log.cluster.now;
             *now = (5 * EPOCH_MS + 4 * EPOCH_MS * step / steps).max(*now);
+            if step == steps {
+                // Contracts that compete with the fills. Added earlier, they would have many orders refused.
+                let actions = (0..seed % 8).map(|_| parties.backdated()).collect();
+                parties.log.submit(actions);
+            }
             match parties.log.rng.chance(if step < steps { 80 } else { 10 }) {
                 true => parties.trade(),
                 false => parties.settle(),
@@ -72,6 +77,13 @@ impl Parties {
         }
         self.log.adopt_rules(4);
         let mut actions = vec![grant(OPERATORS[1], Role::Operator, "a9*")];
+        // Only existing assets are admitted.
+        actions.extend((0..self.assets).map(|number| Action::UpsertAsset {
+            asset: asset(&format!("a{number}")),
+            kind: None,
+            rule: None,
+            metadata: [].into(),
+        }));
         for market in [MARKETS[0], MARKETS[1]].map(asset) {
             let (terms, first) = (terms(&mut self.log.rng), self.log.rng.below(self.assets));
             let members = (first..first + self.assets).filter(|_| self.log.rng.chance(95));

@@ -4,7 +4,7 @@
 //! compares the ledger with the oracle on them, resumes from snapshots at random indexes, and compares it with a ledger that archives.
 
 use checkers::consensus::replay::{self, Files, Snapshots};
-use checkers::history::History;
+use checkers::history::services::Services;
 use checkers::market;
 use checkers::oracle::comparison::Payload;
 use checkers::oracle::invariants;
@@ -27,7 +27,7 @@ fn check_log(seed: u64, log: &Log) -> Vec<(&'static str, String)> {
     let mismatches = comparison.differences.iter();
     violations.extend(mismatches.map(|d| (d.kind.checker(), format!("at entry {}, {}", d.index, d.what))));
     violations.extend(invariants::check(&comparison.book));
-    let broken = market::check::<Product>(&comparison.markets, &History::default());
+    let broken = market::check::<Product>(&comparison.book.markets, &Services::default());
     violations.extend(broken.into_iter().map(|what| (market::CHECKER, what)));
     for (_, what) in &mut violations {
         *what = format!("ledger fuzzing, generated log {seed}: {what}");

@@ -72,7 +72,7 @@ impl Subject for Product {
 
     fn apply(&mut self, index: u64, bytes: &[u8]) -> Applied {
         let applied = self.0.apply_raw(index, bytes);
-        convert_applied(&self.0, index, &applied)
+        convert_applied(&self.0, &applied)
     }
 
     fn state(&self) -> Hash {
@@ -181,17 +181,25 @@ impl Subject for Product {
         .collect()
     }
 
-    fn imbalances(&self, epoch: u64) -> BTreeMap<String, Filled> {
-        let (epoch, mut all) = (ledger::Epoch::new(epoch).unwrap_or_default(), BTreeMap::new());
-        for record in self.0.clearings_in(epoch) {
-            let fills = record.cleared.positions.iter().map(|position| &position.fill);
-            for fill in fills.filter(|fill| fill.bought + fill.sold > 0) {
-                let backed = self.0.backed(&fill.asset, epoch, None).unwrap_or(0);
-                let imbalance = record.cleared.clearing.terms.imbalance(fill, backed);
-                all.extend(imbalance.map(|imbalance| (fill.asset.to_string(), filled(imbalance))));
-            }
+    fn clearings(&self, index: u64) -> Vec<Clearing> {
+        let mut records = Vec::new();
+        for (id, market) in self.0.markets() {
+            let newest = market
+                .clearings()
+                .iter()
+                .filter(|(_, summary)| summary.block == index);
+            records.extend(newest.filter_map(|(epoch, _)| self.0.clearing(id, *epoch)));
         }
-        all
+        records.sort_by_key(|record| record.leaf);
+        Vec::from_iter(
+            records
+                .iter()
+                .map(|record| to_oracle_clearing(&record.cleared, record.index)),
+        )
+    }
+
+    fn imbalances(&self, epoch: u64) -> BTreeMap<String, Filled> {
+        imbalances(&self.0, ledger::Epoch::new(epoch).unwrap_or_default())
     }
 
     fn clear_as_study(clearing: &Clearing) -> Vec<Filled> {
@@ -238,7 +246,7 @@ fn value(field: &Field) -> Value {
 }
 
 /// Converts the result of applying an entry to the checkers' type.
-fn convert_applied(ledger: &Ledger, block: u64, applied: &ledger::Applied) -> Applied {
+fn convert_applied(ledger: &Ledger, applied: &ledger::Applied) -> Applied {
     let mut converted = Applied {
         answers: applied
             .answers
@@ -280,7 +288,6 @@ fn convert_applied(ledger: &Ledger, block: u64, applied: &ledger::Applied) -> Ap
             } => ledger
                 .booked(*epoch, *index, *first, *count)
                 .for_each(|statement| book(&statement)),
-            Event::Cleared(cleared) => converted.clearings.push(to_oracle_clearing(cleared, block)),
             Event::Sealed(sealed) => {
                 sealed.statements().for_each(&mut book);
                 converted.seals.push(sealed.digest.0);
@@ -360,6 +367,20 @@ fn answer_of(outcome: &Outcome) -> String {
         Outcome::Rules { rules, .. } => format!("rules {rules}"),
         _ => "done".to_owned(),
     }
+}
+
+/// The imbalance of each member with a fill, under its newest seal.
+pub(crate) fn imbalances(ledger: &Ledger, epoch: ledger::Epoch) -> BTreeMap<String, Filled> {
+    let mut all = BTreeMap::new();
+    for record in ledger.clearings_in(epoch) {
+        let fills = record.cleared.positions.iter().map(|position| &position.fill);
+        for fill in fills.filter(|fill| fill.bought + fill.sold > 0) {
+            let backed = ledger.backed(&fill.asset, epoch, None).unwrap_or(0);
+            let imbalance = record.cleared.clearing.terms.imbalance(fill, backed);
+            all.extend(imbalance.map(|imbalance| (fill.asset.to_string(), filled(imbalance))));
+        }
+    }
+    all
 }
 
 fn filled((energy, payment): (i64, i64)) -> Filled {

@@ -81,7 +81,9 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
         let submitted: BTreeSet<(&str, &str)> = submitted.collect();
         for (meter, label) in booked.keys().filter(|reported| !submitted.contains(*reported)) {
             // Users' programs have meters of their own, and their own checker.
-            if !history.program_writes.is_empty() && submitted.iter().all(|(known, _)| known != meter) {
+            if history.counts.contains_key(super::programs::WRITES)
+                && submitted.iter().all(|(known, _)| known != meter)
+            {
                 continue;
             }
             violations.push((

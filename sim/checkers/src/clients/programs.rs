@@ -13,6 +13,9 @@ use crate::oracle::entry::Action;
 /// The checker name of a program's unsafe retry.
 pub const DOUBLE_BOOKING: &str = "double booking";
 
+/// The counter of the programs' writes in [`History::counts`].
+pub const WRITES: &str = "writes of programs";
+
 /// How long the nodes surely remember a key: 15 minutes, less a margin for their clocks.
 const REMEMBERED_MS: u64 = 14 * 60_000;
 
@@ -23,15 +26,20 @@ type Value<'a> = (&'a str, u64, &'a str, i64);
 type Requests<'a> = Vec<(&'a ProgramWrite, usize)>;
 
 /// Checks the programs' writes against the results of the log, which is known up to `last_index`.
-pub fn check(history: &History, log: &[FirstAnswer], last_index: u64) -> Vec<(u64, &'static str, String)> {
-    if history.program_writes.is_empty() {
+pub fn check(
+    history: &History,
+    writes: &[ProgramWrite],
+    log: &[FirstAnswer],
+    last_index: u64,
+) -> Vec<(u64, &'static str, String)> {
+    if writes.is_empty() {
         return Vec::new();
     }
     let accepted = || log.iter().filter(|answer| answer.code.is_none());
     let indexes: BTreeSet<u64> = accepted().map(|answer| answer.index).collect();
     let mut violations = Vec::new();
     let mut requests: BTreeMap<Value<'_>, Requests<'_>> = BTreeMap::new();
-    for write in known_writes(history, last_index) {
+    for write in known_writes(history, writes, last_index) {
         if let (Outcome::Done, Some(index)) = (&write.outcome, write.index)
             && !indexes.contains(&index)
         {
@@ -70,24 +78,28 @@ pub fn check(history: &History, log: &[FirstAnswer], last_index: u64) -> Vec<(u6
 }
 
 /// The writes that can be compared with the log. If the run ended early, the monitor may not have seen the newest entries.
-fn known_writes(history: &History, last_index: u64) -> impl Iterator<Item = &ProgramWrite> {
-    let writes = history.program_writes.iter();
+fn known_writes<'a>(
+    history: &History,
+    writes: &'a [ProgramWrite],
+    last_index: u64,
+) -> impl Iterator<Item = &'a ProgramWrite> {
+    let writes = writes.iter();
     writes.filter(move |write| !history.shown.is_empty() || write.index <= Some(last_index))
 }
 
 /// Records what [`check`] examines.
-pub(crate) fn examined(history: &History, last_index: u64, evidence: &mut Evidence) {
-    let writes = || known_writes(history, last_index);
-    if history.program_writes.is_empty() {
+pub(crate) fn examined(history: &History, writes: &[ProgramWrite], last_index: u64, evidence: &mut Evidence) {
+    let known = || known_writes(history, writes, last_index);
+    if writes.is_empty() {
         return;
     }
-    let acknowledged = writes().filter(|write| write.outcome == Outcome::Done && write.index.is_some());
+    let acknowledged = known().filter(|write| write.outcome == Outcome::Done && write.index.is_some());
     evidence.add(
         "durability",
         acknowledged.count() as u64,
         "acknowledged write(s) of programs found in the log",
     );
-    let settlements = writes().map(|write| write.settles.len() as u64).sum();
+    let settlements = known().map(|write| write.settles.len() as u64).sum();
     evidence.add(
         DOUBLE_BOOKING,
         settlements,

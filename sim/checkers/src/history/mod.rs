@@ -290,8 +290,6 @@ pub struct Shown {
 pub struct History {
     /// The writes, in order of completion.
     pub operations: Vec<Operation>,
-    /// The writes of users' programs, in the order in which they were sent.
-    pub program_writes: Vec<ProgramWrite>,
     /// The intervals in which clients waited, in order of completion.
     pub waits: Vec<Wait>,
     /// The retries of answered operations, in order of response.
@@ -304,8 +302,6 @@ pub struct History {
     pub refused_reads: Vec<RefusedRead>,
     /// The seal digests that clients received, in order of response.
     pub seals: Vec<SealSeen>,
-    /// Bills, events, audits and billing runs.
-    pub services: services::Services,
     /// Responses that no node should ever give, each as a time and a message.
     pub oddities: Vec<(u64, String)>,
     /// Every process start, as the node and the time in milliseconds. Empty if starts were not recorded.

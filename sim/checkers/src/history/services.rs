@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 
 use serde_json::Value;
 
+use super::ProgramWrite;
 use super::market::{MarketRead, OrderRequest};
 use crate::oracle::comparison::Payload;
 
@@ -22,6 +23,8 @@ pub struct Services {
     pub orders: Vec<OrderRequest>,
     /// Each with the node that answered.
     pub market_reads: Vec<(u64, MarketRead)>,
+    /// The writes of users' programs, in the order in which they were sent.
+    pub program_writes: Vec<ProgramWrite>,
 }
 
 /// A response to `balancing.bill`.

@@ -8,9 +8,9 @@ mod settlement;
 use std::fmt::Display;
 
 use crate::evidence::Evidence;
-use crate::history::History;
 use crate::history::market::OrderRequest;
-use crate::oracle::market::results::Results;
+use crate::history::services::Services;
+use crate::oracle::market::results::{Results, SealedEpoch};
 use crate::oracle::orders::Clearing;
 use crate::oracle::subject::Subject;
 
@@ -43,8 +43,7 @@ impl Violations {
 }
 
 /// Checks all laws on the results of a replayed log. Each violation begins with its law.
-pub fn check<S: Subject>(results: &Results, history: &History) -> Vec<String> {
-    let services = &history.services;
+pub fn check<S: Subject>(results: &Results, services: &Services) -> Vec<String> {
     let mut violations = Violations::default();
     books::check_log(results, &services.orders, &mut violations);
     violations
@@ -54,7 +53,7 @@ pub fn check<S: Subject>(results: &Results, history: &History) -> Vec<String> {
         books::check_read(*node, read, results, &mut violations);
     }
     for sealed in &results.sealed {
-        settlement::check(sealed, results, &mut violations);
+        settlement::check(sealed, &results.clearings, &mut violations);
     }
     settlement::check_bills(&services.bills, &mut violations);
     violations.0
@@ -67,6 +66,13 @@ pub fn check_clearings<S: Subject>(clearings: &[Clearing], requests: &[OrderRequ
     for clearing in clearings {
         fills::check(clearing, &S::clear_as_study(clearing), &mut violations);
     }
+    violations.0
+}
+
+/// Checks how a sealed epoch settles its clearings.
+pub fn check_settlement(sealed: &SealedEpoch, clearings: &[Clearing]) -> Vec<String> {
+    let mut violations = Violations::default();
+    settlement::check(sealed, clearings, &mut violations);
     violations.0
 }
 

@@ -4,36 +4,44 @@ use serde_json::Value;
 
 use super::Violations;
 use crate::history::services::IssuedBill;
-use crate::oracle::market::results::{Results, SealedEpoch};
+use crate::oracle::market::results::{SealedEpoch, Trade};
 use crate::oracle::model::Statement;
 use crate::oracle::orders::{Clearing, Position};
 
-pub(super) fn check(sealed: &SealedEpoch, results: &Results, violations: &mut Violations) {
+pub(super) fn check(sealed: &SealedEpoch, clearings: &[Clearing], violations: &mut Violations) {
     let epoch = sealed.epoch;
-    for (terms, without) in &sealed.contracts {
-        let own = sealed
-            .statements
-            .iter()
-            .filter(|s| s.kind == "contract" && s.contract.as_ref() == Some(&terms.id));
-        let (energy, co2) = own
-            .map(Statement::counts)
-            .fold((0, 0), |sum, (.., energy, co2)| (sum.0 + energy, sum.1 + co2));
+    for trade in &sealed.contracts {
+        let Some(without) = trade.without_market else {
+            continue;
+        };
+        let (energy, co2) = sealed.traded(trade);
         let what = format_args!(
             "{} delivers {energy} Wh with {co2} g in epoch {epoch}, but {} Wh with {} g without a market",
-            terms.id, without.energy, without.co2
+            trade.id, without.energy, without.co2
         );
         violations.require(7, (energy, co2) == (without.energy, without.co2), what);
     }
     let is_settled = |clearing: &&Clearing| clearing.epoch == epoch && clearing.block <= sealed.block;
-    for clearing in results.clearings.iter().filter(is_settled) {
+    let settled = Vec::from_iter(clearings.iter().filter(is_settled));
+    for clearing in &settled {
         for fill in clearing.fills() {
-            check_billed_once(sealed, fill, results, violations);
+            check_billed_once(sealed, fill, &settled, violations);
             check_unbacked(sealed, fill, clearing, violations);
         }
     }
 }
 
 impl SealedEpoch {
+    /// The energy and CO2 that a contract delivers.
+    fn traded(&self, trade: &Trade) -> (i128, i128) {
+        let own = self
+            .statements
+            .iter()
+            .filter(|s| s.kind == "contract" && s.contract.as_ref() == Some(&trade.id));
+        own.map(Statement::counts)
+            .fold((0, 0), |sum, (.., energy, co2)| (sum.0 + energy, sum.1 + co2))
+    }
+
     /// An asset's net inflow in the selected statements.
     fn inflow(&self, asset: &str, select: impl Fn(&Statement) -> bool) -> i128 {
         let signed = |s: &Statement| s.energy * (i128::from(s.to == asset) - i128::from(s.from == asset));
@@ -56,7 +64,7 @@ impl SealedEpoch {
         let owns = |id: &String| {
             self.contracts
                 .iter()
-                .any(|(terms, _)| terms.id == *id && terms.asset == asset)
+                .any(|trade| trade.id == *id && trade.owner == asset)
         };
         self.inflow(asset, |s| match s.kind {
             "metered" => s.meter.as_deref() == Some(asset),
@@ -71,7 +79,12 @@ impl SealedEpoch {
     }
 }
 
-fn check_billed_once(sealed: &SealedEpoch, fill: &Position, results: &Results, violations: &mut Violations) {
+fn check_billed_once(
+    sealed: &SealedEpoch,
+    fill: &Position,
+    settled: &[&Clearing],
+    violations: &mut Violations,
+) {
     let (member, sign, filled) = (&fill.placed.asset, fill.bought.signum(), fill.bought.abs());
     let (epoch, delivered) = (sealed.epoch, sealed.delivered(fill));
     let subject = format_args!(
@@ -98,20 +111,19 @@ fn check_billed_once(sealed: &SealedEpoch, fill: &Position, results: &Results, v
     let by_need = sealed
         .contracts
         .iter()
-        .filter(|(terms, traded)| terms.delivery != "firm" && traded.energy > 0);
-    let same_side = by_need.map(|(terms, _)| match (terms.direction == "to") == (sign < 0) {
-        true => &terms.asset,
-        false => &terms.partner,
+        .filter(|trade| !trade.is_firm && sealed.traded(trade).0 > 0);
+    let same_side = by_need.map(|trade| match trade.owner_sells == (sign < 0) {
+        true => &trade.owner,
+        false => &trade.partner,
     });
     for asset in same_side
         .filter(|asset| sealed.is_at_or_below(member, asset))
         .chain([member])
     {
         // The supplier of a market's upstream also covers that market's imbalance.
-        if results
-            .markets
-            .keys()
-            .any(|market| sealed.is_at_or_below(market, asset))
+        if settled
+            .iter()
+            .any(|clearing| sealed.is_at_or_below(&clearing.market, asset))
         {
             continue;
         }

@@ -9,6 +9,7 @@ use super::answer::{self, Answer};
 use super::digest::{self, Hash};
 use super::entry::{self, Action, Attestation, Body, Envelope, Genesis, Key, Nonce, Record};
 use super::grant::AccessChange;
+use super::market::results::Results;
 use super::model::{Oracle, Rules, Seal, Statement};
 use super::orders::Clearing;
 use super::parties::{Allowed, Decision, Parties, Past, View};
@@ -56,6 +57,10 @@ pub struct Book {
     pub(crate) certified_by: BTreeMap<u64, u64>,
     /// The seal blocks, by log index.
     pub blocks: BTreeMap<u64, Block>,
+    /// The books that the newest entry cleared, in order; `None` if that kind of entry clears none.
+    pub(super) cleared: Option<Vec<Clearing>>,
+    /// What the markets of the ledger under test did, as a comparison records it.
+    pub markets: Results,
 }
 
 #[derive(Clone)]
@@ -119,16 +124,13 @@ pub struct Applied {
     pub overtaken: u64,
     /// The cases of section 8 that the entry exercised, for coverage counters.
     pub reached: Vec<&'static str>,
-    /// Whether this kind of entry clears books.
-    pub may_clear: bool,
-    /// The cleared books, in order.
-    pub clearings: Vec<Clearing>,
 }
 
 impl Book {
     /// Applies an encoded entry. `state` is the ledger's running digest after that entry.
     pub fn apply(&mut self, index: u64, bytes: &[u8], state: Hash) -> Applied {
         let mut applied = Applied::default();
+        self.cleared = None;
         let Some(entry) = entry::decode(bytes) else {
             return applied;
         };
@@ -142,12 +144,12 @@ impl Book {
         let now = self.now;
         self.nonces.retain(|_, remembered| remembered.not_after >= now);
         self.oracle.clock.0 = now;
-        applied.may_clear = matches!(entry.body, Body::Envelopes(_) | Body::Tick | Body::Jump);
         let mut leaves = Vec::new();
-        if applied.may_clear {
+        if matches!(entry.body, Body::Envelopes(_) | Body::Tick | Body::Jump) {
+            let cleared = self.cleared.insert(Vec::new());
             for (clearing, leaf) in self.oracle.clear_due(index, &self.cluster.unwrap_or_default()) {
-                self.parties.usage.cleared(clearing.epoch, &self.oracle);
-                applied.clearings.push(clearing);
+                self.parties.usage.settle(None, &self.oracle);
+                cleared.push(clearing);
                 leaves.push(leaf);
             }
         }
@@ -212,7 +214,11 @@ impl Book {
 
     /// Applies a Raft membership change.
     pub fn membership(&mut self, configs: Vec<BTreeSet<u64>>) {
-        self.configs = configs;
+        let mut kept = self.voters.clone();
+        kept.retain(|node| {
+            self.oracle.in_force >= Rules::Four && self.configs.iter().all(|set| set.contains(node))
+        });
+        self.configs = configs.into_iter().map(|set| &set | &kept).collect();
     }
 
     /// The voters: one configuration, or two during a joint configuration.
@@ -410,7 +416,7 @@ impl Book {
             _ => self.execute_with_deferral(index, &allowed, applied),
         };
         if answer.code().is_none() {
-            self.parties.usage.settle(quote, &self.oracle, &answer.seals());
+            self.parties.usage.settle(quote, &self.oracle);
             self.parties.after_execution(
                 &envelope.action,
                 &lapsing,

@@ -8,7 +8,6 @@ use super::answer::Answer;
 use super::book::{self, Book};
 use super::digest::hex;
 use super::entry::{Action, Nonce};
-use super::market::results::Results;
 use super::model::Statement;
 use super::orders::{Clearing, TRADED};
 use super::parties::Parties;
@@ -91,8 +90,6 @@ pub struct Comparison<S> {
     pub rights: BTreeMap<u64, Parties>,
     /// The effects of the newest entry on the ledger.
     pub newest: Applied,
-    /// What the ledger's markets did.
-    pub markets: Results,
     /// The differences, in log order.
     pub differences: Vec<Difference>,
     /// The outcomes of all admitted envelopes, whether executed or refused, excluding retries.
@@ -111,7 +108,6 @@ impl<S: Subject> Comparison<S> {
             times: BTreeMap::new(),
             rights: BTreeMap::new(),
             newest: Applied::default(),
-            markets: Results::default(),
             differences: Vec::new(),
             first_answers: Vec::new(),
             seen: BTreeMap::new(),
@@ -146,9 +142,16 @@ impl<S: Subject> Comparison<S> {
                 let actual = self.ledger.apply(index, bytes);
                 let seals_before = self.book.oracle.seals.len();
                 let expected = self.book.apply(index, bytes, self.ledger.state());
+                self.compare_clearings(index, &actual);
                 self.compare(index, &actual, &expected);
-                self.markets
-                    .record(index, (&self.ledger, &actual), (&self.book.oracle, &expected));
+                let (oracle, markets) = (&self.book.oracle, &mut self.book.markets);
+                markets.record(
+                    index,
+                    (&self.ledger, &actual),
+                    &expected.asked,
+                    oracle,
+                    &oracle.seals[seals_before..],
+                );
                 let changes_access = |asked: &Action| matches!(asked, Action::Access(_));
                 if self.rights.is_empty() || expected.asked.iter().any(changes_access) {
                     self.rights.insert(index, self.book.parties.clone());
@@ -159,6 +162,33 @@ impl<S: Subject> Comparison<S> {
         }
         self.states.insert(index, hex(&self.ledger.state()));
         self.times.insert(index, self.book.now);
+    }
+
+    /// Compares, counts and records the newest entry's clearings.
+    fn compare_clearings(&mut self, index: u64, actual: &Applied) {
+        let ledger = actual
+            .block
+            .as_ref()
+            .map_or_else(Vec::new, |_| self.ledger.clearings(index));
+        if self.book.cleared.is_some() && ledger.is_empty() {
+            self.book.markets.idle_at = self.book.now;
+        }
+        let oracle = self.book.cleared.take().unwrap_or_default();
+        if let Some(at) = (0..=ledger.len()).find(|at| ledger.get(*at) != oracle.get(*at)) {
+            let [ledger, oracle] = [&ledger, &oracle].map(|all| or_none(all.get(at).map(Clearing::describe)));
+            self.report(
+                index,
+                Kind::Result,
+                format!("the ledger makes {ledger}; the oracle makes {oracle}"),
+            );
+        }
+        for clearing in oracle.iter().filter(|clearing| clearing.volume > 0) {
+            self.count(TRADED);
+            if clearing.cleared_at > clearing.gate_at + 1_000 {
+                self.count("a clearing over a second late");
+            }
+        }
+        self.book.markets.clearings.extend(ledger);
     }
 
     fn count(&mut self, what: &'static str) {
@@ -203,15 +233,6 @@ impl<S: Subject> Comparison<S> {
                     format!("{who} is answered \"{actual_answer}\"; the oracle says \"{expected_answer}\""),
                 );
             }
-        }
-        let (ledger, oracle) = (&actual.clearings, &expected.clearings);
-        if let Some(at) = (0..=ledger.len()).find(|at| ledger.get(*at) != oracle.get(*at)) {
-            let [ledger, oracle] = [ledger, oracle].map(|all| or_none(all.get(at).map(Clearing::describe)));
-            self.report(
-                index,
-                Kind::Result,
-                format!("the ledger makes {ledger}; the oracle makes {oracle}"),
-            );
         }
         self.compare_bookings(index, actual, expected);
         self.compare_blocks(index, actual, expected);
@@ -293,12 +314,6 @@ impl<S: Subject> Comparison<S> {
     /// Records an entry's first answers and updates the coverage counters. `seals_before` is the number of seals before the entry.
     fn record_entry(&mut self, index: u64, applied: book::Applied, seals_before: usize) {
         applied.reached.iter().for_each(|what| self.count(what));
-        for clearing in applied.clearings.iter().filter(|clearing| clearing.volume > 0) {
-            self.count(TRADED);
-            if clearing.cleared_at > clearing.gate_at + 1_000 {
-                self.count("a clearing over a second late");
-            }
-        }
         for (answered, asked) in applied.answers.iter().zip(applied.asked) {
             if answered.duplicate {
                 self.count("a retry that was a duplicate");

@@ -7,7 +7,6 @@ use std::fmt;
 use serde_json::{Value, json};
 
 use super::by_epoch::ByEpoch;
-use super::digest::Hash;
 use crate::wording::{list, or_none};
 
 /// The coverage state of a run in which a market traded.
@@ -212,4 +211,4 @@ impl Default for Market {
 }
 
 /// The lists of a book that hasn't cleared, each with its salt, by asset.
-pub(super) type OpenBook = BTreeMap<String, (Placed, Hash)>;
+pub(super) type OpenBook = BTreeMap<String, (Placed, [u8; 32])>;

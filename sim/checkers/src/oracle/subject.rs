@@ -19,8 +19,6 @@ pub struct Applied {
     pub answers: Vec<EnvelopeResult>,
     /// The booked statements in order, each with its position in the entry.
     pub booked: Vec<(u64, Statement)>,
-    /// The cleared books, in order.
-    pub clearings: Vec<Clearing>,
     /// The digests of the created seals, in order.
     pub seals: Vec<Hash>,
     /// The header of the created block, in the form that is signed.
@@ -90,6 +88,11 @@ pub trait Subject: Sized {
     /// Returns the reason if the table is invalid.
     fn rows(table: &Bytes) -> Result<Vec<Value>, String> {
         Err(format!("this ledger cannot read tables ({} bytes)", table.len()))
+    }
+
+    /// The books that the newest entry cleared, in order. It has this index, and made a block.
+    fn clearings(&self, _index: u64) -> Vec<Clearing> {
+        Vec::new()
     }
 
     /// The imbalance of each member with a fill in an epoch, under its newest seal, and what it pays for that.

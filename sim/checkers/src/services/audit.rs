@@ -3,16 +3,15 @@
 use std::collections::BTreeMap;
 
 use super::{Findings, Verdict};
-use crate::history::History;
-use crate::history::services::Audit;
+use crate::history::services::{Audit, Services};
 use crate::oracle::book::Book;
 use crate::oracle::comparison::Payload;
 use crate::oracle::digest::hex;
 
 /// Checks every audit against the committed log, and counts the audited entries.
-pub fn check(history: &History, log: &BTreeMap<u64, Payload>, book: &Book) -> Findings {
+pub fn check(services: &Services, log: &BTreeMap<u64, Payload>, book: &Book) -> Findings {
     let mut findings = Findings::default();
-    for audit in &history.services.audits {
+    for audit in &services.audits {
         let verdict = check_log(audit, log).and_then(|()| check_report(audit, book));
         let subject = format_args!("the log that n{} keeps for audits", audit.node);
         findings.add(audit.at_ms, audit.log.len(), subject, verdict);

@@ -8,18 +8,17 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::{Findings, Verdict, integer, items, text};
-use crate::history::History;
-use crate::history::services::BillingRun;
+use crate::history::services::{BillingRun, Services};
 use crate::oracle::book::Book;
 
 /// The most that rounding may leave over per invoice, in cents. Its total, its VAT and its parts are rounded separately.
 const ROUNDING_CENTS: i128 = 5;
 
 /// Checks the runs of one community, which must be in the order of their months, and counts them.
-pub fn check(history: &History, book: &Book) -> Findings {
+pub fn check(services: &Services, book: &Book) -> Findings {
     let mut findings = Findings::default();
     let mut recorded: BTreeMap<&str, &BillingRun> = BTreeMap::new();
-    for run in &history.services.billing_runs {
+    for run in &services.billing_runs {
         let earlier = recorded.range(..run.month.as_str()).map(|(_, run)| *run);
         let verdict = check_sum(&run.body).and_then(|()| check_energy(run, earlier, book));
         let verdict = verdict.and(match run.is_recorded {
@@ -32,10 +31,10 @@ pub fn check(history: &History, book: &Book) -> Findings {
         );
         findings.add(run.at_ms, 1, subject, verdict);
     }
-    for (node, list) in &history.services.run_lists {
+    for (node, list) in &services.run_lists {
         for run in recorded.values() {
             let subject = format_args!("n{node}'s list of the billing runs of {}", run.community);
-            findings.add(history.last_ms(), 0, subject, check_listed(run, list));
+            findings.add(run.at_ms, 0, subject, check_listed(run, list));
         }
     }
     findings

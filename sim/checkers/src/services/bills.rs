@@ -5,17 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::{Findings, LoggedSeal, Verdict, items, logged_seals, text};
-use crate::history::History;
-use crate::history::services::IssuedBill;
+use crate::history::services::{IssuedBill, Services};
 use crate::oracle::book::Book;
 
 /// A bill's figures as decimals, by description.
 type Figures = BTreeMap<String, String>;
 
 /// Checks every bill, and counts them.
-pub fn check(history: &History, book: &Book) -> Findings {
+pub fn check(services: &Services, book: &Book) -> Findings {
     let (mut findings, seals) = (Findings::default(), logged_seals(book));
-    for issued in &history.services.bills {
+    for issued in &services.bills {
         let (first, last) = (issued.epochs.start(), issued.epochs.end());
         let (node, asset) = (issued.node, &issued.asset);
         let subject = format_args!("n{node}'s bill of {asset} for epochs {first} to {last}");

@@ -5,8 +5,7 @@ use serde_json::{Value, json};
 
 use super::{Findings, LoggedSeal, Verdict, logged_seals};
 use crate::clients::answers::is_statement;
-use crate::history::History;
-use crate::history::services::EventBatch;
+use crate::history::services::{EventBatch, Services};
 use crate::oracle::book::Book;
 use crate::oracle::digest::hex;
 use crate::oracle::model::Statement;
@@ -73,10 +72,10 @@ impl Logged for LoggedSeal<'_> {
 }
 
 /// Checks every batch, and counts the events.
-pub fn check(history: &History, book: &Book) -> Findings {
+pub fn check(services: &Services, book: &Book) -> Findings {
     let (statements, seals) = (Vec::from_iter(book.booked()), logged_seals(book));
     let mut findings = Findings::default();
-    for batch in &history.services.events {
+    for batch in &services.events {
         let (node, after, until) = (batch.node, batch.after, batch.until);
         let subject = format_args!("n{node}'s event stream from id {after} to id {until}");
         let verdict = match until < after && !batch.has_gap {

@@ -12,6 +12,7 @@ use std::fmt::Display;
 use serde_json::Value;
 
 use crate::history::History;
+use crate::history::services::Services;
 use crate::oracle::book::Book;
 use crate::oracle::comparison::Payload;
 use crate::oracle::digest::Hash;
@@ -20,21 +21,30 @@ use crate::oracle::model::Seal;
 /// Runs all checkers. Returns for each its name, what it counts as evidence, and its findings.
 pub(crate) fn check(
     history: &History,
+    services: &Services,
     log: &BTreeMap<u64, Payload>,
     book: &Book,
 ) -> [(&'static str, &'static str, Findings); 5] {
     [
-        ("audit", "log entr(ies) audited", audit::check(history, log, book)),
+        (
+            "audit",
+            "log entr(ies) audited",
+            audit::check(services, log, book),
+        ),
         (
             "billing",
             "billing run(s) added up",
-            billing::check(history, book),
+            billing::check(services, book),
         ),
-        ("bills", "bill(s) equal to the seals", bills::check(history, book)),
+        (
+            "bills",
+            "bill(s) equal to the seals",
+            bills::check(services, book),
+        ),
         (
             "events",
             "event(s) compared with the log",
-            events::check(history, book),
+            events::check(services, book),
         ),
         (
             "readings",

@@ -79,7 +79,12 @@ pub fn tables(
             .iter()
             .filter_map(|rows| rows[0]["epoch"].as_u64())
             .collect();
-        let epochs_match_name = numbers.first() == Some(&first) && numbers.last() == Some(&last);
+        // An epoch with only clearings has no rows.
+        let is_cleared = |epoch: &u64| book.oracle.clearings.keys().any(|(own, _)| own == epoch);
+        let epochs_match_name = numbers.iter().all(|epoch| (first..=last).contains(epoch))
+            && [first, last]
+                .iter()
+                .all(|end| numbers.contains(end) || is_cleared(end));
         // A correction need not add to both tables.
         let ordered =
             epochs_match_name && numbers.len() == epochs.len() && numbers.is_sorted_by(|a, b| a < b);

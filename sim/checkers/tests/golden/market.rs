@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use checkers::history::Outcome;
 use checkers::history::market::{MarketRead, OrderRequest};
-use checkers::history::services::IssuedBill;
-use checkers::history::{History, Outcome};
+use checkers::history::services::{IssuedBill, Services};
 use checkers::market::check;
 use checkers::oracle::comparison::Payload;
 use checkers::oracle::invariants;
@@ -25,7 +25,7 @@ fn the_ledger_agrees_with_the_oracle_and_keeps_the_laws() {
     let mut count = |what: &str| *seen.entry(what.to_owned()).or_default() += 1;
     for seed in 0..histories() {
         let comparison = Compared::of(&Log::auctions(seed, 60).entries);
-        let (results, oracle) = (&comparison.markets, &comparison.book.oracle);
+        let (results, oracle) = (&comparison.book.markets, &comparison.book.oracle);
         let differences = comparison
             .differences
             .iter()
@@ -35,7 +35,7 @@ fn the_ledger_agrees_with_the_oracle_and_keeps_the_laws() {
             .map(|(_, what)| what);
         let mut all = differences
             .chain(invariants)
-            .chain(check::<Product>(results, &History::default()));
+            .chain(check::<Product>(results, &Services::default()));
         failures.extend(all.next().map(|what| format!("seed {seed}: {what}")));
 
         comparison.seen.keys().for_each(|state| count(state));
@@ -53,11 +53,9 @@ fn the_ledger_agrees_with_the_oracle_and_keeps_the_laws() {
             {
                 count("nested fills");
             }
-            if sealed
-                .contracts
-                .iter()
-                .any(|(terms, traded)| traded.energy > 0 && members.contains(&terms.asset))
-            {
+            if sealed.contracts.iter().any(|trade| {
+                trade.without_market.is_some_and(|mix| mix.energy > 0) && members.contains(&trade.owner)
+            }) {
                 count("a fill beside a contract");
             }
         }
@@ -76,12 +74,12 @@ fn the_ledger_agrees_with_the_oracle_and_keeps_the_laws() {
 }
 
 /// A cluster that takes requests as the API does, and their history.
-struct Example(Cluster, History);
+struct Example(Cluster, Services);
 
 impl Example {
     /// Opens the market `m`, whose gate for epoch 2 is at 900,000 ms.
     fn new(members: &[impl AsRef<str>]) -> Example {
-        let mut example = Example(Cluster::with_rules(4), History::default());
+        let mut example = Example(Cluster::with_rules(4), Services::default());
         let members = Vec::from_iter(members.iter().map(AsRef::as_ref));
         let terms = json!({
             "marketId": "m", "max_energy": 5_000, "min_price": 0, "max_price": 400_000, "imbalance_sell": 0, "imbalance_buy": 450_000,
@@ -106,7 +104,7 @@ impl Example {
         };
         for mut request in requests {
             (request.outcome, request.index) = (outcome.clone(), Some(self.0.index));
-            self.1.services.orders.push(request);
+            self.1.orders.push(request);
         }
     }
 
@@ -116,7 +114,7 @@ impl Example {
         self.send("market.setOrders", list);
     }
 
-    fn finish(self) -> (Results, History) {
+    fn finish(self) -> (Results, Services) {
         let log = self
             .0
             .log
@@ -124,12 +122,12 @@ impl Example {
             .map(|(index, bytes)| (index, Payload::App(bytes.into())));
         let comparison = Compared::of(&BTreeMap::from_iter(log));
         assert_eq!(comparison.differences, []);
-        (comparison.markets, self.1)
+        (comparison.book.markets, self.1)
     }
 }
 
 /// `s` has 600 Wh left after a contract, and sells 1,000 Wh at 15 ct to `b`, which lacks that much. Its last order is late.
-fn example() -> (Results, History) {
+fn example() -> (Results, Services) {
     let mut example = Example::new(&["s", "b"]);
     let orders = |side: &str, energy: u64| json!([{"side": side, "energy": energy, "price": 150_000}]);
     let contract =
@@ -151,7 +149,7 @@ fn example() -> (Results, History) {
         {"assetId": "s", "side": "offer", "energy": 1_000, "price": 150_000, "filled": 1_000, "payment": -150_000},
         {"assetId": "b", "side": "bid", "energy": 1_000, "price": 150_000, "filled": 1_000, "payment": 150_000},
     ]});
-    let services = &mut example.1.services;
+    let services = &mut example.1;
     services.market_reads = vec![(1, MarketRead::Orders(lookup, 2)), (1, MarketRead::Book(book))];
     for (asset, other, amount) in [("s", "m", "0.030000"), ("m", "s", "-0.030000")] {
         let bill = json!({"period": {"markets": [{"counterparty": other, "amount": amount}]}});
@@ -169,21 +167,21 @@ fn statement<'a>(results: &'a mut Results, kind: &str) -> &'a mut Statement {
         .expect(kind)
 }
 
-fn response(history: &mut History, number: usize) -> &mut Value {
-    let (MarketRead::Orders(body, _) | MarketRead::Book(body)) = &mut history.services.market_reads[number].1;
+fn response(history: &mut Services, number: usize) -> &mut Value {
+    let (MarketRead::Orders(body, _) | MarketRead::Book(body)) = &mut history.market_reads[number].1;
     body
 }
 
 /// The law, a part of its message, and a change that breaks it.
-type Defect = (u8, &'static str, fn(&mut Results, &mut History));
+type Defect = (u8, &'static str, fn(&mut Results, &mut Services));
 
 #[rustfmt::skip]
 const DEFECTS: &[Defect] = &[
     (1, "accepted, but not cleared", |r, _| r.clearings[0].positions.truncate(1)),
     (1, "cleared, but not accepted", |r, _| r.accepted.truncate(2)),
-    (1, "acknowledged, but not cleared", |_, h| h.services.orders[3].outcome = Outcome::Done),
-    (1, "not in the log", |_, h| h.services.orders[0].placed.epoch = 3),
-    (1, "refused, but cleared", |_, h| h.services.orders[1].outcome = Outcome::Refused(409, String::new())),
+    (1, "acknowledged, but not cleared", |_, h| h.orders[3].outcome = Outcome::Done),
+    (1, "not in the log", |_, h| h.orders[0].placed.epoch = 3),
+    (1, "refused, but cleared", |_, h| h.orders[1].outcome = Outcome::Refused(409, String::new())),
     (1, "that the log lacks", |_, h| response(h, 0)["orders"] = json!([])),
     (1, "after revision 2", |_, h| response(h, 0)["revision"] = json!(0)),
     (2, "0 ms after the gate", |r, _| r.accepted[2].at = 900_000),
@@ -199,7 +197,7 @@ const DEFECTS: &[Defect] = &[
     (5, "sell 999 Wh", |r, _| r.clearings[0].positions[0].results[0].energy -= 1),
     (5, "surplus of 1", |r, _| r.clearings[0].surplus = 1),
     (5, "not the sum", |r, _| r.clearings[0].positions[0].payment += 1),
-    (5, "don't mirror", |_, h| h.services.bills[1].bill = json!({})),
+    (5, "don't mirror", |_, h| h.bills[1].bill = json!({})),
     (6, "replaced revision 2", |r, _| r.accepted.swap(0, 1)),
     (6, "order of admission", |r, _| r.clearings[0].positions.reverse()),
     (7, "delivers 199 Wh", |r, _| statement(r, "contract").energy -= 1),
@@ -242,7 +240,7 @@ fn the_ledger_and_the_oracle_agree_on_when_a_book_is_full() {
     }
     let (results, history) = example.finish();
     assert_eq!(
-        history.services.orders[1_000].outcome,
+        history.orders[1_000].outcome,
         Outcome::Refused(409, "market_full".into())
     );
     assert_eq!(results.accepted.len(), 1_002);

@@ -42,11 +42,7 @@ fn fired(program_writes: &[ProgramWrite], booked: u64) -> Vec<&'static str> {
             settlements: vec![settlement.clone()],
         },
     }));
-    let history = History {
-        program_writes: program_writes.to_vec(),
-        ..History::default()
-    };
-    let violations = check(&history, &log, 10).into_iter();
+    let violations = check(&History::default(), program_writes, &log, 10).into_iter();
     violations.map(|(_, checker, _)| checker).collect()
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use checkers::history::services::{Audit, BillingRun, EventBatch, IssuedBill};
+use checkers::history::services::{Audit, BillingRun, EventBatch, IssuedBill, Services};
 use checkers::history::{History, Operation, Outcome, write_response};
 use checkers::oracle::book::Book;
 use checkers::oracle::comparison::Payload;
@@ -80,9 +80,9 @@ fn a_bill_must_verify_and_equal_the_newest_certified_seals() {
     let (cluster, indexes) = run(&TRADE);
     let book = log_and_book(&cluster).1;
     let check = |bill: &Value, verified: Result<Value, String>| {
-        let mut history = History::default();
-        history.services.bills = vec![IssuedBill::new((9, 2), (FLAT, 6..=8), bill.clone(), verified)];
-        bills::check(&history, &book)
+        let mut services = Services::default();
+        services.bills = vec![IssuedBill::new((9, 2), (FLAT, 6..=8), bill.clone(), verified)];
+        bills::check(&services, &book)
     };
     let (earlier, bill) = (bill_after(&TRADE[..7]), bill_after(&TRADE));
     assert_eq!(
@@ -100,27 +100,27 @@ fn a_bill_must_verify_and_equal_the_newest_certified_seals() {
     let mut unlinked = bill.clone();
     unlinked["unlinkedBlock"] = json!(indexes[6]);
     assert_violated(&check(&unlinked, Err("why".into())), "doesn't verify: why");
-    let (mut history, mut changed) = (History::default(), book.clone());
-    history.services.bills = vec![IssuedBill::new(
+    let (mut services, mut changed) = (Services::default(), book.clone());
+    services.bills = vec![IssuedBill::new(
         (9, 2),
         (FLAT, 6..=8),
         unlinked,
         Err("why".into()),
     )];
     changed.blocks.get_mut(&indexes[6]).unwrap().voters[0].pop();
-    assert_met(&bills::check(&history, &changed), 1);
+    assert_met(&bills::check(&services, &changed), 1);
 
-    history.services.bills = vec![IssuedBill::new(
+    services.bills = vec![IssuedBill::new(
         (9, 2),
         (FLAT, 6..=8),
         earlier.clone(),
         Ok(earlier.clone()),
     )];
-    history.services.bills[0].known_index = indexes[6];
-    assert_met(&bills::check(&history, &book), 1);
-    history.services.bills[0].known_index = indexes[7];
+    services.bills[0].known_index = indexes[6];
+    assert_met(&bills::check(&services, &book), 1);
+    services.bills[0].known_index = indexes[7];
     assert_violated(
-        &bills::check(&history, &book),
+        &bills::check(&services, &book),
         "was certified before it was requested",
     );
 
@@ -166,11 +166,11 @@ fn a_stream_may_omit_events_only_with_a_gap_and_may_invent_none() {
     (batch.statements, batch.seals) = (journal["statements"].as_array().unwrap().clone(), vec![seal]);
     let events = batch.statements.len() as u64 + 1;
     let check = |change: fn(&mut EventBatch), has_gap: bool| {
-        let mut history = History::default();
-        history.services.events = vec![batch.clone()];
-        history.services.events[0].has_gap = has_gap;
-        change(&mut history.services.events[0]);
-        events::check(&history, &book)
+        let mut services = Services::default();
+        services.events = vec![batch.clone()];
+        services.events[0].has_gap = has_gap;
+        change(&mut services.events[0]);
+        events::check(&services, &book)
     };
     assert_met(&check(|_| {}, false), events);
     let omissions: [Defect<EventBatch>; 5] = [
@@ -265,14 +265,14 @@ fn an_audit_needs_the_committed_log_and_must_find_its_seals() {
     let head = cluster.ledger.head().unwrap();
     let report = json!({"seals": book.oracle.seals.len(), "newest": [head.header.index, head.digest]});
     let check = |change: fn(&mut Audit)| {
-        let mut history = History::default();
-        history.services.audits = vec![Audit::new(
+        let mut services = Services::default();
+        services.audits = vec![Audit::new(
             (9, 2),
             Vec::from_iter(log.clone()),
             Ok(report.clone()),
         )];
-        change(&mut history.services.audits[0]);
-        audit::check(&history, &log, &book)
+        change(&mut services.audits[0]);
+        audit::check(&services, &log, &book)
     };
     assert_met(&check(|_| {}), log.len() as u64);
     assert_met(&check(|a| drop(a.log.pop())), log.len() as u64 - 1);
@@ -311,8 +311,8 @@ fn a_month_is_billed_once_and_adds_up_to_zero() {
         });
         run
     };
-    let mut history = History::default();
-    history.services.billing_runs = vec![
+    let mut services = Services::default();
+    services.billing_runs = vec![
         billing_run("01", indexes[4], 12, json!({"energy": {"from_community": 600}})),
         billing_run(
             "02",
@@ -322,26 +322,26 @@ fn a_month_is_billed_once_and_adds_up_to_zero() {
         ),
     ];
     let list = json!({"runs": [{"month": "01", "root": "01"}, {"month": "02", "root": "02"}]});
-    history.services.run_lists = vec![(3, list)];
-    let check = |change: fn(&mut History)| {
-        let mut history = history.clone();
-        change(&mut history);
-        billing::check(&history, &book)
+    services.run_lists = vec![(3, list)];
+    let check = |change: fn(&mut Services)| {
+        let mut services = services.clone();
+        change(&mut services);
+        billing::check(&services, &book)
     };
-    fn add_rival(history: &mut History, is_recorded: bool) {
-        let mut rival = history.services.billing_runs[0].clone();
+    fn add_rival(services: &mut Services, is_recorded: bool) {
+        let mut rival = services.billing_runs[0].clone();
         (rival.body["root"], rival.is_recorded) = (json!("other"), is_recorded);
-        history.services.billing_runs.insert(1, rival);
+        services.billing_runs.insert(1, rival);
     }
-    fn body(history: &mut History, run: usize) -> &mut Value {
-        &mut history.services.billing_runs[run].body
+    fn body(services: &mut Services, run: usize) -> &mut Value {
+        &mut services.billing_runs[run].body
     }
-    fn listed(history: &mut History) -> &mut Vec<Value> {
-        history.services.run_lists[0].1["runs"].as_array_mut().unwrap()
+    fn listed(services: &mut Services) -> &mut Vec<Value> {
+        services.run_lists[0].1["runs"].as_array_mut().unwrap()
     }
     assert_met(&check(|_| {}), 2);
     assert_met(&check(|h| add_rival(h, false)), 3);
-    let defects: [Defect<History>; 8] = [
+    let defects: [Defect<Services>; 8] = [
         ("is recorded, but so is a different one", |h| add_rival(h, true)),
         (
             "the invoices total 3 ct, and the community's account -2 ct",

@@ -120,18 +120,26 @@ pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), Strin
 
 /// Passes every certificate and clearing of a node to the checkers, and reports unexpected alarms.
 async fn collect(site: &SharedSite, gateway: &Gateway) -> Result<(), String> {
-    let mut collected = BTreeSet::new();
+    let (mut collected, mut revisions) = (BTreeSet::new(), BTreeMap::new());
     loop {
         tokio::time::sleep(COLLECT_INTERVAL).await;
-        let mut epochs: Vec<Epoch> = gateway.ledger().read().epochs().collect();
+        let mut traded: Vec<Epoch> = Vec::new();
         for (_, market) in gateway.ledger().read().markets() {
-            epochs.extend(market.clearings().keys());
+            traded.extend(market.clearings().keys());
         }
+        for epoch in traded {
+            let revision = gateway.ledger().read().revision(epoch);
+            if revisions.get(&epoch) != Some(&revision) && gateway.readable(epoch).await.is_ok() {
+                site.borrow_mut().market.collect(&gateway.ledger().read(), epoch);
+                revisions.insert(epoch, revision);
+                collected.insert(epoch);
+            }
+        }
+        let epochs: Vec<Epoch> = gateway.ledger().read().epochs().collect();
         for epoch in epochs {
             if !collected.contains(&epoch)
                 && gateway.readable(epoch).await.is_ok()
-                && (certified(site, gateway, epoch).is_some()
-                    || site.borrow_mut().market.collect(&gateway.ledger().read(), epoch))
+                && certified(site, gateway, epoch).is_some()
             {
                 collected.insert(epoch);
             }

@@ -6,9 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::oracle::allocation::Mix;
-use crate::oracle::book;
 use crate::oracle::entry::Action;
-use crate::oracle::model::{Oracle, ROOT, Statement, Terms};
+use crate::oracle::model::{Oracle, ROOT, Seal, Statement};
 use crate::oracle::orders::{Clearing, Filled, Market, MarketAction, MarketTerms, Placed};
 use crate::oracle::subject::{Applied, Subject};
 
@@ -51,27 +50,38 @@ pub struct SealedEpoch {
     pub statements: Vec<Statement>,
     /// Each member's imbalance, and its payment for that.
     pub imbalances: BTreeMap<String, Filled>,
-    /// The valid contracts, each with what it delivers without any market.
-    pub contracts: Vec<(Terms, Mix)>,
+    /// The valid contracts.
+    pub contracts: Vec<Trade>,
     /// Pairs of an asset and an upstream of it.
-    pub(crate) links: BTreeSet<(String, String)>,
+    pub links: BTreeSet<(String, String)>,
+}
+
+/// A contract in an epoch.
+#[derive(Clone, Debug)]
+#[expect(missing_docs, reason = "the words of the specification")]
+pub struct Trade {
+    pub id: String,
+    pub owner: String,
+    pub partner: String,
+    pub owner_sells: bool,
+    pub is_firm: bool,
+    /// What it delivers without any market, if that is known.
+    pub without_market: Option<Mix>,
 }
 
 impl Results {
-    /// Records an entry that the ledger and the oracle have applied.
+    /// Records an entry that the ledger and the oracle have applied, after its clearings.
     pub(in crate::oracle) fn record(
         &mut self,
         index: u64,
         (ledger, actual): (&impl Subject, &Applied),
-        (oracle, entry): (&Oracle, &book::Applied),
+        asked: &[Action],
+        oracle: &Oracle,
+        seals: &[Seal],
     ) {
         let now = oracle.clock.0;
         (self.last_index, self.epoch_ms) = (index, oracle.clock.1);
-        if entry.may_clear && actual.clearings.is_empty() {
-            self.idle_at = now;
-        }
-        self.clearings.extend(actual.clearings.iter().cloned());
-        for (action, result) in entry.asked.iter().zip(&actual.answers) {
+        for (action, result) in asked.iter().zip(&actual.answers) {
             if let Action::Market(action) = action
                 && !result.duplicate
                 && result.answer.starts_with("done")
@@ -82,8 +92,7 @@ impl Results {
         for (_, s) in &actual.booked {
             self.statements.entry(s.epoch).or_default().push(s.clone());
         }
-        let seals = oracle.seals.iter().rev().take(entry.seals.len());
-        for epoch in BTreeSet::from_iter(seals.map(|seal| seal.epoch)) {
+        for epoch in BTreeSet::from_iter(seals.iter().map(|seal| seal.epoch)) {
             self.sealed.extend(self.sealed_epoch(epoch, ledger, oracle));
         }
     }
@@ -161,7 +170,14 @@ impl Results {
             statements: self.statements.get(&epoch)?.clone(),
             imbalances: ledger.imbalances(epoch),
             contracts: contracts
-                .map(|terms| (terms.clone(), delivered[&terms.id].trade))
+                .map(|terms| Trade {
+                    id: terms.id.clone(),
+                    owner: terms.asset.clone(),
+                    partner: terms.partner.clone(),
+                    owner_sells: terms.direction == "to",
+                    is_firm: terms.delivery == "firm",
+                    without_market: Some(delivered[&terms.id].trade),
+                })
                 .collect(),
             links: links.iter().map(|link| link.map(String::clone).into()).collect(),
         })

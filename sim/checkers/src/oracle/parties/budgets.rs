@@ -8,7 +8,7 @@ use super::usage::Usage;
 use crate::oracle::digest::Key;
 use crate::oracle::entry::{Action, Record};
 use crate::oracle::grant::{AccessChange, Scope};
-use crate::oracle::model::{Oracle, ROOT, Refused, Rules, Seal};
+use crate::oracle::model::{Oracle, ROOT, Refused, Rules};
 use crate::oracle::orders::MarketAction;
 
 const DAY_MS: u64 = 86_400_000;
@@ -49,6 +49,15 @@ fn size(oracle: &Oracle, epoch: u64) -> usize {
         + seals.map(|seal| 512 + 64 * seal.contracts.len()).sum::<usize>()
 }
 
+fn cleared_size(oracle: &Oracle, epoch: u64) -> usize {
+    let own = oracle
+        .clearings
+        .values()
+        .filter(|clearing| clearing.epoch == epoch);
+    own.map(|clearing| 512 * clearing.positions.len() + 64 * clearing.orders().count())
+        .sum()
+}
+
 fn has_unsealed(oracle: &Oracle, epoch: u64) -> bool {
     oracle
         .assets
@@ -65,15 +74,8 @@ fn is_closed(oracle: &Oracle, epoch: u64) -> bool {
 }
 
 impl Usage {
-    /// Frees the shares of an epoch in which a book has cleared, unless something else holds them.
-    pub(in crate::oracle) fn cleared(&mut self, epoch: u64, oracle: &Oracle) {
-        if !has_book(oracle, epoch) && !has_unsealed(oracle, epoch) {
-            self.shares.retain(|(_, held, _)| *held != epoch);
-        }
-    }
-
-    /// Charges an executed action if its author is limited, and frees closed epochs. `seals` are those that it made.
-    pub(in crate::oracle) fn settle(&mut self, quote: Option<Quote>, oracle: &Oracle, seals: &[&Seal]) {
+    /// Charges an executed action if its author is limited, and frees closed epochs.
+    pub(in crate::oracle) fn settle(&mut self, quote: Option<Quote>, oracle: &Oracle) {
         if let Some(mut quote) = quote {
             for (epoch, (before, opening)) in quote.epochs {
                 let after = size(oracle, epoch);
@@ -84,7 +86,7 @@ impl Usage {
                     quote.added += if after == 0 { 32 } else { 512 };
                 }
                 let growth = after - before + 1024 * usize::from(quote.approves);
-                if growth > 0 {
+                if growth > 0 && !is_closed(oracle, epoch) {
                     self.shares.push((quote.key, epoch, opening + growth));
                 }
             }
@@ -95,9 +97,7 @@ impl Usage {
             *stored = (*stored + quote.added).saturating_sub(quote.removed);
         }
         let mut epochs: BTreeSet<u64> = self.shares.iter().map(|(_, epoch, _)| *epoch).collect();
-        let is_sealed_now = |epoch: u64| seals.iter().any(|seal| seal.epoch == epoch);
-        epochs
-            .retain(|&epoch| !is_closed(oracle, epoch) || (has_book(oracle, epoch) && !is_sealed_now(epoch)));
+        epochs.retain(|&epoch| !is_closed(oracle, epoch) || has_book(oracle, epoch));
         self.shares.retain(|(_, epoch, _)| epochs.contains(epoch));
     }
 }
@@ -146,7 +146,7 @@ impl View<'_> {
         for (epoch, estimate) in named {
             let size = size(oracle, epoch);
             let opening = match held(&|own| own == epoch) {
-                0 if is_closed(oracle, epoch) => 2560 + size,
+                0 if is_closed(oracle, epoch) => 2560 + size + cleared_size(oracle, epoch),
                 0 => 2560,
                 _ => 0,
             };

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checkers::history::market::{MarketRead, Order, Placed};
-use checkers::history::services::IssuedBill;
+use checkers::history::services::{IssuedBill, Services};
 use checkers::history::{History, Outcome};
 use ed25519_dalek::SigningKey;
 use parking_lot::Mutex;
@@ -56,10 +56,16 @@ impl Trader {
     /// The scope of its assets.
     pub(crate) const SCOPE: &str = "fair/";
 
-    pub(crate) fn new(load: Arc<Options>, http: Http, time: Time, history: Arc<Mutex<History>>) -> Self {
+    pub(crate) fn new(
+        load: Arc<Options>,
+        http: Http,
+        time: Time,
+        history: Arc<Mutex<History>>,
+        services: Arc<Mutex<Services>>,
+    ) -> Self {
         Trader {
             rng: Rng::fork(load.seed, "trader"),
-            session: Session::new(load, http, time, history),
+            session: Session::new(load, http, time, history, services),
             prepared: 0,
             horizon: FIRST_HORIZON,
             revision: 0,
@@ -206,6 +212,8 @@ impl Trader {
             let member = self.rng.index(MEMBERS.len());
             let mut list = self.draw_list(member, epoch);
             match self.rng.below(10) {
+                // Only the gate may refuse the last one.
+                _ if before_end_ms == 0 => {}
                 0 => list.orders.clear(),
                 1 => list.orders[0].energy = 1_001,
                 // A delayed duplicate of the previous member's first request.
@@ -264,9 +272,8 @@ impl Trader {
 
     async fn look_up(&mut self, list: &Placed) {
         let acknowledged = {
-            let history = self.session.history.lock();
-            let done = history
-                .services
+            let services = self.session.services.lock();
+            let done = services
                 .orders
                 .iter()
                 .filter(|request| request.outcome == Outcome::Done);
@@ -292,7 +299,11 @@ impl Trader {
     fn record(&self, read: MarketRead) {
         let mut history = self.session.history.lock();
         history.count("reads of a market");
-        history.services.market_reads.push((self.session.node, read));
+        self.session
+            .services
+            .lock()
+            .market_reads
+            .push((self.session.node, read));
     }
 
     /// Requests the bill of a few epochs up to `last`.
@@ -309,6 +320,6 @@ impl Trader {
         if bill.bill["period"]["markets"].is_array() {
             history.count("bills with fills");
         }
-        history.services.bills.push(bill);
+        session.services.lock().bills.push(bill);
     }
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use checkers::clients::exactly_once::nonce;
 use checkers::history::market::{Order, OrderRequest, Placed};
+use checkers::history::services::Services;
 use checkers::history::{History, Outcome};
 use ed25519_dalek::SigningKey;
 use ledger::Timestamp;
@@ -30,6 +31,7 @@ const LIFETIME_MS: u64 = 600_000;
 pub(super) struct Session {
     pub(super) load: Arc<Options>,
     pub(super) history: Arc<Mutex<History>>,
+    pub(super) services: Arc<Mutex<Services>>,
     pub(super) time: Time,
     /// The trader's key, in a jointly founded cluster.
     pub(super) key: Option<SigningKey>,
@@ -45,11 +47,18 @@ pub(super) struct Session {
 }
 
 impl Session {
-    pub(super) fn new(load: Arc<Options>, http: Http, time: Time, history: Arc<Mutex<History>>) -> Self {
+    pub(super) fn new(
+        load: Arc<Options>,
+        http: Http,
+        time: Time,
+        history: Arc<Mutex<History>>,
+        services: Arc<Mutex<Services>>,
+    ) -> Self {
         Session {
             rng: Rng::fork(load.seed, "trader's requests"),
             load,
             history,
+            services,
             time,
             key: None,
             node: 0,
@@ -108,9 +117,9 @@ impl Session {
         trace::record(format_args!("{name} sends {action} {body}"));
         for _ in 0..ATTEMPTS {
             // Recorded first, because the trader may be stopped while it waits.
-            let (asked_ms, first) = (self.time.now_ms(), self.history.lock().services.orders.len());
+            let (asked_ms, first) = (self.time.now_ms(), self.services.lock().orders.len());
             let requests = lists.iter().map(|list| OrderRequest::new(list.clone(), asked_ms));
-            self.history.lock().services.orders.extend(requests);
+            self.services.lock().orders.extend(requests);
             // An abandoned request may arrive after later ones.
             let timeout_ms = *self.rng.pick(&[20, 300, 700, 1_500]);
             let result = match self.envelope(&name, action, body) {
@@ -121,7 +130,7 @@ impl Session {
             if let Ok(response) = result
                 && self.is_served
             {
-                for request in &mut self.history.lock().services.orders[first..first + lists.len()] {
+                for request in &mut self.services.lock().orders[first..first + lists.len()] {
                     (request.outcome, request.index) =
                         (outcome_of(&response), response.body["index"].as_u64());
                 }
