@@ -46,6 +46,11 @@ fn the_digest_depends_on_neither_eviction_nor_restarts_nor_the_cache() {
             .digest(&[], &mut cache);
         assert_eq!(digest(&archiving.ledger), Some(cached), "entry {index}");
         assert_eq!(archiving.ledger.check_derived(), Ok(()), "entry {index}");
+        let (restored, mut read) = Ledger::restore_unchecked(&plain.snapshot()).expect("its own snapshot");
+        assert_eq!(
+            restored.checkpoint().map(|state| state.digest(&[], &mut read)),
+            Some(cached)
+        );
     }
     assert_eq!((archiving.evicted, archiving.loaded), (3, 1));
 }
@@ -61,10 +66,11 @@ fn every_changed_byte_is_noticed_or_only_names_other_files() {
     for place in 0..snapshot.len() - 32 {
         let mut bytes = snapshot.clone();
         bytes[place] ^= 1 << (place % 3);
-        let Ok(forged) = Ledger::restore_unchecked(&bytes) else {
+        let Ok((forged, mut cache)) = Ledger::restore_unchecked(&bytes) else {
             continue;
         };
-        if digest(&forged) == expected && forged.check_derived().is_ok() {
+        let found = forged.checkpoint().map(|state| state.digest(&[], &mut cache));
+        if found == expected && forged.check_derived().is_ok() {
             assert!(
                 forged.snapshot() == snapshot || forged.snapshot_files().ne(honest.snapshot_files()),
                 "byte {place}"
@@ -148,18 +154,50 @@ fn a_majority_of_each_endorsed_configuration_certifies() {
 
 #[test]
 fn revoked_keys_and_a_former_sole_voter_neither_certify_nor_endorse() {
-    for (founders, voters, former) in [(3, [3, 4, 5], &[1, 2][..]), (1, [1, 4, 5], &[1])] {
+    for (founders, voters, former, error) in [
+        (3, [3, 4, 5], &[1, 2][..], NoMajority),
+        (1, [1, 4, 5], &[1], Unendorsed),
+    ] {
         let honest = changed(founders, &voters, former);
         let informed = anchor(founders).knowing(&honest.ledger);
         assert_eq!(verify(&informed, &honest, &[4, 5]), Ok(()));
         assert_eq!(
             verify(&informed, &Cluster::begun(genesis(founders)), former),
-            Err(NoMajority)
+            Err(error)
         );
         assert_eq!(
             verify(&informed, &changed(founders, &[7, 8], former), &[7, 8]),
             Err(Unendorsed)
         );
+    }
+}
+
+#[test]
+fn whatever_a_growing_cluster_can_certify_is_accepted_by_a_node_at_any_earlier_state() {
+    let mut cluster = changed(1, &[1, 2, 3, 4, 5], &[]);
+    let mut sleepers = vec![anchor(1)];
+    let steps = [
+        (1, node_key(1), Ok(())),
+        (2, node_key(1), Ok(())),
+        (3, node_key(1), Ok(())),
+        (4, node_key(1), Err(Unendorsed)),
+        (4, node_key(2), Ok(())),
+        (1, node_key(1), Err(Unendorsed)),
+        (1, key(ADMIN), Ok(())),
+    ];
+    for (count, endorser, expected) in steps {
+        let nodes = Vec::from_iter(1..=count);
+        cluster.index += 1;
+        cluster
+            .ledger
+            .apply_membership(cluster.index, vec![(1..=count).collect()]);
+        let (voters, admins) = (cluster.ledger.voters().0[0].clone(), [public(&key(ADMIN))].into());
+        let envelope = cluster.signed(&endorser, Action::Endorse { voters, admins });
+        assert_eq!(cluster.submit(envelope).refusal(), None);
+        sleepers.push(anchor(1).knowing(&cluster.ledger));
+        for sleeper in &sleepers {
+            assert_eq!(verify(sleeper, &cluster, &nodes), expected, "{count} voters");
+        }
     }
 }
 

@@ -26,6 +26,9 @@ use crate::state::stored::Tag;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+/// Receives each book of a snapshot of version 11, with the bytes from which it was decoded.
+type BookVisitor<'a> = &'a mut dyn FnMut(Epoch, &Arc<Book>, &[u8]);
+
 impl Ledger {
     /// Encodes the whole state as a snapshot.
     pub fn snapshot(&self) -> Vec<u8> {
@@ -117,18 +120,15 @@ impl Ledger {
     /// # Errors
     /// [`SnapshotError`] unless the bytes come from [`Ledger::snapshot`] in a supported format version. Never panics.
     pub fn restore(bytes: &[u8]) -> Result<Ledger, SnapshotError> {
-        Ledger::restore_checking(bytes, true)
+        Ledger::restore_with(bytes, true, &mut |_, _, _| {})
     }
 
-    /// Like [`Ledger::restore`] without the checksum, for a caller that compares the [checkpoint's digest](crate::checkpoint) instead.
-    ///
-    /// # Errors
-    /// The bytes can't be decoded.
-    pub fn restore_unchecked(bytes: &[u8]) -> Result<Ledger, SnapshotError> {
-        Ledger::restore_checking(bytes, false)
-    }
-
-    fn restore_checking(bytes: &[u8], check: bool) -> Result<Ledger, SnapshotError> {
+    /// Restores a ledger, and verifies the checksum only if `check` is set.
+    pub(crate) fn restore_with(
+        bytes: &[u8],
+        check: bool,
+        visit: BookVisitor<'_>,
+    ) -> Result<Ledger, SnapshotError> {
         match bytes.first() {
             Some(OLDEST..=VERSION) => {}
             Some(&found) => return Err(SnapshotError::Version { found }),
@@ -140,13 +140,13 @@ impl Ledger {
         }
         let mut from = Decoder::new(content);
         let version = from.byte()?;
-        let ledger = decode(version, &mut from)?;
+        let ledger = decode(version, &mut from, visit)?;
         from.finish()?;
         Ok(ledger)
     }
 }
 
-fn decode(version: u8, from: &mut Decoder<'_>) -> Result<Ledger, SnapshotError> {
+fn decode(version: u8, from: &mut Decoder<'_>, visit: BookVisitor<'_>) -> Result<Ledger, SnapshotError> {
     let mut ledger = Ledger::new();
     ledger.genesis = Option::<Genesis>::decode(from)?;
     ledger.cluster = ledger.genesis.as_ref().map_or(Digest::ZERO, Genesis::cluster);
@@ -169,11 +169,13 @@ fn decode(version: u8, from: &mut Decoder<'_>) -> Result<Ledger, SnapshotError> 
         if last.replace(epoch).is_some_and(|last| last >= epoch) {
             return Err(inconsistent("order of epochs"));
         }
-        let mut book = decode_book(&ledger, bounds, epoch, old_labels.as_deref(), from)?;
+        let bytes = from.unread();
+        let mut book = Arc::new(decode_book(&ledger, bounds, epoch, old_labels.as_deref(), from)?);
         if version > BEFORE_BUDGETS {
-            restore_clearings(&mut book, epoch, from)?;
+            restore_clearings(Arc::make_mut(&mut book), epoch, from)?;
+            visit(epoch, &book, &bytes[..bytes.len() - from.remaining()]);
         }
-        *ledger.epochs.entry(epoch) = Arc::new(book);
+        *ledger.epochs.entry(epoch) = book;
     }
     ledger.nonces = NonceTable::decode(from)?;
     ledger.membership = Canonical::decode(from)?;

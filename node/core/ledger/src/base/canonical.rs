@@ -191,6 +191,11 @@ impl<'a> Decoder<'a> {
         }
     }
 
+    /// The unread bytes.
+    pub(crate) fn unread(&self) -> &'a [u8] {
+        self.rest
+    }
+
     /// The number of unread bytes.
     pub fn remaining(&self) -> usize {
         self.rest.len()

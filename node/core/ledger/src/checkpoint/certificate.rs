@@ -124,10 +124,9 @@ impl Context {
 pub struct Anchor {
     genesis: Genesis,
     lineage: Lineage,
-    /// These come from the node's own ledger, and are empty without one. The voters are those that the admins chose: Raft's
-    /// membership entries aren't signed.
-    voters: Vec<Voter>,
-    links: Links,
+    has_ledger: bool,
+    /// These come from the node's own ledger, and are empty without one.
+    endorsements: Vec<Envelope>,
     revoked: BTreeSet<PublicKey>,
 }
 
@@ -137,8 +136,8 @@ impl Anchor {
         Anchor {
             genesis,
             lineage,
-            voters: Vec::new(),
-            links: Links::default(),
+            has_ledger: false,
+            endorsements: Vec::new(),
             revoked: BTreeSet::new(),
         }
     }
@@ -146,10 +145,9 @@ impl Anchor {
     /// Adds what the node's ledger knows. The result is only for checkpoints after that ledger's last entry.
     #[must_use]
     pub fn knowing(&self, own: &Ledger) -> Anchor {
-        let keys = own.node_keys().iter().map(|(node, key)| (*node, *key));
         Anchor {
-            voters: voters_of(keys.filter(|(node, _)| own.members().voters.contains(node))),
-            links: own.links(),
+            has_ledger: own.genesis().is_some(),
+            endorsements: own.access.endorsements.clone(),
             revoked: own.revoked_keys() | &own.access.revoked,
             ..self.clone()
         }
@@ -178,12 +176,8 @@ impl Anchor {
         };
         let recovery = self.check_voters(context, &certificate.endorsements)?;
         // A node with a ledger is already past the generation's first snapshot.
-        let is_first = self.voters.is_empty() && recovery.is_some_and(|recovery| has_signed(&recovery.admin));
-        let signers = context.voters.0.iter().flatten().filter_map(|voter| voter.key);
-        let signers: BTreeSet<PublicKey> = signers.filter(has_signed).collect();
-        let suffice =
-            context.is_majority(|key| signers.contains(key)) && signers.len() >= self.least_signers();
-        (is_first || suffice)
+        let is_first = !self.has_ledger && recovery.is_some_and(|recovery| has_signed(&recovery.admin));
+        (is_first || context.is_majority(has_signed))
             .then_some(())
             .ok_or(CertificateError::NoMajority)
     }
@@ -191,11 +185,6 @@ impl Anchor {
     /// Whether these endorsements link a checkpoint's voters to this anchor.
     pub fn trusts(&self, context: &Context, endorsements: &[Envelope]) -> bool {
         self.check_voters(context, endorsements).is_ok()
-    }
-
-    /// A node that once was the only voter is still the quorum of a trusted set. That ends where the cluster is known to have grown.
-    fn least_signers(&self) -> usize {
-        1 + usize::from(self.voters.len() >= 3)
     }
 
     /// Checks that the voters are trusted. Returns the recovery that began their generation, if it is authentic.
@@ -206,20 +195,23 @@ impl Anchor {
     ) -> Result<Option<&'a Recovery>, CertificateError> {
         // What a key endorsed before its revocation is in the ledger that knows of the revocation.
         let is_new = |envelope: &&Envelope| !self.revoked.contains(&envelope.signer);
-        let endorsements = endorsements.iter().filter(is_new).chain(&self.links.endorsements);
+        // The node's own come first, so that a sender can't put others before them.
+        let endorsements = self.endorsements.iter().chain(endorsements.iter().filter(is_new));
         let links = Links {
             endorsements: endorsements.cloned().collect(),
             recoveries: context.recoveries.clone(),
         };
-        let recovery = context.recoveries.last().filter(|recovery| {
-            self.lineage.0.contains(&recovery.link())
-                || Trust::of(&self.genesis, &links).is_ok_and(|trust| trust.has_admin(&recovery.admin))
-        });
-        let members = recovery
-            .map(|recovery| voters_of(recovery.members.iter().map(|member| (member.node, member.key))));
-        let mut known = Trust::of(&self.genesis, &self.links)?;
-        known.add_voters(members.into_iter().chain([self.voters.clone()]));
-        let trust = known.follow(&self.genesis, &links, self.least_signers())?;
+        let mut trust = Trust::for_checkpoints(&self.genesis, &links)?;
+        let recovery = context
+            .recoveries
+            .last()
+            .filter(|recovery| self.lineage.0.contains(&recovery.link()) || trust.has_admin(&recovery.admin));
+        if let Some(recovery) = recovery {
+            trust.add_voters(voters_of(
+                recovery.members.iter().map(|member| (member.node, member.key)),
+            ));
+            trust = trust.follow(&self.genesis, &links)?;
+        }
         let is_trusted = context.voters.0.iter().all(|config| trust.has_voters(config));
         is_trusted.then_some(recovery).ok_or(CertificateError::Unendorsed)
     }

@@ -26,6 +26,9 @@ impl Ledger {
     pub fn check_derived(&self) -> Result<(), SnapshotError> {
         let (mut leaves, mut booked) = (self.archive.leaves.clone(), 0);
         for (epoch, book) in self.epochs.iter() {
+            if book.sealed == 0 && book.clearings.is_empty() && self.bounds().contracts == 0 {
+                continue;
+            }
             let resident = ArchivedEpoch::new(*epoch, Arc::clone(book)).tally();
             for (contract, energy) in &resident.booked {
                 let stored = self.contracts.get(*contract).booked.get(*epoch);

@@ -7,11 +7,11 @@
 
 use crate::base::canonical::Canonical;
 use crate::base::units::Epoch;
-use crate::crypto::digest::Digest;
+use crate::crypto::digest::{Digest, digest};
 use crate::state::archive::{ArchiveFile, ArchivedEpoch, AssetBitmap};
 use crate::state::journal::Book;
 use crate::state::ledger::Ledger;
-use crate::state::snapshot::{Captured, ChunkedEncoder, book_digest};
+use crate::state::snapshot::{BOOK_DOMAIN, Captured, ChunkedEncoder, SnapshotError, book_digest};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
@@ -25,21 +25,22 @@ pub struct Checkpoint {
 }
 
 /// The digests of the books that were in memory at the last checkpoint. A book that changes moves, so its address identifies it.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct DigestCache(BTreeMap<Epoch, (Weak<Book>, EpochSummary)>);
 
 impl DigestCache {
+    fn insert(&mut self, epoch: Epoch, book: &Arc<Book>, digest: Digest) {
+        let bitmap = AssetBitmap::of(book.journals.iter().map(|(asset, _)| asset));
+        self.0.insert(epoch, (Arc::downgrade(book), (digest, bitmap)));
+    }
+
     fn update(&mut self, captured: &Captured) {
-        let mut known = std::mem::take(&mut self.0);
+        self.0
+            .retain(|epoch, (known, _)| captured.books.get(epoch).map(Arc::as_ptr) == Some(known.as_ptr()));
         for (epoch, book) in captured.books.iter() {
-            let address = Arc::downgrade(book);
-            let unchanged = known.remove(epoch).filter(|(known, _)| known.ptr_eq(&address));
-            let entry = unchanged.unwrap_or_else(|| {
-                let mut bitmap = AssetBitmap::default();
-                book.journals.iter().for_each(|(asset, _)| bitmap.add(asset));
-                (address, (book_digest(book), bitmap))
-            });
-            self.0.insert(*epoch, entry);
+            if !self.0.contains_key(epoch) {
+                self.insert(*epoch, book, book_digest(book));
+            }
         }
     }
 }
@@ -81,6 +82,19 @@ impl Checkpoint {
 }
 
 impl Ledger {
+    /// Like [`Ledger::restore`] without the checksum, for a caller that compares the checkpoint's digest instead. The books are
+    /// hashed as they are read, which saves encoding them again.
+    ///
+    /// # Errors
+    /// The bytes can't be decoded.
+    pub fn restore_unchecked(bytes: &[u8]) -> Result<(Ledger, DigestCache), SnapshotError> {
+        let mut cache = DigestCache::default();
+        let ledger = Ledger::restore_with(bytes, false, &mut |epoch, book, bytes| {
+            cache.insert(epoch, book, digest(BOOK_DOMAIN, bytes));
+        })?;
+        Ok((ledger, cache))
+    }
+
     /// Captures the state for a checkpoint; `None` while there are [epochs without a digest](Ledger::epochs_without_digest).
     pub fn checkpoint(&self) -> Option<Checkpoint> {
         let archived = self.archive.epochs.iter();

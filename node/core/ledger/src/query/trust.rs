@@ -74,16 +74,43 @@ impl Trust {
     /// # Errors
     /// Returns the first invalid link. A valid link that leads nowhere is not an error.
     pub fn of(genesis: &Genesis, links: &Links) -> Result<Trust, LinkError> {
-        Trust::default().follow(genesis, links, 1)
+        let founders = Trust {
+            voters: [voters_of(genesis.nodes.iter().copied())].into(),
+            admins: [genesis.admins.iter().copied().collect()].into(),
+        };
+        founders.follow(genesis, links)
     }
 
-    /// Trusts these sets of voters as well.
-    pub(crate) fn add_voters(&mut self, sets: impl Iterator<Item = Vec<Voter>>) {
-        self.voters.extend(sets);
+    /// The sets that checkpoints trust. They differ in a cluster that was founded with one voter, which alone could certify any state:
+    /// it counts only up to the endorsement that links three voters. So the endorsements must be in the ledger's order.
+    ///
+    /// # Errors
+    /// Returns the first invalid link.
+    pub fn for_checkpoints(genesis: &Genesis, links: &Links) -> Result<Trust, LinkError> {
+        let has_grown = |trust: &Trust| trust.voters.iter().any(|voters| voters.len() >= 3);
+        let all = Trust::of(genesis, links)?;
+        if genesis.nodes.len() > 1 || !has_grown(&all) {
+            return Ok(all);
+        }
+        let after = |count: usize| {
+            let mut first = links.clone();
+            first.endorsements.truncate(count);
+            Trust::of(genesis, &first)
+        };
+        let counts = Vec::from_iter(0..links.endorsements.len());
+        let count = counts.partition_point(|count| !after(*count).is_ok_and(|trust| has_grown(&trust)));
+        let mut grown = after(count)?;
+        grown.voters.retain(|voters| voters.len() > 1);
+        grown.follow(genesis, links)
     }
 
-    /// Follows the links from the genesis and from these sets. A set of fewer than `least` voters endorses nothing.
-    pub(crate) fn follow(self, genesis: &Genesis, links: &Links, least: usize) -> Result<Trust, LinkError> {
+    /// Trusts this set of voters as well.
+    pub(crate) fn add_voters(&mut self, voters: Vec<Voter>) {
+        self.voters.insert(voters);
+    }
+
+    /// Follows the links from these sets.
+    pub(crate) fn follow(self, genesis: &Genesis, links: &Links) -> Result<Trust, LinkError> {
         let cluster = genesis.cluster();
         let mut voters: BTreeMap<Vec<Voter>, Keys> = BTreeMap::new();
         let mut admins: BTreeMap<&Keys, Keys> = BTreeMap::new();
@@ -94,8 +121,6 @@ impl Trust {
             admins.entry(sets.1).or_default().insert(envelope.signer);
         }
         let mut new = self;
-        new.voters.insert(voters_of(genesis.nodes.iter().copied()));
-        new.admins.insert(genesis.admins.iter().copied().collect());
         for (place, recovery) in links.recoveries.iter().enumerate() {
             let signers = recovery_signers(recovery, cluster).ok_or(LinkError::Recovery(place))?;
             let members = recovery.members.iter().map(|member| (member.node, member.key));
@@ -112,8 +137,7 @@ impl Trust {
         while new != Trust::default() {
             let vouch = |signers: &Keys| {
                 let suffice = |set: &Keys| set.intersection(signers).count() >= threshold(set);
-                let endorse = |set: &Vec<Voter>| set.len() >= least && is_quorum(set, signers);
-                new.voters.iter().any(endorse) || new.admins.iter().any(suffice)
+                new.certifies(signers) || new.admins.iter().any(suffice)
             };
             let voters = voters.extract_if(.., |_, signers| vouch(signers));
             let admins = admins.extract_if(.., |_, signers| vouch(signers));
@@ -153,11 +177,6 @@ impl Trust {
     /// Whether this node is in a trusted set of voters.
     pub fn has_node(&self, node: NodeId) -> bool {
         self.voters.iter().flatten().any(|voter| voter.node == node)
-    }
-
-    /// Whether one node alone is a trusted set of voters.
-    pub fn has_sole_voter(&self) -> bool {
-        self.voters.iter().any(|voters| voters.len() == 1)
     }
 
     /// The node that has this key in a trusted set of voters.

@@ -225,9 +225,12 @@ pub(crate) fn inconsistent(what: &'static str) -> SnapshotError {
     SnapshotError::Inconsistent { what }
 }
 
+/// The domain of [`book_digest`], which hashes a book's bytes in a snapshot of version 11.
+pub(crate) const BOOK_DOMAIN: &str = "checkpoint-epoch";
+
 /// The digest that stands for a book in a [checkpoint](crate::checkpoint). Certificates sign it, so its bytes must never change.
 pub(crate) fn book_digest(book: &Book) -> Digest {
-    ChunkedEncoder::digest("checkpoint-epoch", |out| {
+    ChunkedEncoder::digest(BOOK_DOMAIN, |out| {
         encode_book(book, out);
         encode_clearings(book, out);
     })
@@ -247,8 +250,10 @@ fn encode_book(book: &Book, out: &mut ChunkedEncoder<'_>) {
             .iter()
             .filter_map(|(handle, journal)| Some((handle, journal.prefix()?)))
     };
-    out.next().count(sealed().count());
-    for (handle, prefix) in sealed() {
+    // An unsealed epoch needs no pass over its journals.
+    let count = if book.sealed == 0 { 0 } else { sealed().count() };
+    out.next().count(count);
+    for (handle, prefix) in sealed().take(count) {
         let out = out.next();
         handle.encode(out);
         prefix.frontier.encode(out);

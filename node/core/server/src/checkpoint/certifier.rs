@@ -11,7 +11,7 @@ use std::time::Duration;
 use ed25519_dalek::{Signer as _, SigningKey};
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use ledger::base::canonical::Canonical as _;
-use ledger::checkpoint::{Certificate, Context, DigestCache, RULES};
+use ledger::checkpoint::{Certificate, Context, RULES};
 use ledger::{Digest, Ledger, NodeId, PublicKey, Signature};
 use parking_lot::Mutex;
 use raft::{AttachmentGuard, Attachments, Position, Priority, Replica, Role};
@@ -125,7 +125,6 @@ impl Certifier {
             replica: &replica,
             key,
             alarms,
-            cache: DigestCache::default(),
             waiting_since: None,
             has_digests: false,
             has_diverged: false,
@@ -145,7 +144,6 @@ struct Task<'a> {
     replica: &'a Replica,
     key: SigningKey,
     alarms: Alarms,
-    cache: DigestCache,
     waiting_since: Option<Instant>,
     /// Whether the files from before rules 4 have their digests.
     has_digests: bool,
@@ -230,16 +228,16 @@ impl Task<'_> {
             false => drop(ask(self.replica, leader, Request::Checkpoint(from)).await),
         }
         Some(format!(
-            "no checkpoint has arrived from the leader, node {leader}. Unless this node is behind, choose another with `gridseal member lead`"
+            "no checkpoint has arrived from the leader, node {leader}. If a majority responds and this node is not behind, choose another with `gridseal member lead`"
         ))
     }
 
     async fn certify(&mut self, job: Job, state: State) -> io::Result<()> {
         let (checkpoints, index) = (&self.local.checkpoints, job.position.index());
-        let (began, mut cache) = (Instant::now(), std::mem::take(&mut self.cache));
+        let (began, mut cache) = (Instant::now(), std::mem::take(&mut *checkpoints.digests.lock()));
         let hash = move || (state.digest(&mut cache), state, cache);
         let (digest, state, cache) = raft::spawn_background(Priority::Beside, hash).await?;
-        self.cache = cache;
+        *checkpoints.digests.lock() = cache;
         checkpoints
             .status
             .send_modify(|status| status.digest_time = job.capture_time + began.elapsed());

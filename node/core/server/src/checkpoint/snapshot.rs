@@ -17,6 +17,8 @@ pub(crate) struct Snapshot {
     pub(crate) certificate: Option<Certificate>,
     pub(crate) kept: Option<Contents>,
     pub(crate) ledger: Ledger,
+    /// The digests of the ledger's books, if there is a certificate.
+    pub(super) digests: DigestCache,
 }
 
 impl Snapshot {
@@ -25,14 +27,16 @@ impl Snapshot {
             Certificate::split(body).map_err(|error| format!("the snapshot's certificate: {error}"))?;
         let (kept, ledger) =
             Contents::split(body).map_err(|error| format!("the snapshot's kept log: {error}"))?;
-        let ledger = match certificate {
+        let restored = match certificate {
             Some(_) => Ledger::restore_unchecked(ledger),
-            None => Ledger::restore(ledger),
+            None => Ledger::restore(ledger).map(|ledger| (ledger, DigestCache::default())),
         };
+        let (ledger, digests) = restored.map_err(|error| error.to_string())?;
         Ok(Snapshot {
             certificate,
             kept,
-            ledger: ledger.map_err(|error| error.to_string())?,
+            ledger,
+            digests,
         })
     }
 
@@ -68,7 +72,7 @@ impl Snapshot {
         };
         self.check_signers(anchor, position)?;
         let state = State::capture(&self.ledger, self.kept.clone());
-        if state.map(|state| state.digest(&mut DigestCache::default())) != Some(certificate.digest) {
+        if state.map(|state| state.digest(&mut self.digests.clone())) != Some(certificate.digest) {
             return Err("its state is not the one that the voters signed".to_owned());
         }
         self.ledger.check_derived().map_err(|error| error.to_string())

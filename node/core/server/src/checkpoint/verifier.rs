@@ -69,7 +69,9 @@ impl Verifier {
         let accepted = self.accepted.lock().take();
         let snapshot = match accepted.filter(|accepted| accepted.0 == *position && accepted.1 == *body) {
             Some((_, _, snapshot)) => snapshot,
-            None => decode_and_check(&self.local.anchor, body, position)?,
+            None => decode_and_check(&self.local.anchor, body, position).map_err(|why| {
+                format!("{why}. Replace this node with `gridseal member`, or recover the cluster")
+            })?,
         };
         if let Some(certificate) = &snapshot.certificate {
             // This node passes the signatures on. It adds none, because it didn't compute this state.
@@ -80,6 +82,7 @@ impl Verifier {
                 .checkpoints
                 .remember(position.index(), signed.collect());
             self.local.checkpoints.set_certified(position.index());
+            *self.local.checkpoints.digests.lock() = snapshot.digests.clone();
         }
         Ok(snapshot)
     }

@@ -1,7 +1,7 @@
 //! Endorses the voters and admins in force while a verifier can't link them to the genesis ([`ledger::query::trust`]).
 //!
-//! A cluster whose members, keys and admins never change logs nothing. An endorsement waits until every member is known
-//! to read it.
+//! A cluster whose members, keys and admins never change logs nothing. Before rules 4, an endorsement waits until every
+//! member is known to read it.
 
 use std::time::Duration;
 
@@ -86,10 +86,9 @@ fn helps(action: &Action, key: &PublicKey, genesis: &Genesis, links: &Links, cho
             .filter(|kept| kept.signer == *key)
             .filter_map(endorsed)
     };
-    // A former sole voter links any set by itself, which a node that checks a snapshot doesn't accept.
-    let is_linked = trust.has_voters(voters) && !(trust.has_sole_voter() && voters.len() > 1);
-    let lacks_voters = !is_linked && !own().any(|(set, _)| set == voters);
-    let lacks_admins = !trust.has_admins(admins) && !own().any(|(_, set)| set == admins);
+    let linked = Trust::for_checkpoints(genesis, links).unwrap_or_default();
+    let lacks_voters = !linked.has_voters(voters) && !own().any(|(set, _)| set == voters);
+    let lacks_admins = !linked.has_admins(admins) && !own().any(|(_, set)| set == admins);
     trust.node_of(key).is_some() && (lacks_voters || lacks_admins) && is_authorized(voters, chosen, &trust)
 }
 

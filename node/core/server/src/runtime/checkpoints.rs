@@ -5,6 +5,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use bytes::Bytes;
+use ledger::checkpoint::DigestCache;
 use ledger::{Body, Digest, Entry, NodeId, PublicKey, Signature, Timestamp};
 use parking_lot::Mutex;
 use raft::Replica;
@@ -62,6 +63,8 @@ pub(crate) struct Progress {
 pub(crate) struct Checkpoints {
     pub(crate) status: watch::Sender<CheckpointStatus>,
     pub(crate) progress: Mutex<Progress>,
+    /// The digests of the books at the last checkpoint, or in the restored snapshot.
+    pub(crate) digests: Mutex<DigestCache>,
     /// Wakes the certifier.
     pub(crate) wake: Notify,
     signatures: Mutex<BTreeMap<u64, Signatures>>,
@@ -127,8 +130,8 @@ impl Checkpoints {
         }
     }
 
-    /// On the leader: logs a checkpoint, unless there is one at `from` or later. One that is under way is superseded only once it is
-    /// stalled, or slower voters would never sign the same one.
+    /// On the leader: logs a checkpoint, unless there is one at `from` or later. One that is under way is superseded only once the
+    /// leader has signed it or is stalled: the node that asks has its certificate by then, or couldn't capture it.
     pub(crate) async fn propose(&self, replica: &Replica, from: u64) {
         let Ok(_alone) = self.proposing.try_lock() else {
             return;
@@ -136,7 +139,10 @@ impl Checkpoints {
         let is_stalled = self.status.borrow().problem.is_some();
         let is_due = {
             let progress = self.progress.lock();
-            progress.newest < Some(from) && (progress.finished == progress.newest || is_stalled)
+            let has_signed = progress
+                .newest
+                .is_some_and(|index| self.signatures.lock().contains_key(&index));
+            progress.newest < Some(from) && (progress.finished == progress.newest || has_signed || is_stalled)
         };
         if is_due
             && self.is_required()

@@ -1,4 +1,4 @@
-//! The sets of voters and admins that the verifier of a bill can't link to the genesis.
+//! The sets of voters and admins that the verifier of a bill or a snapshot can't link to the genesis.
 
 use std::collections::BTreeSet;
 
@@ -15,6 +15,7 @@ pub(crate) struct Endorsements {
     links: Links,
     voters: BTreeSet<Vec<Voter>>,
     current: Option<Vec<Voter>>,
+    has_checkpoints: bool,
     pub(crate) admins: BTreeSet<PublicKey>,
 }
 
@@ -27,6 +28,7 @@ impl Endorsements {
             links: ledger.links(),
             voters: sets.into_iter().map(<[Voter]>::to_vec).collect(),
             current: ledger.voters().0.last().cloned(),
+            has_checkpoints: ledger.rules() >= ledger::checkpoint::RULES,
             admins: ledger.access().admins().clone(),
         })
     }
@@ -35,14 +37,17 @@ impl Endorsements {
     pub(crate) fn missing(&self) -> Result<BTreeSet<Vec<Voter>>, LinkError> {
         let trust = Trust::of(&self.genesis, &self.links)?;
         let voters = self.voters.iter().filter(|set| !trust.has_voters(set));
+        let for_checkpoints = Trust::for_checkpoints(&self.genesis, &self.links)?;
         // Admins are endorsed together with a set of voters.
-        let for_admins = self.current.iter().filter(|_| !trust.has_admins(&self.admins));
-        Ok(voters.chain(for_admins).cloned().collect())
+        let current = self.current.iter().filter(|set| {
+            !trust.has_admins(&self.admins) || (self.has_checkpoints && !for_checkpoints.has_voters(set))
+        });
+        Ok(voters.chain(current).cloned().collect())
     }
 }
 
-/// The voters, the admins and the number of endorsements.
-type Inputs = (Voters, BTreeSet<PublicKey>, usize);
+/// The voters, the admins, the number of endorsements and the rules.
+type Inputs = (Voters, BTreeSet<PublicKey>, usize, u32);
 
 /// The number of sets that need an endorsement. It is computed again only when its inputs change.
 #[derive(Default)]
@@ -56,6 +61,7 @@ impl Unendorsed {
                 ledger.voters().clone(),
                 access.admins().clone(),
                 access.endorsement_count(),
+                ledger.rules(),
             ));
             before.filter(|(known, _)| *known == inputs).unwrap_or_else(|| {
                 let missing = Endorsements::of(ledger).and_then(|all| all.missing().ok());

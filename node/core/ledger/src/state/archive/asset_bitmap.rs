@@ -20,13 +20,17 @@ impl AssetBitmap {
         (handle / (WORDS * 64), handle / 64 % WORDS, 1 << (handle % 64))
     }
 
-    pub(crate) fn add(&mut self, handle: Handle) {
-        let (page, word, bit) = AssetBitmap::place(handle);
-        if self.pages.len() <= page {
-            self.pages.resize(page + 1, None);
+    pub(crate) fn of(handles: impl IntoIterator<Item = Handle>) -> AssetBitmap {
+        let mut pages: Vec<Option<Page>> = Vec::new();
+        for handle in handles {
+            let (page, word, bit) = AssetBitmap::place(handle);
+            if pages.len() <= page {
+                pages.resize(page + 1, None);
+            }
+            pages[page].get_or_insert([0; WORDS])[word] |= bit;
         }
-        let page = self.pages[page].get_or_insert_with(|| Arc::new([0; WORDS]));
-        Arc::make_mut(page)[word] |= bit;
+        let pages = pages.iter().map(|page| page.map(Arc::new)).collect();
+        AssetBitmap { pages }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -93,13 +97,8 @@ mod tests {
 
     #[test]
     fn pages_that_are_like_those_of_the_epoch_before_are_these() {
-        let mut first = AssetBitmap::default();
-        let mut second = AssetBitmap::default();
-        for handle in [1, 5_000, 9_000] {
-            first.add(handle);
-            second.add(handle);
-        }
-        second.add(5_001);
+        let first = AssetBitmap::of([1, 5_000, 9_000]);
+        let second = AssetBitmap::of([1, 5_000, 9_000, 5_001]);
         let mut out = Encoder::new();
         first.encode(None, &mut out);
         second.encode(Some(&first), &mut out);

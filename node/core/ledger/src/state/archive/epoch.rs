@@ -69,6 +69,7 @@ impl ArchivedEpoch {
     #[must_use]
     pub fn scan(mut self) -> ArchivedEpoch {
         self.digest = Some(book_digest(&self.book));
+        self.bitmap = AssetBitmap::of(self.book.journals.iter().map(|(asset, _)| asset));
         self.tally()
     }
 
@@ -77,7 +78,7 @@ impl ArchivedEpoch {
         self.digest
     }
 
-    /// Like [`ArchivedEpoch::scan`], without the digest.
+    /// Sums the contracts' energy and counts the blocks' leaves.
     pub(crate) fn tally(mut self) -> ArchivedEpoch {
         for stored in self.book.statements.iter() {
             if let Tag::Contract { contract, .. } = stored.tag {
@@ -87,8 +88,7 @@ impl ArchivedEpoch {
         for record in self.book.clearings.values() {
             self.blocks.entry(record.index).or_default().0 += 1;
         }
-        for (handle, journal) in self.book.journals.iter() {
-            self.bitmap.add(handle);
+        for (_, journal) in self.book.journals.iter() {
             for record in journal.seals() {
                 self.blocks.entry(record.index).or_default().0 += 1;
             }

@@ -378,8 +378,9 @@ fn a_file_is_refused_for_a_column_that_only_other_tools_read() {
     let mut ledger = super::story().ledger;
     let lent = super::lent(&ledger, 7);
     // The numbers are right, but the names of assets and contracts are missing.
-    let encoded =
-        super::format::encode(&lent, None, ledger.cluster(), &Default::default()).expect("in memory");
+    let mut names = super::format::Names::meet(std::slice::from_ref(&lent));
+    names.learn(&ledger::Ledger::new().into());
+    let encoded = super::format::encode(&lent, None, ledger.cluster(), &names).expect("in memory");
     assert!(
         ledger.evict(
             &lent,
