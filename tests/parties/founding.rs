@@ -129,4 +129,13 @@ fn a_recovery_needs_a_majority_and_the_log_stays_auditable() {
     let report: Value =
         serde_json::from_str(&grid.ok(&["audit", "--from", "backup", "--json"])).expect("JSON");
     assert_eq!([&report["recoveries"], &report["certified"]], [1, 2], "{report}");
+
+    // Until the new generation's first checkpoint, only the recovering admin has signed its snapshot.
+    grid.ok(&["member", "snapshot", "--id", "3"]);
+    grid.ok(&["backup", "later"]);
+    parties.all.iter_mut().for_each(Party::kill9);
+    for (source, warns) in [("backup", true), ("later", false)] {
+        let plan = parties.all[2].ok(&["recover", "--from", source, "--yes"]);
+        assert_eq!(plan.contains("depends on one admin's signature"), warns, "{plan}");
+    }
 }

@@ -83,6 +83,12 @@ fn a_node_that_requires_a_certificate_gets_one_once_rules_4_are_adopted() {
     cluster.wait_ready(3);
     assert!(checkpoints(&cluster, 3)["certified"].is_u64());
     assert_eq!(proof(&cluster, 3, 2), proofs[1]);
+
+    let (key, peer) = (cluster.join(4), cluster.peer(4));
+    let add = ["member", "add", "--id", "4", "--peer", &peer, "--key", &key];
+    assert_says(run(&cluster, &add), 0, &["node-4/certified-only"]);
+    cluster.restart(4);
+    assert_eq!(proof(&cluster, 4, 2), proofs[1]);
 }
 
 #[test]
@@ -128,4 +134,46 @@ fn status_says_that_a_checkpoint_lacks_an_endorsement() {
     assert_eq!(checkpoints(&cluster, 1)["problem"], Value::Null);
     cluster.kill9(1);
     cluster.restart(1);
+}
+
+#[test]
+fn a_cluster_that_grows_from_one_voter_and_shrinks_again_keeps_certifying() {
+    let mut cluster = Plan::nodes(1).start();
+    let member = |cluster: &Cluster, words: &[&str]| {
+        assert_says(run(cluster, &[&["member"], words].concat()), 0, &[]);
+    };
+    let first = seal(&cluster, &[1], 1, 100);
+    cluster.drop_log(&[1]);
+    for node in 2..=4 {
+        let (id, key, peer) = (node.to_string(), cluster.join(node), cluster.peer(node));
+        member(&cluster, &["add", "--id", &id, "--peer", &peer, "--key", &key]);
+        cluster.restart(node);
+        assert_eq!(proof(&cluster, node, 1), first);
+    }
+    member(&cluster, &["promote", "--id", "2"]);
+    member(&cluster, &["promote", "--id", "3"]);
+    cluster.drop_log(&[1, 4]);
+
+    // The learner knows three voters, and then gets a snapshot that only the founder has signed.
+    cluster.kill9(4);
+    member(&cluster, &["remove", "--id", "3"]);
+    member(&cluster, &["remove", "--id", "2"]);
+    let (code, out, error) = crate::common::gridseal(&[
+        "member",
+        "endorse",
+        "--node",
+        &cluster.api(1),
+        "--data",
+        &cluster.data(),
+    ]);
+    assert_says((code, out + &error), 0, &["endorsed these voters"]);
+    let second = seal(&cluster, &[1], 2, 200);
+    cluster.drop_log(&[1]);
+    cluster.restart(4);
+    assert_eq!(proof(&cluster, 4, 2), second);
+    let [founder, learner] = [1, 4].map(|node| checkpoints(&cluster, node));
+    assert!(
+        learner["refused"] == 0 && learner["certified"] == founder["certified"],
+        "{learner}"
+    );
 }

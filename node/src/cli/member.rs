@@ -162,6 +162,7 @@ impl Member {
                 "is no longer a member; stop it and delete it from the cluster files",
             ),
         };
+        let has_address = matches!(action, ledger::Action::RegisterNode { peer: Some(_), .. });
         let reached = match action {
             ledger::Action::RegisterNode { .. } => Membership::Member,
             ledger::Action::PromoteNode { .. } => Membership::Voter,
@@ -174,6 +175,7 @@ impl Member {
         }
         let warning = match reached {
             Membership::Gone if pending.is_none() => remaining_admin(&client, &self.options.data, id).await,
+            _ if has_address && done != MOVED => certified_only(&client, &self.options.data, id).await,
             _ => None,
         };
         if self.options.json {
@@ -184,6 +186,14 @@ impl Member {
         warning.inspect(|warning| outln!("{warning}"));
         Ok(())
     }
+}
+
+/// Advice for a new member of an upgraded cluster, whose genesis doesn't say that snapshots are certified.
+async fn certified_only(client: &Client, data: &Path, id: u64) -> Option<String> {
+    let is_older = identity::load_genesis(data).ok()?.rules() < Some(ledger::checkpoint::RULES);
+    (is_older && newest(client).await.ok()?["checkpoints"]["required"] == true).then(|| {
+        format!("Before starting it, create the empty file node-{id}/certified-only in its data directory, so that it refuses uncertified snapshots.")
+    })
 }
 
 /// In a jointly founded cluster, names the admin key that a removed node's party still has. Only the genesis pairs nodes with

@@ -136,9 +136,11 @@ impl Recover {
 
         let mut warnings = source::newer_elsewhere(&disks, &running, &genesis, &source, last).await;
         warnings.extend(source::loss_warning(&path).await?);
-        if !source.is_verified() {
-            warnings.push("Its snapshot is from before rules 4 and has no certificate. Go on only if you trust its source.".to_owned());
-        }
+        warnings.extend(
+            source
+                .warning()
+                .map(|why| format!("{why}. Go on only if you trust its source.")),
+        );
         warnings.extend(plan::sibling_warning(&current, &source.ledger().lineage()));
         outln!("{}", plan::describe(&path, &source, &members, &warnings));
         self.confirm(match access.threshold() > 1 && signed.is_none() {

@@ -58,7 +58,7 @@ pub struct Source {
     cut: u64,
     /// The entries after the cut that are applied in the new generation.
     tail: Vec<Entry>,
-    is_verified: bool,
+    warning: Option<&'static str>,
     /// The admins who proposed a recovery. The one whose recovery is carried out also signs the new generation's first snapshot.
     proposers: Mutex<BTreeMap<PublicKey, SigningKey>>,
 }
@@ -77,7 +77,7 @@ impl Source {
     ) -> Result<Source, RecoveryError> {
         raft::generation_of(&image.owner().group, &genesis.cluster().0).ok_or(RecoveryError::OtherCluster)?;
         let marked = image.committed().ok_or(RecoveryError::Empty)?;
-        let is_verified = verify(&image, &Anchor::new(genesis.clone(), lineage)).await?;
+        let warning = verify(&image, &Anchor::new(genesis.clone(), lineage)).await?;
         let mut tail = BTreeMap::new();
         for index in image.indexes().filter(|index| *index > marked) {
             if let Payload::App(bytes) = image.entry(index).await? {
@@ -130,14 +130,14 @@ impl Source {
             kept,
             cut,
             tail: requests,
-            is_verified,
+            warning,
             proposers: Mutex::default(),
         })
     }
 
-    /// False if the ledger comes from a snapshot from before rules 4, which can't be checked.
-    pub fn is_verified(&self) -> bool {
-        self.is_verified
+    /// Why nothing proves that a majority of the voters computed the source's snapshot, if that is so.
+    pub fn warning(&self) -> Option<&'static str> {
+        self.warning
     }
 
     /// The ledger at the cut.
@@ -261,20 +261,26 @@ impl Source {
     }
 }
 
-/// Checks a disk's snapshot and its files. Returns `false` if it is from before rules 4.
-async fn verify(image: &Image, anchor: &Anchor) -> Result<bool, RecoveryError> {
+/// Checks a disk's snapshot and its files. Returns the [warning](Source::warning).
+async fn verify(image: &Image, anchor: &Anchor) -> Result<Option<&'static str>, RecoveryError> {
     let Some((body, position)) = image.snapshot().await?.zip(image.position()) else {
-        return Ok(true);
+        return Ok(None);
     };
     let snapshot = Snapshot::decode(&body).map_err(io::Error::other)?;
     snapshot
         .check(anchor, position)
         .map_err(RecoveryError::Snapshot)?;
-    if snapshot.certificate.is_none() {
-        return Ok(false);
-    }
+    let Some(certificate) = &snapshot.certificate else {
+        return Ok(Some("Its snapshot is from before rules 4 and has no certificate"));
+    };
+    // One party can invent a recovery that `generation.json` doesn't list, and with it the voters.
+    let needs_admin = snapshot.ledger.links().recoveries.last().is_some_and(|recovery| {
+        certificate.signatures.contains_key(&recovery.admin) || !anchor.lineage().0.contains(&recovery.link())
+    });
+    let warning = (needs_admin && anchor.genesis().is_joint())
+        .then_some("Its snapshot's certificate depends on one admin's signature under an earlier recovery");
     match check_files(snapshot, image.attachments(), image, &Known::default()).await {
-        Ok(_) => Ok(true),
+        Ok(_) => Ok(warning),
         Err(VerifyError::Unavailable(error)) => Err(error.into()),
         Err(invalid) => Err(RecoveryError::Snapshot(invalid.to_string())),
     }
