@@ -112,6 +112,8 @@ fn clearing(entry: Option<&EpochProof>) -> Option<&Clearing> {
 pub(super) fn gaps(proof: &Proof, confirmed: bool, clock: &Clock) -> Vec<Span> {
     let gap = |entry: Option<&EpochProof>| match entry.map(|entry| (entry.sealed.is_some(), entry.pending)) {
         None => Some(Remark::Empty),
+        // Only the voters can confirm that fills have no seal to back them.
+        Some((false, None)) if !confirmed => Some(Remark::Unbacked),
         Some((_, None)) => None,
         Some((_, Some(Pending::Unmetered))) => Some(Remark::Unbacked),
         Some((false, _)) if clearing(entry).is_some() => Some(Remark::Unbacked),

@@ -417,6 +417,7 @@ impl Part {
                 .epochs
                 .iter()
                 .filter(|entry| entry.pending.is_none() && !proof.caveats.contains(entry.epoch))
+                .filter(|entry| entry.sealed.is_some() || checked.confirmed)
                 .count(),
             as_of_block: proof.as_of,
             reference: checked.reference.to_string(),

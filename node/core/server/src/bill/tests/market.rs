@@ -260,6 +260,11 @@ fn changed_fills_and_prices_and_omitted_clearings_are_invalid() {
         proof.epochs[0].cleared.as_mut().expect("a clearing").fills = fills;
         assert_invalid(&proof, "the fills are not those that were cleared");
     }
+    let mut unconfirmed = cluster.proof("seller", (1, 1), &[]);
+    unconfirmed.epochs[0].sealed = None;
+    let bill = cluster.verify(&unconfirmed).expect("authentic");
+    assert_eq!(remarks(&bill.period), [(1, 1, Remark::Unbacked)]);
+
     let mut proof = cluster.proof("seller", EPOCHS, &[]);
     let cleared = proof.epochs[0].cleared.as_mut().expect("a clearing");
     cleared.clearing.terms.imbalance_buy = 0;
