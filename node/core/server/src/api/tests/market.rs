@@ -185,10 +185,10 @@ fn a_book_clears_at_its_gate_and_a_correction_changes_only_the_imbalance() {
             json!({ "assetId": "s", "epoch": EPOCH }),
         );
         assert_eq!(
-            pick(&seal["market"], "marketId sold backed"),
+            pick(&seal[0]["market"], "marketId sold backed"),
             json!(["m", 1000, fed_in])
         );
-        assert_eq!(seal["upstreamenergy"], 0, "nothing is left for the supplier");
+        assert_eq!(seal[0]["upstreamenergy"], 0, "nothing is left for the supplier");
     }
     assert_eq!(client.done("market.clearing", book), clearing);
 
