@@ -82,6 +82,122 @@ fn a_counter_or_a_power_is_not_dropped_for_amounts_that_lack_its_energy() {
     }
 }
 
+/// The load of the quarter-hours before this one.
+fn so_far(at: usize) -> i64 {
+    (0..at).map(load).sum()
+}
+
+fn newest_first(file: &[u8]) -> Vec<u8> {
+    let mut lines: Vec<&[u8]> = file.split_inclusive(|byte| *byte == b'\n').collect();
+    lines[1..].reverse();
+    lines.concat()
+}
+
+/// A heading, and the cell of each quarter-hour.
+type Repetition = (&'static str, fn(usize) -> Option<i64>);
+
+const REPETITIONS: [Repetition; 7] = [
+    ("Counter (kWh)", |at| Some(90_000 + so_far(at))),
+    ("Counter (kWh)", |at| Some(90_000 + so_far(at + 1))),
+    ("Counter (kWh)", |at| {
+        (at % 4 == 3).then(|| 90_000 + so_far(at + 1))
+    }),
+    ("Usage day (kWh)", |at| Some(so_far(at % 96 + 1))),
+    ("Usage (kW)", |at| Some(4 * load(at))),
+    ("Total usage (kWh)", |at| {
+        (at % 4 == 3).then(|| so_far(at + 1) - so_far(at - 3))
+    }),
+    ("Total usage (kWh)", |at| {
+        at.is_multiple_of(4).then(|| so_far(at + 4) - so_far(at))
+    }),
+];
+
+/// The load beside its repetition. It is 0 in the `lost` rows.
+fn repeated((heading, other): Repetition, lost: std::ops::Range<usize>) -> Vec<u8> {
+    table(&format!("Usage (kWh);{heading}"), 1_200, |at| {
+        let amount = if lost.contains(&at) { 0 } else { load(at) };
+        format!("{};{}", kwh(amount), other(at).map(kwh).unwrap_or_default())
+    })
+}
+
+#[test]
+fn one_row_refutes_that_a_counter_a_power_or_a_subtotal_is_contained() {
+    for one in REPETITIONS {
+        assert_eq!(
+            read("a.csv", &repeated(one, 0..0), UTC).totals(),
+            (450_000, 0),
+            "{}",
+            one.0
+        );
+        for at in [50, 1_101, 1_198] {
+            let file = repeated(one, at..at + 1);
+            let (asked, _) = question("a.csv", &file, UTC);
+            assert!(
+                (2..6).any(|later| asked.starts_with(&format!("line {}: {}", at + later, one.0))),
+                "{at}: {asked}"
+            );
+            let choices = [("Usage (kWh)", DRAWN), (one.0, IGNORE)];
+            assert_eq!(
+                read_as_chosen("a.csv", &file, UTC, &choices).totals(),
+                (450_000 - load(at), 0)
+            );
+        }
+    }
+    let [whole, lacking] = [0..0, 50..51].map(|lost| newest_first(&repeated(REPETITIONS[0], lost)));
+    assert_eq!(read("a.csv", &whole, UTC).totals(), (450_000, 0));
+    assert!(question("a.csv", &lacking, UTC).0.contains("more energy"));
+}
+
+#[test]
+fn missing_rows_and_an_irregular_counter_refute_nothing() {
+    let irregular: [Repetition; 3] = [
+        ("Counter (kWh)", |at| Some(90_000 + so_far(at % 1_104))),
+        ("Counter (kWh)", |at| {
+            Some(if at == 1_100 { 0 } else { 90_000 + so_far(at) })
+        }),
+        ("Counter (kWh)", |at| Some(90_000 + so_far((at + 10) / 4 * 4 - 2))),
+    ];
+    for one in REPETITIONS.into_iter().chain(irregular) {
+        let file = repeated(one, 0..0);
+        let mut lines: Vec<&[u8]> = file.split_inclusive(|byte| *byte == b'\n').collect();
+        lines.drain(1_121..1_129);
+        assert_eq!(
+            read("a.csv", &lines.concat(), UTC).totals(),
+            (447_000, 0),
+            "{}",
+            one.0
+        );
+    }
+}
+
+#[test]
+fn momentary_power_is_compared_over_hours() {
+    let power: Repetition = ("Usage (kW)", |at| Some(load(at) * [1, 9, 2][at % 3]));
+    assert_eq!(read("a.csv", &repeated(power, 0..0), UTC).totals(), (450_000, 0));
+    assert!(
+        question("a.csv", &repeated(power, 1_100..1_110), UTC)
+            .0
+            .contains("more energy")
+    );
+}
+
+#[test]
+fn a_total_counter_must_keep_up_with_its_tariffs() {
+    for start in [1_800_000, 5_000_000] {
+        let file = |stop: usize| {
+            table("1.8.0 (kWh);1.8.1 (kWh);1.8.2 (kWh)", 1_201, |at| {
+                format!(
+                    "{};{1};{1}",
+                    kwh(start + so_far(at.min(stop))),
+                    kwh(900_000 + so_far(at) / 2)
+                )
+            })
+        };
+        assert_eq!(read("a.csv", &file(1_200), UTC).totals(), (450_000, 0));
+        assert!(question("a.csv", &file(1_100), UTC).0.starts_with("line 1103: "));
+    }
+}
+
 fn flagged(heading: &str, flags: [&str; 2]) -> Vec<u8> {
     table(&format!("Usage (Wh);{heading}"), 8, |at| {
         format!("{};{}", load(at), flags[usize::from(at == 5)])
@@ -106,6 +222,10 @@ fn estimates_are_found_under_any_heading() {
         ("ESTIMATED_ACTUAL", ["A", "E"]),
         ("Kvalitet", ["Målt", "Estimeret"]),
         ("QualityFlag", ["A", "E"]),
+        ("Status", ["W", "E"]),
+        ("Kennzeichen", ["W", "E"]),
+        ("Quality", ["A", "N/A"]),
+        ("Status", ["OK", "unknown"]),
         ("Notes", ["", "This was estimated"]),
         ("Status;Source", ["OK;Actual", "OK;Substitute"]),
     ] {
@@ -114,6 +234,8 @@ fn estimates_are_found_under_any_heading() {
     for (heading, flags) in [
         ("Phase", ["L1", "L2"]),
         ("Fuel", ["E", "E"]),
+        ("Side", ["W", "E"]),
+        ("Status", ["N/A"; 2]),
         ("Supplier", ["E.ON Energie"; 2]),
         ("Wing", ["Block A", "Block E"]),
         ("Adresse", ["Schatzweg 4"; 2]),
@@ -134,6 +256,19 @@ fn unknown_flags_and_texts_are_asked_about_or_listed() {
     );
     read("a.csv", &flagged("Status", ["OK", "Fault"]), UTC).assert_notes("\"Fault\" in Status");
     read("a.csv", &flagged("Weather", ["dry", "wet"]), UTC).assert_notes("Weather (text");
+}
+
+#[test]
+fn a_late_flag_without_a_grade_is_named_and_not_measured() {
+    let file = table("Usage (Wh);ReadType", 1_200, |at| {
+        format!("{};{}", load(at), if at == 1_100 { "N/A" } else { "Actual" })
+    });
+    assert_eq!(estimates(&file, UTC), [load(1_100)]);
+    read("a.csv", &file, UTC).assert_notes("\"N/A\" in ReadType");
+    assert_eq!(
+        estimates(&file, &format!("{UTC}\ncolumns.ReadType.estimated = []")),
+        [0; 0]
+    );
 }
 
 #[test]

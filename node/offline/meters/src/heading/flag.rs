@@ -1,5 +1,6 @@
 //! Words of quality flags, in lower case and without accents.
 
+use crate::base::number::is_present;
 use crate::base::text::words;
 
 const ESTIMATED: &str = "e est l2 l3 ersatzwert ersatz prognose";
@@ -29,11 +30,19 @@ pub(crate) fn is_estimate(flag: &str) -> Option<bool> {
     let mut words = words(flag);
     words.retain(|word| word != "an");
     let is_negated = words.len() == 2 && has(NEGATIONS, &words[0]);
+    let is_unavailable = words.windows(2).any(|pair| pair == ["n", "a"]) || is_placeholder(flag);
     match mentions(flag) {
         (true, _) => Some(!is_negated),
-        (false, true) if !is_negated => Some(false),
+        (false, true) if !is_negated && !is_unavailable => Some(false),
         _ => None,
     }
+}
+
+/// Whether a flag says that the quality is not known: `N/A`, `unknown`, `?`. A dash, `NULL` or `none` is like an empty cell.
+pub(crate) fn is_placeholder(flag: &str) -> bool {
+    !is_present(flag)
+        && flag.contains(|c: char| c.is_alphabetic() || c == '?')
+        && !has("none nil null nan", &flag.trim().to_lowercase())
 }
 
 /// Whether a text has a flag as a whole word. `E` may be electricity or a part of `E.ON`, and `L2` a phase.

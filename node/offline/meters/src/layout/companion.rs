@@ -81,6 +81,11 @@ fn reason(table: &Candidate<'_>, one: &Series, of: &Series, notes: &mut Notes) -
     let is_running = !one.is_power()
         && table.options.counter.is_none()
         && accumulates(&own[..head], &theirs[..head], slack);
+    if is_running && !is_repeated {
+        notes
+            .checks
+            .push(Containment::new(table, &[one], Relation::Growth, &[of]));
+    }
     (is_repeated || is_running).then(|| format!("counted in {}", table.name(of.column)))
 }
 
@@ -111,7 +116,12 @@ fn remove_inverter_inputs(table: &Candidate<'_>, series: &mut Vec<Series>, notes
             .any(|word| table.headings[one.column].is(word));
         is_named && one.is_power() && !is_input(one) && (0.98..1.15).contains(&(inputs / sum(one)))
     };
-    if let Some(output) = series.iter().find(is_output).map(|one| one.column) {
+    if let Some(output) = series.iter().find(is_output) {
+        let inputs: Vec<&Series> = series.iter().filter(|one| is_input(one)).collect();
+        notes
+            .checks
+            .push(Containment::new(table, &inputs, Relation::Roughly, &[output]));
+        let output = output.column;
         for input in series.extract_if(.., |one| is_input(one)) {
             notes.skip(
                 table.name(input.column),

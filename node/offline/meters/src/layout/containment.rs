@@ -1,10 +1,21 @@
 //! Columns that are left out because others contain their energy. The sample suggests that, and every row must confirm it.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::candidate::Candidate;
-use super::{Series, suggest};
+use super::counter::Counters;
+use super::suggest::Template;
+use super::{Notes, Series, suggest};
 use crate::base::error::Error;
 use crate::base::number::{Decimal, DecimalMark, split_unit};
 use crate::base::unit::Unit;
+use crate::heading::Heading;
+use crate::heading::rank::Form;
+
+/// The share by which two measurements of the same energy may differ.
+pub(super) const TOLERANCE: f64 = 0.02;
+/// The watt-hours to which a column of zeros is taken to be rounded.
+const DIGIT_OF_ZEROS: f64 = 10.0;
 
 /// What must hold in a row in which the omitted columns have energy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -15,37 +26,57 @@ pub(super) enum Relation {
     Within,
     /// The same, unless one of them has a gap.
     WithinIfComplete,
+    /// They have what the omitted counters grow by.
+    Growth,
+    /// They have the energy of the omitted mean power.
+    MeanPower,
+    /// They add up to the omitted sums, which usually cover this many rows.
+    Subtotal(usize),
+    /// They keep up with it over hours. Momentary values allow no closer comparison.
+    Roughly,
 }
 
+/// A column in a check.
 #[derive(Clone, Debug)]
-struct Term {
-    column: usize,
+pub(crate) struct Term {
+    pub(crate) column: usize,
+    pub(super) form: Form,
     mark: Option<DecimalMark>,
     scale: f64,
+    /// The value of its last digit, before scaling.
+    digit: f64,
 }
 
 impl Term {
-    fn of(&self, cell: &str) -> Option<f64> {
+    /// The watt-hours or watts in a cell.
+    pub(crate) fn of(&self, cell: &str) -> Option<f64> {
         let number = Decimal::parse_simple(cell, self.mark).or_else(|| {
             let (text, _) = split_unit(cell);
             Decimal::parse(text, self.mark.unwrap_or_else(|| DecimalMark::in_cell(text)))
         });
-        Some(number?.lossy() * self.scale)
+        Some(self.scaled(number?))
+    }
+
+    #[inline]
+    pub(crate) fn scaled(&self, number: Decimal) -> f64 {
+        number.lossy() * self.scale
     }
 }
 
-/// The reason for leaving out some columns, as a check on a row.
+/// The reason for leaving out some columns, as a check on the rows.
 #[derive(Clone, Debug)]
 pub(crate) struct Containment {
-    omitted: Vec<Term>,
-    taken: Vec<Term>,
-    relation: Relation,
-    /// The difference that rounding explains.
-    slack: f64,
-    /// Unlike energy, momentary power need not add up.
-    pub(super) is_power: bool,
-    doubt: String,
-    answer: String,
+    pub(super) omitted: Vec<Term>,
+    pub(super) taken: Vec<Term>,
+    pub(super) relation: Relation,
+    /// The difference that rounding explains in each row.
+    pub(super) slack: f64,
+    /// The same for counters, whose rounding errors don't add up.
+    pub(super) counter_slack: f64,
+    /// Whether the taken columns may be empty where the omitted ones have energy.
+    pub(super) allows_gaps: bool,
+    /// Whether the omitted counter is updated less often than the amounts.
+    pub(super) lags: bool,
 }
 
 impl Containment {
@@ -55,59 +86,123 @@ impl Containment {
         relation: Relation,
         taken: &[&Series],
     ) -> Self {
-        let all = || omitted.iter().chain(taken);
-        let has_units = all().all(|one| one.unit.is_some());
-        let scale = |one: &Series| one.unit.filter(|_| has_units).map_or(1.0, Unit::scale);
+        let scale = |one: &&Series| {
+            one.unit.map(Unit::scale).or_else(|| {
+                let texts = table.texts(one.unit_column?).into_iter();
+                texts
+                    .filter_map(|text| Heading::read(text).unit())
+                    .map(Unit::scale)
+                    .reduce(f64::max)
+            })
+        };
+        let usual = taken
+            .iter()
+            .chain(omitted)
+            .find_map(scale)
+            .unwrap_or(Unit::KWh.scale());
         let term = |one: &&Series| Term {
             column: one.column,
+            form: if one.is_power() {
+                Form::Power
+            } else {
+                Form::Profile
+            },
             mark: table.proved_mark(one.column),
-            scale: scale(one),
+            scale: scale(one).unwrap_or(usual),
+            digit: table.resolution(one.column),
         };
-        let names = |list: &[&Series]| {
-            let names: Vec<String> = list.iter().take(3).map(|one| table.name(one.column)).collect();
-            names.join(" + ") + if list.len() > 3 { " + ..." } else { "" }
-        };
-        Self {
+        let mut check = Self {
             omitted: omitted.iter().map(term).collect(),
             taken: taken.iter().map(term).collect(),
             relation,
-            slack: all()
-                .map(|one| table.resolution(one.column) * scale(one) / 2.0)
-                .sum(),
-            is_power: all().any(|one| one.is_power()),
-            doubt: match taken {
-                [] => format!(
-                    "{} had only zeros so far, and may be metered electricity",
-                    names(omitted)
-                ),
-                _ => format!(
-                    "{} seems to be counted in {}, but this row contradicts that",
-                    names(omitted),
-                    names(taken)
-                ),
-            },
-            answer: String::new(),
+            slack: 0.0,
+            counter_slack: 0.0,
+            lags: relation == Relation::Growth && lags(table, omitted[0], taken[0]),
+            allows_gaps: relation == Relation::WithinIfComplete,
+        };
+        check.slack = check.terms().map(|term| term.digit * term.scale / 2.0).sum();
+        for term in &mut check.omitted {
+            term.form = match relation {
+                Relation::Growth => Form::Counter,
+                Relation::MeanPower => Form::Power,
+                Relation::Subtotal(_) => check.taken[0].form,
+                _ => term.form,
+            };
+        }
+        check
+    }
+
+    /// Sets the omitted column's unit to a multiple of the first taken one's, where the numbers have shown it.
+    pub(super) fn with_unit_ratio(mut self, ratio: f64) -> Self {
+        self.omitted[0].scale = self.taken[0].scale * ratio;
+        self
+    }
+
+    fn terms(&self) -> impl Iterator<Item = &Term> {
+        self.omitted.iter().chain(&self.taken)
+    }
+
+    pub(super) fn is_power(&self) -> bool {
+        self.terms().any(|term| term.form == Form::Power)
+    }
+
+    fn spans_rows(&self) -> bool {
+        !matches!(
+            self.relation,
+            Relation::Equal | Relation::Within | Relation::WithinIfComplete
+        )
+    }
+
+    /// Counters need not start together and momentary power need not add up, so these are compared across rows.
+    fn adapt(&mut self, table: &Candidate<'_>, counters: &Counters, step: i64) {
+        let mut has_counter = false;
+        for term in &mut self.taken {
+            if counters.of_column(term.column) == Some(true) {
+                (term.form, has_counter) = (Form::Counter, true);
+            }
+        }
+        if !self.spans_rows() && has_counter {
+            let mut is_exact = step >= 900;
+            for term in &mut self.omitted {
+                let trend = table.trend(term.column, |_| true);
+                is_exact &= term.form != Form::Power
+                    && trend.falls == 0
+                    && (trend.rises == 0 || trend.starts_above(3.0));
+                // Several meters in one column make any counter look erratic, and amounts pass as a counter that often restarts.
+                if term.form != Form::Power {
+                    term.form = Form::Counter;
+                }
+            }
+            self.relation = if is_exact {
+                Relation::Growth
+            } else {
+                Relation::Roughly
+            };
+        } else if !self.spans_rows() && self.is_power() && step < 900 {
+            self.relation = Relation::Roughly;
         }
     }
 
-    pub(super) fn columns(&self) -> impl Iterator<Item = usize> {
-        self.omitted.iter().chain(&self.taken).map(|term| term.column)
+    /// Sets the slack of a check that spans rows, in watt-hours.
+    fn set_slack(&mut self, step: i64) {
+        self.slack = 0.0;
+        for term in self.omitted.iter().chain(&self.taken) {
+            let digit = if term.digit == 0.0 {
+                DIGIT_OF_ZEROS
+            } else {
+                term.digit * term.scale
+            };
+            match term.form {
+                Form::Counter => self.counter_slack += digit,
+                Form::Power => self.slack += digit / 2.0 * step as f64 / 3_600.0,
+                Form::Profile | Form::Period => self.slack += digit / 2.0,
+            }
+        }
     }
 
-    /// Sets the answer: a layout with the table's `series`, and an open choice for the columns in doubt.
-    pub(super) fn suggest(&mut self, table: &Candidate<'_>, series: &[Series]) {
-        let open: Vec<usize> = self.columns().collect();
-        let is_settled = |one: &&Series| {
-            one.spare_for.is_none()
-                && (self.relation == Relation::WithinIfComplete || !open.contains(&one.column))
-        };
-        let settled: Vec<Series> = series.iter().filter(is_settled).cloned().collect();
-        self.answer = suggest::layout(table, &settled, &open);
-    }
-
-    pub(crate) fn holds<'a>(&self, cell: impl Fn(usize) -> &'a str) -> bool {
-        let number = |term: &Term| term.of(cell(term.column));
-        let omitted = self.omitted.iter().filter_map(number).sum::<f64>().abs();
+    /// Whether a row confirms a check that needs no other rows.
+    pub(crate) fn holds(&self, number: impl Fn(&Term) -> Option<f64>) -> bool {
+        let omitted = self.omitted.iter().filter_map(&number).sum::<f64>().abs();
         if omitted == 0.0 {
             return true;
         }
@@ -115,53 +210,119 @@ impl Containment {
         for term in &self.taken {
             match number(term) {
                 Some(number) => taken += number.abs(),
-                None if self.relation == Relation::WithinIfComplete => return true,
+                None if self.allows_gaps => return true,
                 None => {}
             }
         }
-        let slack = self.slack + omitted / 50.0;
+        let slack = self.slack + omitted * TOLERANCE;
         omitted <= taken + slack && (self.relation != Relation::Equal || taken <= omitted + slack)
-    }
-
-    /// The question about a row in which it doesn't hold.
-    pub(crate) fn question(&self, line: u64) -> Error {
-        Error::ask(format!("line {line}: {}", self.doubt), &self.answer)
     }
 }
 
-/// Whether a counter grows by more than the `amounts` beside it in the table's first rows.
-pub(super) fn outgrows(table: &Candidate<'_>, counter: &Series, amounts: &[&Series], step: i64) -> bool {
-    let has_units = counter.unit.is_some() && amounts.iter().all(|one| one.unit.is_some());
-    let scale = |one: &Series| one.unit.filter(|_| has_units).map_or(1.0, Unit::scale);
-    let slack: f64 = amounts
-        .iter()
-        .chain([&counter])
-        .map(|one| table.resolution(one.column) * scale(one))
-        .sum();
-    let readings = table.numbers(counter.column);
-    let columns: Vec<_> = amounts
-        .iter()
-        .map(|one| (table.numbers(one.column), scale(one)))
-        .collect();
-    let amount = |row: usize| {
-        columns
-            .iter()
-            .filter_map(|(numbers, scale)| Some(numbers[row]?.abs() * scale))
-            .reduce(|a, b| a + b)
-    };
-    // The growth belongs to either row. Rows of the same time belong to different counters.
-    let compare = |row: usize| {
-        let distance = |row: usize| Some(table.times[row]? - table.times[row - 1]?);
-        let seconds =
-            distance(row).filter(|seconds| seconds.abs() == step && distance(row - 1) == Some(*seconds))?;
-        let growth = (readings[row]? - readings[row - 1]?) * scale(counter) * seconds.signum() as f64;
-        Some(growth > 1.1 * amount(row)?.max(amount(row - 1)?) + slack)
-    };
-    // A reading error or an exchange makes one jump.
-    (2..table.sample.head)
-        .filter(|row| compare(*row) == Some(true))
-        .count()
-        >= 4
+/// Whether a counter ever stands still between two sampled rows that both have an amount.
+fn lags(table: &Candidate<'_>, counter: &Series, amounts: &Series) -> bool {
+    let (readings, amounts) = (table.numbers(counter.column), table.numbers(amounts.column));
+    readings
+        .windows(2)
+        .zip(amounts.windows(2))
+        .any(|(readings, amounts)| {
+            readings[0].is_some()
+                && readings[0] == readings[1]
+                && amounts.iter().all(|amount| *amount > Some(0.0))
+        })
+}
+
+/// What the rows of a table must confirm about its skipped columns.
+#[derive(Default)]
+pub(crate) struct Checks {
+    pub(crate) in_row: Vec<Containment>,
+    /// Each needs a tally.
+    pub(crate) across_rows: Vec<Containment>,
+    names: Vec<String>,
+    answer: Template,
+}
+
+impl Checks {
+    /// Completes the checks in the `notes`, once the table's `series` and `counters` are known.
+    pub(super) fn new(
+        table: &Candidate<'_>,
+        series: &[Series],
+        counters: &Counters,
+        step: i64,
+        notes: &mut Notes,
+    ) -> Self {
+        let mut spares = BTreeMap::<usize, Vec<&Series>>::new();
+        for (of, one) in series.iter().filter_map(|one| Some((one.spare_for?, one))) {
+            spares.entry(of).or_default().push(one);
+        }
+        let taken = || series.iter().filter(|one| one.spare_for.is_none());
+        // Other parts are compared with their total when they are booked.
+        for total in
+            taken().filter(|one| counters.of_column(one.column) == Some(true) || one.is_power() && step < 900)
+        {
+            let mut parts = spares.get(&total.column).cloned().unwrap_or_default();
+            parts.retain(|one| one.rank.is_part && !one.is_listed);
+            if !parts.is_empty() {
+                notes
+                    .checks
+                    .push(Containment::new(table, &parts, Relation::Within, &[total]));
+            }
+        }
+        if notes.checks.is_empty() {
+            return Self::default();
+        }
+        let mut checks = Self {
+            names: (0..table.names.len()).map(|column| table.name(column)).collect(),
+            answer: Template::new(table, &Vec::from_iter(taken().cloned()), |_| ""),
+            ..Self::default()
+        };
+        let columns: BTreeSet<usize> = taken().map(|one| one.column).collect();
+        for mut check in notes.checks.drain(..) {
+            check.adapt(table, counters, step);
+            if !check.spans_rows() {
+                checks.in_row.push(check);
+                continue;
+            }
+            // A column that was left out in turn has a reason of its own.
+            check.taken.retain(|term| columns.contains(&term.column));
+            if !check.taken.is_empty() {
+                check.allows_gaps |= check.taken.iter().any(|term| spares.contains_key(&term.column));
+                check.set_slack(step);
+                checks.across_rows.push(check);
+            }
+        }
+        checks
+    }
+
+    pub(crate) fn columns(&self) -> impl Iterator<Item = usize> {
+        let all = self.in_row.iter().chain(&self.across_rows);
+        all.flat_map(Containment::terms).map(|term| term.column)
+    }
+
+    /// The question about a line that contradicts a check. Its answer is a layout with an open choice for the columns in doubt.
+    pub(crate) fn question(&self, check: &Containment, line: u64) -> Error {
+        let [omitted, taken] = [&check.omitted, &check.taken].map(|terms| {
+            let names: Vec<&str> = terms
+                .iter()
+                .take(3)
+                .map(|term| self.names[term.column].as_str())
+                .collect();
+            names.join(" + ") + if terms.len() > 3 { " + ..." } else { "" }
+        });
+        let doubt = match (check.taken.is_empty(), check.spans_rows()) {
+            (true, _) => "had only zeros so far, and may be metered electricity".to_owned(),
+            (_, true) => {
+                format!("seems to be counted in {taken}, but has more energy in this row or just before it")
+            }
+            _ => format!("seems to be counted in {taken}, but this row contradicts that"),
+        };
+        let open: Vec<usize> = check.terms().map(|term| term.column).collect();
+        let mut answer = self.answer.clone();
+        if check.relation != Relation::WithinIfComplete {
+            answer.unsettle(&open);
+        }
+        Error::ask(format!("line {line}: {omitted} {doubt}"), answer.option(&open))
+    }
 }
 
 /// The question about a column that has more energy than the one that its heading says it repeats.

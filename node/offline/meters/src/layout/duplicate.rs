@@ -60,7 +60,7 @@ pub(super) fn remove(
             result: &mut result,
         };
         if (2..=MOST_COMPARED).contains(&meter.series.len()) {
-            meter.counters(all)?;
+            meter.counters();
             meter.power(all)?;
             meter.obis();
             meter.subtotals();
@@ -168,7 +168,7 @@ impl Comparison<'_, '_> {
     }
 
     /// Counter readings beside the amounts that they grow by.
-    fn counters(&mut self, all: &[Series]) -> Result<(), Error> {
+    fn counters(&mut self) {
         let table = self.table;
         let is_counter = |one: &Series| {
             let heading = &table.headings[one.column];
@@ -191,14 +191,45 @@ impl Comparison<'_, '_> {
             };
             let amounts: Vec<&Series> = self.peers(&one).into_iter().filter(is_amount).collect();
             if let Some(of) = amounts.first().map(|other| other.column) {
-                if containment::outgrows(table, &one, &amounts, self.step) {
-                    return Err(containment::has_more(table, one.column, of, all));
-                }
+                let check = Containment::new(table, &[&one], Relation::Growth, &amounts);
+                self.notes.checks.push(check);
                 self.remove(one.column, of, None);
                 self.result.had_counter = true;
             }
         }
-        Ok(())
+    }
+
+    /// If the sample shows that `power` is the mean power of `energy`, the ratio of their units: 0.001 for W beside kWh.
+    fn unit_ratio(&self, power: &Series, energy: &Series) -> Option<f64> {
+        let digit = self.table.resolution(energy.column);
+        let (own, other) = (
+            self.table.numbers(power.column),
+            self.table.numbers(energy.column),
+        );
+        let pairs = || own.iter().zip(&other).filter_map(|(own, other)| own.zip(*other));
+        [1.0, 1e-3, 1e3].into_iter().find(|ratio: &f64| {
+            let factor = 3_600.0 / self.step as f64 / ratio;
+            agree(pairs().map(|(own, other)| (own, other * factor)), digit * factor)
+        })
+    }
+
+    /// What the rows must confirm if `power` is left out for the energy `of`.
+    fn power_check(&self, power: &Series, of: &Series) -> Option<Containment> {
+        let table = self.table;
+        let mut taken = self.peers(power);
+        taken.retain(|other| !other.is_power() && other.column != of.column);
+        if let Some(ratio) = self.unit_ratio(power, of).or((!power.is_power()).then_some(1.0)) {
+            taken.retain(|other| other.flow != of.flow || table.headings[other.column].is_part());
+            taken.insert(0, of);
+            return Some(
+                Containment::new(table, &[power], Relation::MeanPower, &taken).with_unit_ratio(ratio),
+            );
+        }
+        taken.insert(0, of);
+        // Beside both directions, a further power is that of a device behind the meter. Beside the energy of days, it is a peak.
+        let has = |flow| taken.iter().any(|other| other.flow == Some(flow));
+        let is_other = has(Flow::Drawn) && has(Flow::FedIn) || self.step > 3_600;
+        (!is_other).then(|| Containment::new(table, &[power], Relation::Roughly, &taken))
     }
 
     /// Power beside energy. Without a unit, the numbers tell: 1.648 kW beside 0.412 kWh in a quarter-hour.
@@ -211,15 +242,7 @@ impl Comparison<'_, '_> {
         let powers: Vec<_> = powers.map(|one| one.quantity).collect();
         for one in self.series.clone() {
             let heading = &table.headings[one.column];
-            let is_proportional = |other: &Series| {
-                let digit = table.resolution(other.column);
-                let (own, other) = (table.numbers(one.column), table.numbers(other.column));
-                let pairs = || own.iter().zip(&other).filter_map(|(own, other)| own.zip(*other));
-                let factor = 3_600.0 / self.step as f64;
-                [factor, factor * 1e3, factor / 1e3]
-                    .iter()
-                    .any(|factor| agree(pairs().map(|(own, other)| (own, other * factor)), digit * factor))
-            };
+            let is_proportional = |other: &Series| self.unit_ratio(&one, other).is_some();
             let is_energy_of_it = |other: &&Series| {
                 let other_heading = &table.headings[other.column];
                 if !one.is_power() {
@@ -284,11 +307,13 @@ impl Comparison<'_, '_> {
                 form: Form::Power,
                 ..Rank::default()
             };
+            let check = self.power_check(&one, of);
             self.remove(
                 one.column,
                 of.column,
                 Some(rank).filter(|_| one.is_power() && is_only && is_whole),
             );
+            self.notes.checks.extend(check);
         }
         Ok(())
     }
@@ -322,6 +347,11 @@ impl Comparison<'_, '_> {
                 && best < own
             {
                 let can_stand_in = (own.form == Form::Counter) == (best.form == Form::Counter);
+                if !can_stand_in && own.form == Form::Counter && table.trend(one.column, |_| true).falls == 0
+                {
+                    let check = Containment::new(table, &[&one], Relation::Growth, &self.peers(&one));
+                    self.notes.checks.push(check);
+                }
                 self.remove(one.column, of, can_stand_in.then_some(own));
             }
         }
@@ -361,7 +391,14 @@ impl Comparison<'_, '_> {
                 .filter(|other| count(other.column) >= 2 * count(one.column).max(1));
             let mut denser =
                 denser.filter(|other| one.flow.is_none() || other.flow.is_none() || one.flow == other.flow);
-            if denser.any(|other| is_summed(&other)) {
+            if let Some(of) = denser.find(is_summed) {
+                // A layout can't tell two columns with one heading apart, so listing that heading settles it.
+                if !(one.is_listed && table.names[one.column] == table.names[of.column]) {
+                    let sums = head(one.column);
+                    let period = sums.split(Option::is_some).map(<[_]>::len).max().unwrap_or(0) + 1;
+                    let check = Containment::new(table, &[&one], Relation::Subtotal(period), &[of]);
+                    self.notes.checks.push(check.with_unit_ratio(1.0));
+                }
                 self.series.retain(|other| other.column != one.column);
                 let what = format!("{} in column {}", table.name(one.column), one.column + 1);
                 self.notes.skip(what, "sums of shorter intervals that were taken");

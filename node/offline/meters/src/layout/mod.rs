@@ -21,6 +21,7 @@ mod series;
 pub(crate) mod shape;
 mod strict;
 mod suggest;
+mod tally;
 mod time;
 mod title;
 mod unknown_columns;
@@ -40,7 +41,8 @@ use crate::base::timestamp::{DateOrder, IntervalLabel, LocalTime, ParsedTime};
 use crate::input::csv::Row;
 use crate::saved::{self, SavedTable};
 use candidate::Candidate;
-use containment::Containment;
+pub(crate) use containment::Term;
+use containment::{Checks, Containment};
 use counter::{Counters, Evidence};
 pub(crate) use descriptors::Descriptors;
 use interval::Stamps;
@@ -51,6 +53,7 @@ pub(crate) use registers::{RowMeaning, RowType};
 pub(crate) use rows::fill_down::Fill;
 use rows::{row_keys, row_types};
 pub(crate) use series::Series;
+pub(crate) use tally::Tally;
 use time::{day_rows, periods, stated_zone, time_columns};
 pub(crate) use time_columns::{TimeCell, TimeColumns};
 pub(crate) use title::Title;
@@ -114,7 +117,7 @@ pub(crate) struct Notes {
     /// What, and the option that overrides it.
     pub(crate) assumed: Vec<(String, String)>,
     /// What every row must confirm about the skipped columns.
-    pub(crate) checks: Vec<Containment>,
+    checks: Vec<Containment>,
 }
 
 impl Notes {
@@ -135,6 +138,7 @@ pub(crate) struct Layout {
     pub(crate) fill: Fill,
     pub(crate) registers: Registers,
     pub(crate) counters: Counters,
+    pub(crate) checks: Checks,
     /// How each column of quality flags marks an estimate.
     pub(crate) flags: BTreeMap<usize, Flags>,
     /// What to ask if two rows have different values for the same time.
@@ -382,17 +386,7 @@ impl Layout {
                 None => series.push(spare),
             }
         }
-        // Counters need not start together.
-        notes.checks.retain(|check| {
-            !(check.is_power && stamps.step < 900)
-                && check
-                    .columns()
-                    .all(|column| counters.of_column(column) != Some(true))
-        });
-        notes
-            .checks
-            .iter_mut()
-            .for_each(|check| check.suggest(table, &series));
+        let checks = Checks::new(table, &series, &counters, stamps.step, &mut notes);
         let unread = row_keys::unread(table, &when, &descriptors, &series);
         row_keys::ask_about_ids(table, &unread, &descriptors, &series, title)?;
         let conflict_question = row_keys::conflict_question(table, &unread, &when, &descriptors, &registers);
@@ -475,6 +469,7 @@ impl Layout {
             descriptors,
             registers,
             counters,
+            checks,
             flags,
             conflict_question,
             dormant,

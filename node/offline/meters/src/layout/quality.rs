@@ -1,6 +1,6 @@
 //! Columns of quality flags: finds them by heading or content, and asks about flags that are not understood.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::candidate::Candidate;
 use super::suggest::quoted;
@@ -19,6 +19,8 @@ pub(crate) enum Flags {
     Boolean(bool),
     /// By the flags that the layout lists.
     Listed(Vec<String>),
+    /// Also by a placeholder such as `N/A`, since measured values are marked in another way.
+    OrPlaceholder(Box<Self>),
 }
 
 impl Flags {
@@ -38,9 +40,25 @@ impl Flags {
         }
     }
 
+    /// Makes placeholders count as estimates, unless they are what the column has for ordinary values.
+    fn with_placeholders(self, table: &Candidate<'_>, column: usize) -> Self {
+        let is_measured = |cell: &str| cell.is_empty() || self.is_estimate(cell) == Some(false);
+        match !matches!(self, Self::Listed(_)) && raw_cells(table, column).any(is_measured) {
+            true => Self::OrPlaceholder(Box::new(self)),
+            false => self,
+        }
+    }
+
+    /// Whether a flag counts as an estimate only because it gives no grade.
+    pub(crate) fn is_ungraded(&self, text: &str) -> bool {
+        matches!(self, Self::OrPlaceholder(_)) && flag::is_placeholder(text)
+    }
+
     /// `None` if the flag is unknown.
     pub(crate) fn is_estimate(&self, text: &str) -> Option<bool> {
         match self {
+            Self::OrPlaceholder(_) if flag::is_placeholder(text) => Some(true),
+            Self::OrPlaceholder(flags) => flags.is_estimate(text),
             Self::Words => flag::is_estimate(text),
             Self::Boolean(marks) => flag::boolean(text)
                 .map(|is| is == *marks)
@@ -48,6 +66,15 @@ impl Flags {
             Self::Listed(flags) => Some(flags.iter().any(|flag| flag == text.trim())),
         }
     }
+}
+
+/// The sampled cells of a column, with empty ones and placeholders.
+fn raw_cells<'a>(table: &'a Candidate<'_>, column: usize) -> impl Iterator<Item = &'a str> {
+    table
+        .sample
+        .rows
+        .iter()
+        .filter_map(move |row| Some(row.get(column)?.trim()))
 }
 
 /// Whether a heading says that its column grades the values. A `Status` may be that of a device.
@@ -106,7 +133,14 @@ pub(super) fn find(table: &Candidate<'_>, when: &TimeColumns, descriptors: &mut 
         let is_spelled_out = all
             .iter()
             .any(|(text, meaning)| meaning.is_some() && flag::is_spelled_out(text));
+        // `E` and `W` are German flags, but also east and west.
+        let may_be_compass = all.iter().any(|(text, _)| text.eq_ignore_ascii_case("w"))
+            && !["flag", "kennzeichen", "wertart"]
+                .iter()
+                .any(|word| table.headings[*column].is(word));
+        let has_ungraded = has(Some(false)) && raw_cells(table, *column).any(flag::is_placeholder);
         let are_letters = has(Some(false))
+            && !may_be_compass
             && !has(None)
             && all
                 .iter()
@@ -114,6 +148,7 @@ pub(super) fn find(table: &Candidate<'_>, when: &TimeColumns, descriptors: &mut 
         let may_change = !table.sample.is_complete && !has(None) && (is_named || is_spelled_out);
         has(Some(true)) && (is_named || is_spelled_out || are_letters)
             || is_named && all.len() > 1
+            || has_ungraded && (is_named || is_spelled_out)
             || may_change
     };
     if let TimeColumns::Day { times, .. } = when {
@@ -166,7 +201,12 @@ pub(super) fn flags(
 ) -> Result<BTreeMap<usize, Flags>, Error> {
     let all: BTreeMap<_, _> = columns
         .iter()
-        .map(|column| (*column, Flags::of(table, *column)))
+        .map(|column| {
+            (
+                *column,
+                Flags::of(table, *column).with_placeholders(table, *column),
+            )
+        })
         .collect();
     for (column, flags) in all.iter().filter(|_| !table.is_series) {
         let texts = table.texts(*column);
@@ -194,6 +234,10 @@ pub(super) fn flags(
             && table.saved.is_none()
             && table.known.is_none()
         {
+            let ungraded: BTreeSet<String> = raw_cells(table, *column)
+                .filter(|cell| flags.is_ungraded(cell))
+                .map(quoted)
+                .collect();
             return Err(Error::ask(
                 format!(
                     "line {}: {} in {name} could mark measured or estimated values",
@@ -203,7 +247,9 @@ pub(super) fn flags(
                 format!(
                     "--layout FILE with columns = {{ {} = {{ estimated = [{}] }} }} # remove the flags of measured values",
                     quoted(&name),
-                    [with(Some(true)), unknown].concat().join(", ")
+                    [with(Some(true)), Vec::from_iter(ungraded), unknown]
+                        .concat()
+                        .join(", ")
                 ),
             ));
         }

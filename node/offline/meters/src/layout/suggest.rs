@@ -32,31 +32,62 @@ pub(super) fn with<T: std::fmt::Display>(
     open: &[usize],
     more: impl Fn(&Series) -> T,
 ) -> String {
-    let mut counts = BTreeMap::<&String, usize>::new();
-    for name in &table.names {
-        *counts.entry(name).or_default() += 1;
+    Template::new(table, settled, more).option(open)
+}
+
+/// A table's headings, and the entries of its settled columns.
+#[derive(Clone, Default)]
+pub(super) struct Template {
+    names: Vec<String>,
+    roles: BTreeMap<usize, String>,
+}
+
+impl Template {
+    pub(super) fn new<T: std::fmt::Display>(
+        table: &Candidate<'_>,
+        settled: &[Series],
+        more: impl Fn(&Series) -> T,
+    ) -> Self {
+        let mut counts = BTreeMap::<&String, usize>::new();
+        for name in &table.names {
+            *counts.entry(name).or_default() += 1;
+        }
+        let mut roles = BTreeMap::new();
+        for one in settled {
+            let is_repeated = counts[&table.names[one.column]] > 1;
+            let meter = one
+                .meter
+                .as_deref()
+                .filter(|meter| !is_repeated && Some(*meter) != table.headings[one.column].meter.as_deref());
+            let meter = meter
+                .map(|meter| format!("meter = {}, ", quoted(meter)))
+                .unwrap_or_default();
+            let flow = flow_name(one.flow.unwrap_or(Flow::Drawn));
+            roles.insert(one.column, format!("{{ {meter}flow = \"{flow}\"{} }}", more(one)));
+        }
+        Self {
+            names: table.names.clone(),
+            roles,
+        }
     }
-    let mut roles: BTreeMap<usize, String> = open.iter().map(|column| (*column, quoted(OPEN))).collect();
-    for one in settled {
-        let is_repeated = counts[&table.names[one.column]] > 1;
-        let meter = one
-            .meter
-            .as_deref()
-            .filter(|meter| !is_repeated && Some(*meter) != table.headings[one.column].meter.as_deref());
-        let meter = meter
-            .map(|meter| format!("meter = {}, ", quoted(meter)))
-            .unwrap_or_default();
-        let flow = flow_name(one.flow.unwrap_or(Flow::Drawn));
-        roles.insert(one.column, format!("{{ {meter}flow = \"{flow}\"{} }}", more(one)));
+
+    pub(super) fn unsettle(&mut self, columns: &[usize]) {
+        self.roles.retain(|column, _| !columns.contains(column));
     }
-    let mut names = BTreeSet::new();
-    roles.retain(|column, _| names.insert(&table.names[*column]));
-    let entries = roles
-        .iter()
-        .map(|(column, role)| (table.names[*column].as_str(), role.as_str()));
-    let help = "{ flow = \"drawn\" }, { flow = \"fed-in\" } or \"ignore\". Columns add up, so ignore parts of another column; \
+
+    /// The option, with an open choice for each column in `open` that is not settled.
+    pub(super) fn option(self, open: &[usize]) -> String {
+        let mut roles: BTreeMap<usize, String> = open.iter().map(|column| (*column, quoted(OPEN))).collect();
+        roles.extend(self.roles);
+        let mut names = BTreeSet::new();
+        roles.retain(|column, _| names.insert(&self.names[*column]));
+        let entries = roles
+            .iter()
+            .map(|(column, role)| (self.names[*column].as_str(), role.as_str()));
+        let help = "{ flow = \"drawn\" }, { flow = \"fed-in\" } or \"ignore\". Columns add up, so ignore parts of another column; \
         for a separate meter, add meter = \"NAME\"";
-    option("columns", entries, help)
+        option("columns", entries, help)
+    }
 }
 
 /// `--layout FILE with registers = { … }`; `None` is an open choice.

@@ -22,6 +22,8 @@ const CELLS: usize = 1_500_000;
 struct Seen {
     texts: BTreeSet<String>,
     kinds: u8,
+    /// Whether it has had `N/A`, which matters in a column of flags.
+    has_placeholder: bool,
 }
 
 impl Seen {
@@ -87,11 +89,13 @@ pub(super) fn survey(rows: &mut Lookahead<'_>, heading: &Row, stamp: usize) -> R
             columns.resize(row.cells.len(), Seen::default());
         }
         let mut is_new = false;
-        for (seen, cell) in columns
-            .iter_mut()
-            .zip(&row.cells)
-            .filter(|(_, cell)| is_filled(cell))
-        {
+        for (seen, cell) in columns.iter_mut().zip(&row.cells) {
+            if !is_filled(cell) {
+                is_new |= cell.contains('/')
+                    && !std::mem::replace(&mut seen.has_placeholder, true)
+                    && cells < CELLS;
+                continue;
+            }
             if seen.has_number_like(cell) {
                 continue;
             }

@@ -14,7 +14,7 @@ use crate::base::timestamp::{IntervalLabel, Moment, at};
 use crate::heading::Heading;
 use crate::heading::rank::Measure;
 use crate::input::csv::Row;
-use crate::layout::{Fill, Layout, Series, TimeColumns, Title, stated_step};
+use crate::layout::{Fill, Layout, Series, Tally, Term, TimeColumns, Title, stated_step};
 use crate::options::Options;
 use crate::output::report::Report;
 use crate::table::booking::Booking;
@@ -257,14 +257,16 @@ impl Cells {
         let stamp = self.times.stamp(layout, cells)?;
         self.stamp = Some(stamp);
         let time = (stamp, stamp.usual_span(layout).filter(|_| step == layout.step));
-        if let Some(check) = layout
-            .notes
-            .checks
-            .iter()
-            .find(|check| !check.holds(|column| cell(cells, column)))
-        {
-            self.question = Some(check.question(line));
+        let number = |term: &Term| term.of(cell(cells, term.column));
+        if let Some(check) = layout.checks.in_row.iter().find(|check| !check.holds(number)) {
+            self.question = Some(layout.checks.question(check, line));
         }
+        tally(
+            &mut self.places.kinds[kind].tallies,
+            layout,
+            (line, stamp, step),
+            number,
+        );
         let is_shared = || {
             layout
                 .shares
@@ -311,7 +313,7 @@ impl Cells {
         out.report.unit = out.report.unit.or(Some(unit));
         let estimated = series
             .quality_column
-            .is_some_and(|flags| self.is_estimated(layout, row, column, flags));
+            .is_some_and(|flags| self.is_estimated(layout, row, (column, flags), out.report));
         let heading = cell(&self.headings, column);
         let reading = Reading {
             line: row.line,
@@ -334,7 +336,13 @@ impl Cells {
     }
 
     /// Whether a row's flag marks the value in `column` as an estimate.
-    fn is_estimated(&mut self, layout: &Layout, row: &Line<'_>, column: usize, flags: usize) -> bool {
+    fn is_estimated(
+        &mut self,
+        layout: &Layout,
+        row: &Line<'_>,
+        (column, flags): (usize, usize),
+        report: &mut Report,
+    ) -> bool {
         let flags = layout
             .descriptors
             .day_flags
@@ -342,7 +350,14 @@ impl Cells {
             .copied()
             .unwrap_or(flags);
         let (flag, heading) = (cell(row.cells, flags), cell(&self.headings, column));
-        let read = |flag: &str| layout.flags[&flags].is_estimate(flag) == Some(true);
+        let read = |flag: &str| {
+            let meaning = &layout.flags[&flags];
+            if meaning.is_ungraded(flag) {
+                let what = format!("the flag {:?} in {}", flag.trim(), cell(&self.headings, flags));
+                report.skip(what, "no grade; its values count as estimated");
+            }
+            meaning.is_estimate(flag) == Some(true)
+        };
         // Some list the headings of the estimated columns.
         let is_listed =
             || !heading.is_empty() && layout.descriptors.day_flags.is_empty() && flag.contains(heading);
@@ -432,6 +447,24 @@ struct Line<'a> {
     kind: usize,
     /// The unit that its register names.
     unit: Option<Unit>,
+}
+
+/// Adds a row to the checks that span rows.
+#[inline]
+fn tally(
+    tallies: &mut [Tally],
+    layout: &Layout,
+    (line, stamp, step): (u64, Stamp, i64),
+    number: impl Fn(&Term) -> Option<f64>,
+) {
+    if !tallies.is_empty()
+        && let Some((time, _)) = stamp.rough_span(layout)
+    {
+        let step = if layout.descending { -step } else { step };
+        for (tally, check) in tallies.iter_mut().zip(&layout.checks.across_rows) {
+            tally.add(check, (line, time, step), &number);
+        }
+    }
 }
 
 fn cell(cells: &[String], column: usize) -> &str {

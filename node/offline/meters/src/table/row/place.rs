@@ -6,7 +6,7 @@ use crate::base::energy::{Flow, Unit};
 use crate::base::error::Error;
 use crate::heading::rank::{Form, Rank};
 use crate::heading::{Heading, flow_of_title};
-use crate::layout::{Layout, RowMeaning, RowType, Series, TimeColumns, counter};
+use crate::layout::{Layout, RowMeaning, RowType, Series, Tally, TimeColumns, counter};
 use crate::output::report::Report;
 use crate::table::booking::{Booking, Source};
 use crate::table::register::{Output, Register, RegisterSettings};
@@ -42,6 +42,8 @@ pub(super) struct Kind {
     successor: usize,
     pub(super) row: RowType,
     pub(super) last_line: u64,
+    /// One for each check that spans rows.
+    pub(super) tallies: Vec<Tally>,
     counts: Result<RowMeaning, String>,
     /// For each series the places of its energy and of its power.
     places: Vec<[Option<usize>; 2]>,
@@ -123,6 +125,7 @@ impl Places {
             key: self.key.clone(),
             successor: self.kinds.len(),
             last_line: 0,
+            tallies: vec![Tally::default(); layout.checks.across_rows.len()],
             row,
             counts,
             places: vec![[None; 2]; layout.series.len()],
@@ -305,6 +308,14 @@ impl Places {
         booking: &mut Booking<'_, '_>,
         report: &mut Report,
     ) -> Result<(), Error> {
+        let tallies = self
+            .kinds
+            .iter_mut()
+            .flat_map(|kind| kind.tallies.iter_mut().zip(&layout.checks.across_rows));
+        let refuted = tallies.filter_map(|(tally, check)| Some((tally.finish(check, layout.step)?, check)));
+        if let Some((line, check)) = refuted.min_by_key(|(line, _)| *line) {
+            return Err(layout.checks.question(check, line));
+        }
         let mut out = Output {
             layout,
             booking,

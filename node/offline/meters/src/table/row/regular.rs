@@ -1,12 +1,14 @@
 //! Parses regular rows into blocks. A regular row has a later quarter-hour than the row before, and only simple numbers and gaps.
 
+use super::tally;
 use super::time::Times;
 use crate::base::energy::Unit;
 use crate::base::number::{DecimalMark, Simple, is_number, is_present};
 use crate::input::csv::RawRow;
-use crate::layout::{Fill, Layout};
+use crate::layout::{Fill, Layout, Tally, Term};
 use crate::table::lookahead::Lookahead;
 use crate::table::register::lane::{Block, RowTime};
+use crate::table::stamp::Stamp;
 
 /// Cells in a block, unless that gives fewer or more rows than these. Two blocks should fit into the processor's caches.
 const CELLS: usize = if cfg!(test) { 100 } else { 40_000 };
@@ -31,6 +33,11 @@ pub(super) struct Parser<'a> {
     pub(super) columns: Vec<Column>,
     /// Columns of values that have no lane. A value in one of them ends the run.
     pub(super) idle: Vec<usize>,
+    /// For each of the table's columns, its place in `columns`. The checks use it to parse no number twice.
+    pub(super) places: Vec<Option<usize>>,
+    /// The columns that only the checks read.
+    pub(super) checked: Vec<usize>,
+    pub(super) tallies: Vec<Tally>,
     /// The latest epoch so far.
     pub(super) epoch: i32,
     /// The line of the last row.
@@ -38,6 +45,21 @@ pub(super) struct Parser<'a> {
 }
 
 impl Parser<'_> {
+    /// Finds the columns of the checks, once `columns` is complete.
+    pub(super) fn prepare_checks(&mut self) {
+        let layout = self.layout;
+        let checked = || layout.checks.columns();
+        self.places = vec![None; checked().max().map_or(0, |last| last + 1)];
+        for (at, column) in self.columns.iter().enumerate() {
+            if let Some(place) = self.places.get_mut(column.index) {
+                *place = Some(at);
+            }
+        }
+        self.checked = checked()
+            .filter(|column| self.places[*column].is_none())
+            .collect();
+    }
+
     /// Overwrites a block with the next rows; `false` if the run ends before it is full.
     pub(super) fn fill(&mut self, block: &mut Block, rows: &mut Lookahead<'_>) -> bool {
         block.times.clear();
@@ -76,8 +98,8 @@ impl Parser<'_> {
             && !may_change_step
             && self.idle.iter().all(|column| is_gap(row, *column))
             && self.layout.dormant.iter().all(is_still_dormant)
-            && self.confirms_layout(row)
-            && self.numbers(row, numbers);
+            && self.numbers(row, numbers)
+            && self.confirms_layout((line, stamp), row, numbers);
         if !is_regular {
             return None;
         }
@@ -87,15 +109,20 @@ impl Parser<'_> {
         Some(time)
     }
 
-    fn confirms_layout(&self, row: RawRow<'_>) -> bool {
-        let is_ascii = std::cell::Cell::new(true);
-        let text = |column| {
-            row.text(column).unwrap_or_else(|| {
-                is_ascii.set(false);
-                ""
-            })
+    /// Checks the row whose numbers are the last of `numbers`, and adds it to the tallies if it passes.
+    fn confirms_layout(&mut self, (line, stamp): (u64, Stamp), row: RawRow<'_>, numbers: &[Simple]) -> bool {
+        let (layout, places) = (self.layout, &self.places);
+        let numbers = &numbers[numbers.len() - self.columns.len()..];
+        let number = |term: &Term| match places[term.column] {
+            Some(place) => Some(term.scaled(numbers[place].decimal()?)),
+            None => term.of(row.text(term.column)?),
         };
-        self.layout.notes.checks.iter().all(|check| check.holds(text)) && is_ascii.get()
+        let holds = self.checked.iter().all(|column| row.cell(*column).is_ascii())
+            && layout.checks.in_row.iter().all(|check| check.holds(number));
+        if holds {
+            tally(&mut self.tallies, layout, (line, stamp, layout.step), number);
+        }
+        holds
     }
 
     #[inline(never)]

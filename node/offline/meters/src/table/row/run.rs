@@ -92,11 +92,18 @@ impl Runs {
             time_cells: &mut self.time_cells,
             columns: Vec::new(),
             idle: Vec::new(),
+            places: Vec::new(),
+            checked: Vec::new(),
+            tallies: places
+                .last_kind()
+                .map(|kind| std::mem::take(&mut kind.tallies))
+                .unwrap_or_default(),
             epoch: i32::MIN,
             line: places.last_kind().map_or(0, |kind| kind.last_line),
         };
         let mut has_rows = false;
         if let Some(mut lanes) = Lanes::new(&mut parser, places, booking) {
+            parser.prepare_checks();
             let is_full = parser.fill(&mut self.block, rows);
             has_rows = !self.block.times.is_empty();
             if has_rows {
@@ -105,7 +112,7 @@ impl Runs {
             }
         }
         if let Some(kind) = places.last_kind() {
-            kind.last_line = parser.line;
+            (kind.last_line, kind.tallies) = (parser.line, parser.tallies);
         }
         self.pause = if has_rows { 0 } else { self.failures };
         self.failures = if has_rows {

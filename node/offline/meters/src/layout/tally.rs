@@ -1,0 +1,230 @@
+//! Checks a [`Containment`] that spans rows: of a counter, of power, or of subtotals.
+//!
+//! Nothing is compared across missing rows, which the summary reports as gaps.
+
+use super::containment::{Containment, Relation, TOLERANCE, Term};
+use crate::heading::rank::Form;
+
+/// Momentary power may exceed the mean by this factor for any length of time.
+const MOMENTARY_EXCESS: f64 = 1.5;
+/// Values that are sampled at different moments may be apart by the energy of this many hours at their peak.
+const LAG_HOURS: f64 = 2.0;
+/// The lowest such peak in watts, so that standby power is no contradiction.
+const LOWEST_PEAK: f64 = 200.0;
+
+/// One side of the comparison in one row.
+#[derive(Clone, Copy, Default)]
+struct Side {
+    /// In watt-hours; `None` if all cells are empty.
+    energy: Option<f64>,
+    /// A counter has its first reading, or has restarted.
+    has_restarted: bool,
+    lacks_reading: bool,
+}
+
+impl Side {
+    /// `readings` are the last ones of the counters. `hours` is negative if the newest row comes first.
+    fn read(terms: &[Term], readings: &mut [f64], hours: f64, number: impl Fn(&Term) -> Option<f64>) -> Self {
+        let mut side = Self::default();
+        for (term, last) in terms.iter().zip(readings) {
+            let is_counter = term.form == Form::Counter;
+            // Loggers write 0 for a reading that failed.
+            let is_valid = |value: &f64| !(is_counter && *value == 0.0 && *last > 0.0);
+            let Some(value) = number(term).map(f64::abs).filter(is_valid) else {
+                side.lacks_reading |= is_counter;
+                continue;
+            };
+            *side.energy.get_or_insert(0.0) += match term.form {
+                Form::Counter => {
+                    let before = std::mem::replace(last, value);
+                    let growth = (value - before) * hours.signum();
+                    let has_restarted = growth < 0.0 || before == 0.0 && value > 0.0;
+                    side.has_restarted |= has_restarted;
+                    if has_restarted { 0.0 } else { growth }
+                }
+                Form::Power => value * hours.abs(),
+                Form::Profile | Form::Period => value,
+            };
+        }
+        side
+    }
+}
+
+/// The rows since the omitted columns last had a value to compare.
+#[derive(Clone, Copy, Default)]
+struct Window {
+    /// The omitted and the taken energy of the row with that value.
+    first: Option<(f64, f64)>,
+    /// The number of rows after it, and their taken energy.
+    rows: usize,
+    taken: f64,
+}
+
+/// The state of one check for one meter and register.
+///
+/// A reading or a sum may come after its amounts or before them. One of these two alignments must hold in all rows.
+#[derive(Clone, Default)]
+pub(crate) struct Tally {
+    /// The last row's line, its Unix seconds, and its distance from the row before.
+    last: Option<(u64, i64, i64)>,
+    readings: Vec<f64>,
+    window: Window,
+    /// The taken less the omitted energy, by alignment.
+    balances: [f64; 2],
+    /// The most omitted energy in a row since the balance became negative.
+    peak: f64,
+    /// The hours with omitted energy since the taken columns last had any.
+    unmatched_hours: f64,
+    /// The first line that contradicts each alignment.
+    refuted: [Option<u64>; 2],
+}
+
+const AFTER: usize = 0;
+const BEFORE: usize = 1;
+
+impl Tally {
+    /// Adds a row. `step` is in seconds, and negative if the newest row comes first.
+    pub(crate) fn add(
+        &mut self,
+        check: &Containment,
+        (line, time, step): (u64, i64, i64),
+        number: impl Fn(&Term) -> Option<f64>,
+    ) {
+        let distance = self
+            .last
+            .map_or(i64::MAX, |(_, last, _)| (time - last) * step.signum());
+        if check.relation == Relation::MeanPower {
+            self.compare_power(check, distance, step);
+        }
+        self.last = Some((line, time, distance));
+        if !(1..=step.abs() * 3 / 2).contains(&distance) {
+            self.readings.clear();
+            self.readings.resize(check.omitted.len() + check.taken.len(), 0.0);
+            (self.window, self.balances) = Default::default();
+        }
+        let seconds = match check.relation {
+            Relation::Roughly => distance.min(step.abs()).max(1) * step.signum(),
+            _ => step,
+        };
+        let hours = seconds as f64 / 3_600.0;
+        let (own, theirs) = self.readings.split_at_mut(check.omitted.len());
+        let omitted = Side::read(&check.omitted, own, hours, &number);
+        let taken = Side::read(&check.taken, theirs, hours, &number);
+        let (energy, amount) = (omitted.energy.unwrap_or(0.0), taken.energy.unwrap_or(0.0));
+        let is_outage = energy == 0.0 && check.omitted[0].form == Form::Counter && !omitted.has_restarted;
+        let is_unknown = taken.has_restarted
+            || taken.lacks_reading
+            || taken.energy.is_none() && (check.allows_gaps || is_outage);
+        if is_unknown || omitted.has_restarted {
+            if omitted.lacks_reading && is_unknown || is_outage {
+                own.fill(0.0);
+            }
+            (self.window, self.balances) = Default::default();
+            self.window.first = (!is_unknown).then_some((0.0, amount));
+            return;
+        }
+        let Window {
+            first,
+            rows,
+            taken: between,
+        } = self.window;
+        match check.relation {
+            Relation::MeanPower => {}
+            Relation::Roughly => self.compare_roughly(check, energy, amount, hours.abs()),
+            // Its first change may include energy from before the first row or a gap.
+            Relation::Growth
+                if energy > 0.0 && check.lags && first.is_none_or(|(growth, _)| growth == 0.0) => {}
+            Relation::Growth if energy > 0.0 => {
+                self.compare(check, AFTER, energy, between + amount);
+                if let Some((_, first)) = first {
+                    self.compare(check, BEFORE, energy, first + between);
+                }
+            }
+            Relation::Subtotal(period) if omitted.energy.is_some() => {
+                if first.is_some() || rows + 1 >= period {
+                    self.compare(check, AFTER, energy, between + amount);
+                }
+                if let Some((sum, first)) = first {
+                    self.compare(check, BEFORE, sum, first + between);
+                }
+            }
+            _ => {
+                (self.window.rows, self.window.taken) = (rows + 1, between + amount);
+                return;
+            }
+        }
+        self.window = Window {
+            first: Some((energy, amount)),
+            ..Window::default()
+        };
+    }
+
+    /// Compares the last rows, and returns the line by which the table has contradicted the check, if it has.
+    pub(crate) fn finish(&mut self, check: &Containment, step: i64) -> Option<u64> {
+        match (check.relation, self.window.first) {
+            (Relation::MeanPower, _) => self.compare_power(check, step, step),
+            (Relation::Subtotal(period), Some((sum, first))) if self.window.rows + 1 >= period => {
+                self.compare(check, BEFORE, sum, first + self.window.taken);
+            }
+            _ => {}
+        }
+        match check.relation {
+            Relation::Growth | Relation::Subtotal(_) => Some(self.refuted[AFTER]?.max(self.refuted[BEFORE]?)),
+            _ => self.refuted[AFTER],
+        }
+    }
+
+    fn refute(&mut self, alignment: usize) {
+        self.refuted[alignment] = self.refuted[alignment].or(self.last.map(|(line, ..)| line));
+    }
+
+    /// Compares the energy of the window.
+    fn compare(&mut self, check: &Containment, alignment: usize, omitted: f64, taken: f64) {
+        let balance = self.balances[alignment] + taken - omitted;
+        let explained = omitted * TOLERANCE + check.slack * (self.window.rows + 1) as f64;
+        let balance = balance.max((balance + explained).min(0.0));
+        if balance < -check.counter_slack {
+            self.refute(alignment);
+        }
+        // A counter that lags may catch up.
+        self.balances[alignment] = balance.min(if check.relation == Relation::Growth {
+            taken
+        } else {
+            0.0
+        });
+    }
+
+    /// Compares the last row, once the distance to the `next` shows whether the step has become shorter.
+    fn compare_power(&mut self, check: &Containment, next: i64, step: i64) {
+        if let (Some((_, _, distance)), Some((omitted, taken))) = (self.last, self.window.first) {
+            let seconds = distance.abs().min(next.abs()).min(step.abs());
+            self.compare(check, AFTER, omitted * seconds as f64 / step.abs() as f64, taken);
+        }
+    }
+
+    fn compare_roughly(&mut self, check: &Containment, omitted: f64, taken: f64, hours: f64) {
+        let factor = if check.is_power() {
+            MOMENTARY_EXCESS
+        } else {
+            1.0 + TOLERANCE
+        };
+        if self.balances[AFTER] == 0.0 {
+            self.peak = LOWEST_PEAK * hours;
+        }
+        self.peak = self.peak.max(omitted);
+        self.balances[AFTER] = (self.balances[AFTER] + taken * factor + check.slack - omitted).min(0.0);
+        if taken > 0.0 {
+            self.unmatched_hours = 0.0;
+        } else if omitted > LOWEST_PEAK * hours {
+            self.unmatched_hours += hours.min(1.0);
+        }
+        let lag = if self.unmatched_hours > LAG_HOURS {
+            0.0
+        } else {
+            self.peak * LAG_HOURS / hours.min(1.0)
+        };
+        if -self.balances[AFTER] > lag + check.counter_slack {
+            self.refute(AFTER);
+        }
+    }
+}
