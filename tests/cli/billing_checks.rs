@@ -265,6 +265,20 @@ fn documents_state_each_vat_rate_and_what_they_amend() {
 }
 
 #[test]
+fn a_partner_that_occurs_only_in_a_correction_has_its_name() {
+    let agreement =
+        "[[ppa]]\nseller = 'Rita'\nbuyer = 'Finn'\nprice = '10 ct'\nvalid_until = '2024-09-30'\n[sharing]";
+    let cluster = elm(&[("[sharing]", agreement)]);
+    import(&cluster, "");
+    assert_says(bill(&cluster, "2024-09 --final"), 0, &[]);
+    apply(&cluster, &[("10 ct", "12 ct")]);
+    assert_says(bill(&cluster, "2024-10 --final"), 0, &[]);
+    let page = read(&cluster, "invoices/2024-10/2024-10-0002-m2.html");
+    assert!(page.contains("Electricity from Rita, 30 Sep"), "{page}");
+    assert_says(verify(&cluster, "invoices/2024-10"), 0, &["the whole run"]);
+}
+
+#[test]
 fn further_communities_have_their_own_numbers_and_decimals() {
     let cluster = elm(&[
         ("20 ct", "2513.17 ct"),

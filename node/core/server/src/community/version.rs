@@ -39,13 +39,16 @@ pub(super) fn extension(
     {
         return Ok(None);
     }
-    // With more decimals than before, a reversal would not return what was billed.
-    let decimals = billing::currency::decimals(&terms.currency).min(last.map_or(u32::MAX, Summary::decimals));
     Ok(Some(Extension {
         prefix: prefix(ledger, query, community, terms),
-        decimals,
+        decimals: decimals(&terms.currency, last),
         samples: Vec::new(),
     }))
+}
+
+/// A community keeps the decimals of its first run. With more or with fewer, a reversal would not return what was billed.
+fn decimals(currency: &str, last: Option<&Summary>) -> u32 {
+    last.map_or_else(|| billing::currency::decimals(currency), Summary::decimals)
 }
 
 /// The terms' prefix. The community's id is added if an older community has the same, or another has used it for this month.
@@ -90,4 +93,23 @@ pub(super) fn invoicing(extension: &Extension, community: &Community) -> Result<
         );
     }
     Ok(invoicing)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_community_keeps_the_two_decimals_of_version_1() {
+        let old = Summary {
+            month: billing::Month::default(),
+            secret: ledger::Digest::ZERO,
+            is_incomplete: false,
+            totals: vec![("m1".to_owned(), 25_130)],
+            changes: Vec::new(),
+            extension: None,
+        };
+        assert_eq!(["JPY", "KWD"].map(|code| decimals(code, None)), [0, 3]);
+        assert_eq!(["JPY", "KWD"].map(|code| decimals(code, Some(&old))), [2, 2]);
+    }
 }

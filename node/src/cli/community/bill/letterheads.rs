@@ -68,7 +68,12 @@ impl<'a> Letterheads<'a> {
                 .chain(self.members.get(invoice.member.as_str()));
             letterhead.vat_notes = parties.filter_map(|party| party.vat_note.clone()).collect();
         }
-        let partners = invoice.lines.iter().filter_map(|line| line.partner.as_deref());
+        let entries = invoice.entries().iter().map(|entry| &entry.line);
+        let partners = invoice
+            .lines
+            .iter()
+            .chain(entries)
+            .filter_map(|line| line.partner.as_deref());
         letterhead.partners = partners
             .filter_map(|id| Some((id.to_owned(), self.members.get(id)?.name.clone())))
             .collect();
