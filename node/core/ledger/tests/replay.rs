@@ -475,6 +475,24 @@ fn attestations_ticks_and_memberships_leave_the_running_digest_alone() {
 }
 
 #[test]
+fn under_rules_4_a_membership_entry_drops_only_revoked_voters() {
+    for (rules, expected) in [(3, [true, false, false]), (4, [true, true, false])] {
+        let mut cluster = Cluster::with_rules(rules);
+        assert_eq!(
+            cluster.act(ledger::Action::RevokeNode { node: 3 }).refusal(),
+            None
+        );
+        cluster
+            .ledger
+            .apply_membership(cluster.index + 1, vec![[1].into()]);
+        assert_eq!(
+            [1, 2, 3].map(|node| cluster.ledger.voters().contains(node)),
+            expected
+        );
+    }
+}
+
+#[test]
 fn a_nonce_has_as_long_left_after_a_jump_as_before_it() {
     let mut cluster = Cluster::new();
     let envelope = cluster.envelope(script::parse("settle pv 1 5").expect("an action"));

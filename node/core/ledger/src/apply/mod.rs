@@ -42,6 +42,7 @@ use crate::model::audit::AuditRule;
 use crate::state::access::Access;
 use crate::state::ledger::{Applied, ApplyContext, EnvelopeResult, Ledger};
 use crate::state::nonce::NonceEntry;
+use crate::state::rules_version::Rules;
 use authorization::Decision;
 use sha2::Digest as _;
 use std::collections::BTreeSet;
@@ -120,8 +121,14 @@ impl Ledger {
     }
 
     /// Applies the Raft membership entry at `index`: one voter set, or two in a joint configuration.
-    pub fn apply_membership(&mut self, index: u64, configs: Vec<BTreeSet<NodeId>>) {
+    pub fn apply_membership(&mut self, index: u64, mut configs: Vec<BTreeSet<NodeId>>) {
         if self.begin(index, Timestamp::ZERO).is_some() {
+            // The entry isn't signed, so a dishonest leader could otherwise lower the quorum.
+            if self.in_force.rules >= Rules::Four {
+                for config in &mut configs {
+                    config.extend(self.membership.established());
+                }
+            }
             self.membership.set(configs);
         }
     }

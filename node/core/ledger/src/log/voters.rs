@@ -140,6 +140,12 @@ impl Membership {
         self.derive();
     }
 
+    /// The nodes that the admins chose as voters, and that vote in every configuration.
+    pub(crate) fn established(&self) -> impl Iterator<Item = &NodeId> {
+        let votes = |node: &&NodeId| self.configs.iter().all(|config| config.contains(*node));
+        self.members.voters.iter().filter(votes)
+    }
+
     /// Registers a node's key. A key belongs to one node permanently, and so does an id.
     pub(crate) fn register(
         &mut self,
