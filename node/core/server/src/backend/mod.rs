@@ -405,6 +405,8 @@ pub struct Registry {
     pub addresses: BTreeMap<NodeId, String>,
     /// Nodes that were removed.
     pub removed: BTreeSet<NodeId>,
+    /// The rules in force, which the members' builds support.
+    pub(crate) rules: u32,
 }
 
 impl Registry {
@@ -414,6 +416,7 @@ impl Registry {
             revoked: ledger.revoked_keys().clone(),
             addresses: ledger.members().joined.clone(),
             removed: ledger.members().removed.clone(),
+            rules: ledger.rules(),
         }
     }
 }

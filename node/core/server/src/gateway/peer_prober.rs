@@ -303,6 +303,10 @@ impl PeerProber {
         if action.version() < BATCH_VERSION {
             return Ok(());
         }
+        // Checkpoints need endorsements, also while a member is down. Every build that has their rules reads them.
+        if matches!(action, Action::Endorse { .. }) && self.registry().rules >= ledger::checkpoint::RULES {
+            return Ok(());
+        }
         let state = self.state.lock();
         let blockers: Vec<NodeId> = match action.version() {
             BATCH_VERSION => state.jump_blockers(self.node).collect(),
