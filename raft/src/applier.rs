@@ -151,7 +151,7 @@ impl Applier {
             for missing in file.attachments.iter().filter(|a| !present.contains(&a.name)) {
                 attachments.report(missing, MISSING);
             }
-            applier.restore(meta, file, true).await?;
+            applier.restore(meta, file, None, true).await?;
         }
         applier.sweep().await.map_err(disk_fault)?;
         Ok(applier)
@@ -222,9 +222,13 @@ impl Applier {
         &self,
         meta: SnapshotMeta,
         file: SnapshotFile,
+        verified: Option<bytes::Bytes>,
         starting: bool,
     ) -> Result<(), FatalError> {
-        let body = file.load().await.map_err(|e| FatalError::disk(&e))?;
+        let body = match verified {
+            Some(body) => body,
+            None => file.load().await.map_err(|e| FatalError::disk(&e))?,
+        };
         // One that covers no entry is the state that every machine begins with.
         if let Some(position) = Position::of(&meta) {
             let last = position.last;
@@ -464,16 +468,17 @@ impl RaftStateMachine<TypeConfig> for Applier {
     }
 
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, snapshot: SnapshotData) -> io::Result<()> {
-        let (meta, file, received) = match snapshot {
-            SnapshotData::Stored(file) => (meta.clone(), file, None),
+        let (meta, file, verified, received) = match snapshot {
+            SnapshotData::Stored(file) => (meta.clone(), file, None, None),
             SnapshotData::Empty => return Err(io::Error::other("an empty snapshot can't be installed")),
-            SnapshotData::Received(draft, held) => {
+            SnapshotData::Received(mut draft, held) => {
+                let verified = draft.verified.take();
                 self.log.flush().await?;
                 let (meta, file) = self.store.finish(*draft).await.map_err(|e| self.fail(e))?;
-                (meta, file, Some(held))
+                (meta, file, verified, Some(held))
             }
         };
-        if let Err(fault) = self.restore(meta.clone(), file.clone(), false).await {
+        if let Err(fault) = self.restore(meta.clone(), file.clone(), verified, false).await {
             // What this node had before is still here, and is what it starts with again.
             if received.is_some() && fault.kind == FatalErrorKind::Machine {
                 self.store.take_back(&file).await.map_err(|e| self.fail(e))?;

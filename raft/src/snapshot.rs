@@ -92,6 +92,8 @@ pub(crate) struct Draft {
     encoded_meta: Vec<u8>,
     pub(crate) attachments: Arc<[Attachment]>,
     file: Arc<dyn DiskFile>,
+    /// The state machine's data, once a verifier has accepted it, so that installing doesn't read it again.
+    pub(crate) verified: Option<Bytes>,
     /// Set once the draft has become a snapshot. Shared, so that its creator can check after handing it over.
     pub(crate) finished: Arc<AtomicBool>,
 }
@@ -303,6 +305,7 @@ impl SnapshotStore {
             encoded_meta,
             attachments,
             file,
+            verified: None,
             finished: Arc::default(),
         })
     }

@@ -136,6 +136,10 @@ async fn group(network: &MemoryNetwork) -> ([Member; 3], Vec<Replica>) {
     let certified = Arc::default();
     let members = [true, false, false].map(|forges| Member::new(MemoryDisk::default(), &certified, forges));
     let mut replicas = vec![leader(&members[0].disk, network, &members[0]).await];
+    replicas[0]
+        .wait_applied(1, PATIENCE)
+        .await
+        .expect("its membership is committed");
     for (id, member) in (2..).zip(&members[1..]) {
         replicas.push(
             start(id, &member.disk, network, member)

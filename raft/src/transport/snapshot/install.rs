@@ -97,7 +97,7 @@ impl Installer {
     }
 
     async fn try_take(&self, frames: &mut Frames, sender: u64, begin: &Begin) -> Result<Vote, VerifyError> {
-        let (draft, held) = match receive_content(&self.context, frames, &self.store, begin).await {
+        let (mut draft, held) = match receive_content(&self.context, frames, &self.store, begin).await {
             Err(error) if attachment::is_forged(&error) => {
                 return Err(VerifyError::Invalid(error.to_string()));
             }
@@ -105,7 +105,7 @@ impl Installer {
         };
         let (path, finished) = (draft.path.clone(), Arc::clone(&draft.finished));
         let _alone = self.installing.lock().await;
-        let verified = self.verify(sender, begin.vote, &draft).await;
+        let verified = self.verify(sender, begin.vote, &mut draft).await;
         if !matches!(verified, Ok(true)) {
             self.store.discard(&path).await;
             verified?;
@@ -123,7 +123,7 @@ impl Installer {
     }
 
     /// Returns `true` for a valid snapshot, and `false` for one that this node doesn't need.
-    async fn verify(&self, sender: u64, vote: Vote, draft: &Draft) -> Result<bool, VerifyError> {
+    async fn verify(&self, sender: u64, vote: Vote, draft: &mut Draft) -> Result<bool, VerifyError> {
         let is_needed = |position: &Position| Some(position.last) > self.committed();
         let Some(position) = Position::of(&draft.meta).filter(is_needed) else {
             return Ok(false);
@@ -146,6 +146,7 @@ impl Installer {
             store: &self.store.attachments,
         };
         let verdict = verifier.verify(&offer).await;
+        draft.verified = verdict.is_ok().then_some(offer.body);
         // If this node has passed the snapshot meanwhile, the verifier may have judged it by later keys.
         match is_needed(&position) {
             true => verdict.map(|()| true),
