@@ -150,4 +150,10 @@ pub trait Forger: Send + Sync + 'static {
         let _ = (target, index, payload);
         None
     }
+
+    /// Whether the blank entry at `index` is sent as a membership in which only this node votes.
+    fn drops_voters(&self, index: u64) -> bool {
+        let _ = index;
+        false
+    }
 }

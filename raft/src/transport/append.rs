@@ -194,17 +194,7 @@ where
         let Some(frames) = &mut self.frames else {
             return Err(io::ErrorKind::NotConnected.into());
         };
-        let forged = self.lane.context.forger.as_ref().map(|forger| {
-            let mut forged = request.clone();
-            for entry in &mut forged.entries {
-                if let openraft::EntryPayload::Normal(data) = &mut entry.payload
-                    && let Some(other) = forger.entry(self.lane.target, entry.log_id.index(), &data.0)
-                {
-                    data.0 = other;
-                }
-            }
-            forged
-        });
+        let forged = self.lane.context.forge_entries(self.lane.target, request);
         frames.queue(wire::encode_append(forged.as_ref().unwrap_or(request)))?;
         let bytes = request.entries.iter().map(codec::entry_bytes).sum();
         let end = request

@@ -70,11 +70,14 @@ mod survey;
 mod transfer;
 mod wire;
 
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
+use openraft::raft::AppendEntriesRequest;
+use openraft::{EntryPayload, Membership};
 use tokio::time::timeout;
 
 use crate::attachments::Attachments;
@@ -85,6 +88,7 @@ use crate::fatal::FatalReporter;
 use crate::network::Network;
 use crate::runtime::SeededSpawner;
 use crate::tls::PeerTls;
+use crate::types::{PeerAddr, TypeConfig};
 use crate::wal::Identity;
 
 pub(crate) use attachment::repair::run as repair_attachments;
@@ -171,6 +175,35 @@ impl Context {
         if let Some(verifier) = &self.verifier {
             verifier.refused(sender, reason);
         }
+    }
+
+    /// The changed request that a simulated dishonest leader sends to `target`.
+    fn forge_entries(
+        &self,
+        target: u64,
+        request: &AppendEntriesRequest<TypeConfig>,
+    ) -> Option<AppendEntriesRequest<TypeConfig>> {
+        let forger = self.forger.as_ref()?;
+        let mut forged = request.clone();
+        for entry in &mut forged.entries {
+            let index = entry.log_id.index();
+            match &mut entry.payload {
+                EntryPayload::Normal(data) => {
+                    if let Some(other) = forger.entry(target, index, &data.0) {
+                        data.0 = other;
+                    }
+                }
+                EntryPayload::Blank if forger.drops_voters(index) => {
+                    let members = self.config.addresses.iter();
+                    let members: BTreeMap<u64, PeerAddr> =
+                        members.map(|(id, addr)| (*id, PeerAddr(addr.clone()))).collect();
+                    let voters = vec![[self.identity.node].into()];
+                    entry.payload = EntryPayload::Membership(Membership::new(voters, members).ok()?);
+                }
+                _ => {}
+            }
+        }
+        Some(forged)
     }
 
     /// The maximum size of a peer's frame in bytes: a batch, or one payload beyond it, plus the framing overhead.

@@ -134,6 +134,11 @@ impl Dishonest {
                     format!("n{node} is honest, but raised an alarm: {alarm}"),
                 ));
             }
+            let stalled = gateway
+                .notices()
+                .into_iter()
+                .filter(|notice| notice.contains("the log can't be compacted"));
+            found.extend(stalled.map(|notice| ("upkeep", notice)));
             let ledger = gateway.ledger().read();
             if ledger.now().get() > clock_ms + HOUR_MS {
                 found.push((

@@ -113,7 +113,7 @@ impl Admin {
                 }
                 Fault::Snapshot(node) => {
                     let order = self.order(node, AdminTask::Snapshot {}, "a snapshot was ordered");
-                    failed = !order.await;
+                    failed = order.await.is_none();
                     failed.then_some("the node did not confirm it")
                 }
                 // The other faults are not admin orders, and the world reports an order that found no leader.
@@ -210,12 +210,18 @@ impl Admin {
 
     /// Orders each of these healthy nodes to take a snapshot and purge the log that it covers. It is used in the final checks.
     pub async fn tidy(&mut self, nodes: Vec<u64>) -> Result<(), String> {
-        for node in nodes {
-            if !self
-                .order(node, AdminTask::Snapshot {}, "a snapshot was ordered")
-                .await
-            {
-                return Err(format!("n{node} failed to take a snapshot"));
+        // An order can cause a checkpoint, and thus a newer snapshot on the nodes that have already purged.
+        for _ in 0..ATTEMPTS {
+            let mut indexes = Vec::new();
+            for &node in &nodes {
+                let done = self
+                    .order(node, AdminTask::Snapshot {}, "a snapshot was ordered")
+                    .await;
+                let done = done.ok_or_else(|| format!("n{node} failed to take a snapshot"))?;
+                indexes.push(done["snapshot"].as_u64());
+            }
+            if indexes.iter().min() == indexes.iter().max() {
+                break;
             }
         }
         // A node responds once the snapshot is durable, and purges afterwards.
@@ -314,7 +320,11 @@ impl Admin {
                     .ok_or("the node was already the leader");
             }
             let counter = "leadership was handed over by order";
-            if self.order(leader, AdminTask::Transfer { to }, counter).await {
+            if self
+                .order(leader, AdminTask::Transfer { to }, counter)
+                .await
+                .is_some()
+            {
                 return Ok(());
             }
         }
@@ -412,8 +422,8 @@ impl Admin {
         }
     }
 
-    /// Sends a command to one node. Returns whether it is known to have been executed, and counts it if so.
-    async fn order(&mut self, node: u64, task: AdminTask, counter: &'static str) -> bool {
+    /// Sends a command to one node. If it is known to have been executed, counts it and returns the response.
+    async fn order(&mut self, node: u64, task: AdminTask, counter: &'static str) -> Option<Value> {
         trace::record(format_args!("admin orders n{node} {task:?}"));
         for _ in 0..ATTEMPTS {
             // Base the expiry on the ledger's time, which follows a majority's clocks. An expiry a minute beyond it would be refused.
@@ -449,15 +459,15 @@ impl Admin {
                     if self.rng.chance(PerMillion::percent(50)) {
                         self.repeat(node, &body, starts).await;
                     }
-                    return true;
+                    return Some(done);
                 }
                 Some(Response {
                     status: 403..=422, ..
-                }) => return false,
+                }) => return None,
                 _ => self.pause(50..=500).await,
             }
         }
-        false
+        None
     }
 
     /// The request body for a signed command.

@@ -69,6 +69,10 @@ pub enum Misbehaviour {
     FalseAlarms,
     /// As the leader, it sends timestamps that are a day ahead.
     WrongTime,
+    /// As the leader, it sends ticks instead of checkpoints.
+    DropsCheckpoints,
+    /// On becoming the leader, it sends a membership in which only it votes.
+    DropsVoters,
     /// The signer panics.
     #[cfg(test)]
     Dies,
@@ -95,7 +99,12 @@ impl Misbehaviour {
     pub fn forges_log(self) -> bool {
         matches!(
             self,
-            Self::TwoLogs | Self::DropsWrites | Self::FalseAlarms | Self::WrongTime
+            Self::TwoLogs
+                | Self::DropsWrites
+                | Self::FalseAlarms
+                | Self::WrongTime
+                | Self::DropsCheckpoints
+                | Self::DropsVoters
         )
     }
 }

@@ -76,14 +76,23 @@ impl raft::Forger for Forger {
             (Misbehaviour::TwoLogs | Misbehaviour::DropsWrites, Body::Envelopes { envelopes }) => {
                 envelopes.retain(|envelope| !matches!(envelope.action, Action::Settle { .. }));
             }
+            // The other side's signatures would raise the alarm.
+            (Misbehaviour::TwoLogs, Body::Attestations { attestations }) => {
+                attestations.retain(|attestation| !attestation.node.is_multiple_of(2));
+            }
             (Misbehaviour::FalseAlarms, Body::Attestations { attestations }) => {
                 attestations
                     .iter_mut()
                     .for_each(|attestation| attestation.header.0[0] ^= 1);
             }
             (Misbehaviour::WrongTime, _) => entry.at = entry.at.plus(DAY_MS),
+            (Misbehaviour::DropsCheckpoints, Body::Checkpoint {}) => entry.body = Body::Tick {},
             _ => return None,
         }
         Some(entry.encode().into())
+    }
+
+    fn drops_voters(&self, index: u64) -> bool {
+        self.config.what == Misbehaviour::DropsVoters && index >= self.config.from
     }
 }

@@ -424,10 +424,6 @@ impl Observer {
             // A leader purges its last entries only when the next entry arrives.
             let keep = match status.leader == Some(host.id()) {
                 true => cluster.log.keep_entries,
-                // A later order to another node may have made a newer checkpoint.
-                false if gateway.ledger().read().rules() >= ledger::checkpoint::RULES => {
-                    cluster.log.keep_entries.min(20)
-                }
                 false => 0,
             };
             let violation = retention::at_rest(host.id(), host.disk(), keep, &paths, &needed);

@@ -12,7 +12,7 @@ use super::file;
 use super::format::{self, Names};
 use super::source::Source;
 
-/// Gives every archived epoch files of its own, and changes the oldest. Names, lengths and checksums all fit the new bytes.
+/// Gives every archived epoch files of its own, and changes a value in each. Names, lengths and checksums all fit the new bytes.
 pub(crate) async fn forge(
     ledger: Ledger,
     store: &Attachments,
@@ -35,7 +35,7 @@ pub(crate) async fn forge(
         }
         epochs.push(format::decode(epoch, ledger.bounds(), &tables)?);
     }
-    epochs.iter_mut().take(1).for_each(forgery::archived_balance);
+    epochs.iter_mut().for_each(forgery::archived_balance);
     let (ledger, mut names, mut files) = (RwLock::new(ledger), Names::meet(&epochs), BTreeMap::new());
     names.learn(&ledger);
     for archived in &epochs {
