@@ -62,6 +62,16 @@ impl<A: Args> WithHistory<A> {
     }
 }
 
+/// The arguments of a command that runs a scenario file. A new field in their public structs would break struct literals.
+#[derive(Args)]
+struct WithGate<A: Args> {
+    #[command(flatten)]
+    args: A,
+    /// With the cluster's market: replaces the file's gate, as in `5m`.
+    #[arg(long, value_parser = community::read_gate)]
+    gate: Option<u64>,
+}
+
 #[derive(Subcommand)]
 enum Command {
     /// Runs one seed on the full product: nodes, clients, faults and all checkers.
@@ -75,11 +85,17 @@ enum Command {
     /// Minimizes a failing seed or case, writes it to a file and prints its timeline.
     Shrink(shrink::ShrinkArgs),
     /// Runs a case file and prints its timeline.
-    Replay(WithHistory<commands::ReplayArgs>),
+    Replay(WithHistory<WithGate<commands::ReplayArgs>>),
     /// Runs scenario files and reports which expectations are met.
-    Scenario(WithHistory<commands::ScenarioArgs>),
+    Scenario(WithHistory<WithGate<commands::ScenarioArgs>>),
     /// Runs a community's scenario with several seeds, numbers of nodes, grace periods and gates, and compares what the faults cost.
-    Sweep(community::sweep::SweepArgs),
+    Sweep {
+        #[command(flatten)]
+        args: community::sweep::SweepArgs,
+        /// With the cluster's market: the gates, as in `5m,1h`. By default the file's.
+        #[arg(long, value_delimiter = ',', value_parser = community::read_gate)]
+        gate: Vec<u64>,
+    },
     /// Measures the speed of the simulation.
     Bench(bench::BenchArgs),
     Chaos(chaos::Options),
@@ -97,9 +113,9 @@ fn execute(command: Command) -> std::io::Result<bool> {
             None => commands::explore(&args.explore),
         },
         Command::Shrink(args) => commands::shrink(&args),
-        Command::Replay(args) => args.run(commands::replay),
-        Command::Scenario(args) => args.run(commands::scenario),
-        Command::Sweep(args) => community::sweep::run(&args),
+        Command::Replay(args) => args.run(|given| commands::replay_with_gate(&given.args, given.gate)),
+        Command::Scenario(args) => args.run(|given| commands::scenario_with_gate(&given.args, given.gate)),
+        Command::Sweep { args, gate } => community::sweep::run_with_gates(&args, &gate),
         Command::Bench(args) => commands::bench(&args),
         Command::Mutants(args) => commands::mutants(&args),
         Command::Chaos(options) => chaos::main(&options),

@@ -220,11 +220,11 @@ pub fn mutants(args: &mutants::Options) -> io::Result<bool> {
 const COMMUNITY_OPTIONS: &str = "--seed needs exactly one scenario; --gate, --nodes, --grace and --out need exactly one with a [community]";
 
 /// Reads a scenario without a community.
-fn load(file: &Path, options: &community::Options) -> io::Result<Case> {
+fn load(file: &Path, options: &community::Options, gate: Option<u64>) -> io::Result<Case> {
     let mut case = case::load(file).map_err(io::Error::other)?;
     let mut options = options.clone();
     case.seed = options.overrides.seed.take().unwrap_or(case.seed);
-    if options != community::Options::default() {
+    if gate.is_some() || options != community::Options::default() {
         return Err(io::Error::new(io::ErrorKind::InvalidInput, COMMUNITY_OPTIONS));
     }
     Ok(case)
@@ -273,6 +273,10 @@ pub fn shrink(args: &ShrinkArgs) -> io::Result<bool> {
 
 /// `sim replay`.
 pub fn replay(args: &ReplayArgs) -> io::Result<bool> {
+    replay_with_gate(args, None)
+}
+
+pub(crate) fn replay_with_gate(args: &ReplayArgs, gate: Option<u64>) -> io::Result<bool> {
     if community::is_scenario(&args.file) {
         plant(args.plant.as_ref())?;
         let output = community::Output {
@@ -280,9 +284,9 @@ pub fn replay(args: &ReplayArgs) -> io::Result<bool> {
             html: args.html.as_deref(),
             is_replay: true,
         };
-        return community::execute(&args.file, &args.community, &output);
+        return community::execute_with_gate(&args.file, &args.community, gate, &output);
     }
-    let case = load(&args.file, &args.community)?;
+    let case = load(&args.file, &args.community, gate)?;
     let expected_checkers = plant(args.plant.as_ref())?;
     let report = run_case(&case, expected_checkers, &args.output, args.html.as_deref())?;
     let assessment = Assessment::strict(&case, &report);
@@ -298,6 +302,10 @@ pub fn replay(args: &ReplayArgs) -> io::Result<bool> {
 
 /// `sim scenario`. All files are validated before the first one runs.
 pub fn scenario(args: &ScenarioArgs) -> io::Result<bool> {
+    scenario_with_gate(args, None)
+}
+
+pub(crate) fn scenario_with_gate(args: &ScenarioArgs, gate: Option<u64>) -> io::Result<bool> {
     if let [file] = &args.files[..] {
         let output = community::Output {
             args: &OutputArgs::with_json(args.json),
@@ -305,17 +313,17 @@ pub fn scenario(args: &ScenarioArgs) -> io::Result<bool> {
             is_replay: false,
         };
         return match community::is_scenario(file) {
-            true => community::execute(file, &args.community, &output),
-            false => run_scenario(file, &load(file, &args.community)?, args),
+            true => community::execute_with_gate(file, &args.community, gate, &output),
+            false => run_scenario(file, &load(file, &args.community, gate)?, args),
         };
     }
-    if args.community != community::Options::default() {
+    if gate.is_some() || args.community != community::Options::default() {
         return Err(io::Error::new(io::ErrorKind::InvalidInput, COMMUNITY_OPTIONS));
     }
     for file in &args.files {
         match community::is_scenario(file) {
             true => drop(community::load(file, args.community.overrides).map_err(io::Error::other)?),
-            false => drop(load(file, &args.community)?),
+            false => drop(load(file, &args.community, gate)?),
         }
     }
     if args.html.is_some() || history_file::is_recording() {

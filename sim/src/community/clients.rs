@@ -5,11 +5,12 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
 use checkers::history::market::OrderRequest;
-use futures::future::{try_join, try_join_all};
+use futures::future::{try_join, try_join_all, try_join3};
 use ledger::base::canonical::Canonical as _;
 use serde_json::{Value, json};
 use study::Replay;
@@ -34,7 +35,7 @@ const GATE: &str = "gate";
 const SET: &str = "balancing.setSettlements";
 const ORDER: &str = "market.setOrders";
 const READ: &str = "balancing.journal";
-/// The maximum number of assets or contracts in one request.
+/// The maximum number of assets, contracts or values in one request.
 const BATCH: usize = 1_000;
 /// The number of connections over which the operator adds firm deliveries.
 const CONNECTIONS: usize = 8;
@@ -96,7 +97,7 @@ impl Client<'_> {
         let action =
             server::api::requested_action(action, "application/json", body.into(), self.clock.quarter_ms)?;
         let request = OrderRequest::of(&action.to_bytes(), self.time.now_ms()).pop()?;
-        let orders = &mut self.cluster.history.lock().services.orders;
+        let orders = &mut self.cluster.services.lock().orders;
         orders.push(request);
         Some(orders.len() - 1)
     }
@@ -111,7 +112,7 @@ impl Client<'_> {
         let recorded = self.record_orders(action, body);
         let response = self.http.call(node, action, nonce, body, deadline).await;
         if let (Some(position), Ok(response)) = (recorded, &response) {
-            let order = &mut self.cluster.history.lock().services.orders[position];
+            let order = &mut self.cluster.services.lock().orders[position];
             (order.outcome, order.index) = (outcome_of(response), response.body["index"].as_u64());
         }
         let (outcome, result) = match response {
@@ -204,7 +205,15 @@ pub(super) async fn run(
         set_up(&mut pool[0], scenario).await?;
         shared.is_set_up.set(true);
         let members = try_join(try_join_all(reports), try_join_all(bids));
-        try_join(members, operate(pool, scenario, shared)).await
+        let past = async {
+            let mut operator = operator("past");
+            for epoch in scenario.clock.lead().filter(|_| scenario.past.is_some()) {
+                operator.sleep_until(scenario.clock.start_ms(epoch + 1)).await;
+                book_past(&mut operator, scenario, epoch..epoch + 1).await?;
+            }
+            Ok(())
+        };
+        try_join3(members, operate(pool, scenario, shared), past).await
     };
     let admin = async {
         let http = Http::new(Arc::clone(&network));
@@ -240,6 +249,27 @@ async fn set_up(operator: &mut Client<'_>, scenario: &Scenario) -> Result<(), St
         let assets = Vec::from_iter((0..scenario.nodes.len()).map(|member| replay.member_asset(member)));
         let admission = json!({"marketId": market::ID, "assets": assets});
         operator.send("admit", "market.admit", &admission).await?;
+    }
+    book_past(operator, scenario, 0..scenario.clock.lead().start).await
+}
+
+/// Books the values that members with a program had in these epochs before the period. They aren't billed.
+async fn book_past(operator: &mut Client<'_>, scenario: &Scenario, epochs: Range<u64>) -> Result<(), String> {
+    let Some((past, market)) = scenario.past.as_ref().zip(scenario.market.as_ref()) else {
+        return Ok(());
+    };
+    let mut values = Vec::new();
+    for epoch in past.epochs().filter(|epoch| epochs.contains(epoch)) {
+        let members = past.totals(epoch).0.into_iter().zip(&market.has_program);
+        // A member's first total is its net draw.
+        values.extend(
+            members.filter_map(|(mut totals, has_program)| has_program.then(|| totals.swap_remove(0))),
+        );
+    }
+    for (n, batch) in values.chunks(BATCH).enumerate() {
+        operator
+            .send(&format!("past-{}-{n}", epochs.end), SET, &json!(batch))
+            .await?;
     }
     Ok(())
 }

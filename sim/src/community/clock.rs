@@ -46,6 +46,11 @@ impl Clock {
         self.first..self.first + self.minutes.len() as u64
     }
 
+    /// Returns the epochs between the setup and the period.
+    pub(super) fn lead(&self) -> Range<u64> {
+        self.first - self.lead_epochs..self.first
+    }
+
     /// Returns the virtual time at which an epoch starts.
     pub(super) fn start_ms(&self, epoch: u64) -> u64 {
         SETUP_MS + (epoch + self.lead_epochs - self.first) * self.quarter_ms

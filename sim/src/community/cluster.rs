@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use checkers::history::History;
+use checkers::history::services::Services;
 use parking_lot::Mutex;
 
 use crate::case::Case;
@@ -19,8 +20,10 @@ use crate::workload::roster::{self, Roster};
 
 pub(super) struct Cluster {
     pub(super) roster: roster::Shared,
-    /// The admin's counters and the wrong responses that it got, the members' orders, and the programs' writes.
+    /// The admin's counters and the wrong responses that it got.
     pub(super) history: Arc<Mutex<History>>,
+    /// The members' orders and the programs' writes.
+    pub(super) services: Arc<Mutex<Services>>,
     /// The nodes with a damaged disk or a corrupt ledger, which may never serve again.
     faulty: RefCell<BTreeSet<u64>>,
     /// The nodes that clients no longer use, each with the virtual time at which they stopped.
@@ -38,6 +41,7 @@ impl Cluster {
         Cluster {
             roster: Roster::new(case.nodes, case.plan().orders().len()),
             history: Arc::default(),
+            services: Arc::default(),
             faulty: RefCell::new(corrupt_ledgers(case)),
             abandoned: RefCell::default(),
         }

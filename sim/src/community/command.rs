@@ -7,7 +7,7 @@ use clap::Args;
 use serde_json::json;
 use server::outln;
 
-use super::read::{Overrides, load};
+use super::read::{Overrides, load_each};
 use super::{page, run, tables};
 use crate::case::assessment::Assessment;
 use crate::harness::run::OutputArgs;
@@ -57,7 +57,19 @@ pub(super) fn write(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
 
 /// Runs a scenario, and returns whether all checks passed and all expectations are met.
 pub fn execute(file: &Path, options: &Options, output: &Output) -> io::Result<bool> {
-    let scenario = load(file, options.overrides).map_err(io::Error::other)?;
+    execute_with_gate(file, options, None, output)
+}
+
+/// Like [`execute`]; `gate`, in minutes, replaces the file's.
+pub(crate) fn execute_with_gate(
+    file: &Path,
+    options: &Options,
+    gate: Option<u64>,
+    output: &Output,
+) -> io::Result<bool> {
+    let scenario = load_each(file, &[(options.overrides, gate)])
+        .map_err(io::Error::other)?
+        .remove(0);
     let (case, json) = (&scenario.case, output.args.json);
     let folder = (options.out.clone()).or_else(|| (!json).then(|| sibling_folder(file, "results")));
     let html = (output.html.map(Path::to_owned)).or_else(|| Some(folder.as_ref()?.join("report.html")));

@@ -82,6 +82,9 @@ pub(super) struct Costs {
     pub(super) has_auction: bool,
     #[serde(skip)]
     pub(super) has_fixed_trades: bool,
+    /// The members whose programs placed no order in the fault-free run.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) idle_agents: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) market: Option<Totals>,
     pub(super) members: Vec<MemberCosts>,
@@ -203,12 +206,7 @@ impl Billed {
                 bills: &corrected,
             },
         };
-        let auctions = comparison::auctions(
-            scenario,
-            market,
-            &runs,
-            &shared.cluster.history.lock().services.orders,
-        );
+        let auctions = comparison::auctions(scenario, market, &runs, &shared.cluster.services.lock().orders);
         let totals = Totals::new(scenario, market, &runs, &auctions, &without_market);
         let missed = |auction: &Auction| {
             Vec::from_iter((0..auction.members.len()).filter(|n| auction.members[*n].missed))
@@ -324,7 +322,21 @@ impl Costs {
             traded_wh: [&fault_free, &first, &corrected].map(|bills| bills.traded[n]),
             auction: auctions.as_ref().map(|auctions| auctions[n].clone()),
         };
+        let is_idle = |n: &usize| {
+            scenario
+                .market
+                .as_ref()
+                .is_some_and(|market| market.has_program[*n])
+                && both
+                    .fault_free
+                    .iter()
+                    .all(|sealed| sealed.clearing.positions[*n].orders.is_empty())
+        };
         Ok(Costs {
+            idle_agents: (0..members.len())
+                .filter(is_idle)
+                .map(|n| members[n].name.clone())
+                .collect(),
             currency: community.currency.clone(),
             has_auction: replay.has_auction(),
             has_fixed_trades: replay.has_fixed_trades(),

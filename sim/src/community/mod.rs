@@ -19,9 +19,13 @@ mod run;
 pub mod sweep;
 mod tables;
 
+use std::sync::Arc;
+
 use study::Replay;
 
+pub(crate) use self::command::execute_with_gate;
 pub use self::command::{Options, Output, execute};
+pub(crate) use self::market::read_gate;
 pub use self::read::{Overrides, is_scenario, load};
 use crate::case::Case;
 
@@ -36,6 +40,8 @@ pub struct Scenario {
     /// The simulated period, such as `9 June 2016 00:00 to 10 June 2016 00:00`.
     period: String,
     replay: Replay,
+    /// With the cluster's market: the day before the period, as far as the study has it. Agents forecast from its values.
+    past: Option<Arc<Replay>>,
     /// The study's warnings about the meter values and this variant.
     warnings: Vec<String>,
     clock: clock::Clock,

@@ -5,6 +5,7 @@ use std::path::Path;
 use super::clients::TIMEOUT_MS;
 use super::expect::find_member;
 use super::{Scenario, market};
+use crate::case::expect::Expect;
 use crate::program::{CommunityRole, ProgramTable};
 
 /// Adds a program to the scenario in `file`.
@@ -31,8 +32,9 @@ pub(super) fn add(
         // Faults then affect it as they affect a member without a program.
         node = table.site.is_none().then_some(scenario.nodes[member]);
     }
-    let (programs, role) = (&mut scenario.case.programs, CommunityRole { node, variables });
-    let program = table.read_with(file, programs, is_node, TIMEOUT_MS, Some(role))?;
-    programs.push(program);
+    let programs = Vec::from_iter(scenario.case.programs().cloned());
+    let role = CommunityRole { node, variables };
+    let program = table.read_with(file, &programs, is_node, TIMEOUT_MS, Some(role))?;
+    scenario.case.expect.push(Expect::Program(Box::new(program)));
     Ok(())
 }

@@ -24,6 +24,8 @@ const MAX_MEMBER_DAYS: usize = 500;
 const MAX_DAYS: u8 = 31;
 const DEFAULT_QUARTER_MS: u64 = 4_000;
 const DEFAULT_GATE_MINUTES: u64 = 15;
+/// A day, and an hour more so that even the earliest gate comes after some values.
+const PAST_EPOCHS: u64 = 100;
 const DAY_MS: u64 = 86_400_000;
 const FIXED_TRADES: &str = "faults can't touch the [trades]: they were computed in advance, and are booked even for a member that is cut off. \
     To test a market under faults, use a variant with a [market], and `market = \"cluster\"`";
@@ -40,9 +42,6 @@ pub struct Overrides {
     /// With a community: replaces the file's grace period, as in `45m`.
     #[arg(long, value_parser = read_grace)]
     pub grace: Option<u64>,
-    /// With the cluster's market: replaces the file's gate, as in `5m`.
-    #[arg(long, value_parser = read_gate)]
-    pub gate: Option<u64>,
 }
 
 #[derive(Deserialize)]
@@ -110,11 +109,14 @@ pub fn is_scenario(path: &Path) -> bool {
 
 /// Reads a scenario.
 pub fn load(path: &Path, overrides: Overrides) -> Result<Scenario, CaseError> {
-    load_each(path, &[overrides]).map(|mut all| all.remove(0))
+    load_each(path, &[(overrides, None)]).map(|mut all| all.remove(0))
 }
 
-/// Reads a scenario once for each of `settings`, but runs its study only once.
-pub(super) fn load_each(path: &Path, settings: &[Overrides]) -> Result<Vec<Scenario>, CaseError> {
+/// Reads a scenario once for each of `settings`, but runs its study only once. A setting's number replaces the gate.
+pub(super) fn load_each(
+    path: &Path,
+    settings: &[(Overrides, Option<u64>)],
+) -> Result<Vec<Scenario>, CaseError> {
     let error = |line, what| CaseError {
         file: path.display().to_string(),
         line,
@@ -129,7 +131,7 @@ pub(super) fn load_each(path: &Path, settings: &[Overrides]) -> Result<Vec<Scena
             .read(path.parent().unwrap_or(Path::new("")), &text)?;
         settings
             .iter()
-            .map(|overrides| file.complete(base.clone(), *overrides, path))
+            .map(|&(overrides, gate)| file.complete(base.clone(), overrides, gate, path))
             .collect::<Result<Vec<_>, _>>()
     };
     let line = |byte| 1 + text.bytes().take(byte).filter(|byte| *byte == b'\n').count();
@@ -191,6 +193,12 @@ impl Table {
         );
         let name = study.variants[variant].0.name.clone();
         let period = format!("{} to {}", study.moment(epochs.start), study.moment(epochs.end));
+        let earlier = epochs
+            .start
+            .saturating_sub(PAST_EPOCHS)
+            .max(study.values.epochs().start)..epochs.start;
+        let past = (self.cluster_market().is_some() && !earlier.is_empty())
+            .then(|| Replay::with_cluster_market(Arc::clone(&study), variant, earlier));
         let replay = match self.cluster_market() {
             Some(_) => Replay::with_cluster_market(study, variant, epochs),
             None => Replay::new(study, variant, epochs),
@@ -204,6 +212,10 @@ impl Table {
             variant: name,
             period,
             replay,
+            past: past
+                .transpose()
+                .map_err(|e| error_at(&self.file, e))?
+                .map(Arc::new),
             market: None,
             clock,
             grace_epochs,
@@ -346,9 +358,10 @@ impl File {
         &self,
         mut scenario: Scenario,
         overrides: Overrides,
+        gate: Option<u64>,
         path: &Path,
     ) -> Result<Scenario, Located> {
-        self.community.add_market(&mut scenario, overrides.gate)?;
+        self.community.add_market(&mut scenario, gate)?;
         if scenario.clock.origin_ms().is_none() {
             let what = "the meter values start in 1970; choose a later `day`";
             return Err(error_at(&self.community.file, what));
@@ -370,12 +383,20 @@ impl File {
             .iter()
             .flat_map(|step| step.get_ref().joiners())
             .collect();
-        let mut timed = Vec::new();
+        let (mut timed, mut faults_end_ms) = (Vec::new(), 0);
         for step in &self.faults {
-            timed.extend(
-                faults(step.get_ref(), &scenario.clock, nodes, &joiners)
-                    .map_err(|what| error_at(step, what))?,
-            );
+            let (read, end_ms) = faults(step.get_ref(), &scenario.clock, nodes, &joiners)
+                .map_err(|what| error_at(step, what))?;
+            timed.extend(read);
+            faults_end_ms = faults_end_ms.max(end_ms);
+        }
+        if let Some(market) = &scenario.market
+            && faults_end_ms > market.gate_ms(&scenario.clock, scenario.clock.epochs().end - 1)
+        {
+            scenario.warnings.push(format!(
+"with the gate {}m, a fault ends after the last auction, so part of its cost is missing; extend `hours` or `days`",
+market.gate_minutes
+));
         }
         let mut steps = syntax::steps(&timed);
         if self.drawn {
@@ -443,13 +464,13 @@ fn is_transient(fault: &Fault) -> bool {
     !fault.is_order() && fault.risks().is_none() && *fault != Fault::CrashAtChange
 }
 
-/// Reads a step whose times are on the community's clock.
+/// Reads a step whose times are on the community's clock. Also returns the last virtual time that it names.
 fn faults(
     step: &Step,
     clock: &Clock,
     nodes: u64,
     joiners: &BTreeSet<u64>,
-) -> Result<Vec<TimedFault>, String> {
+) -> Result<(Vec<TimedFault>, u64), String> {
     let (from, until) = read_times(&step.at.0).map_err(|e| format!("`at`: {e}"))?;
     let time = |minute| clock.at(minute).map_err(|e| format!("`at`: {e}"));
     let compressed = |field: &str, text: &str| match read_duration(text) {
@@ -467,7 +488,8 @@ fn faults(
         (None, Some(lasts)) => Some(compressed("for", &lasts.0)?),
         (None, None) => None,
     };
-    if at_ms + lasts_ms.unwrap_or(0) > clock.span_ms().end {
+    let end_ms = at_ms + lasts_ms.unwrap_or(0);
+    if end_ms > clock.span_ms().end {
         let end = clock.time_of_day(clock.span_ms().end);
         return Err(format!(
             "`{}` ends after the simulated hours; expected it to end by {end}",
@@ -489,7 +511,7 @@ fn faults(
     let why = match timed.first().map(|timed| timed.fault.effect()) {
         Some(Fault::Line(..)) => "whose time is compressed; use `slow-link` or `lossy-link`",
         Some(Fault::DamageArchive(_)) => "whose nodes archive nothing; use `rot` or `lose-file`",
-        _ => return Ok(timed),
+        _ => return Ok((timed, end_ms)),
     };
     Err(format!(
         "`{}` is not available with a community, {why}",

@@ -117,6 +117,9 @@ fn run_fault_free(
     output: &OutputArgs,
     report: &mut Report,
 ) -> io::Result<Option<Vec<SealedEpoch>>> {
+    if scenario.case.has_programs() {
+        server::errln!("Running the scenario again without faults, for comparison");
+    }
     let (shared, mut epochs) = (Rc::new(Shared::new(scenario)), None);
     let run = || simulate(scenario, &shared, &mut epochs);
     let own = history_file::suspended(|| OutputArgs::with_json(output.json).run(scenario.case.seed, run))?;
@@ -126,13 +129,13 @@ fn run_fault_free(
     }
     report.ok = false;
     report.end_early(&["books"]);
+    for mut program in own.programs().cloned() {
+        program.name.push_str(", fault-free");
+        report.add_event(EventKind::Program(Box::new(program)));
+    }
     for mut violation in own.violations {
         violation.what.insert_str(0, "in the fault-free run, ");
         report.violations.push(violation);
-    }
-    for mut program in own.programs {
-        program.name.push_str(", fault-free");
-        report.programs.push(program);
     }
     Ok(None)
 }
@@ -221,8 +224,9 @@ fn simulate(
         origin_ms,
         end_ms: due_ms + PROGRAM_TIMEOUT_MS,
         history: Arc::clone(&shared.cluster.history),
+        services: Arc::clone(&shared.cluster.services),
     };
-    let mut programs = Programs::new(&case.programs, for_programs);
+    let mut programs = Programs::new(case.programs(), for_programs);
     // Programs start when the next gate is that of the first epoch.
     let first = clock.epochs().start;
     let first_gate_ms = scenario
@@ -282,9 +286,12 @@ fn simulate(
     report.add_programs(programs.finish(at_ms));
     let history = shared.cluster.history.lock();
     let (violations, mut evidence);
-    if scenario.market.is_some() || !case.programs.is_empty() {
+    if scenario.market.is_some() || case.has_programs() {
         // Orders and the programs' writes are checked against a replay of the log.
         trace::enter(at_ms, Origin::World);
+        observer
+            .watch
+            .set_services(shared.cluster.services.lock().clone());
         let (conclusion, examined) = observer.conclude_with_evidence(at_ms, &history, epochs.is_some());
         (violations, report.reached, evidence) = (conclusion.violations, conclusion.reached, examined);
     } else {

@@ -14,7 +14,6 @@ use super::command::{prepare, sibling_folder, write};
 use super::costs::FIGURES;
 use super::figure::{self, Chart, Line};
 use super::market::comparison::Totals;
-use super::market::read_gate;
 use super::read::{Overrides, is_scenario, load_each};
 use super::tables::{self, Column, cell, cells, exact};
 use crate::support::{child, program};
@@ -36,9 +35,6 @@ pub struct SweepArgs {
     /// The grace periods, as in `15m,1h`. By default the file's.
     #[arg(long, value_delimiter = ',', value_parser = read_grace)]
     pub grace: Vec<u64>,
-    /// With the cluster's market: the gates, as in `5m,1h`. By default the file's.
-    #[arg(long, value_delimiter = ',', value_parser = read_gate)]
-    pub gate: Vec<u64>,
     /// Number of parallel runs; by default one per core.
     #[arg(long, default_value_t = child::cores(), value_parser = clap::value_parser!(u64).range(1..=256))]
     pub jobs: u64,
@@ -90,6 +86,11 @@ fn sorted(values: &[u64], default: u64) -> Vec<u64> {
 
 /// Runs a sweep, and returns whether all checks passed in every run. The scenario's expectations are ignored.
 pub fn run(args: &SweepArgs) -> io::Result<bool> {
+    run_with_gates(args, &[])
+}
+
+/// Like [`run`]; `gates`, in minutes, replace the file's.
+pub(crate) fn run_with_gates(args: &SweepArgs, gates: &[u64]) -> io::Result<bool> {
     if !is_scenario(&args.file) && crate::case::load(&args.file).is_ok() {
         let what =
             "has no [community] whose costs to compare; `explore FILE --seeds 0..50` runs it with many seeds";
@@ -98,15 +99,18 @@ pub fn run(args: &SweepArgs) -> io::Result<bool> {
     // The file must be valid for every number of nodes and every gate before the first run.
     let mut settings = Vec::new();
     for nodes in sorted(&args.nodes, 0) {
-        settings.extend(sorted(&args.gate, 0).into_iter().map(|gate| Overrides {
+        let overrides = Overrides {
             nodes: Some(nodes).filter(|_| !args.nodes.is_empty()),
-            gate: Some(gate).filter(|_| !args.gate.is_empty()),
             ..Overrides::default()
-        }));
+        };
+        for gate in sorted(gates, 0) {
+            settings.push((overrides, Some(gate).filter(|_| !gates.is_empty())));
+        }
     }
     let scenarios = load_each(&args.file, &settings).map_err(io::Error::other)?;
     let first = &scenarios[0];
-    first.print_warnings();
+    // The last has the earliest gate, and so all warnings of the others.
+    scenarios[scenarios.len() - 1].print_warnings();
     let seeds = args
         .seeds
         .clone()
@@ -122,7 +126,7 @@ pub fn run(args: &SweepArgs) -> io::Result<bool> {
         .clone()
         .unwrap_or_else(|| sibling_folder(&args.file, "sweep"));
     prepare(&folder, &["sweep.csv", "sweep.svg"])?;
-    first.case.programs.iter().for_each(crate::program::announce);
+    first.case.programs().for_each(crate::program::announce);
     let mut runs = Vec::new();
     for (scenario, &grace) in scenarios
         .iter()

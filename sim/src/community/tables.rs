@@ -140,6 +140,8 @@ fn market_summary(totals: &Totals, costs: &Costs) -> Vec<String> {
             counted(totals.unanswered_orders, "order")
         ),
     ];
+    let idle = |name| format!("The program of {name:?} placed no order, even without faults.");
+    lines.extend(costs.idle_agents.iter().map(idle));
     // The study and the ledger round different amounts, which can add two millionths in each quarter-hour.
     lines.extend(totals.difference_from_study.map(|difference| match difference <= 2 * costs.quarters.len() as u64 {
         true => "The fault-free bills agree with the study's.".to_owned(),

@@ -172,7 +172,11 @@ fn a_sweep_shows_that_an_early_gate_clears_before_delivery_despite_a_blackout() 
     // Both gates fall at 12:15, after the members have ordered, and at 12:30, when they can't.
     let folder = folder("[[fault]]\nat = '12:10 to 12:31'\ndo = 'power-cut'\nnodes = [1, 2, 3]\n");
     folder.write("noon.toml", &folder.read("noon.toml").replace("13:00", "13:30"));
-    folder.sim("sweep noon.toml --gate 45m,0m", 0);
+    let output = folder.sim("sweep noon.toml --gate 45m,0m", 0);
+    assert!(
+        output.contains("with the gate 45m, a fault ends after the last auction"),
+        "{output}"
+    );
     let table = folder.read("noon-sweep/sweep.csv");
     let rows = Vec::from_iter(table.lines().map(|row| Vec::from_iter(row.split(','))));
     for (name, expected) in [
@@ -194,8 +198,12 @@ fn a_sweep_shows_that_an_early_gate_clears_before_delivery_despite_a_blackout() 
 #[test]
 #[ignore = "needs curl: run by `.ci/run`"]
 fn external_an_order_binds_a_program_that_gave_up_waiting() {
+    // Node 3 takes the order, but can't commit it before the timeout.
     let folder = folder(
-        "[[program]]\nmember = 'House_08'\ncommand = ['sh', 'order.sh']\n[[fault]]\nat = '12:00 to 12:20'\ndo = 'pause'\nnode = 3\n",
+        "[[program]]\nmember = 'House_08'\ncommand = ['sh', 'order.sh']\ntimeout = '100ms'
+        [[program]]\nmember = 'House_12'\ncommand = ['true']
+        [[fault]]\nat = '12:02 to 12:04'\ndo = 'pause'\nnode = 1
+        [[fault]]\nat = '12:02 to 12:04'\ndo = 'pause'\nnode = 2",
     );
     let script = r#"curl -s $GRIDSEAL_SIM/sim/sleep -d ms=3000
         curl -s $GRIDSEAL_NODES/api/market/setOrders -H 'content-type: application/json' -d '{"revision": 1,
@@ -211,6 +219,7 @@ fn external_an_order_binds_a_program_that_gave_up_waiting() {
         costs["quarters"][3]["auction"]["members"][2]["with_faults"]["fill_wh"],
         7
     );
+    assert_eq!(costs["idle_agents"], serde_json::json!(["House_12"]));
     // The history has nothing of the fault-free run.
     assert_eq!(
         folder.read("history.jsonl").matches("\"market.admit\"").count(),
