@@ -9,6 +9,7 @@ import logging
 import math
 import numbers
 import os
+import sys
 from collections.abc import Callable, Iterable
 from random import Random
 from typing import Any, Literal
@@ -111,7 +112,8 @@ def run(
 
     `member` and `market` default to $GRIDSEAL_MEMBER and $GRIDSEAL_MARKET, or the only market. The strategy is called
     at most once for each epoch, `lead` epochs before its gate, and sees up to `history` epochs. Missed gates are logged
-    as warnings. Invalid orders raise `Refused`, and a cluster that is unreachable at the start raises `NoAnswer`.
+    as warnings, and a terminal also shows each turn. Invalid orders raise `Refused`, and a cluster that is unreachable
+    at the start raises `NoAnswer`.
     """
     member = member or os.environ.get("GRIDSEAL_MEMBER")
     if not member:
@@ -154,6 +156,14 @@ def _decode(row: dict[str, Any]) -> Fill:
     return Fill(energy, payment, row["imbalance"] * (-1 if energy < 0 else 1), row["imbalance_payment"] / _MILLION)
 
 
+def _describe(view: View, orders: list[dict[str, Any]]) -> str:
+    placed = ", ".join(f"{order['side']} {order['energy']} Wh at {order['price'] / _MILLION}" for order in orders)
+    line = f"{view.member}, epoch {view.epoch}: {placed or 'no orders'}"
+    if fill := view.fills.get(view.epoch - 1):
+        line += f"; previous fill {fill.energy} Wh, payment {fill.payment:.4f}"
+    return line
+
+
 class _Unavailable(Exception):
     """The cluster served no attempt before the deadline."""
 
@@ -184,7 +194,7 @@ class _Agent:
                 epoch, gate_at = state["open"][0]["epoch"], state["open"][0]["gate_at"]
                 if handled is None:
                     handled, last = epoch - 1, min(last, epoch + auctions - 1)
-                self.miss(range(handled + 1, int(min(epoch, last + 1))), "the gate passed while the agent was waiting")
+                self.miss(range(handled + 1, int(min(epoch, last + 1))), "the gate passed while the agent was cut off or busy")
                 if handled < epoch <= last:
                     self.sleep_until(gate_at - lead * epoch_ms)
                     self.take_turn(strategy, epoch, gate_at, state["terms"])
@@ -224,6 +234,8 @@ class _Agent:
             self.unknown[epoch] = revision
             _log.warning("%s has no confirmation for epoch %d: %s", self.member, epoch, error)
         else:
+            if sys.stderr and sys.stderr.isatty():
+                print(_describe(view, orders), file=sys.stderr)
             if "note" in response:
                 _log.warning("%s, epoch %d: %s", self.member, epoch, response["note"])
 
@@ -272,6 +284,7 @@ class _Agent:
 
     def call(self, deadline: float, action: str, /, **params: Any) -> Any:
         """Repeats a call until the deadline. That is safe for orders, because their revision stays the same."""
+        has_warned = False
         while True:
             try:
                 return self.client.call(action, **params)
@@ -282,6 +295,9 @@ class _Agent:
                     raise
                 if self.now() + _PAUSE_MS >= deadline:
                     raise _Unavailable(error) from error
+                if not has_warned:
+                    _log.warning("%s keeps trying: %s", self.member, error)
+                    has_warned = True
             self.sleep_until(self.now() + _PAUSE_MS)
 
     def miss(self, epochs: range | list[int], why: str) -> None:

@@ -4,6 +4,7 @@ import json
 import os
 import runpy
 import subprocess
+import sys
 import types
 from pathlib import Path
 from random import Random
@@ -50,7 +51,8 @@ def cluster(tmp_path_factory, command):
             up.terminate()
 
 
-def test_an_agent_with_its_own_key_sees_its_values_fills_and_prices(cluster):
+def test_an_agent_with_its_own_key_sees_its_values_fills_and_prices(cluster, capsys, monkeypatch):
+    monkeypatch.setattr(sys.stderr, "isatty", lambda: True)
     views = []
 
     def strategy(view):
@@ -62,6 +64,7 @@ def test_an_agent_with_its_own_key_sees_its_values_fills_and_prices(cluster):
     assert last.values == cluster.values
     assert set(last.fills.values()) == {agent.Fill(400, 0.04, None, None)}
     assert last.prices == dict.fromkeys(last.fills, 0.1)
+    assert "bid 400 Wh at 0.26; previous fill 400 Wh, payment 0.0400" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(
@@ -114,6 +117,7 @@ class Lossy(gridseal.Client):
 
 agent.run(lambda view: views.append(view) or agent.offer(9000, 0.07), client=Lossy())
 first, last = views[0].epoch, views[-1]
+print([max(view.values) - view.epoch for view in views[:4]], len(views[0].values), views[0].last_value)
 print([epoch - first for epoch in last.missed], [epoch - first for epoch in last.fills])
 print(last.fills[first].energy, last.fills[first].imbalance, last.values[first], last.random.random())
 """
@@ -136,6 +140,10 @@ def test_unknown_outcomes_are_looked_up_and_a_partition_is_survived_reproducibly
     costs, lines = simulate()
     assert simulate() == (costs, lines)
     assert sum("is bound by its unconfirmed orders" in line for line in lines) == 1
+    # From its first turn on, it knows a day of values, up to the last quarter-hour that has ended.
+    rows = (row.split(",") for row in file.with_name("street.csv").read_text().splitlines())
+    row = next(row for row in rows if row[0] == str((costs["quarters"][0]["epoch"] - 3) * 900))
+    assert lines[-3] == f"[-3, -3, -3, -3] 96 {int(row[1]) - int(row[21])}"
     assert lines[-2] == "[1, 4, 5] [0, 2, 3, 6]"
     own = [quarter["auction"]["members"][0] for quarter in costs["quarters"]]
     assert [n for n, part in enumerate(own) if part["missed"]] == [4, 5]
