@@ -56,7 +56,7 @@ impl Summary {
             what: expect.to_string(),
             met: 0,
         };
-        let stated = case.expect.iter().filter(|expect| **expect != Expect::Promises);
+        let stated = case.sentences().filter(|expect| **expect != Expect::Promises);
         Summary {
             ok: true,
             seeds: 0,
@@ -135,7 +135,7 @@ fn load(file: &Path, nodes: Option<u64>) -> io::Result<Case> {
 pub(crate) fn run(file: &Path, args: &ExploreArgs) -> io::Result<bool> {
     let case = load(file, args.nodes)?;
     // The child processes' own announcements are not shown.
-    case.programs.iter().for_each(crate::program::announce);
+    case.programs().for_each(crate::program::announce);
     let (executable, path) = (std::env::current_exe()?, std::path::absolute(file)?);
     let nodes = args
         .nodes

@@ -56,8 +56,6 @@ pub struct Case {
     pub mix: Mix,
     /// The keys of the client operations to skip.
     pub mute: BTreeSet<String>,
-    /// The user's programs that take part.
-    pub programs: Vec<ProgramSpec>,
     /// The faults, each with its time in virtual milliseconds, in chronological order.
     pub steps: Vec<(u64, Fault)>,
     /// The expectations, in addition to the implicit one that all guarantees hold.
@@ -81,7 +79,6 @@ impl Default for Case {
             corrupt: BTreeMap::new(),
             mix: Mix::default(),
             mute: BTreeSet::new(),
-            programs: Vec::new(),
             steps: Vec::new(),
             expect: Vec::new(),
         }
@@ -216,6 +213,20 @@ impl Case {
             .collect()
     }
 
+    /// The user's programs that take part.
+    pub fn programs(&self) -> impl Iterator<Item = &ProgramSpec> {
+        self.expect.iter().filter_map(Expect::program)
+    }
+
+    pub(crate) fn has_programs(&self) -> bool {
+        self.programs().next().is_some()
+    }
+
+    /// The expectations that a scenario file lists in `expect`.
+    pub(crate) fn sentences(&self) -> impl Iterator<Item = &Expect> {
+        self.expect.iter().filter(|expect| expect.program().is_none())
+    }
+
     /// Like [`Case::judge`], with the evidence.
     pub(crate) fn verdicts(&self, report: &Report) -> Vec<(String, Verdict)> {
         let implicit = match self.expect.iter().any(|expect| expect.broken().is_some()) {
@@ -223,7 +234,7 @@ impl Case {
             true => "every other promise holds",
         };
         let mut verdicts = vec![(implicit.to_owned(), Expect::Promises.verdict(self, report))];
-        let explicit = self.expect.iter();
+        let explicit = self.sentences();
         verdicts.extend(explicit.map(|expect| (expect.to_string(), expect.verdict(self, report))));
         verdicts
     }

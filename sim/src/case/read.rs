@@ -225,6 +225,7 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
         }
         expect.push(expectation);
     }
+    expect.extend(programs.into_iter().map(Box::new).map(Expect::Program));
     Ok(Case {
         title: raw.title,
         about: raw.about,
@@ -239,7 +240,6 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
         corrupt,
         mix,
         mute: raw.mute.into_iter().map(Spanned::into_inner).collect(),
-        programs,
         steps,
         expect,
     })

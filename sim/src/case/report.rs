@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use checkers::Violation;
 use checkers::evidence::Evidence;
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 
 use crate::env::world::{AMID_CHANGE, World};
 use crate::faults::timeline::{Event, EventKind, Timeline};
@@ -40,11 +40,8 @@ pub struct Report {
     /// How often the code of each planted bug was reached, whether or not it was enabled. Empty in a build without planted bugs.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub bugs: BTreeMap<&'static str, u64>,
-    /// The exit code and output of each of the scenario's programs.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub programs: Vec<ProgramReport>,
-    /// The events that the text and HTML reports show.
-    #[serde(skip)]
+    /// The events that the text and HTML reports show. Only the programs' reports are serialized.
+    #[serde(flatten, serialize_with = "serialize_programs")]
     pub timeline: Timeline,
     /// The last lines of the trace.
     #[serde(skip)]
@@ -68,7 +65,6 @@ impl Report {
             reached: BTreeMap::new(),
             faults: BTreeMap::new(),
             bugs: BTreeMap::new(),
-            programs: Vec::new(),
             timeline: Timeline::default(),
             recent: Vec::new(),
         };
@@ -125,7 +121,14 @@ impl Report {
             );
             self.checked("lockstep", requests, "request(s) of programs relayed");
         }
-        self.programs = programs;
+        for program in programs {
+            self.add_event(EventKind::Program(Box::new(program)));
+        }
+    }
+
+    /// The exit code and output of each of the scenario's programs.
+    pub fn programs(&self) -> impl Iterator<Item = &ProgramReport> {
+        programs(&self.timeline)
     }
 
     /// Records that the run ended early, so that these checkers could not finish.
@@ -137,10 +140,15 @@ impl Report {
 
     /// Records the evidence of several checkers.
     pub(crate) fn add_evidence(&mut self, evidence: Evidence) {
+        self.add_event(EventKind::Checked(Box::new(evidence)));
+    }
+
+    /// Adds an event at the end of the run.
+    pub(crate) fn add_event(&mut self, what: EventKind) {
         self.timeline.events.push(Event {
             at_ms: self.end_ms(),
             who: Origin::World,
-            what: EventKind::Checked(Box::new(evidence)),
+            what,
         });
     }
 
@@ -170,6 +178,18 @@ impl Report {
         self.bugs = mutants::reached();
         self.ok = self.violations.is_empty();
     }
+}
+
+fn programs(timeline: &Timeline) -> impl Iterator<Item = &ProgramReport> {
+    timeline.events.iter().filter_map(|event| match &event.what {
+        EventKind::Program(program) => Some(&**program),
+        _ => None,
+    })
+}
+
+fn serialize_programs<S: Serializer>(timeline: &Timeline, serializer: S) -> Result<S::Ok, S::Error> {
+    let programs = Vec::from_iter(programs(timeline));
+    serializer.collect_map((!programs.is_empty()).then_some(("programs", programs)))
 }
 
 #[expect(clippy::cast_precision_loss, reason = "display only")]

@@ -53,9 +53,9 @@ impl Case {
             let keys: Vec<String> = self.mute.iter().map(|key| quoted(key)).collect();
             line(format_args!("mute = [{}]", keys.join(", ")));
         }
-        if !self.expect.is_empty() {
+        if self.sentences().next().is_some() {
             line(format_args!("expect = ["));
-            for expect in &self.expect {
+            for expect in self.sentences() {
                 line(format_args!("    {},", quoted(&expect.to_string())));
             }
             line(format_args!("]"));
@@ -66,7 +66,7 @@ impl Case {
                 line(format_args!("{name} = {weight}"));
             }
         }
-        for program in &self.programs {
+        for program in self.programs() {
             line(format_args!("\n{}", program.to_toml()));
         }
         for (at, fault) in &self.steps {

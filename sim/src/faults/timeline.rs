@@ -10,6 +10,7 @@ use std::ops::Range;
 use checkers::evidence::Evidence;
 
 use crate::faults::Fault;
+use crate::support::program_report::ProgramReport;
 use crate::support::trace::{self, Origin};
 
 /// Successful syncs that are faster than this are not recorded.
@@ -92,6 +93,8 @@ pub enum EventKind {
     },
     /// Checkers report what they have examined.
     Checked(Box<Evidence>),
+    /// A program's exit code and output, at the end of the run.
+    Program(Box<ProgramReport>),
     /// A node's status first shows that it has refused a snapshot or an archive file of this sender.
     Refuses { sender: u64, notice: String },
 }

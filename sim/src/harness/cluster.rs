@@ -244,13 +244,13 @@ impl ClusterSetup {
         // A short timeout makes nodes report unknown outcomes.
         let request_ms = *rng.pick(&[if case.is_wide_area() { 10_000 } else { 1_000 }, 10_000]);
         // In ledger time, every epoch that the clients use ended long ago.
-        let auto = rng.chance(PerMillion::percent(15)) && !case.parties && case.programs.is_empty();
+        let auto = rng.chance(PerMillion::percent(15)) && !case.parties && !case.has_programs();
         let grace_epochs = rng.below(3);
         // With small segments, the log is purged while clients work.
         let segment_bytes = rng.pick(&[64 << 10, 1 << 20]);
         // The actors' maximum backlog is a multiple of this limit.
         let body_bytes =
-            match rng.chance(PerMillion::percent(50)) || case.mix.is_large() || !case.programs.is_empty() {
+            match rng.chance(PerMillion::percent(50)) || case.mix.is_large() || case.has_programs() {
                 true => 8 << 20,
                 false => SMALL_BODY,
             };

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use checkers::Violation;
 use checkers::history::History;
+use checkers::history::services::Services;
 use parking_lot::Mutex;
 
 use crate::case::Case;
@@ -66,7 +67,7 @@ impl Case {
 /// checkers reports a violation, for at most [`AFTER_VIOLATION_MS`]: with a planted bug, it matters which checker detects it.
 pub fn run(case: &Case, expected_checkers: &[&str]) -> io::Result<Report> {
     let mut run = Run::set_up(case)?;
-    if run.dishonest.forges_log && case.programs.is_empty() {
+    if run.dishonest.forges_log && !case.has_programs() {
         return run.with_forged_log();
     }
     // Other checkers notice an accepted forgery before it is certified.
@@ -100,6 +101,7 @@ struct Run<'a> {
     time_limit_ms: u64,
     first_violation_ms: Option<u64>,
     history: Arc<Mutex<History>>,
+    services: Arc<Mutex<Services>>,
     view: Arc<Mutex<ClusterView>>,
 }
 
@@ -109,6 +111,7 @@ impl<'a> Run<'a> {
         let (seed, nodes) = (case.seed, case.nodes);
         let view: Arc<Mutex<ClusterView>> = Arc::default();
         let history: Arc<Mutex<History>> = Arc::default();
+        let services: Arc<Mutex<Services>> = Arc::default();
         let plan = case.plan();
         let corrupt = &case.corrupt;
         let (corrupt_ledgers, false_signers): (BTreeSet<u64>, BTreeSet<u64>) =
@@ -144,8 +147,8 @@ impl<'a> Run<'a> {
             nodes,
             node: setup.program(),
             clients: Some(match case.parties {
-                true => parties::program(options, Arc::clone(&history)),
-                false => workload::program(options, Arc::clone(&history)),
+                true => parties::program_with(options, Arc::clone(&history), Arc::clone(&services)),
+                false => workload::program_with(options, Arc::clone(&history), Arc::clone(&services)),
             }),
             leader: Rc::new(move || view_for_leader.lock().leader()),
             leader_of_change: Rc::new(move || view_for_change.lock().leader_of_change()),
@@ -167,10 +170,11 @@ impl<'a> Run<'a> {
             origin_ms: EPOCH_MS,
             end_ms: case.duration_ms,
             history: Arc::clone(&history),
+            services: Arc::clone(&services),
         };
         Ok(Run {
             world,
-            programs: Programs::new(&case.programs, cluster),
+            programs: Programs::new(case.programs(), cluster),
             final_faults,
             setup,
             observer,
@@ -179,6 +183,7 @@ impl<'a> Run<'a> {
             time_limit_ms,
             first_violation_ms: None,
             history,
+            services,
             view,
         })
     }
@@ -300,14 +305,17 @@ impl<'a> Run<'a> {
         // Both the checkers and the fuzzer apply logs to the ledger. If one of them panics, the panic is recorded as a violation and
         // the other still runs.
         trace::enter(at_ms, Origin::World);
-        let observer = self.observer;
+        let mut observer = self.observer;
+        observer
+            .watch
+            .set_services(std::mem::take(&mut *self.services.lock()));
         let is_complete = done && failure.is_none();
         let conclusion = catch_unwind(AssertUnwindSafe(|| {
             observer.conclude_with_evidence(at_ms, &history, is_complete)
         }));
         let seed = self.case.seed;
         // A failed program should be reported at once, and the fuzzer has nothing to add to it.
-        let is_cut_short = !self.case.programs.is_empty() && self.first_violation_ms.is_some();
+        let is_cut_short = self.case.has_programs() && self.first_violation_ms.is_some();
         let fuzz_findings = match self.case.parties || is_cut_short {
             true => Vec::new(),
             false => catch_unwind(|| ledger_fuzz::check(seed)).unwrap_or_default(),

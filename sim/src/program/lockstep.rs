@@ -13,12 +13,12 @@ use super::output::{MAX_BYTES, MAX_LINES, Output};
 use super::process::Process;
 use super::recorder::Recorder;
 use super::relay::Relay;
-use super::report::ProgramReport;
 use super::service::{Decision, Service};
 use super::spec::ProgramSpec;
 use crate::env::host::Host;
 use crate::env::world::World;
 use crate::faults::duration::duration;
+use crate::support::program_report::ProgramReport;
 use crate::support::rng::Rng;
 use crate::support::watchdog;
 
@@ -145,6 +145,7 @@ impl Running {
             spec.name.clone(),
             cluster.genesis.clone(),
             Arc::clone(&cluster.history),
+            Arc::clone(&cluster.services),
         );
         let mut host =
             world.client_machine(cluster.seed, position as u64, spec.site, relay.program(recorder));

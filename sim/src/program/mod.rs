@@ -17,7 +17,6 @@ mod output;
 mod process;
 mod recorder;
 mod relay;
-mod report;
 mod service;
 mod spec;
 
@@ -26,14 +25,15 @@ use std::sync::Arc;
 
 use checkers::Violation;
 use checkers::history::History;
+use checkers::history::services::Services;
 use ledger::Genesis;
 use parking_lot::Mutex;
 
 use self::lockstep::Running;
-pub use self::report::{OutputLine, ProgramReport};
 pub use self::spec::ProgramSpec;
 pub(crate) use self::spec::{CommunityRole, ProgramTable};
 use crate::env::world::World;
+pub use crate::support::program_report::{OutputLine, ProgramReport};
 use crate::support::trace::{self, Origin};
 
 /// When programs start if the cluster has no leader yet.
@@ -48,6 +48,7 @@ pub(crate) struct Cluster {
     /// The virtual time by which every program must have ended.
     pub(crate) end_ms: u64,
     pub(crate) history: Arc<Mutex<History>>,
+    pub(crate) services: Arc<Mutex<Services>>,
 }
 
 enum State {
@@ -63,8 +64,8 @@ pub(crate) struct Programs {
 }
 
 impl Programs {
-    pub(crate) fn new(specs: &[ProgramSpec], cluster: Cluster) -> Self {
-        let programs = specs.iter().map(|spec| (spec.clone(), State::NotStarted));
+    pub(crate) fn new<'a>(specs: impl Iterator<Item = &'a ProgramSpec>, cluster: Cluster) -> Self {
+        let programs = specs.map(|spec| (spec.clone(), State::NotStarted));
         Programs {
             cluster,
             programs: programs.collect(),

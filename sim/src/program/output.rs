@@ -2,7 +2,7 @@
 
 use std::io::{PipeReader, Read as _};
 
-use super::report::OutputLine;
+use crate::support::program_report::OutputLine;
 
 pub(super) const MAX_BYTES: usize = 8 << 20;
 pub(super) const MAX_LINES: usize = 100_000;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use checkers::clients::exactly_once;
 use checkers::history::market::OrderRequest;
+use checkers::history::services::Services;
 use checkers::history::{History, Outcome, ProgramWrite, Reported};
 use hyper::{Request, Response};
 use ledger::base::canonical::Canonical as _;
@@ -27,12 +28,13 @@ pub(super) struct Recorder {
     pub(super) program: String,
     genesis: Genesis,
     history: Arc<Mutex<History>>,
+    services: Arc<Mutex<Services>>,
     write_count: u64,
 }
 
 /// A write that awaits its response.
 pub(super) struct OpenWrite {
-    /// Its position in [`History::program_writes`].
+    /// Its position in [`Services::program_writes`].
     position: usize,
     /// The positions of its lists of orders in the history.
     orders: Range<usize>,
@@ -41,11 +43,17 @@ pub(super) struct OpenWrite {
 }
 
 impl Recorder {
-    pub(super) fn new(program: String, genesis: Genesis, history: Arc<Mutex<History>>) -> Self {
+    pub(super) fn new(
+        program: String,
+        genesis: Genesis,
+        history: Arc<Mutex<History>>,
+        services: Arc<Mutex<Services>>,
+    ) -> Self {
         Recorder {
             program,
             genesis,
             history,
+            services,
             write_count: 0,
         }
     }
@@ -91,8 +99,9 @@ impl Recorder {
                 Err(_) => hex::encode(&body).into(),
             });
         let line = history_file::Request::begin(node, &action, key.as_deref(), &parameters);
-        let mut history = self.history.lock();
-        history.program_writes.push(ProgramWrite {
+        let mut services = self.services.lock();
+        self.history.lock().count(checkers::clients::programs::WRITES);
+        services.program_writes.push(ProgramWrite {
             program: self.program.clone(),
             action,
             id,
@@ -101,7 +110,7 @@ impl Recorder {
             outcome: Outcome::Unknown,
             index: None,
         });
-        let orders = &mut history.services.orders;
+        let orders = &mut services.orders;
         let first = orders.len();
         orders.extend(
             requested
@@ -111,7 +120,7 @@ impl Recorder {
         let orders = first..orders.len();
         self.write_count += 1;
         Some(OpenWrite {
-            position: history.program_writes.len() - 1,
+            position: services.program_writes.len() - 1,
             orders,
             node,
             line,
@@ -129,9 +138,8 @@ impl Recorder {
                 now: None,
                 lacks: None,
             });
-        let mut history = self.history.lock();
-        history.count("writes of programs");
-        let write = &mut history.program_writes[open.position];
+        let mut services = self.services.lock();
+        let write = &mut services.program_writes[open.position];
         if let Ok(response) = &response {
             write.outcome = outcome_of(response);
             write.index = response.body["index"].as_u64();
@@ -143,7 +151,7 @@ impl Recorder {
         let (outcome, index) = (write.outcome.clone(), write.index);
         let name = format!("{} #{}", self.program, self.write_count);
         record_attempt(&name, open.node, &write.action, write.asked_ms, &response);
-        for order in &mut history.services.orders[open.orders] {
+        for order in &mut services.orders[open.orders] {
             (order.outcome, order.index) = (outcome.clone(), index);
         }
         if let Some(line) = open.line {

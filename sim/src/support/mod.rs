@@ -5,6 +5,7 @@ pub mod child;
 pub(crate) mod history_file;
 pub(crate) mod output;
 pub mod program;
+pub(crate) mod program_report;
 pub mod rng;
 pub mod trace;
 pub mod watchdog;

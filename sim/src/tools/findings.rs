@@ -43,7 +43,7 @@ pub(crate) fn sections(assessment: &Assessment) -> String {
         ),
     ];
     let mut out = rules(assessment);
-    let programs = assessment.report.programs.iter();
+    let programs = assessment.report.programs();
     out.extend(programs.map(|program| format!("{program}\n\n")));
     for (title, lines) in sections.into_iter().filter(|(_, lines)| !lines.is_empty()) {
         out += &format!("{title}\n");

@@ -99,7 +99,8 @@ impl ShrinkArgs {
         eprintln!("shrinking to what is needed to {goal}");
         let at_ms = goal.failed_at(&case, &first).unwrap_or(case.duration_ms);
         let first = first.outcome;
-        case.expect = vec![goal.expectation()];
+        case.expect.retain(|expect| expect.program().is_some());
+        case.expect.insert(0, goal.expectation());
         if let Goal::Unmet { needs_faults, .. } = &mut goal {
             *needs_faults = holds_without_faults(&case, &draft, budget)?;
         }
@@ -165,7 +166,7 @@ impl Goal {
         if let Some(violation) = run.outcome.violations.first() {
             return Some(Goal::Violation(violation.checker.clone()));
         }
-        let mut expectations = case.expect.iter().filter(|expect| expect.broken().is_none());
+        let mut expectations = case.sentences().filter(|expect| expect.broken().is_none());
         expectations.find_map(|expect| {
             Some(Goal::Unmet {
                 reason: reason_of(expect, run)?,

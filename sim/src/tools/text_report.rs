@@ -304,7 +304,6 @@ mod tests {
             reached: BTreeMap::new(),
             faults: BTreeMap::new(),
             bugs: BTreeMap::new(),
-            programs: Vec::new(),
             timeline: Timeline {
                 events,
                 begun: Vec::new(),

@@ -16,6 +16,7 @@ use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
 use crate::workload::http::{Http, NoResponse, Response};
 pub(super) use crate::workload::http::{outcome_of, rejection};
+use checkers::history::services::Services;
 use checkers::history::{
     History, Moment, Operation, Outcome, Repeat, Reported, SealSeen, Wait, write_response,
 };
@@ -40,6 +41,7 @@ pub(super) struct Client {
     pub(super) home: Option<u64>,
     pub(super) community: Arc<Community>,
     pub(super) history: Arc<Mutex<History>>,
+    pub(super) services: Arc<Mutex<Services>>,
     /// The gateways' public key in hexadecimal, which is also an auditor's key.
     pub(super) auditor: String,
     /// How many operations this client has begun.

@@ -32,6 +32,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checkers::history::History;
+use checkers::history::services::Services;
 use parking_lot::Mutex;
 
 use self::admin::Admin;
@@ -109,17 +110,22 @@ pub struct Options {
 
 /// The program of the clients' machine, which runs all clients in one process.
 pub fn program(options: Options, history: Arc<Mutex<History>>) -> Program {
+    program_with(options, history, Arc::default())
+}
+
+/// Like [`program`], and records the responses of the services.
+pub(crate) fn program_with(
+    options: Options,
+    history: Arc<Mutex<History>>,
+    services: Arc<Mutex<Services>>,
+) -> Program {
     let load = Arc::new(options);
     Rc::new(move |machine: Machine| {
         let gateway = crate::workload::genesis::key(load.seed, "gateway", 0);
         let (load, history) = (Arc::clone(&load), Arc::clone(&history));
-        Box::pin(run(
-            load,
-            gateway,
-            Arc::new(machine.network),
-            machine.time,
-            history,
-        ))
+        let mut workload = Workload::new(load, gateway, Arc::new(machine.network), machine.time, history);
+        workload.services = Arc::clone(&services);
+        Box::pin(run_phases(workload))
     })
 }
 
@@ -135,7 +141,10 @@ pub async fn run(
     time: Time,
     history: Arc<Mutex<History>>,
 ) -> Result<(), String> {
-    let workload = Workload::new(load, gateway, network, time, history);
+    run_phases(Workload::new(load, gateway, network, time, history)).await
+}
+
+async fn run_phases(workload: Workload) -> Result<(), String> {
     // The founder lives until the end, because dropping it would close its connections.
     let _founder = workload.create_community().await;
     let (admin, services) = futures::join!(workload.work(), workload.use_services());
@@ -162,6 +171,7 @@ struct Workload {
     /// The gateways' public key in hexadecimal, which is also an auditor's key.
     auditor: String,
     history: Arc<Mutex<History>>,
+    services: Arc<Mutex<Services>>,
     time: Time,
     network: Arc<dyn raft::Network>,
     gateway: ed25519_dalek::SigningKey,
@@ -184,6 +194,7 @@ impl Workload {
             community: Arc::new(community),
             auditor: hex::encode(gateway.verifying_key().to_bytes()),
             history,
+            services: Arc::default(),
             time,
             network,
             gateway,
@@ -208,6 +219,7 @@ impl Workload {
             home: None,
             community: Arc::clone(&self.community),
             history: Arc::clone(&self.history),
+            services: Arc::clone(&self.services),
             auditor: self.auditor.clone(),
             operation_count: 0,
             notes_written: 0,

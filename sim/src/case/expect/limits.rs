@@ -110,7 +110,7 @@ fn steps_that_struck(events: &[Event], until_ms: u64) -> Vec<(u64, String, bool)
 
 /// Checks that a counter is at most `limit`. A counter that the report lacks is 0 only if this kind of run is known to count it.
 pub(super) fn check_at_most(case: &Case, report: &Report, limit: u64, counter: &str) -> Verdict {
-    if !case.programs.is_empty() && OUTCOMES.contains(&counter) {
+    if case.has_programs() && OUTCOMES.contains(&counter) {
         return Verdict::NotChecked("this counter leaves out the requests of programs".into());
     }
     let is_counted = match case.parties {

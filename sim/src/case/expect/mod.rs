@@ -21,6 +21,7 @@ use super::verdict::Verdict;
 use crate::case::report::Report;
 use crate::faults::duration::{duration, read_duration};
 use crate::faults::timeline::EventKind;
+use crate::program::ProgramSpec;
 
 /// The checkers that `breaks CHECKER` suggests.
 pub(crate) const CHECKERS: &[&str] = &[
@@ -144,6 +145,8 @@ pub enum Expect {
     Refuses(u64, u64),
     /// An expectation that needs a community.
     Community(Box<CommunityExpectation>),
+    /// This program takes part, and exits with code 0. A scenario file states it as `[[program]]`.
+    Program(Box<ProgramSpec>),
 }
 
 impl fmt::Display for Expect {
@@ -175,6 +178,7 @@ impl fmt::Display for Expect {
             Expect::AtLeast(n, counter) => write!(f, "at least {n} of {counter}"),
             Expect::AtMost(n, counter) => write!(f, "at most {n} of {counter}"),
             Expect::WritesResume(ms) => write!(f, "writes resume within {}", duration(*ms)),
+            Expect::Program(_) => f.write_str("every program succeeds"),
             Expect::Community(expectation) => f.write_str(&expectation.sentence),
         }
     }
@@ -278,6 +282,13 @@ impl Expect {
         }
     }
 
+    pub(crate) fn program(&self) -> Option<&ProgramSpec> {
+        match self {
+            Expect::Program(program) => Some(program),
+            _ => None,
+        }
+    }
+
     /// Evaluates the expectation against the report of a run.
     ///
     /// # Errors
@@ -339,6 +350,7 @@ impl Expect {
                 unchecked => unchecked,
             },
             Expect::NothingLost => guarantees.verdict("durability"),
+            Expect::Program(_) => guarantees.verdict("program"),
             Expect::Agreement => guarantees.verdict("agreement"),
             Expect::Certified => check_all_certified(case, events),
             Expect::Leader(ms) => check_leader_after_heal(case, events, *ms).into(),

@@ -166,11 +166,11 @@ async fn operator_and_client(site: SharedSite, rough: bool, machine: Machine) ->
         roster: Roster::new(site.borrow().nodes, 0),
         ..Options::default()
     };
-    let (http, history) = (
+    let (http, services) = (
         Http::new(Arc::clone(&network)),
-        Arc::clone(&site.borrow().market.history),
+        Arc::clone(&site.borrow().market.services),
     );
-    let mut trader = Trader::new(Arc::new(load), http, machine.time, history);
+    let mut trader = Trader::new(Arc::new(load), http, machine.time, Arc::default(), services);
     tokio::select! {
         biased;
         done = operator.run() => done,

@@ -74,7 +74,7 @@ pub(crate) fn page_with(case: &Case, report: &Report, additions: Option<&Additio
     additions.iter().for_each(|additions| add(&additions.section));
     add(&findings::agreement(&assessment));
     add(&findings::verdicts(&assessment));
-    for program in &report.programs {
+    for program in report.programs() {
         add(&format!("<pre>{}</pre>", escaped(&program.to_string())));
     }
     add("<h2>Injected faults</h2>\n<table>");

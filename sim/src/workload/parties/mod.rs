@@ -17,6 +17,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checkers::history::History;
+use checkers::history::services::Services;
 use futures::future::{join_all, try_join_all};
 use parking_lot::Mutex;
 
@@ -31,11 +32,32 @@ use crate::workload::{Options, Trader};
 
 /// The program of the clients' machine, which runs all clients in one process.
 pub fn program(options: Options, history: Arc<Mutex<History>>) -> Program {
-    let load = Arc::new(options);
-    Rc::new(move |machine| Box::pin(run(Arc::clone(&load), machine, Arc::clone(&history))))
+    program_with(options, history, Arc::default())
 }
 
-async fn run(load: Arc<Options>, machine: Machine, history: Arc<Mutex<History>>) -> Result<(), String> {
+/// Like [`program`], and records the responses of the services.
+pub(crate) fn program_with(
+    options: Options,
+    history: Arc<Mutex<History>>,
+    services: Arc<Mutex<Services>>,
+) -> Program {
+    let load = Arc::new(options);
+    Rc::new(move |machine| {
+        Box::pin(run(
+            Arc::clone(&load),
+            machine,
+            Arc::clone(&history),
+            Arc::clone(&services),
+        ))
+    })
+}
+
+async fn run(
+    load: Arc<Options>,
+    machine: Machine,
+    history: Arc<Mutex<History>>,
+    services: Arc<Mutex<Services>>,
+) -> Result<(), String> {
     let (network, time): (Arc<dyn raft::Network>, _) = (Arc::new(machine.network), machine.time);
     let directory = Rc::new(RefCell::new(Directory::new(load.seed)));
     let client = |name: &str| Client {
@@ -74,8 +96,14 @@ async fn run(load: Arc<Options>, machine: Machine, history: Arc<Mutex<History>>)
                 Http::new(Arc::clone(&network)),
                 directory.borrow().key(Holder::Trader),
             );
-            let mut trader =
-                Trader::new(Arc::clone(&load), http, time.clone(), Arc::clone(&history)).with_key(key);
+            let mut trader = Trader::new(
+                Arc::clone(&load),
+                http,
+                time.clone(),
+                Arc::clone(&history),
+                services,
+            )
+            .with_key(key);
             let remaining = Duration::from_millis(load.until_ms.saturating_sub(time.now_ms()));
             // Its work never ends by itself.
             let _ = tokio::time::timeout(remaining, trader.work()).await;

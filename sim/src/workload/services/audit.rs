@@ -61,7 +61,7 @@ impl Client {
         let mut history = self.history.lock();
         history.count("audits");
         let audit = Audit::new((self.time.now_ms(), node), log, report);
-        history.services.audits.push(audit);
+        self.services.lock().audits.push(audit);
         true
     }
 }

@@ -108,7 +108,7 @@ impl Biller {
                 .ask(node, "community.runs", &json!({"community": COMMUNITY}))
                 .await
             {
-                client.history.lock().services.run_lists.push((node, list.body));
+                client.services.lock().run_lists.push((node, list.body));
             }
         }
         match self.steps.front().filter(|_| client.is_cluster_intact()) {
@@ -192,7 +192,7 @@ impl Biller {
                 .is_some()
             {
                 (run.at_ms, run.is_recorded) = (self.client.time.now_ms(), true);
-                self.client.history.lock().services.billing_runs.push(run);
+                self.client.services.lock().billing_runs.push(run);
             }
         }
         None
@@ -220,7 +220,7 @@ impl Biller {
         }
         (run.at_ms, run.node, run.body) = (self.client.time.now_ms(), node, body);
         (run.community, run.month, run.last_epoch) = (NAME.to_owned(), month.to_owned(), last_epoch);
-        self.client.history.lock().services.billing_runs.push(run.clone());
+        self.client.services.lock().billing_runs.push(run.clone());
         Some(run)
     }
 }

@@ -58,7 +58,7 @@ impl Client {
         issued.known_index = known_index.unwrap_or(0);
         let mut history = self.history.lock();
         history.count("bills");
-        history.services.bills.push(issued);
+        self.services.lock().bills.push(issued);
         true
     }
 }

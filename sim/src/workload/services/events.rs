@@ -104,7 +104,7 @@ impl Client {
                 if batch.has_gap {
                     history.count("a gap in an event stream");
                 }
-                history.services.events.push(batch);
+                self.services.lock().events.push(batch);
             }
         }
     }

@@ -31,8 +31,15 @@ impl Workload {
         let client = |service: &str| is_enabled(service).then(|| self.client(service));
         let mut biller = client("billing").map(|client| Biller::new(client, self.gateway.clone()));
         let (load, history) = (Arc::clone(&self.load), Arc::clone(&self.history));
-        let mut trader =
-            is_enabled("market").then(|| Trader::new(load, self.http(), self.time.clone(), history));
+        let mut trader = is_enabled("market").then(|| {
+            Trader::new(
+                load,
+                self.http(),
+                self.time.clone(),
+                history,
+                Arc::clone(&self.services),
+            )
+        });
         let all = async {
             futures::join!(
                 run(client("bills").map(Client::request_bills)),

@@ -9,7 +9,7 @@ const SHOWN_LINES: usize = 30;
 const SHOWN_CHARACTERS: usize = 300;
 
 /// A program's part in a run.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct ProgramReport {
     /// Its name in the scenario; by default its command.
@@ -27,7 +27,7 @@ pub struct ProgramReport {
 }
 
 /// A line of a program's output.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct OutputLine {
     /// The virtual time at which it was written, in milliseconds.
