@@ -188,7 +188,13 @@ impl Assessment<'_> {
             let found = checks
                 .into_iter()
                 .filter_map(|(applies, warning)| applies.then_some(warning));
-            for warning in found.chain(details.warnings.iter().map(String::as_str)) {
+            for warning in found.chain(
+                details
+                    .warnings
+                    .iter()
+                    .chain(&*community.warnings)
+                    .map(String::as_str),
+            ) {
                 affected.entry(warning).or_default().push(&variant.name);
             }
         }
@@ -214,6 +220,19 @@ impl Assessment<'_> {
             worst.community.member[member].name,
             meters::Clock::of(worst.community.time_zone.as_deref()).moment(epoch)
         ))
+    }
+
+    /// Whether auctions under the price rule `range` differ in `k`.
+    fn compares_k_in_range(&self) -> bool {
+        let variants = self.study.variants.iter();
+        let mut ks =
+            variants.filter_map(
+                |(variant, _)| match variant.community.terms.market.as_ref()?.pricing() {
+                    market::auction::Pricing::Uniform { k } => Some(k),
+                    _ => None,
+                },
+            );
+        ks.next().is_some_and(|first| ks.any(|k| k != first))
     }
 
     /// What a reader must know to interpret the figures, a sentence or two each.
@@ -246,6 +265,11 @@ impl Assessment<'_> {
         } else if self.tariffs_differ() {
             let note = "Savings include the effect of changed tariffs; the saving by trading compares with no trading under the \
                         variant's own tariffs";
+            notes.push(note.to_owned());
+        }
+        if self.compares_k_in_range() {
+            let note = "A partly filled order sets the auction's price, so `k` matters only in books without one; \
+                        with price_rule = \"last-pair\" it applies to all";
             notes.push(note.to_owned());
         }
         for note in self.details.iter().flat_map(|details| &details.notes) {

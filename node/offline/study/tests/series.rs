@@ -428,7 +428,7 @@ fn a_mark_that_may_separate_thousands_is_refused_in_terms() {
     for (rest, remedy) in [
         ("[[ppa]]\nat_most = '1,500 Wh'", "\"1500 Wh\" or \"1.50 Wh\""),
         ("[[ppa]]\nat_most = '1.234 Wh'", "\"1234 Wh\" or \"1.2340 Wh\""),
-        ("[sweep]\n'ppa.at_most' = ['2.500 kWh']", "\"2500 kWh\""),
+        ("[sweep]\n'ppa.at_most' = ['2,500 kWh']", "\"2500 kWh\""),
         ("[sharing]\nprice = '1,200 EUR/MWh'", "\"1200 EUR/MWh\""),
     ] {
         let error = cents(rest, HOURLY).expect_err(rest);
@@ -438,4 +438,12 @@ fn a_mark_that_may_separate_thousands_is_refused_in_terms() {
         let study = run(&format!("buy = '{price}'"), "ct/kWh", "", HOURLY).expect(price);
         assert_eq!(study.variants[0].1.accounts[0].bill, 8 * 241_250);
     }
+}
+
+#[test]
+fn a_point_before_three_decimals_is_a_fraction_with_a_warning() {
+    let study = run("buy = '241.250 EUR/MWh'", "ct/kWh", "", HOURLY).expect("it runs");
+    assert_eq!(study.variants[0].1.accounts[0].bill, 8 * 241_250);
+    let warnings = study.assess().expect("assessed").warnings().concat();
+    assert!(warnings.contains("write \"241250 EUR/MWh\""), "{warnings}");
 }

@@ -1,4 +1,7 @@
-//! Refuses quantities like `"1,500 Wh"`, whose mark may separate thousands or decimals.
+//! Refuses quantities like `"1,500 Wh"`, whose mark may separate thousands or decimals. `"1.500 kWh"` is a common way to
+//! write a fraction, so it is read as one, with a warning.
+
+use std::collections::BTreeSet;
 
 use toml::{Table, Value};
 
@@ -7,21 +10,39 @@ use crate::CommunityError;
 /// Keys whose values are names, which may look like quantities.
 const NAMES: [&str; 6] = ["name", "seller", "buyer", "member", "meters", "column"];
 
-/// Checks a community file with its variants and sweeps. Invalid TOML is left to the caller.
-pub(super) fn check(text: &str) -> Result<(), CommunityError> {
-    check_value("", &Value::Table(text.parse::<Table>().unwrap_or_default()))
+/// Checks a community file with its variants and sweeps, and returns the warnings. Invalid TOML is left to the caller.
+pub(super) fn check(text: &str) -> Result<BTreeSet<String>, CommunityError> {
+    let mut warnings = BTreeSet::new();
+    check_value(
+        "",
+        &Value::Table(text.parse::<Table>().unwrap_or_default()),
+        &mut warnings,
+    )?;
+    Ok(warnings)
 }
 
-fn check_value(key: &str, value: &Value) -> Result<(), CommunityError> {
+fn check_value(key: &str, value: &Value, warnings: &mut BTreeSet<String>) -> Result<(), CommunityError> {
     match value {
-        Value::Array(list) => list.iter().try_for_each(|value| check_value(key, value)),
-        Value::Table(table) => table.iter().try_for_each(|(key, value)| check_value(key, value)),
+        Value::Array(list) => list
+            .iter()
+            .try_for_each(|value| check_value(key, value, warnings)),
+        Value::Table(table) => table
+            .iter()
+            .try_for_each(|(key, value)| check_value(key, value, warnings)),
         Value::String(text) if !NAMES.contains(&key) => {
-            readings(key, text).map_or(Ok(()), |[large, small]| {
+            let Some([large, small]) = readings(key, text) else {
+                return Ok(());
+            };
+            let unit = text.trim_matches(|c: char| !c.is_alphabetic()).to_lowercase();
+            if text.contains(',') || ["wh", "w"].contains(&unit.as_str()) {
                 let message =
                     format!("{text:?} could be thousands or a fraction: write {large:?} or {small:?}");
-                Err(CommunityError::about(text, message))
-            })
+                return Err(CommunityError::about(text, message));
+            }
+            warnings.insert(format!(
+                "{text:?} is read as {small:?}; for thousands, write {large:?}"
+            ));
+            Ok(())
         }
         _ => Ok(()),
     }

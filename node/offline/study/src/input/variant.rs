@@ -2,6 +2,7 @@
 //! combinations.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use toml::{Table, Value};
 
@@ -48,10 +49,11 @@ const REMOVABLE: [&str; 7] = [
 
 /// Reads a community's file: the baseline, the community as described, and its variants.
 pub(crate) fn read(text: &str) -> Result<Vec<Variant>, Error> {
-    super::thousands::check(text)?;
-    let variants = expand(text, no_empty_blocks)?;
-    for variant in &variants {
+    let warnings: Arc<[String]> = super::thousands::check(text)?.into_iter().collect();
+    let mut variants = expand(text, no_empty_blocks)?;
+    for variant in &mut variants {
         variant.community.check_time_zone()?;
+        variant.community.warnings = Arc::clone(&warnings);
     }
     Ok(variants)
 }

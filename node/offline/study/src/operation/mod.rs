@@ -171,7 +171,7 @@ impl Operation {
             name: community.name.clone(),
             time_zone,
             variant: variant.map(str::to_owned),
-            warnings: check::warnings(community, &terms),
+            warnings: [check::warnings(community, &terms), community.warnings.to_vec()].concat(),
             terms,
             members,
             issuer: Party {

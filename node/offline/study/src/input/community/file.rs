@@ -160,6 +160,7 @@ impl From<CommunityFile> for Community {
             sharing: file.sharing.map(sharing),
             details: None,
             sweep_point: None,
+            warnings: Vec::new().into(),
         }
     }
 }

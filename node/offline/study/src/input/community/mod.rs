@@ -60,6 +60,8 @@ pub struct Community {
     pub(crate) details: Option<Arc<Details>>,
     /// Where the sweep put the community, if it is a variant.
     pub(crate) sweep_point: Option<SweepPoint>,
+    /// Quantities in the file that may be meant differently.
+    pub(crate) warnings: Arc<[String]>,
 }
 
 /// Meter files with one layout.
