@@ -34,6 +34,8 @@ const LABEL: &str = "Verbrauch";
 const AT_ONCE: usize = 6;
 /// The archives count as complete when they haven't grown for this long.
 const QUIET: Duration = Duration::from_secs(1);
+/// A restart includes an election, whose duration is random.
+const RESTARTS: usize = 3;
 
 fn meter(number: u64) -> String {
     format!("AT002000000000000000000000{number:07}")
@@ -109,11 +111,18 @@ async fn time_snapshot(cluster: &mut Cluster) -> Result<Finding, Failure> {
         ),
         None => "an uncertified snapshot".to_owned(),
     };
-    let restart_s = cluster.crash().await?.as_secs_f64();
-    cluster.agreed().await?;
+    let mut restarts = [0.0; RESTARTS];
+    for seconds in &mut restarts {
+        *seconds = cluster.crash().await?.as_secs_f64();
+        cluster.agreed().await?;
+    }
+    restarts.sort_by(f64::total_cmp);
+    let restart_s = restarts[RESTARTS / 2];
     Ok(Finding {
         json: json!({"seconds": seconds, "digest_us": digest_us, "restart_s": restart_s}),
-        text: format!("all nodes store {kind} in {seconds:.2} s, and restart from it in {restart_s:.2} s"),
+        text: format!(
+            "all nodes store {kind} in {seconds:.2} s, and restart from it in {restart_s:.2} s (median of {RESTARTS})"
+        ),
     })
 }
 

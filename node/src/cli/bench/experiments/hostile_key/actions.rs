@@ -253,9 +253,9 @@ fn allowances(n: u64, _now: u64) -> Built {
     Ok(Action::AllowValues { allowances })
 }
 
-/// Opens a market, admits a member, and fills one book after another with the longest lists.
-fn orders(n: u64, now: u64) -> Built {
-    let (market, member): (AssetId, AssetId) = ("x/market".parse()?, "x/bound".parse()?);
+/// Opens the market for [`orders`], and admits its member.
+pub(super) fn market() -> Built<[Action; 2]> {
+    let (market, assets): (AssetId, _) = ("x/market".parse()?, vec!["x/bound".parse()?]);
     let terms = MarketTerms {
         kind: MarketKind::Uniform,
         price_rule: PriceRule::Range,
@@ -268,6 +268,17 @@ fn orders(n: u64, now: u64) -> Built {
         imbalance_buy: 1_000,
         imbalance_sell: 0,
     };
+    Ok([
+        Action::OpenMarket {
+            market: market.clone(),
+            terms,
+        },
+        Action::AdmitMembers { market, assets },
+    ])
+}
+
+/// Fills one book after another with the longest lists.
+fn orders(n: u64, now: u64) -> Built {
     let bid = |price| Order {
         side: Side::Bid,
         energy: 1,
@@ -275,21 +286,12 @@ fn orders(n: u64, now: u64) -> Built {
     };
     let list = |i| {
         Ok(OrderList {
-            market: market.clone(),
-            asset: member.clone(),
+            market: "x/market".parse()?,
+            asset: "x/bound".parse()?,
             epoch: Epoch::new(now + 2 + i % 9_000)?,
-            revision: n,
+            revision: n + 1,
             orders: (0..1_000).map(bid).collect(),
         })
     };
-    Ok(match n {
-        0 => Action::OpenMarket { market, terms },
-        1 => Action::AdmitMembers {
-            market,
-            assets: vec![member],
-        },
-        _ => Action::SetOrders {
-            lists: items(n, 20, list)?,
-        },
-    })
+    items(n, 20, list).map(|lists| Action::SetOrders { lists })
 }

@@ -66,6 +66,12 @@ pub(super) async fn run(setup: &Setup, duration: Option<Duration>) -> Result<Fin
     ] {
         admin.submit(&action.map_err(broken)?).await?.done("setting up")?;
     }
+    if setup.rules >= 4 {
+        let operator = client_of(hostile.clone());
+        for action in actions::market().map_err(broken)? {
+            operator.submit(&action).await?.done("opening a market")?;
+        }
+    }
 
     let (duration, before) = (duration.unwrap_or(DURATION), cluster.stored_by_node()?);
     let (until, epoch) = (Instant::now() + duration, SystemClock.now().get() / EPOCH_MS);

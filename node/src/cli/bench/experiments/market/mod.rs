@@ -37,7 +37,7 @@ const TIMEOUT_MS: u64 = 120_000;
 const MEMBERS: u64 = 10;
 /// The epochs that get their orders and values together. They are one group in the archive.
 const BATCH: u64 = 96;
-/// Bounded memory must reach its bound during the warm-up, so the log is short. No epoch is archived before its values arrive.
+/// Bounded memory must reach its bound during the warm-up, so the log is short. A batch is sealed before it is old enough to archive.
 const MEMORY_OPTIONS: &str =
     "[archive]\nafter_epochs = 384\n[log]\nsnapshot_after_entries = 2000\nkeep_entries = 200\n";
 /// How long the nodes keep a seal request's outcome. The usual 15 minutes would cover all epochs here, instead of one.
@@ -162,13 +162,19 @@ async fn measure_memory(setup: &Setup, options: &MarketOptions, seals: bool) -> 
         while batches.len() < count.min(batch + 3) {
             let next = batches.last().map_or(0, |last| last + BATCH);
             let first = |time: u64| next.max((time / epoch_ms + 1).next_multiple_of(BATCH));
-            batches.push(order(client, books, BATCH, &mut lead_ms, first).await?);
+            let first = order(client, books, BATCH, &mut lead_ms, first).await?;
+            if seals {
+                // Booked in advance, values keep their epoch in memory however late it is sealed.
+                let values = (first..first + BATCH).flat_map(|epoch| books.values(epoch));
+                call(client, "balancing.setSettlements", values.collect()).await?;
+            }
+            batches.push(first);
         }
         let epochs = batches[batch]..batches[batch] + BATCH;
         until(epochs.end * epoch_ms).await;
         until_certified(client, epochs.end - 1).await?;
         if seals {
-            meter_and_seal(&cluster, books, epochs).await?;
+            seal_each(&cluster, epochs).await?;
         }
         samples.push(cluster.rss()?);
     }
@@ -207,11 +213,9 @@ async fn measure_memory(setup: &Setup, options: &MarketOptions, seals: bool) -> 
     })
 }
 
-/// Books the members' values, and seals each epoch in a block of its own.
-async fn meter_and_seal(cluster: &Cluster, books: &Books, epochs: Range<u64>) -> Result<(), Failure> {
+/// Seals each epoch in a block of its own.
+async fn seal_each(cluster: &Cluster, epochs: Range<u64>) -> Result<(), Failure> {
     let (client, data) = (&cluster.client, cluster.path("data"));
-    let values = epochs.clone().flat_map(|epoch| books.values(epoch));
-    call(client, "balancing.setSettlements", values.collect()).await?;
     let id = identity::load_genesis(&data)?.cluster();
     let key = identity::read_key(&identity::gateway_key_path(&data))?;
     for epoch in epochs.flat_map(Epoch::new) {
