@@ -118,6 +118,8 @@ pub(crate) fn opens(archive: &Path) {
 
     // Under rules 4 both nodes sign the same digest of the old data, and the old archive files pass a recovery's check.
     cluster.adopt_rules(4);
+    // One of two voters has a new key, which the other can't endorse alone.
+    super::generate::member(&cluster, &["endorse"]);
     for id in [1, 2] {
         cluster.ok(id, "balancing.late", &json!({}));
     }
