@@ -63,6 +63,17 @@ fn under_last_pair_k_also_moves_the_price_of_an_unbalanced_book() {
         ["", "0.060000", "0.120000"]
     );
     assert_bills(&study, &[[-120, 36, 24], [-180, 72, 48]]);
+    // Only a comparison of `k` under the other rule gets a note.
+    let has_note = |study: &Study| {
+        study
+            .assess()
+            .expect("indicators")
+            .notes()
+            .concat()
+            .contains("`k` matters only")
+    };
+    let flat = format!("{UNIFORM}[sweep]\n'market.k' = ['0 %', '100 %']");
+    assert!(!has_note(&study) && has_note(&run("", &flat, [-2000, 600, 400], "")));
 }
 
 #[test]
