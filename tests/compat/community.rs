@@ -35,6 +35,7 @@ fn recorded_invoices_verify_and_are_computed_again_unchanged() {
         // The first tenant was billed for May, and corrected in June. Its removal reverses both.
         let file = node.dir.join("community.toml");
         let text = fs::read_to_string(&file).expect("the community file");
+        let prefix = if text.contains("invoice_prefix") { "Y-" } else { "" };
         let kept: Vec<_> = text
             .lines()
             .filter(|line| !line.contains("First tenant"))
@@ -62,9 +63,12 @@ fn recorded_invoices_verify_and_are_computed_again_unchanged() {
         assert_eq!(sums, [0; 3]);
         let verdict = run(
             node,
-            "verify later/2024-07/2024-07-0003-3.proof.json --genesis data/genesis.json",
+            &format!("verify later/2024-07/{prefix}2024-07-0003-3.proof.json --genesis data/genesis.json"),
         );
-        assert!(verdict.contains("amending no. 2024-05-0003"), "{verdict}");
+        assert!(
+            verdict.contains(&format!("amending no. {prefix}2024-05-0003")),
+            "{verdict}"
+        );
         assert_eq!(run_json(node, "audit --json")["billing_runs"], 3);
     }
 }

@@ -19,16 +19,16 @@ name = "Three meters"
 time_zone = "Europe/Vienna"
 files = [{ path = "meters.csv", layout = { counter = false, columns = { start = "start", "*_load_Wh" = {}, "*_pv_Wh" = {} } } }]
 series = [{ name = "spot", path = "prices.csv", column = "price", unit = "EUR/MWh" }]
-operation = { id = "yard", from = "2024-05-31", until = "2024-06-01", issuer = { name = "Three meters" } }
-tariff = [{ name = "standard", buy = "22 ct", sell = "6 ct", grid = "9 ct", monthly_community = "3 EUR", vat = "20 %" }]
+operation = { id = "yard", from = "2024-05-31", until = "2024-06-01", invoice_prefix = "Y-", issuer = { name = "Three meters", vat_note = "Reduced rate" } }
+tariff = [{ name = "standard", buy = "22 ct", sell = "6 ct", grid = "9 ct", monthly_community = "3 EUR", vat = "20 %", vat_community = "10 %", vat_seller = "13 %" }]
 member = [
     { name = "Roof", id = "1", meters = ["M_1"] },
-    { name = "Shop", id = "2", meters = ["M_2"] },
+    { name = "Shop", id = "2", meters = [{ id = "M_2", direction = "drawn" }] },
     { name = "First tenant", id = "3", meters = ["M_3"], until = "2024-05-31" },
     { name = "Second tenant", id = "4", meters = ["M_3"], from = "2024-06-01" },
 ]
 ppa = [{ seller = "Roof", buyer = "Shop", price = { series = "spot", plus = "2 ct" }, at_most = "0.1 kWh" }]
-sharing = { key = "dynamic", price = "12 ct", at = [{ from = "2024-06-01", price = "supply-demand" }] }
+sharing = { key = "dynamic", vat = true, price = "12 ct", at = [{ from = "2024-06-01", price = "supply-demand" }] }
 END
 first=$(date -d 2024-05-30T22:00Z +%s)
 rows() { jq -nr "\"start,$1\", (range(192) | [($first + . * 900 | todate), $2] | join(\",\"))"; }
@@ -46,8 +46,7 @@ until "$binary" status >/dev/null 2>&1; do kill -0 $! && sleep 0.3 || exit; done
 "$binary" community import
 "$binary" community bill --month 2024-05 --final
 "$binary" member snapshot --id 1
-# Terms with `registers` have version 2.
-sed -i 's/"M_1"/{ id = "M_1", registers = 2 }/' community.toml
+sed -i 's/"M_1"/{ id = "M_1", registers = 2, direction = "both" }/' community.toml
 "$binary" community apply
 meters 711
 "$binary" community import meters.csv

@@ -1,6 +1,6 @@
 //! Backward compatibility: the data of earlier builds opens, and their clients get the same responses.
 //!
-//! Each directory beside this file is a fixture, named after a build or after the feature that its format added:
+//! Each directory beside this file is a fixture, named after a release, a build, or after the feature that its format added:
 //!
 //! - `data.tar.gz`: the data directory of a cluster that used every feature, and in `said.jsonl` its nodes' responses for
 //!   every journal, seal and proof. Made by [`generate`].
@@ -8,6 +8,7 @@
 //!   a cluster with the defaults of `keys init`; and one that went from rules 2 to rules 3. Made by `parties.sh`.
 //! - `documents.tar.gz`: their cards, genesis, proofs, bills and certified study results. Made by the same run.
 //! - `community.tar.gz`: a node with two billing runs, their invoices, and the community file. Made by `community.sh`.
+//! - `market.tar.gz`: a node with settled, cleared and open books, limits and a certified snapshot; its backup and bills. Made by `market.sh`.
 //! - `client.txt`: a recorded client. [`recording`] describes the format.
 //! - `differences.txt`: intended differences from the recorded responses, with reasons.
 //! - `paths.rs`: the public Rust items of its libraries, which must still compile. Made by `paths.py`.
@@ -15,9 +16,7 @@
 //! Before changing the stored format, extend [`generate`] to cover what no fixture has yet, and add a fixture of the current format:
 //!
 //! ```sh
-//! KEEP=NAME cargo test compat::keep_ -- --ignored
-//! tests/compat/parties.sh target/debug/gridseal tests/compat/NAME
-//! tests/compat/community.sh target/debug/gridseal tests/compat/NAME
+//! tests/compat/record.sh NAME
 //! ```
 //!
 //! If there is a `client.txt`, its requests are recorded again: add new ones without responses. It needs only the
@@ -32,6 +31,7 @@ mod differences;
 mod documents;
 mod generate;
 mod imported;
+mod market;
 mod parties;
 mod paths;
 mod recording;

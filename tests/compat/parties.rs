@@ -14,7 +14,7 @@ use crate::common::http::Request;
 use crate::common::parties::{NAMES, Parties, Party};
 
 /// The first epoch with values, 2024-06-01T10:00Z. It is archived in a group.
-const FIRST: u64 = 1_908_040;
+pub(super) const FIRST: u64 = 1_908_040;
 
 /// Replaces the addresses in the parties' cluster files with free ones.
 pub(super) fn relocate(parties: &[Party]) {
@@ -62,7 +62,7 @@ pub(super) fn run_json(party: &Party, line: &str) -> Value {
 }
 
 /// Compares a node's responses to `reader` with those in the file.
-fn check_responses(node: &Party, reader: &Party, file: &str) {
+pub(super) fn check_responses(node: &Party, reader: &Party, file: &str) {
     let key = reader.key("work.key");
     for (action, body, response) in recorded(&node.dir.join(file)) {
         let request = Request::post(&node.api, &action, &body).local();

@@ -1,45 +1,9 @@
 #!/usr/bin/env bash
 # parties.sh BINARY FIXTURE: has a build write FIXTURE/parties.tar.gz and FIXTURE/documents.tar.gz. Needs jq and faketime.
-#
-# The clocks are set to June 2024, so that the data is old on whatever day it is opened. All keys are made for this fixture alone.
-set -euo pipefail
-shopt -s inherit_errexit
-[ $# = 2 ] || { echo "usage: $0 BINARY FIXTURE" >&2 && exit 2; }
-binary=$(realpath "$1") fixture=$(realpath "$2") work=$(mktemp -d)
-cd "$work"
-trap 'stop KILL; rm -rf "$work"' EXIT
-trap 'echo "line $LINENO failed" >&2' ERR
-preload=$(faketime now printenv LD_PRELOAD)
-offset=$(($(date -d 2024-06-02T12:00Z +%s) - $(date +%s)))
-first=$(($(date -d 2024-06-01T10:00Z +%s) / 900))
-parties=(coop factory grid) nodes=()
+source "$(dirname "$0")/common.sh"
+parties=(coop factory grid)
 
-launch() { cd "$1" && LD_PRELOAD=$preload FAKETIME=$offset DONT_FAKE_MONOTONIC=1 exec "$binary" "${@:2}"; }
-at() { (launch "$@"); }
-call() { at "$1" call --json --key work.key "${@:2}"; }
-admin() { at "$1" call --json --key data/admin.key "${@:2}"; }
 majority() { admin coop "$@" && admin factory "$@"; }
-await() {
-    local deadline=$((SECONDS + 90))
-    until "$@" >/dev/null 2>&1; do
-        [ $SECONDS -lt $deadline ] || { echo "timed out: $*" >&2 && "$@" >&2; return; }
-        sleep 0.3
-    done
-}
-start() {
-    local folder
-    for folder; do
-        launch "$folder" node --id $((${#nodes[@]} + 1)) 2>>"$folder.log" &
-        nodes+=($!)
-    done
-    await at "$1" status
-}
-stop() {
-    [ ${#nodes[@]} = 0 ] || kill -"$1" "${nodes[@]}"
-    wait 2>/dev/null
-    nodes=()
-}
-options() { printf '[log]\nsegment_bytes = 65536\n[archive]\nafter_epochs = 4\n'; }
 bill() { at factory bill factory/plant --key work.key --zone Europe/Vienna --from 2024-06-01 --to 2024-06-01 "$@"; }
 complete() { local text && text=$(bill) && ! grep -E 'not sealed|not certified|await' <<<"$text"; }
 
@@ -96,8 +60,6 @@ consent() {
     majority "${policy[@]}" correction_epochs=10000000
 }
 
-# record FOLDER ACTION PARAMETERS: prints a line of said.jsonl.
-record() { call "$1" "$2" @- <<<"$3" | jq -c "[\"$2\", $3, .]"; }
 record_books() {
     local epoch asset
     # An open proposal will have lapsed when the fixture is opened.
@@ -196,10 +158,7 @@ at coop member snapshot --id 1
 stop KILL
 
 # A cluster as `keys init` makes it by default, which certifies a study.
-{
-    printf 'epoch_ms = 900000\ndevelopment = true\n[[node]]\nid = 1\napi = "127.0.86.1:23000"\npeer = "127.0.86.1:24000"\n'
-    options
-} >single/cluster.toml
+one_node >single/cluster.toml
 at single keys init
 cp single/data/gateway.key single/work.key
 cp single/data/genesis.json documents/study
@@ -260,9 +219,5 @@ cp upgraded/data/genesis.json documents/unfinished
 record_books upgraded 2 roof shop flat >upgraded/said.jsonl
 stop KILL
 
-if grep -rlF "$work" "${parties[@]}" single upgraded backup documents >&2; then
-    echo "these files name the temporary directory" >&2 && exit 1
-fi
-pack() { tar --sparse --owner=0 --group=0 --sort=name --mtime=2024-06-03 -c "${@:2}" | gzip -9n >"$fixture/$1"; }
 pack parties.tar.gz "${parties[@]}" single upgraded backup said.jsonl pending.jsonl audit.json
 pack documents.tar.gz -C documents .

@@ -4,7 +4,7 @@ use std::io::{BufRead as _, BufReader, Read, Write as _};
 use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::{Command, Stdio};
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use serde_json::{Value, json};
 
@@ -125,9 +125,10 @@ fn unchunked(mut bytes: &[u8]) -> Vec<u8> {
 
 fn http(cluster: &Cluster, step: &Step) -> Answer {
     let body = step.body.as_deref().unwrap_or_default();
+    let epoch = UNIX_EPOCH.elapsed().expect("the time").as_secs() / 900 + 3;
     let body = match body.strip_prefix("hex ") {
         Some(digits) => hex::decode(digits).expect("hexadecimal digits"),
-        None => body.as_bytes().to_vec(),
+        None => body.replace("{epoch}", &epoch.to_string()).into_bytes(),
     };
     let mut request = format!(
         "{} {} HTTP/1.1\r\nhost: {}\r\nconnection: close\r\n",
@@ -167,7 +168,9 @@ fn http(cluster: &Cluster, step: &Step) -> Answer {
     let body = match step.target.as_str() {
         "/api/openapi.json" => shape::interface(&serde_json::from_str(&text).expect("JSON")),
         "/metrics" => shape::metrics(&text),
-        target if target.starts_with("/api/demometer/") => shape::kinds(shape::of(&text)),
+        target if target.starts_with("/api/demometer/") || target.starts_with("/api/market/") => {
+            shape::kinds(shape::of(&text))
+        }
         _ => shape::of(&text),
     };
     let kind = body["error"]["code"].as_str().unwrap_or(header("content-type"));

@@ -18,12 +18,16 @@ pub(crate) fn of(text: &str) -> Value {
     }
 }
 
-/// A CSV file without quoted cells, by column: its position and its cells. So columns may be appended, but not moved.
+/// A CSV file without commas in cells, by column: its position and its cells. So columns may be appended, but not moved.
 pub(crate) fn table(text: &str) -> Value {
     let rows: Vec<Vec<&str>> = text.lines().map(|line| line.split(',').collect()).collect();
     let names = rows.first().into_iter().flatten().enumerate();
     let column = |(at, name): (usize, &&str)| {
-        let cells: Vec<&str> = rows[1..].iter().map(|row| row[at]).collect();
+        let is_today = *name == "issued";
+        let cells: Vec<&str> = rows[1..]
+            .iter()
+            .map(|row| if is_today { "<date>" } else { row[at] })
+            .collect();
         ((*name).to_owned(), json!([at, cells.join(",")]))
     };
     names.map(column).collect()
@@ -77,9 +81,11 @@ const NUMBERS: &[&str] = &[
     "expires",
     "iat",
     "index",
+    "lag",
     "lag_ms",
     "last_index",
     "leaf_index",
+    "memory_free_bytes",
     "newest",
     "now",
     "recorded_at",

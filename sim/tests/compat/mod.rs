@@ -88,7 +88,10 @@ fn released_examples_and_community_scenarios_are_understood() {
         run(dir.path(), &format!("--example {name}"));
     }
     let file = dir.path().join("community-words.toml");
-    for path in fixtures("community-words.toml") {
+    for path in ["community-words.toml", "market-words.toml"]
+        .map(fixtures)
+        .concat()
+    {
         std::fs::copy(path, &file).expect("a copy");
         community::load(&file, community::Overrides::default()).expect("the scenario");
     }

@@ -1,6 +1,6 @@
 """Programs written for a release keep working and get the same results. Don't adapt their calls to a later interface.
 
-Each `compat-COMMIT.json` has a release's results, for the programs that existed then. To record a release, add programs
+Each `compat-RELEASE.json` has a release's results, for the programs that existed then. To record a release, add programs
 for its new calls, and run this file as a script with its package.
 """
 
@@ -17,6 +17,7 @@ import polars as pl
 import pytest
 
 import gridseal
+from gridseal import agent
 from gridseal.env import MarketEnv
 
 METERS = """\
@@ -245,7 +246,14 @@ def episodes(_folder):
     }
 
 
-PROGRAMS = (interface, studies, agents, client, frames, mechanisms, sweeps, episodes)
+def trading(_folder: Path) -> dict[str, object]:
+    calls = {item.__name__: parameters(item) for item in (agent.run, agent.bid, agent.offer, agent.Order)}
+    given = (agent.View, agent.Fill)
+    fields = {item.__name__: dict.fromkeys(inspect.signature(item).parameters, True) for item in given}
+    return calls | fields | {"orders": [vars(agent.bid(500, 0.24)), vars(agent.offer(800, 0.09))]}
+
+
+PROGRAMS = (interface, studies, agents, client, frames, mechanisms, sweeps, episodes, trading)
 
 
 def assert_unchanged(recorded, current, path):

@@ -1,0 +1,94 @@
+//! Opens the market that `market.sh` had an earlier build run. In each of its books, `roof` sells 800 Wh at 0.125.
+
+use serde_json::Value;
+
+use super::parties::{FIRST, check_responses, relocate, run, run_json, start};
+use super::{extract, fixtures};
+use crate::common::cluster::SOON;
+use crate::common::eventually;
+use crate::common::parties::Party;
+
+/// The books that were open: one in the snapshot, one in the log.
+const OPEN: [u64; 2] = [FIRST + 60, FIRST + 61];
+
+/// Runs a check in a copy of each fixture. The node isn't started.
+fn with_node(check: impl Fn(&mut [Party; 1])) {
+    for archive in fixtures("market.tar.gz") {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        extract(&archive, dir.path());
+        let mut nodes = [Party::new(dir.path().to_owned(), 1)];
+        relocate(&nodes);
+        check(&mut nodes);
+    }
+}
+
+fn book(node: &Party, epoch: u64) -> Value {
+    run_json(node, &format!("call market.book marketId=fair epoch={epoch}"))
+}
+
+/// Corrects an archived epoch, bills the difference to the earlier build's bill, and audits the log.
+fn correct_imbalance(node: &Party) {
+    run(
+        node,
+        &format!("call balancing.setSettlement meterId=roof epoch={FIRST} drawn=-900 label=day"),
+    );
+    run(node, &format!("seal --from {FIRST} --to {FIRST}"));
+    let period = format!("--from {FIRST} --to {}", FIRST + 11);
+    let bill = run(
+        node,
+        &format!("bill roof {period} --since corrected.proof.json --wait --timeout 60 --format csv"),
+    );
+    // 200 Wh less imbalance at 0.45.
+    let is_refund = |row: &str| row.contains(",due,") && row.contains("-0.090000");
+    assert!(bill.lines().any(is_refund), "{bill}");
+    run(node, "audit");
+}
+
+#[test]
+fn bills_with_fills_and_a_clearing_verify_offline() {
+    with_node(|[node]| {
+        for files in [
+            "first.proof.json first.txt first.csv first.html --strict",
+            "corrected.proof.json corrected.txt corrected.csv corrected.html --since first.proof.json",
+            "fair.proof.json fair.txt fair.csv fair.html --strict",
+            "fill.json",
+        ] {
+            run(node, &format!("verify {files} --genesis data/genesis.json"));
+        }
+    });
+}
+
+#[test]
+fn a_market_opens_and_clears_its_stored_orders() {
+    with_node(|nodes| {
+        start(nodes);
+        let [node] = &*nodes;
+        check_responses(node, node, "said.jsonl");
+        for epoch in OPEN {
+            let cleared = eventually("the book is cleared", SOON, || {
+                Some(book(node, epoch)).filter(|book| book["state"] == "cleared")
+            });
+            assert!(
+                cleared["volume"] == 800 && cleared["price"] == 125_000,
+                "{cleared}"
+            );
+        }
+        correct_imbalance(node);
+    });
+}
+
+#[test]
+fn a_backup_with_a_certified_snapshot_is_restored_without_its_open_books() {
+    with_node(|nodes| {
+        run(&nodes[0], "audit --from backup");
+        let report = run(&nodes[0], "recover --from backup --yes");
+        assert!(!report.contains("has no certificate"), "{report}");
+        start(nodes);
+        let [node] = &*nodes;
+        assert_eq!(book(node, FIRST + 12)["volume"], 800);
+        for epoch in OPEN {
+            assert_eq!(book(node, epoch)["state"], "void");
+        }
+        correct_imbalance(node);
+    });
+}
