@@ -79,8 +79,11 @@ impl Certifier {
                 .local
                 .replica()
                 .map_or(checkpoints.certified(), |replica| replica.status().snapshot);
-            checkpoints.progress.lock().overdue |= overdue;
-            checkpoints.want(after(durable));
+            // A request can cross the snapshot that satisfies it, and all nodes would write another.
+            if durable < self.local.ledger.read().applied() {
+                checkpoints.progress.lock().overdue |= overdue;
+                checkpoints.want(after(durable));
+            }
         }
         is_required
     }
