@@ -21,13 +21,14 @@ impl Case {
         let (forger, what) = (rng.within(1..=self.nodes), *rng.pick(Misbehaviour::FORGERIES));
         self.corrupt.insert(forger, ByzantineConfig { from: 0, what });
         let victim = (forger + rng.below(self.nodes - 1)) % self.nodes + 1;
-        for at in [1_000, rng.within(5_000..=self.duration_ms)] {
-            if at + 3_000 < self.duration_ms {
+        // The first attempt precedes the generated faults, which often spoil the second.
+        for at in [500, rng.within(5_000..=self.duration_ms)] {
+            if at + 1_100 < self.duration_ms {
                 self.steps.extend([
                     (at, Fault::Transfer(forger)),
-                    (at + 500, Fault::crash(victim, None)),
-                    (at + 1_500, Fault::Snapshot(forger)),
-                    (at + 3_000, Fault::Start(victim)),
+                    (at + 400, Fault::crash(victim, None)),
+                    (at + 600, Fault::Snapshot(forger)),
+                    (at + 1_100, Fault::Start(victim)),
                 ]);
             }
         }

@@ -169,13 +169,10 @@ impl Admin {
 
     /// Endorses the voters that the nodes couldn't, as `gridseal member endorse` does, if checkpoints need that.
     pub(super) async fn endorse(&mut self, node: u64) {
-        let status = self.call(node, "cluster.status", &json!({})).await;
-        if status.is_none_or(|status| status.body["checkpoints"]["required"] != true) {
+        let body = self.read(node, "cluster.unlinked").await;
+        if self.read(node, "cluster.status").await["checkpoints"]["required"] != true {
             return;
         }
-        let Some(Response { body, .. }) = self.call(node, "cluster.unlinked", &json!({})).await else {
-            return;
-        };
         let sets: Vec<_> = serde_json::from_value(body["voters"].clone()).unwrap_or_default();
         // A gateway's key may change the members of a development cluster, but its endorsement doesn't count.
         let usual = std::mem::replace(&mut self.key, key(self.load.seed, "admin", 0));
@@ -188,6 +185,18 @@ impl Admin {
             .await;
         }
         self.key = usual;
+    }
+
+    /// Repeats a read until it succeeds, bounded by the run's time limit.
+    async fn read(&mut self, node: u64, action: &str) -> Value {
+        loop {
+            match self.call(node, action, &json!({})).await {
+                Some(Response {
+                    status: 200, body, ..
+                }) => return body,
+                _ => self.pause(50..=500).await,
+            }
+        }
     }
 
     /// Registers a node that is never started.
