@@ -30,11 +30,15 @@ pub(crate) enum Step {
     Remove(NodeId),
 }
 
-/// The next step towards the desired membership; `None` once it is reached.
+/// The next step towards the desired membership; `None` once it is reached, or while `wanted` may be outdated.
 pub(crate) fn next(wanted: &Members, status: &Status) -> Option<Step> {
     // A leader that is no member any more only waits until its removal is committed. openraft 0.10.0-alpha.37 would take
     // another change from it, and fails an assertion of its own over that.
     if !status.addrs.contains_key(&status.id) {
+        return None;
+    }
+    // A new leader's ledger may not have reached the action that led to Raft's membership, and would undo it.
+    if status.applied < status.membership_at {
         return None;
     }
     let learner = wanted
@@ -210,6 +214,19 @@ mod tests {
         let retired = status(&[1, 2, 3, 4], &[&[2, 3, 4]]);
         assert_eq!(next(&wanted, &retired), Some(Step::Remove(1)));
         assert_eq!(next(&wanted, &status(&[2, 3, 4], &[&[2, 3, 4]])), None);
+    }
+
+    #[test]
+    fn a_leader_changes_nothing_until_it_has_applied_the_current_membership() {
+        let wanted = Members {
+            voters: set(&[1, 2, 3]),
+            ..Members::default()
+        };
+        let mut leader = status(&[1, 2, 3, 4], &[&[1, 2, 3, 4]]);
+        (leader.applied, leader.membership_at) = (Some(19), Some(20));
+        assert_eq!(next(&wanted, &leader), None, "node 4 may have been promoted");
+        leader.applied = Some(20);
+        assert_eq!(next(&wanted, &leader), Some(Step::ChangeVoters(set(&[1, 2, 3]))));
     }
 
     #[test]
