@@ -5,6 +5,7 @@
 //! to one node, abandoned after a few attempts.
 
 use std::collections::BTreeMap;
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -36,6 +37,8 @@ const ABSENT_NODE: u64 = 98;
 const UNUSED_KEY: u64 = 1_000;
 /// The maximum number of attempts at a command to one node.
 const ATTEMPTS: usize = 3;
+/// The interval at which the admin looks for missing endorsements. It leaves the nodes time to give their own.
+const STATUS_INTERVAL: Duration = Duration::from_secs(2);
 /// The timeout of a request.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -170,15 +173,46 @@ impl Admin {
     /// Endorses the voters that the nodes couldn't, as `gridseal member endorse` does, if checkpoints need that.
     pub(super) async fn endorse(&mut self, node: u64) {
         let body = self.read(node, "cluster.unlinked").await;
-        if self.read(node, "cluster.status").await["checkpoints"]["required"] != true {
-            return;
+        if self.read(node, "cluster.status").await["checkpoints"]["required"] == true {
+            self.endorse_unlinked(node, &body).await;
         }
+    }
+
+    /// Once the faults have ended, endorses the voters whenever a node's status asks for it. Until then no checkpoint is certified, so
+    /// a node that needs a snapshot may be unable to catch up.
+    pub(super) async fn endorse_on_request(&mut self) -> Infallible {
+        let remaining_ms = self.load.until_ms.saturating_sub(self.time.now_ms());
+        tokio::time::sleep(Duration::from_millis(remaining_ms)).await;
+        loop {
+            tokio::time::sleep(STATUS_INTERVAL).await;
+            let members = self.load.roster.lock().members.clone();
+            for node in &members - &self.load.excused {
+                if let Some(unlinked) = self.requested_endorsements(node).await {
+                    self.endorse_unlinked(node, &unlinked).await;
+                }
+            }
+        }
+    }
+
+    /// A node's response to `cluster.unlinked`, if its checkpoints may need an endorsement.
+    async fn requested_endorsements(&mut self, node: u64) -> Option<Value> {
+        let status = self.call(node, "cluster.status", &json!({})).await?.body;
+        if status["checkpoints"]["required"] != true || status["unendorsed"].as_u64()? == 0 {
+            return None;
+        }
+        let unlinked = self.call(node, "cluster.unlinked", &json!({})).await?;
+        (unlinked.status == 200).then_some(unlinked.body)
+    }
+
+    /// Endorses the sets in a node's response to `cluster.unlinked`.
+    async fn endorse_unlinked(&mut self, node: u64, body: &Value) {
         let sets: Vec<_> = serde_json::from_value(body["voters"].clone()).unwrap_or_default();
         // A gateway's key may change the members of a development cluster, but its endorsement doesn't count.
         let usual = std::mem::replace(&mut self.key, key(self.load.seed, "admin", 0));
         for voters in sets {
             let admins = serde_json::from_value(body["admins"].clone()).unwrap_or_default();
-            self.submit(
+            self.submit_to(
+                Some(node),
                 Action::Endorse { voters, admins },
                 "the admin endorsed the voters",
             )
@@ -376,6 +410,11 @@ impl Admin {
 
     /// Submits an action until it is answered. Returns whether it was accepted, and counts it if so.
     async fn submit(&mut self, action: Action, counter: &'static str) -> bool {
+        self.submit_to(None, action, counter).await
+    }
+
+    /// Like [`Self::submit`], but uses the `preferred` node until a request to it fails.
+    async fn submit_to(&mut self, mut preferred: Option<u64>, action: Action, counter: &'static str) -> bool {
         trace::record(format_args!("admin submits {action:?}"));
         let mut nonce = [0; 16];
         self.rng.fill(&mut nonce);
@@ -384,7 +423,7 @@ impl Admin {
             let not_after = now.plus(ENVELOPE_LIFETIME_MS);
             let envelope = sign_envelope(&key, self.load.cluster, nonce, not_after, action.clone());
             let body = json!({"envelope": jws::base64url(&envelope.to_bytes())});
-            let node = self.any_member();
+            let node = preferred.unwrap_or_else(|| self.any_member());
             // A refusal is a definite response too. The checkers decide whether it is correct.
             match self.call(node, "envelope.submit", &body).await {
                 Some(Response {
@@ -426,7 +465,10 @@ impl Admin {
                     body,
                     ..
                 }) if body["error"]["code"] != "no_genesis" => return false,
-                _ => self.pause(50..=500).await,
+                _ => {
+                    preferred = None;
+                    self.pause(50..=500).await;
+                }
             }
         }
     }

@@ -193,7 +193,7 @@ impl Mix {
         mix
     }
 
-    fn may_have_rules_4(&self) -> bool {
+    pub(super) fn may_have_rules_4(&self) -> bool {
         self.rules >= Some(4) || self.begins_with_newer_rules() || self["adopt"] > 0
     }
 

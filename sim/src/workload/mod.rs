@@ -27,6 +27,7 @@ mod trade;
 mod week;
 
 use std::collections::BTreeSet;
+use std::convert::Infallible;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -147,12 +148,19 @@ pub async fn run(
 async fn run_phases(workload: Workload) -> Result<(), String> {
     // The founder lives until the end, because dropping it would close its connections.
     let _founder = workload.create_community().await;
-    let (admin, services) = futures::join!(workload.work(), workload.use_services());
-    let mut admin = admin?;
-
     let mut verifier = workload.client("judge");
-    workload.check_membership_and_certificates(&mut verifier).await?;
-    workload.check_writes_and_seals(&mut verifier).await?;
+    let work_and_recovery = Box::pin(async {
+        let (admin, services) = futures::join!(workload.work(), workload.use_services());
+        let admin = admin?;
+        workload.check_membership_and_certificates(&mut verifier).await?;
+        workload.check_writes_and_seals(&mut verifier).await?;
+        Ok::<_, String>((admin, services))
+    });
+    let (mut admin, services) = tokio::select! {
+        biased;
+        done = work_and_recovery => done?,
+        never = workload.endorse_changed_voters() => match never {},
+    };
     if let (Some(admin), Some(node)) = (&mut admin, verifier.healthy_nodes().first().copied()) {
         workload.begin_phase("the admin endorses the voters");
         admin.endorse(node).await;
@@ -227,6 +235,33 @@ impl Workload {
         }
     }
 
+    fn admin(&self, name: &str, orders: Vec<(u64, Fault)>) -> Admin {
+        Admin {
+            rng: Rng::fork(self.load.seed, name),
+            http: self.http(),
+            time: self.time.clone(),
+            key: self.gateway.clone(),
+            cosigner: None,
+            orders,
+            load: Arc::clone(&self.load),
+            history: Arc::clone(&self.history),
+        }
+    }
+
+    /// If the run changes the voters or their keys, gives the endorsements that the nodes ask for.
+    async fn endorse_changed_voters(&self) -> Infallible {
+        let changes_voters = self.load.orders.iter().flatten().any(|(_, order)| {
+            matches!(
+                order.effect(),
+                Fault::Promote(_) | Fault::Remove(_) | Fault::RemoveLeader | Fault::RotateKey(_)
+            )
+        });
+        if !changes_voters || !self.load.mix.may_have_rules_4() {
+            return std::future::pending().await;
+        }
+        self.admin("endorser", Vec::new()).endorse_on_request().await
+    }
+
     /// Records the current phase, which a liveness violation names.
     fn begin_phase(&self, name: &str) {
         self.history.lock().phase = name.to_owned();
@@ -260,16 +295,7 @@ impl Workload {
             load: Arc::clone(load),
             history: Arc::clone(&self.history),
         };
-        let mut admin = load.orders.clone().map(|orders| Admin {
-            rng: Rng::fork(load.seed, "admin"),
-            http: self.http(),
-            time: self.time.clone(),
-            key: self.gateway.clone(),
-            cosigner: None,
-            orders,
-            load: Arc::clone(load),
-            history: Arc::clone(&self.history),
-        });
+        let mut admin = load.orders.clone().map(|orders| self.admin("admin", orders));
         let admin_work = async {
             if let Some(admin) = &mut admin {
                 admin.work().await;
