@@ -105,9 +105,10 @@ pub fn tables(
                 let mut rows = rows.iter().zip(start..);
                 rows.find_map(|(row, position)| differs(row, all.get(position).map(|s| statement_row(s))))
             };
+            let least = usize::from(!is_cleared(&epoch));
             match late {
                 // Where the group ends is for the replay to check, which restores the epoch from both.
-                true => from(1).filter(|_| (2..all.len()).all(|start| from(start).is_some())),
+                true => from(least).filter(|_| (least + 1..all.len()).all(|start| from(start).is_some())),
                 false => from(0),
             }
         });

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use crate::answers::book;
+use crate::market::cleared_then_metered;
 use crate::wal::Files;
 
 /// The archive file name for this content.
@@ -65,6 +66,22 @@ fn the_missing_file_is_parsed_from_the_stop_reason() {
         None,
         "no peer was asked for the file"
     );
+}
+
+#[test]
+fn the_late_file_of_an_epoch_archived_with_only_clearings_starts_at_the_first_statement() {
+    let book = cleared_then_metered();
+    let first = &book.oracle.statements[0];
+    let content = Bytes::new();
+    let files = BTreeMap::from([("0000000000002-late-statements-0.parquet", &content)]);
+    let violations = |energy: u64| {
+        let row = json!({
+            "from": "s", "to": first.to, "epoch": 2, "energy_wh": energy, "co2eq_g": first.co2, "kind": "metered", "label": "x", "meter": "s",
+        });
+        archive::tables(&files, &book, |_| Ok(vec![row.clone()]))
+    };
+    assert_eq!(violations(800), [""; 0]);
+    assert_eq!(violations(801).len(), 1);
 }
 
 #[test]

@@ -6,6 +6,7 @@ use checkers::history::Outcome;
 use checkers::history::market::{MarketRead, OrderRequest};
 use checkers::history::services::{IssuedBill, Services};
 use checkers::market::check;
+use checkers::oracle::book::Book;
 use checkers::oracle::comparison::Payload;
 use checkers::oracle::invariants;
 use checkers::oracle::market::results::Results;
@@ -115,6 +116,11 @@ impl Example {
     }
 
     fn finish(self) -> (Results, Services) {
+        let (book, services) = self.replay();
+        (book.markets, services)
+    }
+
+    fn replay(self) -> (Book, Services) {
         let log = self
             .0
             .log
@@ -122,8 +128,22 @@ impl Example {
             .map(|(index, bytes)| (index, Payload::App(bytes.into())));
         let comparison = Compared::of(&BTreeMap::from_iter(log));
         assert_eq!(comparison.differences, []);
-        (comparison.book.markets, self.1)
+        (comparison.book, self.1)
     }
+}
+
+/// The books after epoch 2 was cleared, and `s` then fed in 800 Wh.
+pub(crate) fn cleared_then_metered() -> Book {
+    let mut example = Example::new(&["s"]);
+    example.order(
+        "s",
+        1,
+        json!([{"side": "offer", "energy": 300, "price": 150_000}]),
+    );
+    example.0.now = 900_000;
+    let total = json!({"meterId": "s", "epoch": 2, "drawn": -800, "label": "x"});
+    example.send("balancing.setSettlements", json!([total]));
+    example.replay().0
 }
 
 /// `s` has 600 Wh left after a contract, and sells 1,000 Wh at 15 ct to `b`, which lacks that much. Its last order is late.

@@ -135,6 +135,10 @@ impl Client {
         for epoch in epochs {
             journals.extend(all_assets.iter().map(|asset| ((*asset).to_owned(), epoch)));
         }
+        // A node finds a corrupt archive file when it reads its epoch, and the trader has epochs of its own.
+        for request in &self.services.lock().orders {
+            journals.insert((community.assets[0].clone(), request.placed.epoch));
+        }
         Ok(journals)
     }
 
