@@ -14,6 +14,22 @@ use checkers::history::{Outcome, Query, Shown};
 impl Client {
     /// Records the responses of every healthy node in the history.
     pub(in crate::workload) async fn collect_state(&mut self) -> Result<(), String> {
+        let has_orders = !self.services.lock().orders.is_empty();
+        let Some(node) = self.healthy_nodes().first().copied().filter(|_| has_orders) else {
+            return self.read_state().await;
+        };
+        // If the ledger's time lags, a gate can pass during the reads, and its clearing adds a block.
+        loop {
+            let before = self.blocks(node).await?.len();
+            self.await_certificates().await;
+            self.read_state().await?;
+            if self.blocks(node).await?.len() == before {
+                return Ok(());
+            }
+        }
+    }
+
+    async fn read_state(&mut self) -> Result<(), String> {
         let sealed: BTreeSet<(String, u64, u64)> = self
             .history
             .lock()
