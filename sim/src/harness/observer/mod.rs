@@ -223,7 +223,10 @@ impl Observer {
                 let what = format!("n{node} {}", stop.why);
                 self.watch.complain(stop.at_ms, "liveness", Some(what));
             } else if !self.excused.contains(&node) {
-                let violation = failstop::stopped(node, stop.disk_fault, &stop.why);
+                // The disk doesn't track corruption into the copy that a restart makes of a file whose sync is in doubt.
+                let has_cause = stop.disk_fault
+                    || archive::wanting(&stop.why).is_some_and(|name| is_still_corrupt(world, node, name));
+                let violation = failstop::stopped(node, has_cause, &stop.why);
                 self.watch.complain(stop.at_ms, "fail-stop", violation);
                 self.watch.checked("fail-stop", 1, "exit(s) with a valid reason");
             }
@@ -696,4 +699,13 @@ fn view(gateway: &Gateway, status: &NodeStatus) -> View {
         newest_block: ledger.head().map(|block| block.header.index),
         certified: ledger.certified(),
     }
+}
+
+/// Whether a fault corrupted this archive file of a node, and it hasn't been repaired.
+fn is_still_corrupt(world: &World, node: u64, name: &str) -> bool {
+    let host = world.nodes().iter().find(|host| host.id() == node);
+    let content = host.and_then(|host| host.disk().settled(&format!("archive/{name}")));
+    world.corruptions().iter().any(|corruption| {
+        (corruption.node, &*corruption.name) == (node, name) && content.as_ref() != Some(&corruption.content)
+    })
 }
