@@ -46,6 +46,7 @@ impl<T> MultiMap<T> {
     }
 
     /// The list of `handle`.
+    #[inline]
     pub fn get(&self, handle: u32) -> Option<List<'_, T>> {
         Some(self.list(self.slots.get(handle)?))
     }

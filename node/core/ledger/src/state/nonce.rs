@@ -136,7 +136,7 @@ impl CapturedNonces {
             write(&self.bytes[written..*offset]);
             written = *offset;
             out.clear();
-            outcome.to_outcome().encode(&mut out);
+            outcome.encode(&mut out);
             write(out.as_bytes());
         }
         write(&self.bytes[written..]);

@@ -36,6 +36,7 @@ canonical_struct!(Safeguards {
 
 impl Safeguards {
     /// [`Rules::sides`], unless the meter's direction is fixed.
+    #[inline]
     pub(crate) fn sides(
         &self,
         rules: Rules,

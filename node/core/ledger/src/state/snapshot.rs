@@ -155,11 +155,14 @@ impl Captured {
 
 /// The approximate size of a chunk, in bytes.
 const PIECE: usize = 1 << 20;
+/// The size of a chunk that is only hashed. Its buffer is reused, and fits into the CPU's first cache.
+const HASHED_PIECE: usize = 8 << 10;
 
 /// Encodes into chunks that are never reallocated once they are large. Snapshots are encoded at low priority, and an
 /// allocator that moves tens of megabytes holds a lock that other threads would wait for.
 pub(crate) struct ChunkedEncoder<'a> {
-    give: &'a mut dyn FnMut(Vec<u8>),
+    /// `None` if the bytes are only hashed.
+    give: Option<&'a mut dyn FnMut(Vec<u8>)>,
     hash: Sha256,
     open: Encoder,
 }
@@ -167,25 +170,39 @@ pub(crate) struct ChunkedEncoder<'a> {
 impl<'a> ChunkedEncoder<'a> {
     fn new(give: &'a mut dyn FnMut(Vec<u8>)) -> ChunkedEncoder<'a> {
         ChunkedEncoder {
-            give,
+            give: Some(give),
             hash: hasher("snapshot"),
             open: Encoder::new(),
         }
     }
 
     /// Returns the encoder for the next value, which should be small.
+    #[inline]
     pub(crate) fn next(&mut self) -> &mut Encoder {
-        if self.open.as_bytes().len() >= PIECE {
-            self.cut(Encoder::with_capacity(PIECE + PIECE / 16));
+        let limit = if self.give.is_some() { PIECE } else { HASHED_PIECE };
+        if self.open.as_bytes().len() >= limit {
+            self.start_chunk();
         }
         &mut self.open
     }
 
+    #[cold]
+    fn start_chunk(&mut self) {
+        if self.give.is_some() {
+            self.cut(Encoder::with_capacity(PIECE + PIECE / 16));
+        } else {
+            self.hash.update(self.open.as_bytes());
+            self.open.clear();
+        }
+    }
+
     /// The digest of what `fill` encodes.
     pub(crate) fn digest(kind: &str, fill: impl FnOnce(&mut ChunkedEncoder<'_>)) -> Digest {
-        let mut discard = drop::<Vec<u8>>;
-        let mut out = ChunkedEncoder::new(&mut discard);
-        out.hash = hasher(kind);
+        let mut out = ChunkedEncoder {
+            give: None,
+            hash: hasher(kind),
+            open: Encoder::with_capacity(2 * HASHED_PIECE),
+        };
         fill(&mut out);
         out.cut(Encoder::new());
         finish(out.hash)
@@ -211,13 +228,15 @@ impl<'a> ChunkedEncoder<'a> {
 
     fn give(&mut self, piece: Vec<u8>) {
         self.hash.update(&piece);
-        (self.give)(piece);
+        if let Some(give) = &mut self.give {
+            give(piece);
+        }
     }
 
     /// Emits the remaining bytes and the checksum of the whole snapshot.
     fn finish(mut self) {
         self.cut(Encoder::new());
-        (self.give)(finish(self.hash).0.to_vec());
+        self.give(finish(self.hash.clone()).0.to_vec());
     }
 }
 
@@ -316,14 +335,17 @@ pub(crate) fn restore_seals(
 
 fn encode_stored(stored: &Stored, out: &mut Encoder) {
     let row = Row::of(stored);
-    out.uint(row.index);
-    for number in [row.position, row.from, row.to] {
-        out.raw(&number.to_be_bytes());
-    }
-    out.int(row.energy);
-    out.int(row.co2eq);
-    out.byte(row.kind);
-    out.raw(&row.subject.to_be_bytes());
+    // One write is much faster than one for each field.
+    let mut bytes = [0; 41];
+    bytes[..8].copy_from_slice(&row.index.to_be_bytes());
+    bytes[8..12].copy_from_slice(&row.position.to_be_bytes());
+    bytes[12..16].copy_from_slice(&row.from.to_be_bytes());
+    bytes[16..20].copy_from_slice(&row.to.to_be_bytes());
+    bytes[20..28].copy_from_slice(&row.energy.to_be_bytes());
+    bytes[28..36].copy_from_slice(&row.co2eq.to_be_bytes());
+    bytes[36] = row.kind;
+    bytes[37..].copy_from_slice(&row.subject.to_be_bytes());
+    out.raw(&bytes);
 }
 
 pub(crate) fn decode_stored(
@@ -349,6 +371,18 @@ pub(crate) fn decode_stored(
 mod tests {
     use super::*;
     use crate::crypto::digest::digest;
+
+    #[test]
+    fn a_digest_covers_all_chunks() {
+        for count in [0, 1, 1_024, 1_025, 50_000] {
+            let whole: Vec<u8> = (0..count).flat_map(u64::to_be_bytes).collect();
+            let chunked = ChunkedEncoder::digest("test", |out| {
+                (0..count).for_each(|n| out.next().uint(n));
+                out.copy(&whole);
+            });
+            assert_eq!(chunked, digest("test", &whole.repeat(2)), "{count}");
+        }
+    }
 
     #[test]
     fn pieces_are_the_bytes_in_order_and_none_outgrows_its_room() {

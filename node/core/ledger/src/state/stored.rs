@@ -150,6 +150,7 @@ impl Statements {
     }
 
     /// Appends a statement and returns its number.
+    #[inline(always)]
     pub(crate) fn push(&mut self, stored: &Stored) -> u32 {
         // 2^31 statements of one epoch would take 64 GB, and a list of numbers has room for no more.
         let number = u32::try_from(self.packed.len()).expect("less than 2^31 statements in an epoch");
@@ -176,15 +177,21 @@ impl Statements {
 
     /// The statement with this number.
     pub(crate) fn get(&self, number: u32) -> Stored {
+        // Mostly it is one of the last.
+        self.get_near(number, &mut (self.entries.len() - 1))
+    }
+
+    /// Like [`Statements::get`], without a search if the statement belongs to `entry`. Sets `entry` to the statement's.
+    #[inline(always)]
+    fn get_near(&self, number: u32, entry: &mut usize) -> Stored {
         let packed = self.packed.at(number as usize);
-        let entry = match self.entries.last() {
-            // Mostly it is one of the last.
-            Some(last) if last.0 <= number => last,
-            _ => &self.entries[self.entries.partition_point(|(first, _)| *first <= number) - 1],
-        };
+        let has_begun = |(first, _): &(u32, u64)| *first <= number;
+        if !has_begun(&self.entries[*entry]) || self.entries.get(*entry + 1).is_some_and(has_begun) {
+            *entry = self.entries.partition_point(has_begun) - 1;
+        }
         Stored {
             id: StatementId {
-                index: entry.1,
+                index: self.entries[*entry].1,
                 position: packed.position,
             },
             energy: packed.energy,
@@ -208,8 +215,10 @@ impl Statements {
 
     /// The statements starting at `number`.
     pub(crate) fn from(&self, number: usize) -> impl ExactSizeIterator<Item = Stored> + DoubleEndedIterator {
+        let mut entry = self.entries.len().saturating_sub(1);
         // Pushing has seen to it that every number is one of 32 bits.
-        (number..self.packed.len()).map(|number| self.get(u32::try_from(number).unwrap_or(u32::MAX)))
+        (number..self.packed.len())
+            .map(move |number| self.get_near(u32::try_from(number).unwrap_or(u32::MAX), &mut entry))
     }
 
     /// The number of statements that precede this id.
@@ -290,6 +299,7 @@ mod tests {
             assert_eq!(Tag::of(one.tag.numbers().0, one.tag.numbers().1), Some(one.tag));
         }
         assert_eq!(statements.iter().collect::<Vec<_>>(), all);
+        assert!(statements.iter().rev().eq(all.into_iter().rev()));
         assert_eq!(statements.last(), all.last().copied());
         for (one, number) in all.iter().zip(0..) {
             assert_eq!(statements.find(one.id), Some(*one));

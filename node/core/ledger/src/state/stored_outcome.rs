@@ -3,6 +3,7 @@
 //! The outcome of sealing an epoch lists every seal, and an import seals millions within a nonce's lifetime. Most of these lists
 //! differ only in the epoch, so they are stored once.
 
+use crate::base::canonical::{Canonical, Encoder};
 use crate::base::units::Epoch;
 use crate::log::outcome::Outcome;
 use crate::model::seal::SealRef;
@@ -10,6 +11,8 @@ use std::sync::{Arc, OnceLock};
 
 /// The number of distinct lists that a new one is compared with.
 const RECENT: usize = 32;
+/// The canonical tag of [`Outcome::EpochSealed`].
+const EPOCH_SEALED: u8 = 7;
 
 /// An outcome, whose list of seals may be shared with other epochs.
 #[derive(Clone, Debug)]
@@ -40,6 +43,29 @@ impl StoredOutcome {
                 .collect();
         }
         outcome
+    }
+
+    /// Encodes the original outcome without copying its list.
+    pub(crate) fn encode(&self, out: &mut Encoder) {
+        let (Some((epoch, _)), Outcome::EpochSealed { index, seals, held }) =
+            (self.shared.as_deref(), &self.outcome)
+        else {
+            return self.outcome.encode(out);
+        };
+        out.byte(EPOCH_SEALED);
+        index.encode(out);
+        out.count(seals.len());
+        for SealRef {
+            asset,
+            epoch: _,
+            version,
+        } in seals.iter()
+        {
+            asset.encode(out);
+            epoch.encode(out);
+            version.encode(out);
+        }
+        held.encode(out);
     }
 
     /// The original outcome. A shared list takes memory of its own from then on.
@@ -117,6 +143,9 @@ mod tests {
             let stored = lists.store(outcome.clone());
             assert_eq!(stored.shared.is_some(), shared, "{outcome:?}");
             assert_eq!([&stored.to_outcome(), stored.get()], [&outcome; 2]);
+            let mut out = Encoder::new();
+            stored.encode(&mut out);
+            assert_eq!(out.into_bytes(), outcome.to_bytes());
             all.push(stored);
         }
         all.drain(..6);
