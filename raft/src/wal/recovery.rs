@@ -233,7 +233,7 @@ fn whole_frame(salt: u32, bytes: &Bytes, offset: usize, seq: u64) -> Option<(fra
 /// Classifies the bytes after the last complete frame: nothing (`None`), a torn batch (a description), or damage (an error).
 fn check_tail(salt: u32, bytes: &Bytes, offset: usize, seq: u64) -> Result<Option<&'static str>, String> {
     let tail = &bytes[offset..];
-    let Some(last) = tail.iter().rposition(|byte| *byte != 0) else {
+    let Some(last) = last_nonzero(tail) else {
         return Ok(None);
     };
 
@@ -264,6 +264,14 @@ fn check_tail(salt: u32, bytes: &Bytes, offset: usize, seq: u64) -> Result<Optio
     } else {
         Err("corrupt: no lost write explains it".into())
     }
+}
+
+/// The position of the last byte that isn't zero. Skips whole pages, because a segment ends in megabytes of zeros.
+fn last_nonzero(mut bytes: &[u8]) -> Option<usize> {
+    while let Some(rest) = bytes.strip_suffix(&[0; 4096]) {
+        bytes = rest;
+    }
+    bytes.iter().rposition(|byte| *byte != 0)
 }
 
 impl Recovered {

@@ -40,8 +40,8 @@ pub(crate) fn check(text: &str, what: &'static str, reserved: bool) -> Result<()
     if text.is_empty() {
         return Err(IdError::Empty { what });
     }
-    // The fast path: short ASCII, as nearly all names are.
-    if text.len() > 128 || !text.bytes().all(|b| (0x20..0x7f).contains(&b)) {
+    // The fast path: short ASCII, as nearly all names are. Without an early exit, the loop is vectorised.
+    if text.len() > 128 || !text.bytes().fold(true, |all, b| all & (0x20..0x7f).contains(&b)) {
         let characters = text.chars().count();
         if characters > 128 {
             return Err(IdError::TooLong { what, characters });

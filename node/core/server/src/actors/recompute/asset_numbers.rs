@@ -40,6 +40,9 @@ impl AssetNumbers {
         let is_expected = (self.expected as usize) < self.names.len() && self.name(self.expected) == name;
         let number = if is_expected {
             self.expected
+        } else if !self.names.is_empty() && self.name(ROOT_NUM) == name {
+            // The root alternates with the meters in restored statements, and must not interrupt their order.
+            return ROOT_NUM;
         } else {
             self.look_up(name)
         };
