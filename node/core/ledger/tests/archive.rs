@@ -414,6 +414,28 @@ fn what_is_shown_to_readers_is_bounded_by_its_statements() {
 }
 
 #[test]
+fn an_epoch_counts_once_in_the_cache_and_not_after_it_is_loaded() {
+    let mut cluster = Cluster::new();
+    for epoch in 1..=4 {
+        act(&mut cluster, &format!("settle a {epoch} 5"));
+        act(&mut cluster, &format!("epoch {epoch}"));
+    }
+    certify(&mut cluster);
+    let evicted = [1, 2, 3, 4].map(|epoch| evict(&mut cluster, epoch, &epoch.to_string()));
+    let most = 2 * evicted[0].0.rows().len();
+    let cache = |cluster: &mut Cluster, number: usize| {
+        let (archived, files) = &evicted[number];
+        cluster
+            .ledger
+            .cache_archived(Arc::clone(archived), files, most)
+            .len()
+    };
+    assert_eq!([0, 0, 1].map(|number| cache(&mut cluster, number)), [0, 1, 0]);
+    assert!(cluster.ledger.load(&evicted[1].0));
+    assert_eq!([2, 3].map(|number| cache(&mut cluster, number)), [0, 1]);
+}
+
+#[test]
 fn a_copy_of_an_epoch_that_was_corrected_since_is_not_shown() {
     let mut cluster = Cluster::new();
     act(&mut cluster, "settle a 1 5");

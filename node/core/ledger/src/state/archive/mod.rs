@@ -15,6 +15,7 @@
 //! files and their format.
 
 mod asset_bitmap;
+mod cache_queue;
 mod epoch;
 mod file;
 mod group;
@@ -103,8 +104,7 @@ impl ArchivedEpochRef {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Archive {
     pub(crate) epochs: BTreeMap<Epoch, ArchivedEpochRef>,
-    /// The cached epochs, oldest entry first.
-    pub(crate) cached: Vec<Epoch>,
+    pub(crate) cached: cache_queue::CacheQueue,
     /// Books that were loaded and haven't changed since, with their files.
     pub(crate) clean: BTreeMap<Epoch, (Weak<Book>, Vec<ArchiveFile>)>,
     /// The number of archived seals of each block. A block's leaves are dropped once all its seals are archived.

@@ -150,7 +150,7 @@ impl Ledger {
         let Some(reference) = self.archive.epochs.remove(&epoch) else {
             return false;
         };
-        self.archive.cached.retain(|cached| *cached != epoch);
+        self.archive.cached.remove(epoch);
         self.archive.groups.released.insert(epoch);
         let clean = (Arc::downgrade(&archived.book), reference.files.to_vec());
         self.archive.clean.insert(epoch, clean);
@@ -347,20 +347,13 @@ impl Ledger {
         let Some(reference) = reference.filter(|reference| *reference.files == *files) else {
             return vec![archived];
         };
+        let statements = MemoryUsage::of(&archived.book).statements;
         let mut gone: Vec<Arc<ArchivedEpoch>> = reference.cached.replace(archived).into_iter().collect();
-        self.archive.cached.retain(|cached| *cached != epoch);
-        self.archive.cached.push(epoch);
-        loop {
-            let sizes = self
-                .archive
-                .cached
-                .iter()
-                .filter_map(|epoch| self.archive.cached(*epoch));
-            let sizes = sizes.map(|archived| MemoryUsage::of(&archived.book).statements);
-            if self.archive.cached.len() < 2 || sizes.sum::<usize>() <= most {
-                return gone;
-            }
-            let oldest = self.archive.cached.remove(0);
+        if !gone.is_empty() {
+            self.archive.cached.remove(epoch);
+        }
+        self.archive.cached.push(epoch, statements);
+        while let Some(oldest) = self.archive.cached.pop_beyond(most) {
             gone.extend(
                 self.archive
                     .epochs
@@ -368,6 +361,7 @@ impl Ledger {
                     .and_then(|reference| reference.cached.take()),
             );
         }
+        gone
     }
 
     /// All archived epochs with their files, which those of a group share.
