@@ -197,6 +197,53 @@ fn doubtful_files_stop_an_import_or_give_a_warning() {
 }
 
 #[test]
+fn a_declared_direction_does_not_hide_doubtful_values() {
+    let cluster = elm(&[
+        ("['R']", "[{ id = 'R', direction = 'net' }]"),
+        ("['F']", "[{ id = 'F', direction = 'drawn' }]"),
+    ]);
+    write(&cluster, ["m-flat.csv", "F", "Feed-in"], &DAYS, noon("0", "0"));
+    let notes = import(&cluster, "m-flat.csv m-load.csv");
+    assert!(!notes.contains("solar"), "{notes}");
+    assert_says(bill(&cluster, "2024-09"), 0, &["drew nothing: m2."]);
+
+    write(&cluster, ["m-sun.csv", "R", "Consumption"], &DAYS, |quarter| {
+        (2000 - (quarter - 48).abs() * 90).max(0).to_string()
+    });
+    apply(&cluster, &[("'net'", "'both'")]);
+    let notes = import(&cluster, "m-roof.csv m-sun.csv");
+    assert!(
+        notes.contains("warning: energy of meter R is read as drawn"),
+        "{notes}"
+    );
+
+    let notes = import(&cluster, "m-load.csv m-sun.csv");
+    assert!(
+        notes
+            .lines()
+            .any(|line| line.starts_with("warning: ") && line.contains("later in the list")),
+        "{notes}"
+    );
+}
+
+#[test]
+fn a_digit_does_not_make_a_name_a_code() {
+    let cluster = elm(&[]);
+    for (name, code) in [
+        ("Huber2", 2),
+        ("anna84@example.org", 2),
+        ("山田101", 2),
+        ("House_01", 0),
+        ("AT0042", 0),
+        ("m3", 0),
+    ] {
+        let text = format!("{FILE}[[member]]\nname = '{name}'\n");
+        fs::write(cluster.path("community.toml"), text).expect("written");
+        assert_says(run(&cluster, "community apply"), code, &[name]);
+    }
+}
+
+#[test]
 fn documents_state_each_vat_rate_and_what_they_amend() {
     let rates = "vat = '20 %'\nvat_community = '10 %'\nmonthly_community = '30 EUR'\n[sharing]\nvat = true";
     let cluster = elm(&[

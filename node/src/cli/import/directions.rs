@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use billing::{Meter, Terms};
+use billing::{Direction, Meter, Terms};
 use meters::{DailyProfile, Value};
 
-use super::super::Failure;
+use super::super::{Failure, text};
 use super::window::tidy;
 
 /// Meters that the refusal names.
@@ -15,9 +15,10 @@ const NAMED: usize = 20;
 #[derive(Default)]
 struct Seen<'a> {
     listings: Vec<&'a Meter>,
-    /// Of the values without a declared direction.
+    /// Of the drawn energy, unless the meter is declared to have only one direction.
     profile: DailyProfile,
-    has_fed_in: bool,
+    /// Whether it has fed in, or is declared to have both directions.
+    is_bidirectional: bool,
     contradiction: Option<String>,
 }
 
@@ -57,9 +58,12 @@ impl<'a> Directions<'a> {
             return;
         };
         let time = || self.terms.calendar.time(value.epoch);
-        seen.has_fed_in |= value.drawn < 0;
+        seen.is_bidirectional |=
+            value.drawn < 0 || matches!(listed.direction, Some(Direction::Both | Direction::Net));
         match listed.direction {
-            None => seen.profile.add(time().hour(), value.drawn),
+            None | Some(Direction::Both | Direction::Net) => {
+                seen.profile.add(time().hour(), value.drawn.max(0));
+            }
             Some(declared) if declared.excludes(value.drawn) && seen.contradiction.is_none() => {
                 seen.contradiction = Some(format!(
                     "has direction = {:?}, but {} Wh {} under {:?} at {}",
@@ -77,11 +81,18 @@ impl<'a> Directions<'a> {
     pub(super) fn check(&self) -> Result<(), Failure> {
         const SOLAR: &str = "is read as drawn, but is zero at night and peaks at noon like a solar roof";
         let findings = self.meters.iter().filter_map(|(id, seen)| {
-            let solar = (!seen.has_fed_in && seen.profile.is_solar()).then_some(SOLAR);
+            let solar = (!seen.is_bidirectional && seen.profile.is_solar()).then_some(SOLAR);
             Some(format!("meter {id} {}", seen.contradiction.as_deref().or(solar)?))
         });
         let findings: Vec<String> = findings.take(NAMED).collect();
         if findings.is_empty() {
+            // No declaration could confirm such a bidirectional meter, so it isn't refused.
+            let doubtful = self.meters.iter().filter(|(_, seen)| seen.profile.is_solar());
+            for (id, _) in doubtful.take(NAMED) {
+                text::note(&format!(
+                    "warning: energy of meter {id} {SOLAR}. Before billing, check that its columns or signs aren't swapped"
+                ));
+            }
             return Ok(());
         }
         Err(Failure::Usage(format!(

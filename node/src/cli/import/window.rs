@@ -78,8 +78,12 @@ impl Overruled {
         self.0.iter().map(|((files, why), count)| {
             let [loser, winner] = files.map(|place| paths[place].display());
             let count = thousands((*count).into());
-            let why = if why.is_empty() { ", because it comes later in the list" } else { why };
-            format!("{loser} and {winner} differ in {count} values of the same meter and time: those of {winner} count{why}")
+            // A shell's `*` orders the files by name, which says nothing about which is right.
+            let (level, why) = match *why {
+                "" => ("warning: ", ", because it comes later in the list. If the other is right, import it by itself"),
+                reason => ("", reason),
+            };
+            format!("{level}{loser} and {winner} differ in {count} values of the same meter and time: those of {winner} count{why}")
         })
     }
 }

@@ -110,3 +110,16 @@ fn check_meters(community: &Community) -> Result<(), CommunityError> {
     }
     Ok(())
 }
+
+/// Whether a member's name is a code such as `House_01` or `AT0042`. A digit isn't enough: `Huber2` names a person.
+pub(super) fn is_code(name: &str) -> bool {
+    const NOUNS: [&str; 6] = ["flat", "home", "house", "member", "meter", "unit"];
+    let is_neutral = |word: &str| {
+        word.len() <= 1
+            || (word.len() <= 3 && word.bytes().all(|byte| byte.is_ascii_uppercase()))
+            || NOUNS.iter().any(|noun| noun.eq_ignore_ascii_case(word))
+    };
+    name.contains(|c: char| c.is_ascii_digit())
+        && !name.contains(char::is_whitespace)
+        && name.split(|c: char| !c.is_alphabetic()).all(is_neutral)
+}

@@ -77,9 +77,6 @@ impl Operation {
         let known: BTreeSet<&String> = members
             .flat_map(|member| member.meters.iter().map(|meter| &meter.id).chain([&member.id]))
             .collect();
-        // Such as `House_01`.
-        let is_code =
-            |name: &str| name.contains(|c: char| c.is_ascii_digit()) && !name.contains(char::is_whitespace);
         let members = self.community.member.iter().zip(&self.community.terms.contacts);
         let exposed = members.filter(|(member, contact)| {
             let is_default = contact.id.is_none() || (member.meters.is_empty() && !contact.is_unmetered);
@@ -90,7 +87,7 @@ impl Operation {
                 .any(|id| *id == member.name);
             is_default
                 && !is_chosen
-                && !is_code(&member.name)
+                && !ids::is_code(&member.name)
                 && !known.contains(&ids::normalized(&member.name))
         });
         exposed.map(|(member, _)| member.name.as_str()).collect()

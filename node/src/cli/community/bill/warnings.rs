@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use billing::{Entry, Invoice, Item, Month};
+use billing::{Direction, Entry, Invoice, Item, Meter, Month};
 use study::Operation;
 use study::operation::Party;
 
@@ -40,6 +40,21 @@ pub(super) fn of_values(operation: &Operation, month: Month, run: &Run) -> Vec<S
         "these meters fed in nothing",
         &run.completeness.no_feed_in,
         "Check their files, and their `direction`",
+    ));
+    // A zero has no direction, so a feed-in register of zeros passes for the missing consumption.
+    let only_draws = |meter: &Meter| meter.direction == Some(Direction::Drawn);
+    let consumers: BTreeSet<_> = (terms.members.iter())
+        .filter(|member| member.meters.iter().any(only_draws))
+        .map(|member| &member.id)
+        .collect();
+    let idle: Vec<_> = (run.invoices.iter())
+        .filter(|invoice| consumers.contains(&invoice.member) && metered(invoice)[0] == 0)
+        .map(|invoice| &invoice.member)
+        .collect();
+    all.extend(warning(
+        "these consumers drew nothing",
+        &idle,
+        "Check that their consumption is imported",
     ));
     let sellers: BTreeSet<_> = (terms.agreements.iter())
         .map(|agreement| &terms.members[agreement.seller].id)
