@@ -223,3 +223,30 @@ fn explore_reports_failures_and_coverage() {
         "{result}"
     );
 }
+
+/// The guarantees cite these scenarios of five nodes for three as well.
+#[test]
+#[ignore = "slow: run by `.ci/release sim`"]
+fn a_dishonest_leader_achieves_the_same_among_three_nodes() {
+    let (dir, scenarios) = (dir(), Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios"));
+    for what in [
+        "advances-time",
+        "drops-checkpoints",
+        "drops-voters",
+        "drops-writes",
+        "raises-alarms",
+    ] {
+        let name = format!("leader-{what}.toml");
+        let five = std::fs::read_to_string(scenarios.join(&name)).expect("a scenario");
+        let three = five.replace("nodes = 5", "nodes = 3");
+        assert_ne!(three, five);
+        let file = dir.path().join(name);
+        std::fs::write(
+            &file,
+            three.replace(r#", "alarm on node 4", "alarm on node 5""#, ""),
+        )
+        .expect("a file");
+        let out = sim(&["scenario", &file.display().to_string()]);
+        assert!(out.status.success(), "{}{}", text(&out.stdout), text(&out.stderr));
+    }
+}

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::common::cluster::SOON;
 use crate::common::{Cluster, Plan, eventually};
 use serde_json::{Value, json};
 
@@ -97,4 +98,41 @@ fn all_nodes_restart_from_their_snapshots() {
     );
     settle_and_seal(&cluster, &[1, 2, 3], 61..=62);
     cluster.certified(&[1, 2, 3], 62);
+}
+
+#[test]
+fn three_of_five_compact_uncertified_blocks_and_bring_a_node_back() {
+    let mut cluster = Plan::nodes(5)
+        .options("[log]\nsnapshot_after_bytes = 1048576\nkeep_entries = 0\n")
+        .start();
+    cluster.kill9(4);
+    cluster.kill9(5);
+    let rest = [1, 2, 3];
+    settle_and_seal(&cluster, &rest, 1..=1);
+    let has_snapshot = |cluster: &Cluster, id: u64| {
+        cluster
+            .status(id)
+            .is_some_and(|status| status["checkpoints"]["certified"].is_u64())
+    };
+    // The block lacks a fourth signature, so a snapshot is taken only when it is overdue: after eleven of these requests.
+    let assets: Value = (0..50)
+        .map(|n| json!({"assetId": format!("a{n}"), "note": "x".repeat(4000)}))
+        .collect();
+    let mut round = 0;
+    eventually("the majority has snapshots", SOON, || {
+        round += 1;
+        cluster
+            .persist(&rest, "asset.upsertMany", &assets, &format!("round {round}"))
+            .ok();
+        // The second interval leaves time to purge the first.
+        (round > 22 && rest.iter().all(|&id| has_snapshot(&cluster, id))).then_some(())
+    });
+    cluster.restart(4);
+    eventually("node 4 gets a snapshot", SOON, || {
+        cluster.log(4).contains("received a snapshot").then_some(())
+    });
+    assert_eq!(cluster.ok(4, "cluster.blocks", &json!({}))[0]["certified"], false);
+    // Node 4 didn't compute that block. Its signature on the next one certifies both.
+    settle_and_seal(&cluster, &[4], 2..=2);
+    cluster.certified(&[1, 2, 3, 4], 2);
 }

@@ -3,6 +3,7 @@
 mod admission;
 mod batches;
 mod billing_runs;
+mod forger;
 mod members;
 mod mock_leader;
 mod reads;

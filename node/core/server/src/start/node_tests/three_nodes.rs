@@ -21,7 +21,7 @@ use crate::base::config::Cluster;
 use crate::base::seams::{Clock, Seams, SystemClock, SystemEntropy};
 use crate::byzantine::ByzantineConfig;
 use crate::gateway::{Backend as _, Receipt};
-use crate::start::{Node, NodeConfig, start};
+use crate::start::{Home, Node, NodeConfig, start_at};
 
 /// An in-memory network whose connections are pairs of pipes and whose addresses are names.
 #[derive(Clone, Default)]
@@ -185,6 +185,10 @@ impl Three {
     }
 
     pub(super) async fn start(&self, id: u8, falsify: Option<ByzantineConfig>) -> Node {
+        self.start_at(Home::default(), id, falsify).await
+    }
+
+    pub(super) async fn start_at(&self, home: Home, id: u8, falsify: Option<ByzantineConfig>) -> Node {
         let config = NodeConfig {
             id: u64::from(id),
             cluster: self.config.clone(),
@@ -200,7 +204,7 @@ impl Three {
             clock: Arc::<Shifted>::clone(&self.clocks[usize::from(id) - 1]),
             entropy: Arc::new(SystemEntropy),
         };
-        start(config, seams).await.expect("the node starts")
+        start_at(home, config, seams).await.expect("the node starts")
     }
 }
 

@@ -1,0 +1,73 @@
+//! The file `certified-only`, which simulated nodes don't have. The scenario `missed-adoption` shows a node without it.
+
+use std::fs;
+use std::sync::Arc;
+use std::time::Duration;
+
+use ledger::Action;
+use raft::FileDisk;
+
+use super::three_nodes::{Three, act, key, on_local_set, reached, stop, upsert, within};
+use crate::byzantine::{ByzantineConfig, Misbehaviour};
+use crate::gateway::{Backend as _, sign_envelope};
+use crate::start::{Home, Node};
+
+#[tokio::test]
+async fn a_file_protects_a_node_that_missed_the_adoption_and_reaches_only_the_forger() {
+    on_local_set(async {
+        let three = Three::new("");
+        let forges = ByzantineConfig {
+            from: 0,
+            what: Misbehaviour::NoCertificate,
+        };
+        let forger = three.start(1, Some(forges)).await;
+        let (honest, lagging) = (three.start(2, None).await, three.start(3, None).await);
+        let not_after = act(&lagging, upsert("pv", None, None)).await.now.plus(600_000);
+        stop([lagging]).await;
+
+        let rules = |node: &Node| node.gateway().ledger().read().rules();
+        let known = (1..=3u8).map(|id| {
+            (
+                id,
+                Action::KnowRules {
+                    node: u64::from(id),
+                    rules: 4,
+                },
+            )
+        });
+        for (signer, action) in known.chain([(101, Action::AdoptRules { rules: 4 })]) {
+            let envelope = sign_envelope(&key(signer), three.genesis.cluster(), [7; 16], not_after, action);
+            within("the adoption", forger.gateway().submit_envelope(envelope))
+                .await
+                .expect("an answer");
+        }
+        reached("rules 4", || rules(&forger) == 4 && rules(&honest) == 4).await;
+        for node in [&forger, &honest] {
+            let replica = node.gateway().replica();
+            let index = replica
+                .trigger_snapshot(Duration::from_secs(60))
+                .await
+                .expect("a snapshot");
+            within("a purge", replica.purge(index.expect("an index")))
+                .await
+                .expect("purged");
+        }
+        stop([honest]).await;
+
+        let directory = tempfile::tempdir().expect("a directory");
+        fs::write(directory.path().join("certified-only"), "").expect("written");
+        let home = Home {
+            directory: Some(Arc::new(FileDisk::new(directory.path()))),
+            ..Home::default()
+        };
+        let lagging = three.start_at(home, 3, None).await;
+        let notice = "refused a snapshot from node 1: it has no certificate";
+        reached(notice, || lagging.gateway().notices().concat().contains(notice)).await;
+        assert_eq!(rules(&lagging), 1);
+
+        let honest = three.start(2, None).await;
+        reached("the honest node's state", || rules(&lagging) == 4).await;
+        stop([forger, honest, lagging]).await;
+    })
+    .await;
+}
