@@ -1,7 +1,8 @@
 //! Energy counts once, however many columns, rows and tables show it.
 
 use crate::support::{
-    clock, kwh, load, quarters, read, read_as_chosen, read_as_suggested, surplus, try_read, workbook,
+    DRAWN, IGNORE, clock, kwh, load, quarters, read, read_as_chosen, read_as_suggested, surplus, try_read,
+    workbook,
 };
 
 fn table(heading: &str, cells: impl Fn(usize) -> String) -> String {
@@ -337,4 +338,95 @@ fn a_long_file_of_tariffs_and_totals() {
         (0..104_000).map(row).collect::<String>()
     );
     assert_eq!(read("a.csv", text.as_bytes(), "").totals(), (13_000 * 3_000, 0));
+}
+
+const UTC: &str = "time_zone = 'UTC'\ndecimal = 'comma'";
+
+/// The load in a tariff that applies from 8 o'clock.
+fn by_day(at: usize) -> i64 {
+    if at < 32 { 0 } else { load(at) }
+}
+
+#[test]
+fn a_counter_in_its_own_rows_is_compared() {
+    let amounts =
+        |code: &str, amount: fn(usize) -> i64| quarters(96, |at| format!("{code};{}", kwh(amount(at))));
+    let counter = |code: &str, amount: fn(usize) -> i64| {
+        quarters(97, |at| {
+            format!("{code};{}", kwh(900_000 + (0..at).map(amount).sum::<i64>()))
+        })
+    };
+    let file = |blocks: &[String]| format!("Beginn;OBIS;Wert (kWh)\n{}", blocks.concat()).into_bytes();
+    let by_night: fn(usize) -> i64 = |at| load(at) - by_day(at);
+    let blocks = [
+        counter("1.8.0", load),
+        amounts("1.29.1", by_day),
+        amounts("1.29.2", by_night),
+    ];
+    assert_eq!(read("a.csv", &file(&blocks), UTC).totals(), (36_000, 0));
+    let stalled = [
+        counter("1.8.0", by_day),
+        counter("1.8.1", by_day),
+        counter("1.8.2", by_night),
+    ];
+    for wrong in [&blocks[..2], &stalled[..]] {
+        assert_eq!(
+            read_as_suggested("a.csv", &file(wrong), UTC).totals(),
+            (36_000, 0)
+        );
+    }
+}
+
+#[test]
+fn power_in_its_own_rows_is_compared() {
+    let file = |code: &str, amount: fn(usize) -> i64| {
+        let energy = quarters(96, |at| format!("1.29.0;{};kWh", kwh(amount(at))));
+        let power = quarters(96, |at| format!("{code};{};kW", kwh(load(at) * 4)));
+        format!("Beginn;OBIS;Wert;Einheit\n{energy}{power}").into_bytes()
+    };
+    let same = read("a.csv", &file("1.5.0", load), UTC);
+    assert_eq!(same.totals(), (36_000, 0));
+    assert!(!same.summary.notes().concat().contains("add up"));
+    assert_eq!(
+        read_as_suggested("a.csv", &file("1.5.0", by_day), UTC).totals(),
+        (36_000, 0)
+    );
+    read("a.csv", &file("1.29.0", by_day), UTC).assert_notes("1.29.0 in kW has more energy");
+}
+
+#[test]
+fn listed_columns_of_power_and_energy_add_up() {
+    for [energy, power] in [
+        ["Import (kWh)", "Wallbox (kW)"],
+        ["Heat pump (kWh)", "Import (kW)"],
+    ] {
+        let file = table(&format!("Start;{energy};{power}"), |at| {
+            format!("{};{}", kwh(load(at)), kwh(surplus(at) * 4))
+        });
+        let layout = format!("{UTC}\ncolumns = {{ '{energy}' = {DRAWN}, '{power}' = {DRAWN} }}");
+        assert_eq!(
+            read("a.csv", file.as_bytes(), &layout).meters(),
+            [("a", 3_960)],
+            "{power}"
+        );
+    }
+}
+
+#[test]
+fn a_further_column_beside_both_directions() {
+    let file = |heading: &str| {
+        let cells = |at| format!("{};{};{}", kwh(load(at)), kwh(surplus(at)), kwh(load(at + 1) * 3));
+        table(&format!("Start;Import (kWh);Export (kWh);{heading}"), cells).into_bytes()
+    };
+    let choices = [
+        ("Import (kWh)", DRAWN),
+        ("Export (kWh)", IGNORE),
+        ("Peak (kWh)", DRAWN),
+    ];
+    assert_eq!(
+        read_as_chosen("a.csv", &file("Peak (kWh)"), UTC, &choices).totals(),
+        (12_000, 0)
+    );
+    read("a.csv", &file("Wallbox (kW)"), UTC)
+        .assert_notes("Wallbox (kW) (power beside energy, not compared)");
 }

@@ -308,6 +308,12 @@ impl Comparison<'_, '_> {
                 ..Rank::default()
             };
             let check = self.power_check(&one, of);
+            if check.is_none() && !is_whole {
+                self.series.retain(|other| other.column != one.column);
+                self.notes
+                    .skip(table.name(one.column), "power beside energy, not compared");
+                continue;
+            }
             self.remove(
                 one.column,
                 of.column,

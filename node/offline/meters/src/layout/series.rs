@@ -101,7 +101,7 @@ impl Series {
         })
     }
 
-    pub(super) fn is_power(&self) -> bool {
+    pub(crate) fn is_power(&self) -> bool {
         self.unit.is_some_and(Unit::is_power)
     }
 }

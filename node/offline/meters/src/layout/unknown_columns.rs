@@ -90,9 +90,11 @@ fn is_split_number(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> boo
 /// Why a column is no further metered electricity; `None` if it may be.
 fn reason(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> Option<&'static str> {
     let heading = &table.headings[one.column];
+    // `Peak (kWh)` is a tariff, and `Peak (kW)` a maximum.
+    let is_tariff = heading.is_tariff() && heading.unit().is_some_and(|unit| !unit.is_power());
     if table.is_zero(one.column) {
         return Some(ZEROS);
-    } else if heading.has_other_unit || heading.is_peak() {
+    } else if heading.has_other_unit || heading.is_peak() && !is_tariff {
         return Some(NOT_ENERGY);
     } else if heading.is_only_price() && heading.flow().is_none() {
         return Some(PRICE);

@@ -11,9 +11,13 @@ use crate::heading::rank::{Form, Rank};
 use crate::output::collector::{Collector, Conflict};
 use crate::output::coverage::Epochs;
 use crate::output::report::Report;
+use crate::table::excess::Excess;
 
 /// Readings that are held back at most, at 64 bytes each.
 const MOST_HELD: usize = 200_000;
+/// Readings of fewer seconds, and meters with more sources in one direction, would take too long to compare.
+const SHORTEST_COMPARED: i64 = 300;
+const MOST_COMPARED: usize = 32;
 
 /// A column, or a register in it, of one meter.
 pub(crate) struct Source {
@@ -21,6 +25,8 @@ pub(crate) struct Source {
     pub(crate) label: String,
     /// The column's heading.
     pub(crate) heading: String,
+    /// What a layout's `registers` calls its rows; empty if they have no type.
+    pub(crate) register: String,
     /// What the summary calls it.
     pub(crate) name: String,
     pub(crate) flow: Flow,
@@ -32,6 +38,8 @@ pub(crate) struct Source {
     /// Whether it is checked against its total or parts. Counters advance at different moments, and a layout's fallbacks are the
     /// user's choice.
     pub(crate) is_compared: bool,
+    /// It needs no comparison over hours: it is checked in the rows that it shares, a layout's fallback, or peak power.
+    pub(crate) is_explained: bool,
 }
 
 /// An amount, and when it flowed.
@@ -67,6 +75,8 @@ struct Entry {
     booked: Epochs,
     /// A source that some of its values were dropped for.
     yielded_to: Option<usize>,
+    /// `None` if its dropped values are not compared over hours, or no longer.
+    excess: Option<Excess>,
 }
 
 /// Passes the values of a file's tables to the collector.
@@ -127,6 +137,7 @@ impl<'a, 'b> Booking<'a, 'b> {
         self.has_intervals |= !source.rank.is_daily;
         self.entries.push(Entry {
             series: self.into.series(&source.meter, &source.label),
+            excess: (!source.is_explained).then(Excess::default),
             source,
             group,
             booked: Epochs::default(),
@@ -234,7 +245,9 @@ impl<'a, 'b> Booking<'a, 'b> {
                     kept.push(*at);
                 } else if let Some(better) = self.better(*source, amount) {
                     self.entries[*source].yielded_to = Some(better);
-                    if self.is_part_of(*source, better) && amount.energy != Energy(0) {
+                    if !self.is_part_of(*source, better) {
+                        self.check_excess(*source, better, amount, report);
+                    } else if amount.energy != Energy(0) {
                         parts.push((better, *source, amount));
                     }
                 } else if self.is_stray_total(*source) {
@@ -300,6 +313,73 @@ impl<'a, 'b> Booking<'a, 'b> {
                 return;
             }
         }
+    }
+
+    /// Compares a dropped reading with the same measure in another form, or with the counter of its total.
+    fn check_excess(&mut self, source: usize, better: usize, amount: &Amount, report: &mut Report) {
+        let entry = &self.entries[source];
+        let Some(mut excess) = entry.excess else { return };
+        let (rank, seconds) = (entry.source.rank, amount.span.1 - amount.span.0);
+        let is_power = rank.form == Form::Power;
+        let measure = |rank: Rank| (rank.is_daily, rank.measure, rank.is_other_pair);
+        // The power of more than an hour is its peak.
+        if measure(rank) != measure(self.entries[better].source.rank)
+            || seconds < SHORTEST_COMPARED
+            || is_power && seconds > 3_600
+            || self.groups[entry.group].len() > MOST_COMPARED
+        {
+            return;
+        }
+        let omitted = match entry.source.flow {
+            Flow::Drawn => amount.energy.lossy(),
+            Flow::FedIn => -amount.energy.lossy(),
+        };
+        let Some(booked) = self.booked_instead(source, amount) else {
+            self.entries[source].excess = Some(Excess::default());
+            return;
+        };
+        let is_contained = excess.add(omitted, booked, seconds, is_power);
+        self.entries[source].excess = is_contained.then_some(excess);
+        if !is_contained {
+            self.report_excess(source, better, amount.line, report);
+        }
+    }
+
+    /// The watt-hours of all better sources in a reading's span; `None` if one of them covers only a part of it.
+    fn booked_instead(&mut self, source: usize, amount: &Amount) -> Option<f64> {
+        let (own, mut sum) = (&self.entries[source], 0.0);
+        for other in &self.groups[own.group] {
+            let other = &self.entries[*other];
+            if other.source.rank < own.source.rank && amount.epochs().any(|epoch| other.booked.has(epoch)) {
+                sum += self.into.count(other.series, amount.span)?.1.abs();
+            }
+        }
+        Some(sum)
+    }
+
+    /// Asks which of two sources is right. If no layout could tell them apart, the choice is listed as assumed.
+    #[cold]
+    fn report_excess(&mut self, source: usize, better: usize, line: u64, report: &mut Report) {
+        let (omitted, taken) = (&self.entries[source].source, &self.entries[better].source);
+        let differ = |own: &str, other: &str| own != other && !own.is_empty() && !other.is_empty();
+        let (key, name) = if differ(&omitted.register, &taken.register) {
+            ("registers", &taken.register)
+        } else if differ(&omitted.heading, &taken.heading) {
+            ("columns", &taken.heading)
+        } else {
+            let what = format!(
+                "{} is right, although {} has more energy in the hours up to line {line}",
+                taken.name, omitted.name
+            );
+            return report.assume(what, "a file without the wrong rows");
+        };
+        let question = format!(
+            "line {line}: {} seems to be counted in {}, but has more energy in the hours up to this row. If the latter is right, ignore the former in a layout; otherwise",
+            omitted.name, taken.name
+        );
+        let name = toml::Value::from(name.as_str());
+        let answer = format!("--layout FILE with {key} = {{ {name} = \"ignore\" }}");
+        self.error.get_or_insert(Error::ask(question, answer));
     }
 
     /// A source of a better rank that has the same energy.

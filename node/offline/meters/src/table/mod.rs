@@ -3,6 +3,7 @@
 //! Each table is surveyed before its layout is decided. Numeric data that is not taken is listed in the report.
 
 pub(crate) mod booking;
+mod excess;
 mod header;
 mod lookahead;
 pub(crate) mod register;

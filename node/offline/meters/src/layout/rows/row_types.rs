@@ -77,7 +77,7 @@ pub(in crate::layout) fn registers(
     }
     ask_about_remainders(table, descriptors, series, &types)?;
     ask_about_totals(table, descriptors, &registers, &types)?;
-    note_sums(&registers, &types, notes);
+    note_sums(&registers, &types, &power_types(table, descriptors), notes);
     let has_directions = has_directions(table, descriptors);
     let needs_flow = series.iter().any(|one| one.flow.is_none());
     let takes_nothing = types
@@ -251,8 +251,32 @@ fn ask_about_totals(
     ))
 }
 
+/// The types whose sampled rows all have a unit of power in the table's only column of units.
+fn power_types(table: &Candidate<'_>, descriptors: &Descriptors) -> BTreeSet<RowType> {
+    let [column] = descriptors.units[..] else {
+        return BTreeSet::new();
+    };
+    let mut units = table.texts(column);
+    units.retain(|text| Heading::read(text).unit().is_some_and(Unit::is_power));
+    let (mut power, mut other) = (BTreeSet::new(), BTreeSet::new());
+    if !units.is_empty() {
+        for row in &table.sample.rows {
+            let is_power = row.get(column).is_some_and(|unit| units.contains(unit.trim()));
+            let types = if is_power { &mut power } else { &mut other };
+            types.insert(RowType::of(descriptors, row));
+        }
+    }
+    power.retain(|row| !other.contains(row));
+    power
+}
+
 /// States that two registers of a meter add up, where they have the same direction and are no tariffs.
-fn note_sums(registers: &Registers, types: &BTreeSet<RowType>, notes: &mut Notes) {
+fn note_sums(
+    registers: &Registers,
+    types: &BTreeSet<RowType>,
+    powers: &BTreeSet<RowType>,
+    notes: &mut Notes,
+) {
     let mut first = BTreeMap::new();
     for row in types.iter().filter(|row| !row.register.is_empty()) {
         let Ok(RowMeaning::Energy {
@@ -270,7 +294,7 @@ fn note_sums(registers: &Registers, types: &BTreeSet<RowType>, notes: &mut Notes
                 &row.meter,
                 flow == Flow::Drawn,
                 rank,
-                unit.is_some_and(Unit::is_power),
+                unit.is_some_and(Unit::is_power) || powers.contains(row),
             );
             let other = *first.entry(key).or_insert(&row.register);
             if *other != row.register {

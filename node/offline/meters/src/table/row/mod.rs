@@ -88,7 +88,12 @@ impl RowReader {
             cells: Cells {
                 headings: header.cells.iter().map(|cell| cell.trim().to_owned()).collect(),
                 times: Times::new(&layout),
-                places: Places::new(table, options.meter.as_deref().or(title.meter.as_deref()), name),
+                places: Places::new(
+                    table,
+                    options.meter.as_deref().or(title.meter.as_deref()),
+                    name,
+                    options.lists_values(),
+                ),
                 unit: options.unit,
                 units: Cache::default(),
                 estimates: BTreeMap::new(),

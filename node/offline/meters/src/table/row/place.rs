@@ -71,6 +71,8 @@ pub(super) struct Places {
     meter: String,
     /// Whether that is only the file's name.
     is_after_file: bool,
+    /// Whether the user has listed the columns of values.
+    is_listed: bool,
     /// By the cells that tell rows apart.
     keys: BTreeMap<String, usize>,
     key: String,
@@ -83,11 +85,12 @@ pub(super) struct Places {
 }
 
 impl Places {
-    pub(super) fn new(table: usize, meter: Option<&str>, file: &str) -> Self {
+    pub(super) fn new(table: usize, meter: Option<&str>, file: &str, is_listed: bool) -> Self {
         Self {
             table,
             meter: meter.map_or_else(|| crate::base::text::stem(file), str::to_owned),
             is_after_file: meter.is_none(),
+            is_listed,
             keys: BTreeMap::new(),
             key: String::new(),
             last: 0,
@@ -233,10 +236,11 @@ impl Places {
                     .assume(format!("{name}{whose} is fed in"), "--flow drawn"),
             }
         }
+        let is_added = self.is_listed && label.is_empty() && adds_to_energy(out.layout, series);
         let rank = Rank {
             is_daily: out.layout.is_daily,
             measure: rank.measure.max(series.rank.measure),
-            form: if unit.is_power() {
+            form: if unit.is_power() && !is_added {
                 Form::Power
             } else {
                 rank.form.max(series.rank.form.min(Form::Counter))
@@ -266,6 +270,7 @@ impl Places {
                 (register, _) => register.to_owned(),
             },
             heading: heading.to_owned(),
+            register: row.name(),
             name: if rank.form == Form::Power && !label.is_empty() && !name.contains('W') {
                 format!("{name} in {unit}")
             } else {
@@ -275,6 +280,8 @@ impl Places {
             rank,
             table: self.table,
             is_compared: !(is_counter || series.is_listed && series.spare_for.is_some()),
+            is_explained: series.spare_for.is_some() && (series.is_listed || is_counter || unit.is_power())
+                || unit.is_power() && Heading::read(name).is_peak(),
             adds: series.is_listed || Heading::read(name).is_part() || Heading::read(&series.label).is_part(),
         });
         Place {
@@ -331,6 +338,34 @@ impl Places {
                 .and_then(|()| place.check_counter(layout, is_alone))
         })
     }
+}
+
+/// Whether a column of power names another load than its meter's columns of energy, as `Wallbox (kW)` does beside `Import (kWh)`.
+fn adds_to_energy(layout: &Layout, power: &Series) -> bool {
+    if !power.is_power() || power.spare_for.is_some() || power.rank.form == Form::Power {
+        return false;
+    }
+    let names_load = |heading: &Heading| {
+        !(heading.topic().is_empty()
+            || heading.is_power()
+            || heading.is_energy()
+            || heading.is_counter()
+            || heading.is_part()
+            || heading.is_amount())
+    };
+    let own = Heading::read(&power.label);
+    // `Power (W)` and `Import max (kW)` may describe any load.
+    if own.is_peak() || own.is_power() || own.flow().is_none() && !names_load(&own) {
+        return false;
+    }
+    let mut energies = layout
+        .series
+        .iter()
+        .filter(|other| !other.is_power() && other.flow == power.flow && other.meter == power.meter)
+        .map(|other| Heading::read(&other.label))
+        .peekable();
+    energies.peek().is_some()
+        && energies.all(|other| own.topic() != other.topic() && (names_load(&own) || names_load(&other)))
 }
 
 impl Place {
