@@ -1,6 +1,8 @@
 //! The kept log survives purges and snapshots, and an audit notices what was changed in it.
 
 use std::fs;
+use std::io::{self, Read as _, Write as _};
+use std::net::TcpListener;
 
 use gridseal::audit::record::{self, Record};
 use gridseal::audit::replay::{AuditError, Replay, Report};
@@ -12,8 +14,8 @@ use serde_json::{Value, json};
 
 use super::{book_and_await_proof, clerk};
 use crate::common::cluster::SOON;
-use crate::common::eventually;
 use crate::common::parties::Parties;
+use crate::common::{Plan, eventually};
 
 #[test]
 fn a_node_that_caught_up_from_a_snapshot_has_the_whole_log() {
@@ -127,4 +129,73 @@ fn a_changed_log_fails_the_audit() {
         ..genesis
     };
     assert!(audit(&foreign, log, newest).is_err_and(|error| error.to_string().contains("another cluster")));
+}
+
+/// The address of a mock node that answers every request with `body`.
+fn mock_node(body: &Value) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let address = listener.local_addr().expect("an address").to_string();
+    let body = body.to_string();
+    let response = format!(
+        "HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{body}",
+        body.len()
+    );
+    std::thread::spawn(move || {
+        for mut client in listener.incoming().flatten() {
+            if client.read_exact(&mut [0]).is_ok() && client.write_all(response.as_bytes()).is_ok() {
+                // Closing with unread data would reset the connection.
+                let _ = io::copy(&mut client, &mut io::sink());
+            }
+        }
+    });
+    address
+}
+
+#[test]
+fn a_log_that_one_node_cuts_short_fails_the_audit() {
+    let mut cluster = Plan::nodes(1).prepare();
+    let data = cluster.data();
+    fs::remove_dir_all(&data).expect("the genesis without a log");
+    assert_eq!(cluster.cli(&["keys", "init", "--keep-log", "--data", &data]).0, 0);
+    cluster.restart(1);
+    let seal = |epoch: usize| {
+        cluster.settle_and_seal(
+            &[1],
+            &json!({"meterId": "roof", "epoch": epoch, "consumption": 5, "label": "l"}),
+        );
+        cluster.certified(&[1], epoch);
+    };
+    let audit = |chunk: &Value| {
+        let (mock, honest) = (mock_node(chunk), cluster.api(1));
+        cluster.cli(&["audit", "--data", &data, "--node", &mock, "--node", &honest])
+    };
+    seal(1);
+    let mut chunk = cluster.ok(1, "audit.log", &json!({"chunk": 0}));
+    assert_eq!(audit(&chunk).0, 0);
+    seal(2);
+    for withheld_from in [Value::Null, json!(1000)] {
+        chunk["withheld_from"] = withheld_from;
+        let (code, out, error) = audit(&chunk);
+        assert!(
+            code == 1 && error.contains("but one is certified"),
+            "{out}{error}"
+        );
+    }
+
+    // With a market it may withhold entries, but can't overstate what was audited.
+    let market = json!({"marketId": "m", "gate": 0, "horizon": 3, "max_energy": 1000, "min_price": 0,
+        "max_price": 400_000, "imbalance_buy": 450_000, "imbalance_sell": 0});
+    cluster.ok(1, "market.open", &market);
+    let mut chunk = cluster.ok(1, "audit.log", &json!({"chunk": 0}));
+    chunk["withheld_from"] = json!(999_999);
+    let content = chunk["content"]
+        .as_str()
+        .and_then(ledger::crypto::jws::base64url_decode);
+    let records = record::unpack(&content.expect("base64url")).expect("a chunk");
+    let next = records.last().expect("a record").0 + 1;
+    let (_, out, error) = audit(&chunk);
+    assert!(
+        out.contains(&format!("Not audited: the entries from {next} on")),
+        "{out}{error}"
+    );
 }

@@ -55,6 +55,8 @@ struct Run {
     replay: Replay,
     chunks: usize,
     bytes: usize,
+    /// The index after the last replayed entry.
+    next: u64,
     /// The log index from which the nodes withhold the log, because it has orders of open books.
     withheld_from: Option<u64>,
 }
@@ -65,6 +67,7 @@ impl Run {
             |error| Failure::Refused(format!("chunk {} of the log is damaged: {error}", self.chunks));
         for (index, record) in record::unpack(chunk).map_err(damaged)? {
             self.replay.apply(index, record)?;
+            self.next = index.saturating_add(1);
         }
         self.chunks += 1;
         self.bytes += chunk.len();
@@ -106,6 +109,7 @@ impl Audit {
             replay: Replay::new(genesis.clone(), scratch_file()?, Archiving::default().policy()),
             chunks: 0,
             bytes: 0,
+            next: 0,
             withheld_from: None,
         };
         let claimed = match &self.from {
@@ -133,7 +137,7 @@ impl Audit {
         }
         if let Some(index) = run.withheld_from {
             outln!(
-                "Not audited: the entries from {index} on, which the nodes withhold because they have orders of open books. Audit again after their gates, or audit a backup."
+                "Not audited: the entries from {index} on, which a node withheld as having orders of open books. Audit again after their gates, or audit a backup."
             );
         }
         Ok(())
@@ -172,9 +176,9 @@ impl Audit {
                     .ok_or_else(malformed)?,
             )?;
             // Without a market a node has nothing to withhold, so its log must reach the others' newest blocks.
-            run.withheld_from = body["withheld_from"]
-                .as_u64()
-                .filter(|_| run.replay.has_markets());
+            // The node's own index isn't believed: it could make the audit seem to cover more.
+            let is_withheld = body["withheld_from"].is_u64() && run.replay.has_markets();
+            run.withheld_from = is_withheld.then_some(run.next);
             if run.withheld_from.is_some() {
                 // The nodes' newest blocks are out of reach, so compare their versions of the newest replayed one.
                 let Some(newest) = run.replay.certified() else {
