@@ -15,6 +15,7 @@ use ledger::checkpoint::{Certificate, Context, RULES};
 use ledger::{Digest, Ledger, NodeId, PublicKey, Signature};
 use parking_lot::Mutex;
 use raft::{AttachmentGuard, Attachments, Position, Priority, Replica, Role};
+use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::files::add_digests;
@@ -120,7 +121,13 @@ impl Certifier {
     }
 
     /// Certifies checkpoints until the replica stops.
-    pub(crate) async fn run(self: Arc<Self>, replica: Replica, key: SigningKey, alarms: Alarms) {
+    pub(crate) async fn run(
+        self: Arc<Self>,
+        replica: Replica,
+        key: SigningKey,
+        alarms: Alarms,
+        ready_at: watch::Receiver<Option<u64>>,
+    ) {
         let mut status = replica.watch_status();
         let mut task = Task {
             certifier: &self,
@@ -128,6 +135,7 @@ impl Certifier {
             replica: &replica,
             key,
             alarms,
+            ready_at,
             waiting_since: None,
             has_digests: false,
             has_diverged: false,
@@ -147,6 +155,8 @@ struct Task<'a> {
     replica: &'a Replica,
     key: SigningKey,
     alarms: Alarms,
+    /// The commit index at startup, once known.
+    ready_at: watch::Receiver<Option<u64>>,
     waiting_since: Option<Instant>,
     /// Whether the files from before rules 4 have their digests.
     has_digests: bool,
@@ -239,7 +249,12 @@ impl Task<'_> {
         let (checkpoints, index) = (&self.local.checkpoints, job.position.index());
         let (began, mut cache) = (Instant::now(), std::mem::take(&mut *checkpoints.digests.lock()));
         let hash = move || (state.digest(&mut cache), state, cache);
-        let (digest, state, cache) = raft::spawn_background(Priority::Beside, hash).await?;
+        // A replayed checkpoint must not delay catching up.
+        let priority = match *self.ready_at.borrow() {
+            Some(ready_at) if index > ready_at => Priority::Beside,
+            _ => Priority::Behind,
+        };
+        let (digest, state, cache) = raft::spawn_background(priority, hash).await?;
         *checkpoints.digests.lock() = cache;
         checkpoints
             .status

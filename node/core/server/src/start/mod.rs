@@ -307,7 +307,12 @@ pub fn start_encrypted(
         begun.send_replace(Some(replica.clone()));
         supervisor.spawn(
             "certifier",
-            certifier.run(replica.clone(), node_key.clone(), alarms.clone()),
+            certifier.run(
+                replica.clone(),
+                node_key.clone(),
+                alarms.clone(),
+                ready_at.subscribe(),
+            ),
         );
         if let Some(tls) = tls {
             if let Some(keys) = encryption.spare_keys {

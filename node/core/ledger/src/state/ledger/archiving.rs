@@ -54,6 +54,7 @@ impl Ledger {
         held
     }
 
+    #[inline]
     pub(crate) fn can_evict(&self, book: &Book) -> bool {
         let closed = book.open.len() == usize::from(book.open.contains(ROOT_HANDLE));
         let certified = Some(book.newest_block) <= self.chain.certified;
