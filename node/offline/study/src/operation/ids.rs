@@ -113,7 +113,25 @@ fn check_meters(community: &Community) -> Result<(), CommunityError> {
 
 /// Whether a member's name is a code such as `House_01` or `AT0042`. A digit isn't enough: `Huber2` names a person.
 pub(super) fn is_code(name: &str) -> bool {
-    const NOUNS: [&str; 6] = ["flat", "home", "house", "member", "meter", "unit"];
+    const NOUNS: &[&str] = &[
+        "apartment",
+        "building",
+        "consumer",
+        "flat",
+        "haus",
+        "home",
+        "house",
+        "household",
+        "member",
+        "meter",
+        "producer",
+        "prosumer",
+        "roof",
+        "shop",
+        "top",
+        "unit",
+        "wohnung",
+    ];
     let is_neutral = |word: &str| {
         word.len() <= 1
             || (word.len() <= 3 && word.bytes().all(|byte| byte.is_ascii_uppercase()))
