@@ -1,8 +1,8 @@
 //! Energy counts once, however many columns, rows and tables show it.
 
 use crate::support::{
-    DRAWN, IGNORE, clock, kwh, load, quarters, read, read_as_chosen, read_as_suggested, surplus, try_read,
-    workbook,
+    DRAWN, IGNORE, clock, kwh, load, quarters, question, read, read_as_chosen, read_as_suggested, surplus,
+    try_read, workbook,
 };
 
 fn table(heading: &str, cells: impl Fn(usize) -> String) -> String {
@@ -387,11 +387,54 @@ fn power_in_its_own_rows_is_compared() {
     let same = read("a.csv", &file("1.5.0", load), UTC);
     assert_eq!(same.totals(), (36_000, 0));
     assert!(!same.summary.notes().concat().contains("add up"));
+    let differing = file("1.5.0", by_day);
     assert_eq!(
-        read_as_suggested("a.csv", &file("1.5.0", by_day), UTC).totals(),
+        read_as_suggested("a.csv", &differing, UTC).totals(),
+        ((0..96).map(by_day).sum(), 0)
+    );
+    let by_power = r#"registers = { "1.29.0" = "ignore" }"#;
+    assert!(question("a.csv", &differing, UTC).0.contains(by_power));
+    assert_eq!(
+        read("a.csv", &differing, &format!("{UTC}\n{by_power}")).totals(),
         (36_000, 0)
     );
     read("a.csv", &file("1.29.0", by_day), UTC).assert_notes("1.29.0 in kW has more energy");
+}
+
+#[test]
+fn a_peak_may_exceed_the_energy() {
+    for [energy, power] in [
+        ["Bezug", "Bezug Höchstleistung"],
+        ["Afname", "Afname piekvermogen"],
+    ] {
+        let amounts = quarters(96, |at| format!("{energy};{};kWh", kwh(load(at))));
+        let powers = quarters(96, |_| format!("{power};9,5;kW"));
+        let file = format!("Beginn;Register;Wert;Einheit\n{amounts}{powers}");
+        assert_eq!(
+            read("a.csv", file.as_bytes(), UTC).totals(),
+            (36_000, 0),
+            "{power}"
+        );
+    }
+}
+
+#[test]
+fn listed_momentary_power_is_no_further_load() {
+    for power in [
+        "Import instantaneous (kW)",
+        "Bezug aktuell (kW)",
+        "Momentanwert (kW)",
+    ] {
+        let file = table(&format!("Start;Import (kWh);{power}"), |at| {
+            format!("{};{}", kwh(load(at)), kwh(load(at) * 4))
+        });
+        let layout = format!("{UTC}\ncolumns = {{ 'Import (kWh)' = {DRAWN}, '{power}' = {DRAWN} }}");
+        assert_eq!(
+            read("a.csv", file.as_bytes(), &layout).totals(),
+            (3_000, 0),
+            "{power}"
+        );
+    }
 }
 
 #[test]
@@ -404,11 +447,9 @@ fn listed_columns_of_power_and_energy_add_up() {
             format!("{};{}", kwh(load(at)), kwh(surplus(at) * 4))
         });
         let layout = format!("{UTC}\ncolumns = {{ '{energy}' = {DRAWN}, '{power}' = {DRAWN} }}");
-        assert_eq!(
-            read("a.csv", file.as_bytes(), &layout).meters(),
-            [("a", 3_960)],
-            "{power}"
-        );
+        let read = read("a.csv", file.as_bytes(), &layout);
+        assert_eq!(read.meters(), [("a", 3_960)], "{power}");
+        read.assert_notes("is a further load");
     }
 }
 

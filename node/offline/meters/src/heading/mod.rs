@@ -16,8 +16,8 @@ pub(crate) mod quantity;
 pub(crate) mod rank;
 mod vocabulary;
 use vocabulary::{
-    AMOUNT, CALENDAR, COUNTER, DEVICE, END, ENERGY, HOUR, IDENTIFIER, KIND, METER, METER_ID, PEAK, PERIOD,
-    PLANNED, POWER, PRICE, QUALITY, REGISTER, RESOLUTION, START, UNIT, WHOSE,
+    AMOUNT, CALENDAR, COUNTER, DEVICE, END, ENERGY, HOUR, IDENTIFIER, KIND, METER, METER_ID, MOMENTARY, PEAK,
+    PERIOD, PLANNED, POWER, PRICE, QUALITY, REGISTER, RESOLUTION, START, UNIT, WHOSE,
 };
 
 /// What a heading says in plain words: `+A` and `P+` are drawn, `A-` is fed in, and `energiaVertida` is two words.
@@ -237,6 +237,12 @@ impl Heading {
 
     pub(crate) fn is_peak(&self) -> bool {
         self.has(PEAK)
+    }
+
+    pub(crate) fn is_momentary(&self) -> bool {
+        self.words
+            .iter()
+            .any(|word| MOMENTARY.iter().any(|stem| word.starts_with(stem)))
     }
 
     /// Whether it names a forecast, a limit or a target.

@@ -229,7 +229,15 @@ pub(super) const PEAK: &[&str] = &[
     "minimum",
     "spitze",
     "spitzenleistung",
+    "leistungsspitze",
+    "hochstleistung",
+    "hoechstleistung",
+    "piekvermogen",
     "peak",
+];
+/// The beginnings of words for a value at one instant.
+pub(super) const MOMENTARY: &[&str] = &[
+    "actu", "aktuell", "current", "instant", "istant", "live", "moment", "now",
 ];
 /// Words for numbers that identify something.
 pub(super) const IDENTIFIER: &[&str] = &[

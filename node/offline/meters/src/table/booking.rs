@@ -362,10 +362,10 @@ impl<'a, 'b> Booking<'a, 'b> {
     fn report_excess(&mut self, source: usize, better: usize, line: u64, report: &mut Report) {
         let (omitted, taken) = (&self.entries[source].source, &self.entries[better].source);
         let differ = |own: &str, other: &str| own != other && !own.is_empty() && !other.is_empty();
-        let (key, name) = if differ(&omitted.register, &taken.register) {
-            ("registers", &taken.register)
+        let (key, names) = if differ(&omitted.register, &taken.register) {
+            ("registers", [&omitted.register, &taken.register])
         } else if differ(&omitted.heading, &taken.heading) {
-            ("columns", &taken.heading)
+            ("columns", [&omitted.heading, &taken.heading])
         } else {
             let what = format!(
                 "{} is right, although {} has more energy in the hours up to line {line}",
@@ -373,12 +373,22 @@ impl<'a, 'b> Booking<'a, 'b> {
             );
             return report.assume(what, "a file without the wrong rows");
         };
+        let [without_omitted, without_taken] =
+            names.map(|name| format!("{key} = {{ {} = \"ignore\" }}", toml::Value::from(name.as_str())));
+        // Power that is too high is more likely a peak than a sign of missing energy.
+        let (condition, rarer, likelier) = match omitted.rank.form {
+            Form::Power => (
+                "the former is the true mean power",
+                without_taken,
+                without_omitted,
+            ),
+            _ => ("the latter is right", without_omitted, without_taken),
+        };
         let question = format!(
-            "line {line}: {} seems to be counted in {}, but has more energy in the hours up to this row. If the latter is right, ignore the former in a layout; otherwise",
+            "line {line}: {} seems to be counted in {}, but has more energy in the hours up to this row. If {condition}, use a layout with {rarer}; otherwise",
             omitted.name, taken.name
         );
-        let name = toml::Value::from(name.as_str());
-        let answer = format!("--layout FILE with {key} = {{ {name} = \"ignore\" }}");
+        let answer = format!("--layout FILE with {likelier}");
         self.error.get_or_insert(Error::ask(question, answer));
     }
 

@@ -237,6 +237,12 @@ impl Places {
             }
         }
         let is_added = self.is_listed && label.is_empty() && adds_to_energy(out.layout, series);
+        if is_added {
+            out.report.assume(
+                format!("{name} is a further load, which adds to the energy"),
+                "a layout that ignores it",
+            );
+        }
         let rank = Rank {
             is_daily: out.layout.is_daily,
             measure: rank.measure.max(series.rank.measure),
@@ -355,7 +361,7 @@ fn adds_to_energy(layout: &Layout, power: &Series) -> bool {
     };
     let own = Heading::read(&power.label);
     // `Power (W)` and `Import max (kW)` may describe any load.
-    if own.is_peak() || own.is_power() || own.flow().is_none() && !names_load(&own) {
+    if own.is_peak() || own.is_momentary() || own.is_power() || own.flow().is_none() && !names_load(&own) {
         return false;
     }
     let mut energies = layout
