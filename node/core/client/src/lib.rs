@@ -1,0 +1,1 @@
+//! A GridSeal client with signing, failover, safe retries and typed calls.

@@ -1,0 +1,1 @@
+//! GridSeal's bills and invoices, and their verification without a node.

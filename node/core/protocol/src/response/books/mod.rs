@@ -1,0 +1,1 @@
+//! Responses about assets, contracts, balances, markets and communities.

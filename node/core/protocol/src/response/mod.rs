@@ -1,0 +1,4 @@
+//! The bodies of successful responses. They also deserialise the responses of older nodes.
+
+pub mod books;
+pub mod node;

@@ -1,0 +1,1 @@
+//! Responses about nodes, the cluster and access to it.
