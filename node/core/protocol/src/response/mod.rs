@@ -2,3 +2,6 @@
 
 pub mod books;
 pub mod node;
+mod scalars;
+
+pub use scalars::{Hex, Sum};

@@ -7,7 +7,8 @@ use ledger::model::contract::{self, Delivery, Record, WHOLE_SHARE};
 use ledger::model::reading::Reading;
 use ledger::model::statement::KindName;
 use ledger::query::listing::Listing;
-use ledger::{AssetId, ContractId, Digest, Epoch, Ledger, MicroCurrency, Statement, StatementId, Wh};
+use ledger::{AssetId, ContractId, Epoch, Ledger, MicroCurrency, Statement, StatementId, Wh};
+pub(crate) use protocol::response::{Hex, Sum};
 use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
 use serde_json::{Map, Value, json};
@@ -20,21 +21,6 @@ pub(crate) type Object = Map<String, Value>;
 pub(crate) fn sum(figure: i128) -> Value {
     i64::try_from(figure).map_or_else(|_| Value::from(figure as f64), Value::from)
 }
-
-/// A field that is serialized as [`sum`].
-#[derive(JsonSchema)]
-#[schemars(inline, description = "")]
-pub(crate) struct Sum(pub(crate) i128);
-
-impl Serialize for Sum {
-    fn serialize<S: Serializer>(&self, out: S) -> Result<S::Ok, S::Error> {
-        sum(self.0).serialize(out)
-    }
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline, with = "String", extend("pattern" = "^[0-9a-f]{64}$"))]
-pub(crate) struct Hex(pub(crate) Digest);
 
 /// An asset, with any other fields that it was given.
 #[derive(Serialize, JsonSchema)]
