@@ -14,21 +14,18 @@ pub mod audit;
 pub mod backend;
 pub mod base;
 pub mod bill;
-pub mod byzantine;
 mod checkpoint;
 pub mod client;
 pub mod cluster;
 mod community;
 mod compat;
 pub mod fault_injection;
-mod forger;
 pub mod gateway;
 pub mod keys;
 mod limits;
 pub mod metrics;
 pub mod runtime;
 mod signing;
-mod site_metrics;
 pub mod start;
 pub(crate) mod state_machine;
 
@@ -37,3 +34,4 @@ mod testing;
 
 #[doc(hidden)]
 pub use compat::*;
+pub use fault_injection::byzantine;

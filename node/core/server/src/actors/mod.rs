@@ -36,7 +36,7 @@ use parking_lot::RwLock;
 use tokio::sync::{mpsc, watch};
 
 use crate::base::config::Sealing;
-use crate::byzantine::ByzantineConfig;
+use crate::fault_injection::byzantine::ByzantineConfig;
 use crate::gateway::Gateway;
 use crate::keys::last_signed::{LastSigned, SignedRange};
 use crate::runtime::alarm::Alarms;

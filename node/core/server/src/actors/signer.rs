@@ -15,7 +15,7 @@ use ledger::log::block::{Attestation, Header};
 use ledger::{NodeId, PublicKey, Signature};
 use tokio::sync::{mpsc, watch};
 
-use crate::byzantine::{self, ByzantineConfig};
+use crate::fault_injection::byzantine::{self, ByzantineConfig};
 use crate::gateway::{Backend as _, Gateway};
 use crate::keys::last_signed::{LastSigned, Signed, SignedRange};
 use crate::runtime::alarm::Alarms;

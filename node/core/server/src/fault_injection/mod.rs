@@ -1,11 +1,14 @@
-//! Fault injection for a development cluster started by `gridseal up`.
+//! Deliberate faults. [`byzantine`] makes a node compute or sign wrong results, and `forger` makes it send forged data to its
+//! peers. The other modules inject faults into a development cluster started by `gridseal up`.
 //!
 //! `up` is the nodes' parent process. It starts and stops them, and sends network and disk faults over each node's standard
 //! input, which is a socket. A node forwards requests from its page or the command line over the same socket. There is no port,
 //! file or key, so faults can't be injected into a node without such a parent.
 
+pub mod byzantine;
 mod delay;
 mod disk;
+pub(crate) mod forger;
 mod live;
 pub(crate) mod lost_response;
 mod network;

@@ -34,11 +34,11 @@ use crate::audit::kept_log::KeptLog;
 use crate::backend::waiters::Waiters;
 use crate::base::config::{Actors, Cluster};
 use crate::base::seams::Seams;
-use crate::byzantine::ByzantineConfig;
 use crate::checkpoint::certifier::Certifier;
 use crate::checkpoint::verifier::{Local, Verifier};
 use crate::cluster::founding::{FoundingGuard, RunRecord};
 use crate::cluster::{membership, recovery, restored, rules_announcer};
+use crate::fault_injection::byzantine::ByzantineConfig;
 use crate::gateway::{self, Backend as _, Batcher, Gateway, Inner, PeerProber, PeerService};
 use crate::keys::https::HttpsIdentity;
 use crate::keys::last_signed::LastSigned;
@@ -223,7 +223,7 @@ pub fn start_encrypted(
         let machine = Machine {
             certifier: Arc::clone(&certifier),
             verifier: Arc::new(Verifier::new(local, listed, directory)),
-            forger: crate::forger::new(falsify, archive.attachments()),
+            forger: crate::fault_injection::forger::new(falsify, archive.attachments()),
             kept_log: kept_log.clone(),
             view: view.clone(),
             ledger: Arc::clone(&ledger),

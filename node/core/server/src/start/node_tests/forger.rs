@@ -8,7 +8,7 @@ use ledger::Action;
 use raft::FileDisk;
 
 use super::three_nodes::{Three, act, key, on_local_set, reached, stop, upsert, within};
-use crate::byzantine::{ByzantineConfig, Misbehaviour};
+use crate::fault_injection::byzantine::{ByzantineConfig, Misbehaviour};
 use crate::gateway::{Backend as _, sign_envelope};
 use crate::start::{Home, Node};
 

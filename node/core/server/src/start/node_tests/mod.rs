@@ -17,7 +17,7 @@ use self::three_nodes::{
     Held, Three, act, asked, certified, edge, epoch, has_begun, key, on_local_set, reached, settle, stop,
     story, upsert, within,
 };
-use crate::byzantine::{self, ByzantineConfig, Misbehaviour};
+use crate::fault_injection::byzantine::{self, ByzantineConfig, Misbehaviour};
 use crate::gateway::{Backend as _, RequestError, sign_envelope};
 use crate::runtime::admin_command::{AdminCommand, AdminError, AdminTask};
 use crate::start::Node;

@@ -19,7 +19,7 @@ use tower::ServiceExt as _;
 
 use crate::base::config::Cluster;
 use crate::base::seams::{Clock, Seams, SystemClock, SystemEntropy};
-use crate::byzantine::ByzantineConfig;
+use crate::fault_injection::byzantine::ByzantineConfig;
 use crate::gateway::{Backend as _, Receipt};
 use crate::start::{Home, Node, NodeConfig, start_at};
 

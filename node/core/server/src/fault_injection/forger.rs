@@ -9,9 +9,9 @@ use ledger::checkpoint::{Certificate, forgery};
 use ledger::{Action, Body, Entry, Ledger};
 use raft::{Attachments, BoxFuture, Outgoing};
 
+use super::byzantine::{ByzantineConfig, Misbehaviour};
 use crate::archive;
 use crate::audit::kept_log::Contents;
-use crate::byzantine::{ByzantineConfig, Misbehaviour};
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 

@@ -3,6 +3,8 @@
 //! Requests are counted on completion; everything else is read from the node at scrape time, so it can't drift. Labels come from
 //! fixed lists (actions, statuses, members) or a bounded list of keys, so clients can't create series without limit.
 
+mod site;
+
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -16,10 +18,10 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
+use self::site::SiteMetrics;
 use crate::backend::{Backend, Health};
 use crate::runtime::held::HeldSummary;
 use crate::runtime::status::{CachedCount, LedgerStatus};
-use crate::site_metrics::SiteMetrics;
 
 /// Upper bounds of the latency buckets, in seconds: from a local read to the request timeout.
 const BUCKETS: [f64; 14] = [

@@ -13,7 +13,7 @@ type Real = Gauge<f64, AtomicU64>;
 type ByPeer<M> = Family<[(&'static str, u64); 1], M>;
 
 #[derive(Default)]
-pub(crate) struct SiteMetrics {
+pub(super) struct SiteMetrics {
     reachable: ByPeer<Gauge>,
     round_trip: ByPeer<Real>,
     elections: Real,
@@ -33,7 +33,7 @@ pub(crate) struct SiteMetrics {
 }
 
 impl SiteMetrics {
-    pub(crate) fn register(registry: &mut Registry) -> SiteMetrics {
+    pub(super) fn register(registry: &mut Registry) -> SiteMetrics {
         let site = SiteMetrics::default();
         registry.register(
             "peer_reachable",
@@ -122,7 +122,7 @@ impl SiteMetrics {
         site
     }
 
-    pub(crate) fn update(&self, health: &Health) {
+    pub(super) fn update(&self, health: &Health) {
         self.reachable.clear();
         self.round_trip.clear();
         for peer in health.unreachable.keys() {
