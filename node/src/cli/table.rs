@@ -34,7 +34,7 @@ pub(in crate::cli) fn render(head: &[&str], right: &[bool], rows: &[Vec<String>]
     lines.join("\n")
 }
 
-/// A whole number with a thin separator every three digits: 1 234 567.
+/// Formats an integer with a space every three digits: 1 234 567.
 pub(in crate::cli) fn thousands(number: i128) -> String {
     let digits = number.unsigned_abs().to_string();
     let mut text = String::new();
@@ -45,6 +45,11 @@ pub(in crate::cli) fn thousands(number: i128) -> String {
         text.push(digit);
     }
     if number < 0 { format!("-{text}") } else { text }
+}
+
+/// Formats watt-hours as whole kilowatt-hours, without the unit.
+pub(in crate::cli) fn whole_kwh(watt_hours: i64) -> String {
+    thousands((i128::from(watt_hours) + 500) / 1_000)
 }
 
 #[cfg(test)]
@@ -64,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn digits_go_in_threes() {
+    fn digits_are_grouped_in_threes() {
         let shown: Vec<String> = [0, 12, 999, 1_000, -1_234_567]
             .into_iter()
             .map(thousands)

@@ -40,6 +40,17 @@ pub fn scale(amount: i64, factor: i64) -> i64 {
     scaled.clamp((-i64::MAX).into(), i64::MAX.into()) as i64
 }
 
+/// Formats `units` × 10^-`places` exactly, with `places` decimals.
+#[doc(hidden)]
+pub fn decimal(units: i128, places: u32) -> String {
+    let (sign, places) = (if units < 0 { "-" } else { "" }, places as usize);
+    let mut text = format!("{sign}{:01$}", units.unsigned_abs(), places + 1);
+    if places > 0 {
+        text.insert(text.len() - places, '.');
+    }
+    text
+}
+
 /// Returns `amount × part / whole`, rounded towards zero.
 pub fn part_of(amount: i64, part: i64, whole: i64) -> i64 {
     i64::try_from(i128::from(amount) * i128::from(part) / i128::from(whole)).unwrap_or(i64::MAX)
@@ -180,5 +191,19 @@ impl Position {
         let value = |energy, price| i128::from(cost(energy, price));
         self.amount + value(from_grid, prices.buy) - value(to_grid, prices.sell)
             + value(self.bought - self.fee_paid, prices.within)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn decimals_keep_their_sign_and_zeros() {
+        let cases = [(0, 2), (-5, 3), (1_200, 2), (-7, 0), (i64::MIN.into(), 6)];
+        assert_eq!(
+            cases.map(|(units, places)| decimal(units, places)),
+            ["0.00", "-0.005", "12.00", "-7", "-9223372036854.775808"]
+        );
     }
 }

@@ -8,6 +8,7 @@ pub(super) mod input_limit;
 pub(super) mod local_nodes;
 pub(super) mod ownership;
 pub(super) mod period;
+pub(super) mod poll;
 pub(super) mod program_name;
 pub(super) mod sealing;
 pub(super) mod wait_notice;
