@@ -243,7 +243,7 @@ fn stream(cluster: &Cluster, step: &Step) -> Answer {
     }
 }
 
-/// A frame as `node/core/server/src/base/stream_protocol.rs` describes it; `None` if the node has closed the stream.
+/// A frame as `node/core/protocol/src/stream.rs` describes it; `None` if the node has closed the stream.
 fn reply(reader: &mut impl Read) -> Option<Value> {
     let mut length = [0; 4];
     reader.read_exact(&mut length).ok()?;

@@ -5,12 +5,33 @@ use ledger::state::rules_version::NEWEST;
 use ledger::{Genesis, PublicKey, Timestamp};
 use serde::{Deserialize, Serialize};
 
-use super::{key_x, parse_key_x};
+use crate::keys::{key_x, parse_key_x};
+
+/// Parses the text of a genesis file, which `cluster.genesis` returns too.
+///
+/// # Errors
+/// Returns a message if the text isn't a genesis, or if its fields don't hash to its cluster id.
+pub fn parse(text: &str) -> Result<Genesis, String> {
+    serde_json::from_str::<GenesisJson>(text)
+        .map_err(|error| error.to_string())
+        .and_then(Genesis::try_from)
+}
+
+/// Returns the text of a genesis file.
+#[must_use]
+pub fn to_json(genesis: &Genesis) -> String {
+    #[expect(
+        clippy::expect_used,
+        reason = "a struct of strings, numbers and lists always serializes"
+    )]
+    let text = serde_json::to_string_pretty(&GenesisJson::from(genesis)).expect("the genesis is plain JSON");
+    text + "\n"
+}
 
 /// The JSON form of the genesis.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct GenesisJson {
+struct GenesisJson {
     /// One of [`FORMATS`].
     format: String,
     /// The cluster's id, for human readers; it is recomputed and checked.

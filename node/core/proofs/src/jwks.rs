@@ -4,7 +4,7 @@ use ledger::PublicKey;
 use ledger::crypto::jws::thumbprint;
 use serde_json::{Value, json};
 
-use crate::keys::identity::{self, key_x};
+use crate::keys::{key_x, parse_key_x};
 
 /// Builds the JWK Set of these keys.
 pub fn set(keys: impl IntoIterator<Item = (u64, PublicKey)>) -> Value {
@@ -37,7 +37,7 @@ pub fn parse(text: &str) -> Result<Vec<(u64, PublicKey)>, String> {
             .as_u64()
             .ok_or_else(|| wrong("expected node, the id of the node whose key it is"))?;
         let x = jwk["x"].as_str().ok_or_else(|| wrong("expected x"))?;
-        let key = identity::parse_key_x(x).map_err(|error| wrong(&error))?;
+        let key = parse_key_x(x).map_err(|error| wrong(&error))?;
         match jwk.get("kid") {
             Some(kid) if *kid != json!(thumbprint(&key)) => Err(wrong("kid is not the thumbprint of x")),
             _ => Ok((node, key)),
@@ -51,9 +51,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_set_survives_the_round_trip_and_lies_are_found() {
+    fn a_key_set_round_trips_and_invalid_fields_are_rejected() {
         // RFC 8037, appendix A.2 and A.3: a public key and its thumbprint.
-        let key = identity::parse_key_x("11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo").expect("a key");
+        let key = parse_key_x("11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo").expect("a key");
         let set = json!({"keys": [jwk(Some(7), &key)]});
         assert_eq!(
             set["keys"][0]["kid"],

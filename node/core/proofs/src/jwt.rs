@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_says_what_it_was_made_of_and_only_its_key_verifies_it() {
+    fn a_token_carries_its_claims_and_verifies_only_with_its_key() {
         let (secret, public) = key();
         let token = issue(&claims(), &public, |message| {
             Signature(secret.sign(message).to_bytes())
@@ -160,7 +160,7 @@ mod tests {
         assert!(decoded.verify(&public));
         let other = PublicKey(SigningKey::from_bytes(&[8; 32]).verifying_key().to_bytes());
         assert!(!decoded.verify(&other));
-        // Deterministic: the same claims, the same token.
+        // Signing is deterministic, so the same claims give the same token.
         assert_eq!(
             token,
             issue(&claims(), &public, |message| Signature(
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn every_changed_part_breaks_it() {
+    fn changing_any_character_invalidates_a_token() {
         let (secret, public) = key();
         let token = issue(&claims(), &public, |message| {
             Signature(secret.sign(message).to_bytes())

@@ -48,8 +48,9 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use ledger::base::canonical::Canonical;
 use ledger::{Action, Nonce, Timestamp};
 
+// Release 0.1.0 used these names.
 #[doc(hidden)]
-pub use crate::compat::stream_protocol_names::*;
+pub use self::{FrameError as NoFrame, StreamRequest as Question, StreamResponse as Reply};
 
 /// The value of the `Upgrade` header.
 pub const PROTOCOL: &str = "gridseal-stream/1";
@@ -57,7 +58,8 @@ pub const PROTOCOL: &str = "gridseal-stream/1";
 pub const PATH: &str = "/api/stream";
 
 /// Precedes the seconds to wait, in the message of a 429.
-pub(crate) const RETRY_AFTER: &str = "; retry after ";
+#[doc(hidden)]
+pub const RETRY_AFTER: &str = "; retry after ";
 
 /// The size of a frame's length prefix, in bytes.
 const LENGTH: usize = 4;
@@ -123,7 +125,8 @@ pub fn take(inbox: &mut BytesMut, limit: usize) -> Result<Option<Frame>, FrameEr
 }
 
 /// The announced length of the first frame in `inbox`.
-pub(crate) fn next_length(inbox: &[u8]) -> Option<usize> {
+#[doc(hidden)]
+pub fn next_length(inbox: &[u8]) -> Option<usize> {
     Some(u32::from_be_bytes(*inbox.first_chunk::<LENGTH>()?) as usize)
 }
 
@@ -134,7 +137,7 @@ fn put(out: &mut BytesMut, kind: u8, number: u64, fill: impl FnOnce(&mut BytesMu
     out.put_u8(kind);
     out.put_u64(number);
     fill(out);
-    // Whoever sends more than 4 GiB in a frame finds that the other side takes none of that length.
+    // The length of a frame over 4 GiB saturates, and the receiver rejects it as too long.
     let length = u32::try_from(out.len() - start - LENGTH).unwrap_or(u32::MAX);
     out[start..start + LENGTH].copy_from_slice(&length.to_be_bytes());
 }
@@ -307,7 +310,7 @@ impl StreamResponse {
 }
 
 fn put_text(out: &mut BytesMut, text: &str) {
-    // Messages are short; one that is not loses its end, at a character.
+    // An overlong text is truncated at a character boundary.
     let text = &text[..text.floor_char_boundary(usize::from(u16::MAX))];
     out.put_u16(u16::try_from(text.len()).unwrap_or(u16::MAX));
     out.put_slice(text.as_bytes());
@@ -366,7 +369,7 @@ mod tests {
     }
 
     #[test]
-    fn many_frames_in_one_piece_come_out_as_they_went_in() {
+    fn several_frames_in_one_buffer_round_trip() {
         let mut out = BytesMut::new();
         for (request, number) in requests().iter().zip(1..) {
             request.put(number, &mut out);
@@ -405,7 +408,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_frame_waits_and_a_cut_answer_is_none() {
+    fn a_partial_frame_needs_more_bytes_and_truncated_content_is_invalid() {
         let mut whole = BytesMut::new();
         replies()[1].put(9, &mut whole);
         for cut in 0..whole.len() {
@@ -436,7 +439,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_message_is_cut_at_a_character() {
+    fn a_long_message_is_truncated_at_a_character_boundary() {
         let reply = StreamResponse::Failed {
             status: 422,
             now: Timestamp::ZERO,

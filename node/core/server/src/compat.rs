@@ -49,12 +49,6 @@ pub(crate) mod fault_injection_names {
     };
 }
 
-pub(crate) mod stream_protocol_names {
-    pub use crate::base::stream_protocol::{
-        FrameError as NoFrame, StreamRequest as Question, StreamResponse as Reply,
-    };
-}
-
 pub(crate) mod client_names {
     pub use crate::client::{ApiRequest as Ask, ApiResponse as Answer, RawResponse as Reply};
 }

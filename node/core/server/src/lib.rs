@@ -13,7 +13,6 @@ pub mod archive;
 pub mod audit;
 pub mod backend;
 pub mod base;
-pub mod bill;
 mod checkpoint;
 pub mod client;
 pub mod cluster;
@@ -35,3 +34,4 @@ mod testing;
 #[doc(hidden)]
 pub use compat::*;
 pub use fault_injection::byzantine;
+pub use proofs::bill;

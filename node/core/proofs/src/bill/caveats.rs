@@ -15,7 +15,8 @@ const MOST_PARTNERS: usize = 16;
 /// Why an epoch's figures may change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Reason {
+#[doc(hidden)]
+pub enum Reason {
     /// Sealing the epoch would book to the asset, or its orders await their clearing.
     Due = 1,
     /// The asset can't be sealed.
@@ -29,7 +30,8 @@ pub(crate) enum Reason {
 /// The caveats of a bill. They are part of its proof and of the request to confirm it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Caveats {
+#[doc(hidden)]
+pub struct Caveats {
     pub(super) epochs: BTreeMap<u64, Reason>,
     pub(super) held_partners: BTreeSet<AssetId>,
     /// The asset certifies a study or belongs to a community, whose prices its contracts lack.
@@ -47,7 +49,7 @@ pub(super) fn is_of_community(asset: &str) -> bool {
 
 impl Caveats {
     /// The caveats that need no dry run, and the epochs that need one.
-    pub(crate) fn begin(ledger: &Ledger, asset: &AssetId, period: &Period) -> (Caveats, Vec<Epoch>) {
+    pub fn begin(ledger: &Ledger, asset: &AssetId, period: &Period) -> (Caveats, Vec<Epoch>) {
         let firm = ledger.firm_epochs(period.range(), Some(asset));
         let caveats = Caveats {
             epochs: firm.map(|epoch| (epoch.get(), Reason::Due)).collect(),
@@ -75,7 +77,7 @@ impl Caveats {
     }
 
     /// Adds the epochs in which the asset's orders await their clearing. Voters don't demand these, since orders keep arriving.
-    pub(crate) fn add_open_orders(&mut self, ledger: &Ledger, asset: &AssetId, period: &Period) {
+    pub fn add_open_orders(&mut self, ledger: &Ledger, asset: &AssetId, period: &Period) {
         if ledger.has_open_orders(asset, period.range()) {
             let open = period
                 .range()
@@ -85,7 +87,7 @@ impl Caveats {
     }
 
     /// Adds the result of a dry run, if there is one.
-    pub(crate) fn add(&mut self, asset: &AssetId, epoch: Epoch, outstanding: Option<Outstanding>) {
+    pub fn add(&mut self, asset: &AssetId, epoch: Epoch, outstanding: Option<Outstanding>) {
         let Some(outstanding) = outstanding else {
             return self.set(epoch, Reason::Unchecked);
         };
@@ -107,20 +109,20 @@ impl Caveats {
         }
     }
 
-    pub(crate) fn set(&mut self, epoch: Epoch, reason: Reason) {
+    pub fn set(&mut self, epoch: Epoch, reason: Reason) {
         self.epochs.insert(epoch.get(), reason);
     }
 
-    pub(crate) fn contains(&self, epoch: Epoch) -> bool {
+    pub fn contains(&self, epoch: Epoch) -> bool {
         self.epochs.contains_key(&epoch.get())
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         *self == Caveats::default()
     }
 
     /// Whether these caveats include all that a voter has `found`. They may include more, since epochs are sealed meanwhile.
-    pub(crate) fn cover(&self, found: &Caveats) -> bool {
+    pub fn cover(&self, found: &Caveats) -> bool {
         self.study == found.study && found.epochs.keys().all(|epoch| self.epochs.contains_key(epoch))
     }
 

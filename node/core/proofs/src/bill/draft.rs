@@ -32,22 +32,23 @@ const BRIDGED_HEADERS: usize = 2;
 /// The error for a bill that exceeds a node's resource limits.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a shorter period: {0}; make several bills")]
-pub struct TooLarge(pub(crate) String);
+pub struct TooLarge(#[doc(hidden)] pub String);
 
 /// Identifies a bill and a state of the ledger. Nodes send this to each other.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Query {
-    pub(crate) asset: AssetId,
-    pub(crate) period: Period,
+#[doc(hidden)]
+pub struct Query {
+    pub asset: AssetId,
+    pub period: Period,
     /// The index of the last log entry that the bill takes into account.
-    pub(crate) entry: u64,
+    pub entry: u64,
     /// The index of the newest block that was certified at that entry; 0 if there was none.
-    pub(crate) block: u64,
+    pub block: u64,
 }
 
 impl Query {
     /// The bill at the ledger's present state.
-    pub(crate) fn now(ledger: &Ledger, asset: AssetId, period: Period) -> Query {
+    pub fn now(ledger: &Ledger, asset: AssetId, period: Period) -> Query {
         Query {
             asset,
             period,
@@ -57,7 +58,7 @@ impl Query {
     }
 
     /// The epochs of the period in which the asset has a journal or may have fills, ascending.
-    pub(crate) fn epochs(&self, ledger: &Ledger) -> Vec<Epoch> {
+    pub fn epochs(&self, ledger: &Ledger) -> Vec<Epoch> {
         let end = Epoch::new(self.period.last.get() + 1).ok();
         let most = usize::try_from(self.period.epochs()).unwrap_or(usize::MAX);
         let mut epochs = ledger.epochs_of(&self.asset, end, most);
@@ -78,12 +79,12 @@ impl Query {
     }
 
     /// Whether the asset traded in a clearing that the bill takes into account.
-    pub(crate) fn has_traded(&self, record: &ClearingRecord) -> bool {
+    pub fn has_traded(&self, record: &ClearingRecord) -> bool {
         record.index <= self.entry && self.traders(record).next().is_some()
     }
 
     /// Completes such a clearing with the leaves of its block and the rows of its epoch.
-    pub(crate) fn trade(
+    pub fn trade(
         &self,
         ledger: &Ledger,
         record: ClearingRecord,
@@ -102,7 +103,8 @@ impl Query {
 
 /// A clearing in which the billed asset traded.
 #[derive(Debug)]
-pub(crate) struct Trade {
+#[doc(hidden)]
+pub struct Trade {
     record: ClearingRecord,
     leaves: Vec<Digest>,
     /// Whether the members of all billed fills have meter values.
@@ -111,19 +113,20 @@ pub(crate) struct Trade {
 
 /// An asset's journal of one epoch.
 #[derive(Debug)]
-pub(crate) struct Journal {
-    pub(crate) epoch: Epoch,
-    pub(crate) statements: Vec<Statement>,
+#[doc(hidden)]
+pub struct Journal {
+    pub epoch: Epoch,
+    pub statements: Vec<Statement>,
     /// All versions, oldest first.
-    pub(crate) seals: Vec<SealRecord>,
+    pub seals: Vec<SealRecord>,
     /// The leaves of the block that [`Draft::lacks_leaves`] names.
-    pub(crate) leaves: Vec<Digest>,
-    pub(crate) trade: Option<Trade>,
+    pub leaves: Vec<Digest>,
+    pub trade: Option<Trade>,
 }
 
 impl Journal {
     /// The number of Merkle leaves that are hashed to add it to a draft.
-    pub(crate) fn weight(&self) -> usize {
+    pub fn weight(&self) -> usize {
         let of_trade = |trade: &Trade| trade.leaves.len() + trade.record.cleared.positions.len();
         self.leaves.len() + self.trade.as_ref().map_or(0, of_trade)
     }
@@ -131,8 +134,9 @@ impl Journal {
 
 /// A proof under construction.
 #[derive(Debug)]
-pub(crate) struct Draft {
-    pub(crate) query: Query,
+#[doc(hidden)]
+pub struct Draft {
+    pub query: Query,
     epochs: Vec<EpochProof>,
     contracts: BTreeSet<ContractId>,
     statements: usize,
@@ -140,7 +144,7 @@ pub(crate) struct Draft {
 }
 
 impl Draft {
-    pub(crate) fn new(query: Query) -> Draft {
+    pub fn new(query: Query) -> Draft {
         Draft {
             query,
             epochs: Vec::new(),
@@ -151,7 +155,7 @@ impl Draft {
     }
 
     /// The unconfirmed proof out of a ledger without an archive; `None` before the genesis.
-    pub(crate) fn of_resident(ledger: &Ledger, query: Query) -> Result<Option<Proof>, TooLarge> {
+    pub fn of_resident(ledger: &Ledger, query: Query) -> Result<Option<Proof>, TooLarge> {
         let caveats = Caveats::of_resident(ledger, &query.asset, &query.period);
         let mut draft = Draft::new(query);
         for epoch in draft.query.epochs(ledger) {
@@ -165,13 +169,13 @@ impl Draft {
     }
 
     /// The block whose leaves are needed to add a journal with these seals.
-    pub(crate) fn lacks_leaves(&self, seals: &[SealRecord]) -> Option<u64> {
+    pub fn lacks_leaves(&self, seals: &[SealRecord]) -> Option<u64> {
         let block = self.certified(seals)?.index;
         (!self.trees.contains_key(&block)).then_some(block)
     }
 
     /// Copies the journal of an epoch that is in memory or cached.
-    pub(crate) fn copy(&self, ledger: &Ledger, epoch: Epoch) -> Journal {
+    pub fn copy(&self, ledger: &Ledger, epoch: Epoch) -> Journal {
         let seals = ledger.seals(&self.query.asset, epoch).to_vec();
         let leaves = self
             .lacks_leaves(&seals)
@@ -199,7 +203,7 @@ impl Draft {
     }
 
     /// Adds the journal of the next epoch.
-    pub(crate) fn add(&mut self, mut journal: Journal) -> Result<(), TooLarge> {
+    pub fn add(&mut self, mut journal: Journal) -> Result<(), TooLarge> {
         journal
             .statements
             .retain(|statement| statement.id.index <= self.query.entry);
@@ -277,7 +281,7 @@ impl Draft {
     }
 
     /// Adds terms, headers and links. The proof has no confirmations yet. `None` before the genesis.
-    pub(crate) fn finish(self, ledger: &Ledger) -> Option<Proof> {
+    pub fn finish(self, ledger: &Ledger) -> Option<Proof> {
         let contract = |id: &ContractId| {
             let agreement = ledger.access().agreement(id);
             Some(ContractProof {

@@ -21,12 +21,15 @@ mod summary;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use caveats::{Caveats, Reason};
+#[doc(hidden)]
+pub use caveats::{Caveats, Reason};
 pub use check::Invalid;
 pub use draft::TooLarge;
-pub(crate) use draft::{Draft, Journal, Query};
+#[doc(hidden)]
+pub use draft::{Draft, Journal, Query, Trade};
 pub use period::{Period, PeriodError};
 pub use proof::{FORMAT, Proof, Since};
-pub(crate) use proof::{Signed, confirmation_bytes};
+#[doc(hidden)]
+pub use proof::{Signed, confirmation_bytes};
 pub use render::Format;
 pub use summary::Bill;

@@ -89,17 +89,20 @@ impl Period {
     }
 
     /// The number of epochs in the period.
-    pub(crate) fn epochs(&self) -> u64 {
+    #[doc(hidden)]
+    pub fn epochs(&self) -> u64 {
         (self.last.get() + 1).saturating_sub(self.first.get())
     }
 
     /// The numbers of its epochs.
-    pub(crate) fn range(&self) -> std::ops::Range<u64> {
+    #[doc(hidden)]
+    pub fn range(&self) -> std::ops::Range<u64> {
         self.first.get()..self.last.get() + 1
     }
 
     /// Checks the period, and returns the clock that shows its times.
-    pub(crate) fn clock(&self, epoch_ms: u64) -> Result<Clock, PeriodError> {
+    #[doc(hidden)]
+    pub fn clock(&self, epoch_ms: u64) -> Result<Clock, PeriodError> {
         let zone = time_zone(&self.zone)?;
         let clock = Clock { zone, epoch_ms };
         match self.epochs() {
@@ -170,7 +173,8 @@ fn edge(field: &'static str, text: &str, zone: &TimeZone, epoch_ms: u64) -> Resu
 
 /// Shows epochs as local times.
 #[derive(Clone, Debug)]
-pub(crate) struct Clock {
+#[doc(hidden)]
+pub struct Clock {
     zone: TimeZone,
     epoch_ms: u64,
 }
@@ -186,7 +190,8 @@ impl Clock {
     }
 
     /// When an epoch of the period, or the one after it, begins. The offset tells repeated hours apart.
-    pub(crate) fn show(&self, epoch: u64) -> String {
+    #[doc(hidden)]
+    pub fn show(&self, epoch: u64) -> String {
         let format = match self.epoch_ms.is_multiple_of(60_000) {
             true => "%Y-%m-%d %H:%M%:z",
             false => "%Y-%m-%d %H:%M:%S%.f%:z",

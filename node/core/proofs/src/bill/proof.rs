@@ -48,7 +48,8 @@ pub struct Proof {
     #[serde(default, skip_serializing_if = "Caveats::is_empty")]
     pub(super) caveats: Caveats,
     /// The voters' signatures of [`confirmation_bytes`].
-    pub(crate) confirmations: Vec<Signed>,
+    #[doc(hidden)]
+    pub confirmations: Vec<Signed>,
     pub(super) endorsements: Vec<Encoded<Envelope>>,
     pub(super) recoveries: Vec<Encoded<Recovery>>,
     /// The earlier bill whose corrections this one shows.
@@ -150,9 +151,10 @@ pub(super) struct Chain {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Signed {
-    pub(crate) key: PublicKey,
-    pub(crate) signature: Signature,
+#[doc(hidden)]
+pub struct Signed {
+    pub key: PublicKey,
+    pub signature: Signature,
 }
 
 /// A value whose JSON form is its canonical bytes in base64url.
@@ -174,13 +176,15 @@ impl<'de, T: Canonical> Deserialize<'de> for Encoded<T> {
 }
 
 /// The bytes that a voter signs to confirm the bill with this [reference](Proof::reference).
-pub(crate) fn confirmation_bytes(reference: Digest) -> Vec<u8> {
+#[doc(hidden)]
+pub fn confirmation_bytes(reference: Digest) -> Vec<u8> {
     [b"gridseal/bill-confirmation/v1\0", &reference.0[..]].concat()
 }
 
 impl Proof {
     /// The sealed statements of its own period.
-    pub(crate) fn statements(&self) -> impl Iterator<Item = &Statement> {
+    #[doc(hidden)]
+    pub fn statements(&self) -> impl Iterator<Item = &Statement> {
         let sealed = self.epochs.iter().filter_map(|epoch| epoch.sealed.as_ref());
         sealed
             .flat_map(|sealed| &sealed.statements)
@@ -238,7 +242,8 @@ impl Proof {
         })
     }
 
-    pub(crate) fn with_caveats(mut self, caveats: Caveats) -> Proof {
+    #[doc(hidden)]
+    pub fn with_caveats(mut self, caveats: Caveats) -> Proof {
         self.caveats = caveats;
         let is_unpriced = |contract: &ContractProof| contract.terms.0.price.wide() == 0;
         self.caveats.study |= is_of_community(self.asset.as_str())
@@ -262,7 +267,8 @@ impl Proof {
         Lineage(self.recoveries.iter().map(|recovery| recovery.0.link()).collect())
     }
 
-    pub(crate) fn links(&self) -> Links {
+    #[doc(hidden)]
+    pub fn links(&self) -> Links {
         Links {
             endorsements: self.endorsements.iter().map(|link| link.0.clone()).collect(),
             recoveries: self.recoveries.iter().map(|link| link.0.clone()).collect(),

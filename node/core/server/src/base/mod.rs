@@ -5,4 +5,5 @@ pub(crate) mod https;
 pub(crate) mod id_text;
 pub mod output;
 pub mod seams;
-pub mod stream_protocol;
+
+pub use protocol::stream as stream_protocol;

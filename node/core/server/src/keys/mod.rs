@@ -2,8 +2,8 @@
 
 pub mod https;
 pub mod identity;
-pub mod jwks;
-pub mod jwt;
 pub(crate) mod last_signed;
 pub(crate) mod peer_keys;
 pub mod reader_token;
+
+pub use proofs::{jwks, jwt};

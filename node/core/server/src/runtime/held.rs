@@ -43,3 +43,19 @@ impl<'a> HeldSummary<'a> {
         ))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_notice_names_a_held_asset_only_if_reads_are_public() {
+        let asset = "ann".try_into().expect("an id");
+        let held = HeldSummary {
+            assets: [(&asset, "out_of_range")].into(),
+            epochs: [Epoch::new(1u64).expect("an epoch")].into(),
+        };
+        let [open, private] = [false, true].map(|is_private| held.notice(is_private).expect("a notice"));
+        assert!(open.contains("(\"ann\": out_of_range)") && private.contains("(out_of_range)"));
+    }
+}

@@ -8,7 +8,8 @@ pub(super) mod text;
 use super::summary::Bill;
 
 /// The output format of a bill.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "clap", derive(clap::ValueEnum))]
 pub enum Format {
     /// Tables for a terminal.
     Text,

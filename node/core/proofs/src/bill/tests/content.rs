@@ -22,7 +22,7 @@ fn both_sides_get_the_same_amount_and_the_signers_are_named() {
         ["0.000", "2.000", "-0.50"]
     );
     assert_eq!(cluster.bill("house", (1, 1)).due_rounded, "-0.17");
-    let x = |seed| crate::keys::identity::key_x(&public(&key(seed)));
+    let x = |seed| crate::keys::key_x(&public(&key(seed)));
     assert!(
         ann.render(Format::Text)
             .contains(&format!("proposed by {}, confirmed by {}", x(HOUSE), x(ANN)))

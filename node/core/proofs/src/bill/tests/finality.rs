@@ -104,9 +104,8 @@ fn a_held_buyer_is_named_on_the_sellers_bill() {
     cluster.meter("ann", 1, 4_000);
     cluster.seal(1, TWO);
     assert_not_final(&cluster.bill("ann", (1, 1)), &[(1, 1, Remark::Held)]);
-    let held = crate::runtime::held::HeldSummary::of(&cluster.ledger);
-    let [open, private] = [false, true].map(|is_private| held.notice(is_private).expect("a notice"));
-    assert!(open.contains("(\"ann\": out_of_range)") && private.contains("(out_of_range)"));
+    let held = Vec::from_iter(cluster.ledger.held_assets());
+    assert_eq!(held, [(epoch(1), &id("ann"), "out_of_range")]);
 
     cluster.ledger = Ledger::restore(&cluster.ledger.snapshot()).expect("a snapshot");
     let bill = cluster.bill("house", (1, 1));

@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 
 use super::coverage::Remark;
 use super::*;
-use crate::keys::identity::{public, sign_envelope};
+use crate::keys::{public, sign_envelope};
 
 const QUARTER: u64 = 900_000;
 const ADMIN: u8 = 100;

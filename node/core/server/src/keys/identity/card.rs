@@ -9,7 +9,7 @@ use ledger::state::rules_version::NEWEST;
 use ledger::{Digest, Genesis, NodeId, PublicKey, Signature, Timestamp};
 use serde::{Deserialize, Serialize};
 
-use super::key_file::{key_x, parse_key_x, public};
+use super::{key_x, parse_key_x, public};
 
 const FORMAT: &str = "gridseal-card-v1";
 /// The rules of a card that names none.

@@ -7,7 +7,6 @@ use std::path::Path;
 
 use ed25519_dalek::SigningKey;
 use ledger::crypto::jws::{base64url, base64url_decode};
-use ledger::{Action, ClusterId, Envelope, Nonce, PublicKey, Signature, Timestamp};
 
 use super::IdentityError;
 
@@ -94,50 +93,6 @@ pub fn read_key(path: &Path) -> Result<SigningKey, IdentityError> {
 /// The operating system's random source failed.
 pub fn os_entropy(bytes: &mut [u8]) -> io::Result<()> {
     getrandom::fill(bytes).map_err(|error| io::Error::other(format!("no randomness: {error}")))
-}
-
-/// The public half of a key.
-#[must_use]
-pub fn public(key: &SigningKey) -> PublicKey {
-    PublicKey(key.verifying_key().to_bytes())
-}
-
-/// Signs an action for a cluster.
-pub fn sign_envelope(
-    key: &SigningKey,
-    cluster: ClusterId,
-    nonce: Nonce,
-    not_after: Timestamp,
-    action: Action,
-) -> Envelope {
-    let signer = public(key);
-    let bytes = ledger::log::envelope::signing_bytes(cluster, signer, nonce, not_after, &action);
-    let signature = Signature::create(key, &bytes);
-    Envelope {
-        signer,
-        nonce,
-        not_after,
-        action,
-        signature,
-    }
-}
-
-/// A public key as JWK's `x`: base64url without padding.
-#[must_use]
-pub fn key_x(key: &PublicKey) -> String {
-    base64url(&key.0)
-}
-
-/// Parses a public key from a JWK's `x`.
-///
-/// # Errors
-/// Returns a message if `x` isn't the base64url of 32 bytes.
-pub fn parse_key_x(x: &str) -> Result<PublicKey, String> {
-    let bytes = base64url_decode(x).ok_or_else(|| format!("{x:?} is not base64url without padding"))?;
-    let bytes: [u8; 32] = bytes
-        .try_into()
-        .map_err(|bytes: Vec<u8>| format!("{x:?} has {} bytes, expected 32", bytes.len()))?;
-    Ok(PublicKey(bytes))
 }
 
 /// Creates a directory and its missing parents durably, accessible to their owner only. Existing ones keep their mode.

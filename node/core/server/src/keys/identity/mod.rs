@@ -16,7 +16,6 @@
 
 pub mod card;
 mod generation;
-mod genesis;
 mod key_file;
 
 use std::path::{Path, PathBuf};
@@ -25,14 +24,12 @@ use std::{fs, io};
 use ed25519_dalek::SigningKey;
 use ledger::crypto::jws::thumbprint;
 use ledger::{Genesis, PublicKey, Timestamp};
+pub use proofs::genesis::parse as parse_genesis;
+pub use proofs::keys::{key_x, parse_key_x, public, sign_envelope};
 
 pub use self::generation::{generation_path, load_generation_keys, load_lineage, write_generation};
-use self::genesis::GenesisJson;
 use self::key_file::write_new;
-pub use self::key_file::{
-    Fill, create_private_dir, ensure_key, key_x, os_entropy, parse_key_x, public, read_key, renew_key,
-    sign_envelope,
-};
+pub use self::key_file::{Fill, create_private_dir, ensure_key, os_entropy, read_key, renew_key};
 use crate::base::config::Cluster;
 
 /// A node's id and keys, and its cluster's genesis.
@@ -246,13 +243,7 @@ pub fn init_shaped(
 /// # Errors
 /// If it exists or can't be written.
 pub fn write_genesis(data: &Path, genesis: &Genesis) -> Result<(), IdentityError> {
-    #[expect(
-        clippy::expect_used,
-        reason = "a struct of strings, numbers and lists always serializes"
-    )]
-    let mut text =
-        serde_json::to_string_pretty(&GenesisJson::from(genesis)).expect("the genesis is plain JSON");
-    text.push('\n');
+    let text = proofs::genesis::to_json(genesis);
     write_new(&genesis_path(data), text.as_bytes(), 0o644)
 }
 
@@ -285,13 +276,6 @@ pub fn read_genesis(path: &Path) -> Result<Genesis, IdentityError> {
         Err(error) => return Err(IdentityError::file(path, error)),
     };
     parse_genesis(&text).map_err(|what| IdentityError::file(path, format!("not a genesis: {what}")))
-}
-
-/// Parses the text of a genesis file, which `cluster.genesis` returns too.
-pub fn parse_genesis(text: &str) -> Result<Genesis, String> {
-    serde_json::from_str::<GenesisJson>(text)
-        .map_err(|error| error.to_string())
-        .and_then(Genesis::try_from)
 }
 
 /// The path `DATA/genesis.json`.
