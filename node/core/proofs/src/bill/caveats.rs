@@ -57,7 +57,7 @@ impl Caveats {
             study: ledger.is_study_asset(asset),
         };
         let mut unchecked = ledger.unchecked_epochs(period.range());
-        // The proof shows the asset's own unsealed statements.
+        // The asset's own unsealed statements need no caveat, because the proof shows them.
         unchecked.retain(|epoch| ledger.is_held(*epoch) || !ledger.is_unsealed(asset, *epoch));
         (caveats, unchecked)
     }

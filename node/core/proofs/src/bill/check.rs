@@ -239,7 +239,7 @@ fn agreement(contract: &ContractProof, cluster: ClusterId) -> Result<(), Invalid
     let Action::ProposeContract { terms, notice, .. } = &proposal.0.action else {
         return Err(Invalid("the proposal is another action".to_owned()));
     };
-    // The ledger dates a proposal that names no first epoch.
+    // If a proposal has no `valid_from`, the ledger fills it in.
     let dated = Terms {
         valid_from: terms.valid_from.or(stored.valid_from),
         ..terms.clone()

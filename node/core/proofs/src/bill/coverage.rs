@@ -112,7 +112,7 @@ fn clearing(entry: Option<&EpochProof>) -> Option<&Clearing> {
 pub(super) fn gaps(proof: &Proof, confirmed: bool, clock: &Clock) -> Vec<Span> {
     let gap = |entry: Option<&EpochProof>| match entry.map(|entry| (entry.sealed.is_some(), entry.pending)) {
         None => Some(Remark::Empty),
-        // Only the voters can confirm that fills have no seal to back them.
+        // A proof can't show that an epoch with fills has no seal; that takes the voters' confirmation.
         Some((false, None)) if !confirmed => Some(Remark::Unbacked),
         Some((_, None)) => None,
         Some((_, Some(Pending::Unmetered))) => Some(Remark::Unbacked),
@@ -158,7 +158,7 @@ fn has_estimate(sealed: &Sealed) -> bool {
 
 /// The epochs whose seal or clearing differs between two checked proofs of one period.
 pub(super) fn corrected(earlier: &Proof, current: &Proof, clock: &Clock) -> Result<Vec<Span>, Invalid> {
-    // A recovery may have abandoned what the earlier bill had.
+    // A recovery may have discarded seals or clearings that the earlier bill included.
     let is_recovered = earlier.recoveries != current.recoveries;
     let mut changed = Vec::new();
     for ((epoch, before), (_, now)) in entries(earlier).zip(entries(current)) {

@@ -1,6 +1,6 @@
 //! Assembles a proof from an asset's journals and fills, one epoch at a time.
 //!
-//! The ledger moves on meanwhile. Journals only grow, so a draft ignores whatever came after the entry of its [`Query`], and every
+//! The ledger keeps applying entries meanwhile. Journals only grow, so a draft ignores whatever came after the entry of its [`Query`], and every
 //! node that has applied that entry assembles the same content.
 
 use std::collections::{BTreeMap, BTreeSet};

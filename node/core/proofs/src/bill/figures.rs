@@ -27,7 +27,7 @@ pub(super) struct Figures {
     pub(super) meters: BTreeMap<(AssetId, Label), [i128; 2]>,
     /// The energy, and the amount that the asset pays.
     pub(super) deals: BTreeMap<Deal, [i128; 2]>,
-    /// Likewise, of fills and imbalance.
+    /// The energy and the amount of fills and imbalance.
     pub(super) markets: BTreeMap<MarketLine, [i128; 2]>,
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use billing::money::decimal;
 use ledger::crypto::jws::base64url;
 use ledger::query::trust::Trust;
 use ledger::{Envelope, Genesis};
@@ -156,7 +157,7 @@ impl Bill {
             .into_iter()
             .flat_map(|since| [Some(&since.earlier), since.current.as_ref()]);
         let (mut links, mut has_fills) = (proof.links(), proof.has_fills());
-        // Later endorsements also link the earlier bill.
+        // Merge the proofs' endorsements, since a later one may link the earlier bill's signers to the genesis.
         for other in others.flatten() {
             let fits = (&other.genesis, &other.asset) == (&proof.genesis, &proof.asset);
             require!(fits, "the earlier bill belongs to another asset or cluster");
@@ -336,7 +337,7 @@ impl Bill {
         let now = check(current, trust)?;
         let change = Figures::of(current)?.minus(&billed);
         let mut changes = Part::of(current, &now, &change);
-        // The period's own part has named the same gaps.
+        // The bill's main section already lists these gaps.
         changes.remarks.retain(|_| is_apart);
         changes
             .remarks
@@ -443,18 +444,4 @@ impl ContractSigners {
             confirmed_by: contract.confirmation.as_ref().map(signer),
         }
     }
-}
-
-/// Formats `units` × 10^-`places` as a decimal.
-pub(super) fn decimal(units: i128, places: u32) -> String {
-    let (sign, one, width) = (
-        if units < 0 { "-" } else { "" },
-        10u128.pow(places),
-        places as usize,
-    );
-    format!(
-        "{sign}{}.{:0width$}",
-        units.unsigned_abs() / one,
-        units.unsigned_abs() % one
-    )
 }

@@ -27,7 +27,7 @@ fn step(range: i64) -> i64 {
     steps.find(|step| step * 5 >= range).unwrap_or(range)
 }
 
-/// Empty if no energy flowed.
+/// Renders the chart, or an empty string if no energy flowed.
 pub(super) fn svg(days: &[Day]) -> String {
     let parts = |Day { energy, .. }: &Day| {
         [

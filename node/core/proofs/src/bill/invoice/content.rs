@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use billing::money::decimal;
 use billing::{Correction, Entry, Invoice, Item, Line, Month};
 use jiff::civil::Date;
 
 use super::{Letterhead, amount, kwh, money};
 use crate::bill::render::layout::{Block, row, table};
-use crate::bill::summary::decimal;
 
 pub(super) fn month_name(month: Month) -> String {
     month.first_day().strftime("%B %Y").to_string()

@@ -10,13 +10,13 @@ mod tests;
 
 use std::collections::BTreeMap;
 
+use billing::money::decimal;
 use billing::{Invoice, Proof, Stored as _};
 use ledger::crypto::jws::{base64url, base64url_decode};
 use serde::{Deserialize, Serialize};
 
 use super::render::html::{HEAD, elements, escape};
 use super::render::layout::Block;
-use super::summary::decimal;
 
 pub use table::{csv, lines_csv};
 
@@ -25,7 +25,7 @@ pub const TABLE: &str = "amounts.csv";
 /// The name of the [`lines_csv`] file.
 pub const LINES: &str = "lines.csv";
 
-/// Follows the style of a plain bill.
+/// The CSS that is appended to a plain bill's.
 const STYLE: &str = "<style>
 @page { size: A4; margin: 13mm 18mm; }
 body { font-size: 9pt; line-height: 1.3; }
@@ -85,7 +85,7 @@ pub fn number_of_page(page: &str) -> Option<&str> {
         .or(title.strip_prefix("Credit note "))
 }
 
-/// What a document calls itself.
+/// The document's type, as its title names it.
 fn kind(invoice: &Invoice) -> &'static str {
     match invoice.details.is_some() && invoice.total < 0 {
         true => "Credit note",
@@ -93,12 +93,9 @@ fn kind(invoice: &Invoice) -> &'static str {
     }
 }
 
-/// Minor units of a currency with so many decimals, as a decimal.
+/// Minor units of a currency with the given number of decimal places, formatted as a decimal.
 pub fn amount(units: i64, decimals: u32) -> String {
-    match decimals {
-        0 => units.to_string(),
-        _ => decimal(units.into(), decimals),
-    }
+    decimal(units.into(), decimals)
 }
 
 /// Cents as a decimal.
@@ -144,7 +141,7 @@ pub fn text(invoice: &Invoice) -> String {
     super::render::text::write(&blocks)
 }
 
-/// A draft has no footer.
+/// Renders an invoice as HTML. `footer` is `None` for a draft.
 fn page(invoice: &Invoice, community: &str, letterhead: &Letterhead, footer: Option<&[String]>) -> String {
     let paragraphs = |lines: &[String], otherwise: &str| match lines {
         [] => elements(&[Block::Paragraph(otherwise.to_owned())]),

@@ -100,7 +100,7 @@ struct Row {
     month: Month,
     /// The cells from `amends` to `last_day`.
     supply: [String; 4],
-    /// Those from `item` to `vat_percent`.
+    /// The cells from `item` to `vat_percent`.
     line: [String; 5],
     net: i64,
     vat: i64,
@@ -132,7 +132,7 @@ fn rows(invoice: &Invoice) -> Vec<Row> {
         }
     };
     let mut rows: Vec<Row> = invoice.entries().iter().map(row).collect();
-    // Version 1 has its VAT and its corrections only as sums.
+    // Invoices of version 1 store only the totals of VAT and corrections, not their lines.
     if invoice.details.is_none() {
         rows.extend(invoice.lines.iter().map(|line| Row {
             line: cells(line, true, true),

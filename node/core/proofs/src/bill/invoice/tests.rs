@@ -50,7 +50,7 @@ fn an_invoice_explains_each_amount_and_gap() {
 
 #[test]
 fn the_bars_are_stacked_to_scale() {
-    // 50 kWh take 150 units from y = 30 on, so 0 is at 150.
+    // The axis spans 50 kWh over 150 SVG units and starts at y = 30, which puts the zero line at y = 150.
     let svg = chart::svg(&invoice().days);
     for bar in [
         " 150V180\" stroke=\"#b45f06",
@@ -63,7 +63,7 @@ fn the_bars_are_stacked_to_scale() {
 }
 
 #[test]
-fn names_stay_text() {
+fn markup_in_names_is_escaped() {
     let (mut invoice, name) = (invoice(), || MARKUP.to_owned());
     (invoice.member, invoice.currency) = (name(), name());
     (invoice.missing[0].meter, invoice.days[0].date) = (name(), name());

@@ -188,7 +188,7 @@ fn periods_follow_the_local_clock() {
 }
 
 #[test]
-fn names_stay_text() {
+fn markup_in_names_is_escaped() {
     let (mut cluster, name) = (Cluster::new(3, 2), "=1+1,\"<b>&\u{202e}");
     cluster.act(
         ADMIN,
