@@ -43,7 +43,7 @@ pub(super) struct Children {
 }
 
 impl Children {
-    /// Starts them all.
+    /// Starts all nodes.
     pub(super) fn start(specs: Vec<NodeSpec>, faults: &FaultController) -> Result<Self, Failure> {
         let (stop, stopped) = watch::channel(false);
         let (report, crash_loops) = mpsc::unbounded_channel();
@@ -66,14 +66,14 @@ impl Children {
         })
     }
 
-    /// Completes if no node can be started at all, with the reason of the last. Where one runs, or ever ran, the others
-    /// are tried for as long as it takes.
+    /// Completes with the last error if every node is in a crash loop and has never run. Otherwise the failing nodes
+    /// are restarted indefinitely.
     pub(super) async fn none_starts(&mut self) -> Failure {
         let mut last = String::new();
         for _ in 0..self.watchers.len() {
             match self.crash_loops.recv().await {
                 Some(why) => last = why,
-                // They end only when they are told to.
+                // The channel closes only after a stop was requested, which is not a failure.
                 None => std::future::pending().await,
             }
         }
@@ -150,7 +150,7 @@ async fn keep_running(
         if let Some(ended) = ended {
             report_exit(&spec, exits, &ended, ever_ran, &crash_loops);
         }
-        // What can't even be started now, on a full disk, say, may be later.
+        // Retry if spawning fails, because the cause, such as a full disk, may be temporary.
         running = loop {
             tokio::select! {
                 () = stop_requested(&mut stop) => return,
@@ -197,7 +197,7 @@ fn report_exit(
             MAX_BACKOFF.as_secs()
         );
         if !ever_ran {
-            // Nobody listens any more once `up` ends.
+            // Sending fails only while `up` is exiting.
             let _ = crash_loops.send(why);
         }
     }
@@ -210,7 +210,7 @@ fn backoff(exits: u32) -> Duration {
 }
 
 async fn stop_requested(stop: &mut watch::Receiver<bool>) {
-    // An error means that the sender is gone, and `up` with it: as good as asked.
+    // A closed channel means that `up` is exiting, which counts as a stop request.
     let _ = stop.wait_for(|&stop| stop).await;
 }
 
@@ -259,14 +259,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_is_started_again_ever_more_slowly() {
+    fn the_restart_delay_doubles_up_to_a_maximum() {
         let seconds: Vec<f64> = (1..=10).map(|exits| backoff(exits).as_secs_f64()).collect();
         assert_eq!(seconds, [0.2, 0.4, 0.8, 1.6, 3.2, 6.4, 12.8, 25.6, 51.2, 60.0]);
         assert_eq!(backoff(u32::MAX), MAX_BACKOFF);
     }
 
     #[test]
-    fn the_log_before_is_kept_once_and_the_last_words_are_found() {
+    fn rotation_keeps_one_old_log_and_the_last_line_is_found() {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let log = dir.path().join("log");
         for run in ["first", "second", "third"] {

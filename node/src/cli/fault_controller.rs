@@ -18,7 +18,7 @@ use server::fault_injection::{
 const DEFAULT_DELAY_MS: u64 = 50;
 const MAX_DELAY_MS: u64 = 60_000;
 
-/// How a node's process is to be.
+/// The desired state of a node's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::cli) enum Process {
     Runs,
@@ -43,7 +43,7 @@ impl Process {
     }
 }
 
-/// All of it. Clones are the same.
+/// The injected faults of all nodes. Clones share the state.
 #[derive(Clone, Debug)]
 pub(in crate::cli) struct FaultController {
     nodes: Arc<[NodeId]>,
@@ -64,12 +64,12 @@ impl FaultController {
         }
     }
 
-    /// Waits until a node's process is to be another than this.
+    /// Waits until the desired state of a node's process differs from `process`, and returns it.
     pub(in crate::cli) async fn other_than(&self, node: NodeId, process: Process) -> Process {
         self.until(node, |wanted| wanted != process).await
     }
 
-    /// Waits until a node is to run, and says how.
+    /// Waits until a node should be running, and returns its desired state.
     pub(in crate::cli) async fn to_run(&self, node: NodeId) -> Process {
         self.until(node, |wanted| !wanted.is_down()).await
     }
@@ -79,12 +79,12 @@ impl FaultController {
         let is_it = |broken: &FaultState| is_it(Process::of(node, broken));
         match broken.wait_for(is_it).await {
             Ok(broken) => Process::of(node, &broken),
-            // This very ward has the sender.
+            // The channel can't be closed, because `self` holds the sender.
             Err(_) => Process::Runs,
         }
     }
 
-    /// Does what is asked, and says what is broken then.
+    /// Applies the fault command, if there is one, and returns the resulting faults.
     fn answer(&self, order: Option<FaultCommand>, ms: Option<u64>) -> Result<FaultState, String> {
         let mut broken = self.broken.borrow().clone();
         let Some(FaultCommand { node, harm, other }) = order else {
@@ -108,7 +108,7 @@ impl FaultController {
             None => harm_node(&mut broken, node, harm),
             Some(other) => harm_link(&mut broken, node, harm, other)?,
         }
-        // Somebody must be there to be asked to start the others again.
+        // Fault commands arrive through a node's API, so one node must keep running.
         if self
             .nodes
             .iter()
@@ -144,7 +144,7 @@ impl FaultController {
         delays.sort_unstable();
     }
 
-    /// Tells a node what is broken, and answers it, until it ends or this is dropped.
+    /// Sends fault updates to a node and serves its requests, until it exits or the returned set is dropped.
     pub(in crate::cli) fn attend(&self, line: Option<UnixStream>) -> JoinSet<()> {
         let mut attending = JoinSet::new();
         if let Some(line) = line {
@@ -170,7 +170,7 @@ impl FaultController {
                         Ok(ParentRequest::Live(command)) => ParentMessage::Live(self.live.answer(command)),
                         Err(error) => ParentMessage::Answer(Err(error.to_string())),
                     },
-                    // It has ended. Whoever keeps it running sees to that.
+                    // The node has exited. Its supervisor in `children` restarts it.
                     Ok(None) | Err(_) => return,
                 }
             };
@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn one_node_is_always_left_and_mending_undoes_all() {
+    fn the_last_running_node_cannot_be_stopped_and_mend_clears_a_nodes_faults() {
         let faults = FaultController::new([1, 2].into_iter());
         let harm = |node, harm| answer(&faults, node, harm, None);
         harm(1, FaultKind::Cut).expect("it is there");

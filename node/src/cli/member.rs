@@ -25,12 +25,12 @@ use server::{errln, outln};
 
 /// How long a change may take.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// What is said when it takes longer.
+/// The message for a change that is slow or times out.
 const ORDERED: &str = "the change is committed, but not complete yet: a node becomes a voter once it is running and has caught up, and the voters \
                        change when a majority of the new ones responds";
 /// The message printed when a member's address is registered.
 const MOVED: &str = "is registered at that address; put it into the cluster files as well";
-/// Between two looks whether it is done.
+/// The polling interval.
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// Add, promote, remove and list members.
@@ -329,7 +329,7 @@ pub(super) async fn order(client: &Client, data: &Path, id: u64, task: AdminTask
     Err(Failure::Unavailable(format!("node {id} did not respond")))
 }
 
-/// Waits until the leader has taken Raft where the ledger wants it.
+/// Waits until Raft's membership reflects the change.
 async fn wait(client: &Client, id: u64, place: Membership) -> Result<(), Failure> {
     let started = Instant::now();
     let waiting = WaitNotice::new();

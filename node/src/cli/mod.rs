@@ -84,7 +84,7 @@ enum Command {
     Community(Box<community::Community>),
 }
 
-/// Where the cluster and its files are.
+/// The paths of the cluster file and the data directory.
 #[derive(Debug, Clone, Args)]
 struct ClusterPaths {
     /// The cluster file; by default ./cluster.toml, else the built-in one (three nodes, ports 3000-3002 and
@@ -99,13 +99,13 @@ struct ClusterPaths {
 /// Why a command failed, which determines its exit code.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Failure {
-    /// The cluster said no, or what was to be verified is wrong.
+    /// The cluster refused the request, or a verification failed.
     Refused(String),
     /// The command line or a file is wrong.
     Usage(String),
-    /// Nobody answered, or what happened is unknown.
+    /// No node responded, or the outcome is unknown.
     Unavailable(String),
-    /// Something that should never happen did.
+    /// An internal or system error.
     Broken(String),
 }
 
@@ -167,7 +167,7 @@ pub fn main() -> ExitCode {
         .map_err(|error| Failure::Broken(format!("can't start the async runtime: {error}")))
         .and_then(|runtime| {
             let outcome = runtime.block_on(run(cli));
-            // A blocking read of standard input must not keep a finished process.
+            // Don't wait for blocking tasks: a read of standard input could keep the process alive.
             runtime.shutdown_background();
             outcome
         });
@@ -195,7 +195,7 @@ fn print(help: &clap::Error) -> ExitCode {
     let plain = help.render().to_string();
     let text = support::program_name::as_called(&plain);
     if text == plain {
-        // In colours, where there are some.
+        // The text is unchanged, so let clap print it, with colours if the terminal has them.
         help.exit()
     }
     if help.use_stderr() {
@@ -208,8 +208,8 @@ fn print(help: &clap::Error) -> ExitCode {
     }
 }
 
-/// Threads that the tasks of a process share: one for every two cores. The log's writer and the balancing actors have
-/// theirs, and long computations leave (`raft::block_in_place`). With a second thread on two cores, nearly
+/// The number of async worker threads: one for every two cores. The log writer and the balancing actors have their own
+/// threads, and long computations use `raft::block_in_place`. With a second worker on two cores, nearly
 /// every wake-up of a task wakes that thread too: a single settlement cost twice the CPU and took 1.7 times as long.
 fn workers() -> usize {
     std::thread::available_parallelism().map_or(1, |cores| (cores.get() / 2).max(1))
@@ -294,7 +294,7 @@ mod tests {
         );
     }
 
-    /// One key in 64 does: it is base64url.
+    /// Keys are base64url, so one in 64 begins with a hyphen.
     #[test]
     fn a_key_may_begin_with_a_hyphen() {
         let key = "-ZBWrWEXgIvT03xBBczJw_k1iUgoM8-qrFTjATqAilw";

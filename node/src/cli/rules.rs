@@ -19,9 +19,9 @@ use server::{errln, outln};
 
 /// How long the change may take.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// How long the nodes of a new cluster may take to say what they know.
+/// How long the nodes of a new cluster may take to announce the rules that they support.
 const KNOWN: Duration = Duration::from_secs(10);
-/// Between two looks whether they have.
+/// The polling interval.
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// Show which version of the rules the cluster uses, or adopt a newer one.
@@ -83,7 +83,7 @@ impl FirstRules {
         }
     }
 
-    /// Notes that `--rules` had no effect, if a running cluster works by other ones.
+    /// Warns that `--rules` had no effect, if the running cluster uses other rules.
     pub(super) async fn compare(&self, client: &Client) -> Result<(), Failure> {
         if let Some(asked) = self.rules {
             let known = known(client).await?;
@@ -147,7 +147,7 @@ async fn known(client: &Client) -> Result<Value, Failure> {
     Ok(answer.ok("cluster.status")?["rules"].clone())
 }
 
-/// What an operator can do about newer rules, given what a node says of them; nothing if there are none.
+/// Advice on adopting newer rules; empty if there are none.
 pub(super) fn hint(rules: &Value) -> String {
     let newest = &rules["newest"];
     if newest.as_u64() <= rules["in_force"].as_u64() {
@@ -173,7 +173,7 @@ pub(super) fn hint(rules: &Value) -> String {
     }
 }
 
-/// Adopts these rules in a new cluster whose genesis, made by an earlier release, names none. Where a node that votes is down they stay as they are, and the answer says what can be done.
+/// Adopts these rules in a new cluster whose genesis, made by an earlier release, names none. If a voter is down, it returns advice instead.
 pub(super) async fn begin_with(client: &Client, data: &Path, rules: u32) -> Result<String, Failure> {
     let started = Instant::now();
     loop {
@@ -201,7 +201,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_operator_is_told_what_stands_against_newer_rules() {
+    fn the_hint_names_the_command_or_the_nodes_that_block_newer_rules() {
         let of = |in_force: u32, unknown_to: &[u64]| {
             hint(&json!({ "in_force": in_force, "newest": 3, "unknown_to": unknown_to }))
         };

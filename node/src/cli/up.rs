@@ -29,11 +29,11 @@ use server::{errln, outln};
 const READY: Duration = Duration::from_secs(60);
 /// How long a node may take before the others are asked whether it was removed.
 const REMOVED: Duration = Duration::from_secs(3);
-/// How long ports may still be taken by nodes that are ending.
+/// How long to wait for exiting nodes to release their ports.
 const PORTS: Duration = Duration::from_secs(3);
-/// Between two questions whether they are.
+/// The polling interval.
 const PAUSE: Duration = Duration::from_millis(50);
-/// How long a call of the demonstration goes on trying: longer than any election.
+/// How long the demonstration retries a call, which is longer than any election.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Start every node of the cluster file on this machine, run the demonstration, and keep running.
@@ -131,7 +131,7 @@ impl Up {
         outcome
     }
 
-    /// Everything between the start of the nodes and their end. `adopts`: the cluster is new, and its genesis names no rules.
+    /// Runs the demonstration and trading on the started nodes. `adopts` means that the cluster is new and its genesis names no rules.
     async fn work(&self, cluster: &Cluster, adopts: bool, switch: &LiveSwitch) -> Result<(), Failure> {
         let apis: Vec<String> = cluster.nodes.iter().map(|node| node.api.clone()).collect();
         let client = Client::new(apis, PATIENCE);
@@ -170,7 +170,7 @@ impl Up {
             let client = Client::new(ready.clone(), PATIENCE).with_progress(move |what| waiting.on(what));
             match demo::run(&client, &self.place.data, self.demo_epochs).await {
                 Ok(()) => shown = true,
-                // The cluster is well, and others may need it: its ledger may have more by now than the demonstration knows of.
+                // Keep the cluster running: the demonstration may have failed only because users have added their own data.
                 Err(failure) if !self.once => errln!("The demonstration ended early: {failure}"),
                 Err(failure) => return Err(failure),
             }
@@ -182,7 +182,7 @@ impl Up {
                 None => Ok(()),
             };
         }
-        // Without --live, a refusal concerns only whoever tries the switch.
+        // Without --live, an error matters only once a user turns trading on in the web page.
         let next = match self.live {
             true => Some(live.prepare().await?),
             false if cluster.development => live.prepare().await.ok(),
@@ -209,7 +209,7 @@ impl Up {
         std::future::pending().await
     }
 
-    /// Waits until a majority is ready, and says whom it goes on without. With `--once` not for ever.
+    /// Waits until a majority is ready, warns if a node isn't, and returns the ready nodes' positions. Only `--once` makes it time out.
     async fn majority(&self, client: &Client, ids: &[u64]) -> Result<Vec<usize>, Failure> {
         let waiting = WaitNotice::new();
         loop {
@@ -229,10 +229,10 @@ impl Up {
         }
     }
 
-    /// Commands that work as they stand; `shown` says that the demonstration has left something to look at.
+    /// Example commands to copy. `shown` means that the demonstration has run, so its data exists.
     fn hints(&self, shown: bool, nodes: &[u64]) -> String {
         let path = |path: &Path| quoted(&path.display().to_string());
-        // The other commands need to be told of a cluster file that they wouldn't find by themselves.
+        // The suggested commands need the same --cluster option as this one.
         let of = match &self.place.cluster {
             Some(file) => format!(" --cluster {}", path(file)),
             None => String::new(),
@@ -286,7 +286,7 @@ impl Stop {
     }
 }
 
-/// Keeps a second `up` from the same data directory while the file is held.
+/// Locks the data directory against a second `up`, until the returned file is closed.
 fn lock(data: &Path) -> Result<File, Failure> {
     let path = data.join("up.lock");
     let open = || {
@@ -304,8 +304,8 @@ fn lock(data: &Path) -> Result<File, Failure> {
     }
 }
 
-/// Waits until the ports are free: the nodes of an `up` that was killed take a moment to end. Says which one
-/// isn't, before a node would stumble over it.
+/// Waits until the ports are free, because the nodes of a killed `up` take a moment to exit. On timeout, the error names
+/// the port that is in use.
 async fn wait_for_ports(cluster: &Cluster, patience: Duration) -> Result<(), Failure> {
     let started = Instant::now();
     while let Err(failure) = free_ports(cluster) {
@@ -342,7 +342,7 @@ fn free_ports(cluster: &Cluster) -> Result<(), Failure> {
     Ok(())
 }
 
-/// How to start the nodes of a cluster, whose file this is unless it is the built-in one.
+/// The command lines of a cluster's nodes. `file` is the cluster file, unless the built-in one is used.
 pub(super) fn recipes(cluster: &Cluster, file: Option<&Path>, data: &Path) -> Result<Vec<Recipe>, Failure> {
     let program = std::env::current_exe()
         .map_err(|error| Failure::Broken(format!("can't determine the path of this program: {error}")))?;
@@ -370,8 +370,8 @@ pub(super) async fn ready(client: &Client) -> Result<(), Failure> {
     }
 }
 
-/// Who is ready in time, and what is the matter with the first that isn't. Those of these ids, in the client's order, that are no
-/// members never will be, and aren't waited for.
+/// Returns the positions of the nodes that become ready in time, and the error of the first that doesn't. `ids` are the nodes' ids
+/// in the client's order; those that aren't members are skipped.
 async fn readiness(
     client: &Client,
     ids: &[u64],
@@ -412,7 +412,7 @@ async fn readiness(
     Ok((members, late))
 }
 
-/// Whether a node that is ready says that another is no member.
+/// Whether a ready node reports that node `id` is not a member.
 async fn is_removed(client: &Client, id: u64) -> Result<bool, Failure> {
     for node in 0..client.len() {
         let is_ready = client.request(node, &ApiRequest::get("/readyz")).await?;
@@ -456,7 +456,7 @@ mod tests {
     }
 
     #[test]
-    fn one_directory_has_one_cluster_up() {
+    fn a_data_directory_can_be_locked_by_only_one_up() {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let held = lock(dir.path()).expect("the first takes it");
         assert!(matches!(lock(dir.path()), Err(Failure::Usage(_))));

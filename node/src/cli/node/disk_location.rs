@@ -12,9 +12,9 @@ use std::time::{Duration, UNIX_EPOCH};
 use server::cluster::restored::State;
 
 const STAMP: &str = "location";
-/// What a running node can't do without. Archive files are not among them: they are fetched again.
+/// The paths that a running node needs. Archive files are not among them, because they can be fetched again.
 const ESSENTIAL: [&str; 5] = ["lock", "log", "peers", "signed/last", "snapshot"];
-/// How often they are looked at.
+/// The interval between checks that these paths exist.
 const EVERY: Duration = Duration::from_millis(500);
 
 fn fingerprint(file: &Metadata) -> String {
@@ -47,7 +47,7 @@ pub(super) fn detect_copy(disk: &Path) -> io::Result<Option<State>> {
     }
 }
 
-/// Records that the node runs from these very files.
+/// Writes the `location` file, which marks this directory as the original.
 pub(super) fn stamp(disk: &Path) -> io::Result<()> {
     let draft = disk.join(format!("{STAMP}.draft"));
     let mut file = File::create(&draft)?;

@@ -64,7 +64,7 @@ impl EncryptionFlags {
     }
 }
 
-/// Clients must use what the node serves, unless it listens elsewhere, where a proxy may translate.
+/// Checks that the API address's scheme matches what the node serves. With a different bind address, a proxy may terminate TLS.
 fn check_scheme(member: &Member, serves_https: bool) -> Result<(), String> {
     let (id, (https, authority)) = (member.id, split_scheme(&member.api));
     match (https, serves_https) {

@@ -15,7 +15,7 @@ use tokio::io::AsyncWriteExt as _;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout};
 
-/// Refused clients that are answered at the same time; further ones are just disconnected.
+/// The maximum number of refused clients that are sent a 429 at once; further ones are just disconnected.
 const ANSWERED: usize = 4;
 /// How long a refused client has to read its answer.
 const LINGER: Duration = Duration::from_millis(250);

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex};
 
-/// While so much waits, new lines are dropped.
+/// New lines are dropped while this many bytes are queued.
 const MAX_BYTES: usize = 1 << 20;
 
 #[derive(Default)]
@@ -61,7 +61,7 @@ impl LogQueue {
         self.state.lock().dropped
     }
 
-    /// Waits at most so long until everything is written.
+    /// Waits until all lines are written, or until the timeout.
     pub(super) fn drain(&self, within: Duration) {
         let is_busy = |state: &mut State| state.is_writing || !state.waiting.is_empty();
         self.changed

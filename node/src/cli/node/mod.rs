@@ -34,7 +34,7 @@ use server::fault_injection::{CutNetwork, ParentChannel, SlowDisk};
 use server::keys::identity::{Identity, load_lineage, node_dir};
 use server::start::{Home, NodeConfig, StartError, start_encrypted};
 
-/// In a development cluster: falsifies this node's ledger from that log index on, so that it must fall out.
+/// In a development cluster, this variable corrupts the node's ledger from the given log index on, which must raise its alarm.
 const CORRUPT: &str = "GRIDSEAL_TEST_CORRUPT";
 
 /// How long an exiting node waits for a blocked standard error.
@@ -198,7 +198,7 @@ impl Node {
             clients: clients.unwrap_or_default(),
         });
 
-        // Before the start, so that a signal during it is not lost.
+        // Install the signal handlers first, so that a signal during startup is not lost.
         let listen = |kind| {
             signal(kind).map_err(|error| Failure::Broken(format!("can't install a signal handler: {error}")))
         };
@@ -251,7 +251,7 @@ fn exit_soon(code: u8) {
     });
 }
 
-/// What the user can mend is wrong usage: settings, a directory or a port that is taken.
+/// Converts a startup error. Those that the user can fix, such as wrong settings or a port in use, become usage errors.
 fn not_started(error: StartError, directory: &Path) -> Failure {
     match error {
         StartError::Raft(raft::StartError::Locked(_)) => Failure::Usage(format!(
@@ -280,7 +280,7 @@ fn not_started(error: StartError, directory: &Path) -> Failure {
     }
 }
 
-/// Takes as many file descriptors as the system gives: each client's connection takes one.
+/// Raises the file descriptor limit as far as allowed, because each client connection needs one.
 fn raise_descriptors() {
     const ENOUGH: u64 = 8_192;
     /// macOS has no hard limit, but may refuse a soft limit above its `OPEN_MAX`.
@@ -299,7 +299,7 @@ fn raise_descriptors() {
     }
 }
 
-/// Reads standard input to its end, whatever it says.
+/// Discards standard input until it is closed.
 async fn stdin_ended() {
     let mut input = tokio::io::stdin();
     let mut ignored = [0; 64];

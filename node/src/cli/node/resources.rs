@@ -21,7 +21,7 @@ pub(super) fn measure(directory: &Path, before: Option<Resource>) -> HostStatus 
     let mut host = HostStatus::default();
     host.disk_free_bytes = disk.map(|disk| disk.free);
     host.memory_free_bytes = memory.map(|memory| memory.free);
-    // A snapshot or the archive takes what is in memory to the disk.
+    // The disk reserve includes the resident memory, because a snapshot or the archive may write that much.
     host.low_on = check(Resource::Disk, disk, resident).or(check(Resource::Memory, memory, resident / 4));
     host
 }

@@ -17,7 +17,7 @@ use server::keys::identity::{self, sign_envelope};
 /// How long a signed change stays valid.
 const LIFETIME_MS: u64 = 60_000;
 
-// No comment of its own: the help would begin with it.
+// This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct AdminOptions {
     /// Nodes to contact, as host:port or https://host:port; by default those of the cluster file.
@@ -35,7 +35,7 @@ pub(in crate::cli) struct AdminOptions {
 }
 
 impl AdminOptions {
-    /// A client of the nodes, one of which listens.
+    /// Creates a client, unless all nodes refuse connections.
     pub(in crate::cli) async fn client(&self, patience: Duration) -> Result<Client, Failure> {
         let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
         client::check_listening(&nodes).await?;
@@ -43,7 +43,7 @@ impl AdminOptions {
     }
 }
 
-/// Signs the action with the admin's key and orders it. A retry on another node is the same envelope.
+/// Signs the action with the admin's key and submits it once there is a leader. Retries send the same envelope, so it applies once.
 pub(in crate::cli) async fn submit(
     client: &Client,
     data: &Path,

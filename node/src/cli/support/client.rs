@@ -19,7 +19,7 @@ use server::keys::identity;
 /// How long a node may take to accept or refuse a connection.
 const CONNECT: Duration = Duration::from_secs(1);
 
-// No comment of its own: the help would begin with it.
+// This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Clone, Args)]
 pub(in crate::cli) struct Connection {
     /// Nodes to contact, as host:port or http://host:port; by default those of the cluster file.
@@ -41,7 +41,7 @@ impl Connection {
     }
 }
 
-// No comment of its own: the help would begin with it.
+// This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Clone, Default, Args)]
 pub(in crate::cli) struct Credentials {
     /// Your key file, which signs writes and identifies you for reads; by default $GRIDSEAL_KEY.
@@ -103,7 +103,7 @@ pub(in crate::cli) async fn check_listening(nodes: &[String]) -> Result<(), Fail
             Ok(Err(error)) if error.kind() == ErrorKind::InvalidData => {
                 untrusted.get_or_insert(format!("{node}: {error}"));
             }
-            // Whatever else is wrong, the call itself will say.
+            // The node is listening, or has another problem that the request itself will report.
             _ => return Ok(()),
         }
     }
@@ -141,7 +141,7 @@ pub(in crate::cli) fn addresses(
     named.iter().map(address).collect()
 }
 
-/// A key that no other call has.
+/// A random idempotency key.
 pub(in crate::cli) fn random_key() -> Result<String, Failure> {
     Ok(hex::encode(new_nonce()?))
 }

@@ -13,7 +13,7 @@ use crate::cli::Failure;
 
 const DEFAULT_MB: u64 = 256;
 
-// No comment of its own: the help would begin with it.
+// This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Clone, Copy, Debug, Args)]
 pub(in crate::cli) struct InputLimit {
     /// Refuse input that is larger than this. The limits on JSON values and on line lengths grow with it, and so does memory use.
@@ -103,7 +103,7 @@ impl InputLimit {
             match path.metadata() {
                 Ok(found) if found.is_file() => self.check_size(&path, found.len())?,
                 Ok(found) if !found.is_dir() => return Err(at(&path)("not a regular file")),
-                // Whoever needs the file reports that it is missing.
+                // A missing file is reported later, by the code that reads it.
                 _ => {}
             }
         }
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn no_string_hides_or_adds_a_container() {
+    fn brackets_inside_json_strings_are_not_counted() {
         let mut random = Xoshiro256PlusPlus::seed_from_u64(1);
         for _ in 0..2000 {
             let noise: String = (0..8)

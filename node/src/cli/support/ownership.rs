@@ -135,7 +135,7 @@ fn owned_by_root(paths: &BTreeSet<PathBuf>) -> Vec<(PathBuf, Metadata)> {
             let entries = entries.filter(|entry| !entry.ends_with("lost+found") && !paths.contains(entry));
             stack.extend(entries.map(|entry| (entry, depth + 1, in_node)));
         }
-        // No command leaves a link, and one could lead to any file of root's.
+        // Skip symbolic and hard links: no command creates them, and one could point to any file of root's.
         if let Ok(file) = fs::symlink_metadata(&path)
             && file.uid() == 0
             && (file.is_dir() || (file.is_file() && file.nlink() == 1))

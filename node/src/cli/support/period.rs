@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use crate::cli::Failure;
 use server::bill::Period;
 
-// No comment of its own: the help would begin with it.
+// This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct PeriodOptions {
     /// A calendar month, such as 2026-11.

@@ -11,7 +11,7 @@ use regex::{Captures, Regex};
 
 use crate::cli::Cli;
 
-/// The text with its commands as they can be typed here.
+/// Replaces `gridseal` in the text's commands with the name or path that runs this program.
 pub(in crate::cli) fn as_called(text: &str) -> String {
     static PROGRAM: LazyLock<String> = LazyLock::new(|| {
         let typed = std::env::args_os().next().unwrap_or_default();
@@ -26,7 +26,7 @@ pub(in crate::cli) fn as_called(text: &str) -> String {
 
 const NAME: &str = "gridseal";
 
-/// The name alone if the PATH leads to this very program, else what was typed, else where it lies.
+/// The bare name if the PATH resolves it to this program, else the path that the user typed, else the program's full path.
 fn called(program: &Path, typed: &OsStr, path: &OsStr) -> String {
     let found = std::env::split_paths(path)
         .map(|dir| dir.join(NAME))
@@ -44,7 +44,7 @@ fn called(program: &Path, typed: &OsStr, path: &OsStr) -> String {
     quoted(&way.display().to_string())
 }
 
-/// As a shell takes it for one word.
+/// Quotes a word for the shell, if necessary.
 pub(in crate::cli) fn quoted(word: &str) -> String {
     let plain = |c: char| c.is_alphanumeric() || "/._-+:,@%=".contains(c);
     if !word.is_empty() && word.chars().all(plain) {
@@ -83,7 +83,7 @@ mod tests {
         assert_eq!(called(&program, OsStr::new(NAME), dir.path().as_os_str()), NAME);
         assert_eq!(called(&program, program.as_os_str(), elsewhere), way);
         assert_eq!(called(&program, OsStr::new(NAME), elsewhere), way);
-        // Another build on the PATH is not this one.
+        // If the PATH has a different build, the path is printed.
         let other = tempfile::tempdir().expect("a temporary directory");
         std::fs::write(other.path().join(NAME), "").expect("write");
         assert_eq!(

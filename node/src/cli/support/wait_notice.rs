@@ -7,9 +7,9 @@ use tokio::time::Instant;
 
 use server::errln;
 
-/// The first seconds need no word.
+/// The delay before the first notice.
 const FIRST: Duration = Duration::from_secs(5);
-/// The longest time without one.
+/// The longest interval between notices.
 const LONGEST: Duration = Duration::from_secs(60);
 
 /// Prints what is being waited for, with exponential backoff.
@@ -23,7 +23,7 @@ struct Backoff {
 }
 
 impl WaitNotice {
-    /// Begins to wait.
+    /// Starts the timer.
     pub(in crate::cli) fn new() -> Self {
         Self(Mutex::new(Backoff {
             last: Instant::now(),
@@ -31,7 +31,7 @@ impl WaitNotice {
         }))
     }
 
-    /// Called while it lasts, as often as one likes.
+    /// Prints the notice if one is due. It may be called at any rate.
     pub(in crate::cli) fn on(&self, what: &str) {
         if self.0.lock().due(Instant::now()) {
             errln!("Still waiting: {what}");
@@ -45,7 +45,7 @@ impl Backoff {
         if since < self.pause {
             return false;
         }
-        // After a time in which nobody waited it begins anew.
+        // A long gap between calls means that a new wait has begun, so the backoff is reset.
         let goes_on = since < 2 * self.pause;
         self.pause = if goes_on {
             (2 * self.pause).min(LONGEST)
@@ -62,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_is_said_ever_more_rarely_until_the_waiting_ends() {
+    fn notices_back_off_and_a_new_wait_resets_the_interval() {
         let begin = Instant::now();
         let mut backoff = Backoff {
             last: begin,

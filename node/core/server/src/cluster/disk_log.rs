@@ -31,7 +31,7 @@ pub async fn read(image: &Image) -> io::Result<(Contents, Option<(u64, Digest)>)
         }
         None => (Contents::default(), None),
     };
-    // The commit mark lags, so later signatures count too. Nodes sign only committed blocks.
+    // The stored commit index may lag, so later signature entries count too. Nodes sign only committed blocks.
     let mut last = committed;
     for index in image.indexes().filter(|index| *index > committed) {
         if let Payload::App(bytes) = image.entry(index).await?

@@ -64,7 +64,7 @@ impl RunRecord {
         let writing = async {
             match self.read().await? {
                 Some(known) if known == disk => {
-                    // The sync of the process that wrote it may have failed.
+                    // Rewrite the record, because the process that created it may have failed to sync it.
                     let is_record = |name: &str| name.split('-').all(|id| hex::decode(id).is_ok());
                     return match raft::rewrite_dir(&*self.home, DIR, is_record).await {
                         Err(error) if READ_ONLY.contains(&error.kind()) => Ok(()),
@@ -148,7 +148,7 @@ impl FoundingGuard {
         let me = self.replica.status().id;
         let mut notice = None;
         for (peer, rejection) in rejections {
-            // The peer prober weighs that against the other members' reports.
+            // The peer prober decides about a removal, by comparing all members' reports.
             if *rejection == Rejection::Removed {
                 continue;
             }
@@ -163,7 +163,7 @@ impl FoundingGuard {
                 "node {peer} knows node {me} with another disk, so node {me} has lost its data. {}",
                 lost_disk_remedy(me)
             );
-            // An established node is not stopped on the word of one peer.
+            // Only a node with an empty log stops, because a single faulty peer must not be able to stop a working node.
             if self.is_new {
                 if let Some(record) = &self.record {
                     record.write(*known).await;

@@ -33,7 +33,7 @@ pub(crate) enum Step {
 /// The next step towards the desired membership; `None` once it is reached, or while `wanted` may be outdated.
 pub(crate) fn next(wanted: &Members, status: &Status) -> Option<Step> {
     // A leader that is no member any more only waits until its removal is committed. openraft 0.10.0-alpha.37 would take
-    // another change from it, and fails an assertion of its own over that.
+    // another change from it, and then fail an internal assertion.
     if !status.addrs.contains_key(&status.id) {
         return None;
     }
@@ -49,13 +49,13 @@ pub(crate) fn next(wanted: &Members, status: &Status) -> Option<Step> {
     if learner.is_some() {
         return learner;
     }
-    // A node without a vote may have been added under a wrong address: it leaves, and is added where it is. To take votes away for
-    // that could leave too few.
+    // A learner whose registered address has changed is removed and added again with the new one. Voters are not, because
+    // removing one could cost the majority.
     let elsewhere = |node: &NodeId| {
         let known = status.addrs.get(node).zip(wanted.joined.get(node));
         known.is_some_and(|(known, wanted)| known.0 != *wanted) && !votes(*node, status)
     };
-    // A node that votes before it has the log would make the others wait for it.
+    // Promote only nodes that have caught up, because a lagging voter could delay commits.
     let fit: BTreeSet<NodeId> = wanted
         .voters
         .iter()
@@ -65,7 +65,7 @@ pub(crate) fn next(wanted: &Members, status: &Status) -> Option<Step> {
     if !fit.is_empty() && status.voters != [fit.clone()] {
         return Some(Step::ChangeVoters(fit));
     }
-    // Itself last: behind its own removal it changes nothing.
+    // The leader removes itself last, because it can make no changes afterwards.
     let removed = |node: &&NodeId| wanted.removed.contains(node);
     status
         .addrs
@@ -97,7 +97,7 @@ pub(crate) async fn run(gateway: Gateway) {
     let replica = gateway.replica().clone();
     let mut tick = tokio::time::interval(EVERY);
     tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    // A step that takes many turns is told of once.
+    // The step that was logged last, so that its retries aren't logged again.
     let mut told = None;
     loop {
         tick.tick().await;
@@ -108,7 +108,7 @@ pub(crate) async fn run(gateway: Gateway) {
             Role::Leader => {}
             _ => continue,
         }
-        // Before the genesis is applied nothing is wanted.
+        // Before the genesis is applied, the ledger has no members and there is no step.
         let Some(step) = next(status::read(gateway.ledger()).members(), &status) else {
             told = None;
             continue;
@@ -138,7 +138,7 @@ pub(crate) async fn run(gateway: Gateway) {
         if let Err(error) = done
             && is_news
         {
-            // Looked at again at the next tick, by whoever leads then.
+            // The current leader retries at the next tick.
             tracing::warn!(?step, %error, "membership change failed; will retry");
         }
     }
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_is_elsewhere_leaves_and_comes_back_unless_it_votes() {
+    fn a_learner_with_a_new_address_is_removed_and_added_again_but_a_voter_is_not() {
         let wanted = Members {
             voters: set(&[1, 2, 3, 4]),
             joined: [(4, "n4b".to_owned())].into(),
@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_removes_itself_last_and_does_nothing_behind_that() {
+    fn a_leader_removes_itself_last_and_changes_nothing_afterwards() {
         let wanted = Members {
             voters: set(&[2, 3]),
             removed: set(&[1, 4]),

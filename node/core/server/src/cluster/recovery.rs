@@ -84,7 +84,7 @@ impl Source {
                 tail.extend(decode(index, &bytes)?.map(|entry| (index, entry)));
             }
         }
-        // The commit mark lags. Nodes sign only committed blocks, so a signature under a block of this log moves the cut there.
+        // The stored commit index may lag. Nodes sign only committed blocks, so the cut advances to the newest signed block of this log.
         let attestations = tail.iter().flat_map(|(at, entry)| match &entry.body {
             Body::Attestations { attestations } => {
                 attestations.iter().filter(|signed| signed.index < *at).collect()
@@ -109,7 +109,7 @@ impl Source {
         let mut requests = Vec::new();
         for (index, mut entry) in tail.split_off(&(cut + 1)) {
             match &mut entry.body {
-                // Signatures under kept blocks count, wherever they are in the log.
+                // Signatures after the cut are still applied, because they may certify blocks before it.
                 Body::Attestations { .. } => {
                     entry.at = Timestamp::ZERO;
                     ledger.apply(index, &entry);

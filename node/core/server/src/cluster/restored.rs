@@ -74,7 +74,7 @@ impl State {
 /// # Errors
 /// Returns any I/O error from the disk.
 pub async fn mark(disk: Arc<dyn Disk>, state: State) -> io::Result<()> {
-    // The node reports a damaged log itself.
+    // Errors are ignored here, because the node reports a damaged log when it starts.
     let image = Image::open(Arc::clone(&disk)).await;
     let committed = image.ok().and_then(|image| image.committed()).unwrap_or(0);
     disk.create_dir(DIR).await?;

@@ -35,7 +35,7 @@ pub(crate) async fn run(gateway: Gateway) {
         match next(&gateway, node, key).await {
             Next::Announce => {
                 let rules = NEWEST;
-                // Whoever leads may be found at the next look.
+                // If this fails, for example without a leader, the next iteration retries.
                 if let Err(error) = gateway.act_as_node(Action::KnowRules { node, rules }).await {
                     tracing::debug!(%error, "announcing the supported rules failed; will retry");
                 }

@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_order_counts_once_and_is_forgotten_when_its_time_has_passed() {
+    fn a_replayed_command_is_detected_until_it_expires() {
         let seen_commands = SeenCommands::default();
         let at = |ms| Timestamp::ZERO.plus(ms);
         let one = Digest([1; 32]);

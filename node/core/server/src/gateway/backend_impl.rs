@@ -86,7 +86,7 @@ impl Backend for Gateway {
         Box::pin(async move {
             let shown = self.inner.archive.show(epoch).await;
             shown.map_err(|why| match why {
-                // A disk that fails ends the node.
+                // A disk error shuts the node down.
                 AttachmentError::Disk(_) => RequestError::Stopping,
                 AttachmentError::Damaged { .. } => RequestError::Damaged { why: why.to_string() },
             })
@@ -231,7 +231,7 @@ impl Backend for Gateway {
         let Some(own) = own.filter(|own| own.last() >= index) else {
             return false;
         };
-        // A block that it signed before it was restarted has its signature in the log.
+        // For a block that this node signed before a restart, look for its signature in the ledger.
         let node = self.inner.replica.status().id;
         let in_log = || {
             let ledger = self.query();
@@ -252,7 +252,7 @@ impl Backend for Gateway {
                     }
                     ledger.applied().unwrap_or(0)
                 };
-                // Signatures come in an entry of their own.
+                // The signatures arrive in a later log entry.
                 let left = deadline.saturating_duration_since(Instant::now());
                 if self.inner.replica.wait_applied(applied + 1, left).await.is_err() {
                     return false;

@@ -42,7 +42,7 @@ impl Gateway {
         asset: AssetId,
         period: Period,
     ) -> Result<Result<Proof, TooLarge>, RequestError> {
-        // Even a short period may read large archive files, which the requests' memory budget doesn't see.
+        // Limit concurrent bills: even a short period may read large archive files, which the requests' memory budget doesn't count.
         let busy = RequestError::Busy {
             retry_after: Duration::from_secs(1),
         };
@@ -194,7 +194,7 @@ impl Gateway {
 
     /// This node's signature of the bill that its own ledger gives for a peer's query.
     pub(super) async fn confirm_bill(self, query: Query, caveats: Caveats) -> Option<Signature> {
-        // In a task of its own, because a peer's calls share one. Dropping the set ends it.
+        // Spawn a task, so that the peer's other requests aren't blocked. Dropping the `JoinSet` cancels it.
         let mut task = JoinSet::new();
         task.spawn(timeout(PATIENCE, async move {
             let _turn = self.inner.peers.confirming.acquire().await.ok()?;

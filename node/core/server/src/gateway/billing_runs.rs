@@ -24,7 +24,7 @@ const PATIENCE: Duration = Duration::from_secs(3600);
 /// A voter is awaited for three times as long as the run took here, and this much more. It also has this long to catch up.
 const GRACE: Duration = Duration::from_secs(10);
 
-/// A node computes one run at a time for its clients, and one for its peers. With a single turn, two nodes could wait for each other.
+/// A node computes one run at a time for its clients, and one for its peers. With a single lock, two nodes could deadlock.
 #[derive(Default)]
 pub(super) struct Runs {
     jobs: Jobs,
@@ -126,7 +126,7 @@ impl Gateway {
 
     /// The message that this node may sign for a run that it has computed.
     fn run_message(&self, query: &Query, computed: &Computed) -> Option<Vec<u8>> {
-        // A recorded run is computed without checking its seals.
+        // Never sign the recomputation of a recorded run, because it skips the checks of the seals.
         let run = computed
             .signable()
             .filter(|_| query.recorded.is_none() && !self.inner.alarms.raised())?;
@@ -135,7 +135,7 @@ impl Gateway {
 
     /// This node's signature of the run that its own ledger gives for a peer's query.
     pub(super) async fn confirm_run(self, query: Query) -> Option<Signature> {
-        // In a task of its own, because a peer's calls share one. Dropping the set ends it.
+        // Spawn a task, so that the peer's other requests aren't blocked. Dropping the `JoinSet` cancels it.
         let mut task = JoinSet::new();
         task.spawn(timeout(PATIENCE, async move {
             self.replica().wait_applied(query.entry, GRACE).await.ok()?;

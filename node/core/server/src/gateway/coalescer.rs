@@ -91,11 +91,11 @@ impl Coalescer {
             && let Some(next) = state.queue.pop_front()
         {
             if next.deadline <= now {
-                // Who waited in vain learns that nothing happened.
+                // The request timed out in the queue, so it gets an error that guarantees no effect.
                 let _ = next.answer.send(Err(RequestError::NoLeader));
                 continue;
             }
-            // Whoever has gone needs no answer, and without an effect none is missed.
+            // Drop a request whose client has disconnected.
             if !next.answer.is_closed() {
                 bytes += next.settlements.iter().map(bytes_of).sum::<usize>();
                 taken.push(next);
@@ -125,14 +125,14 @@ impl Gateway {
             answer,
         };
         if self.inner.coalescer.push(waiting) {
-            // A task of its own: whoever asked may go away, the others must not suffer from it. It looks into the
-            // queue only when it runs, after all that arrived with this request.
+            // Deliver in a separate task, so that cancelling this request doesn't cancel those merged with it. The task reads
+            // the queue only once it is scheduled, so it also picks up the requests that arrived at the same time.
             let gateway = self.clone();
             self.inner
                 .supervisor
                 .spawn_once("request coalescer", async move { gateway.carry().await });
         }
-        // Others who travel along may wait longer.
+        // Enforce this request's own deadline, because the envelope is retried until the latest of the merged ones.
         let outcome = tokio::time::timeout_at(deadline + REPLY_GRACE, outcome).await;
         outcome
             .ok()
@@ -166,7 +166,7 @@ impl Gateway {
             let mut offset = 0;
             for (waiting, count) in taken.into_iter().zip(counts) {
                 let part = outcome.clone().map(|receipt| part(receipt, offset, count));
-                // Whoever has gone needs no answer.
+                // Sending fails only if the client has disconnected.
                 let _ = waiting.answer.send(part);
                 offset += count;
             }
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_cannot_be_refused_travels_with_others() {
+    fn only_settlements_that_cannot_be_refused_are_merged() {
         assert!(merges(&[settlement("a"), settlement("b")]));
 
         assert!(!merges(&[]));
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn each_gets_its_own_part() {
+    fn each_merged_request_gets_its_own_part_of_the_receipt() {
         let receipt = Receipt {
             index: 9,
             position: 2,
@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn a_queue_is_carried_in_envelopes_of_bounded_size_by_a_bounded_number() {
+    fn envelope_size_and_the_number_of_delivery_tasks_are_bounded() {
         let coalescer = Coalescer::default();
         let bearers = (0..100)
             .filter(|_| {
@@ -291,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn who_waited_in_vain_is_told_and_nobody_carries_for_them() {
+    fn requests_that_expire_in_the_queue_get_an_error_and_are_not_delivered() {
         let coalescer = Coalescer::default();
         let push = || -> (Vec<_>, Vec<_>) {
             let all = (0..=IN_FLIGHT).map(|_| {
@@ -314,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_put_back_is_taken_again_as_it_was() {
+    fn requeued_requests_keep_their_order_and_settlements() {
         let coalescer = Coalescer::default();
         let mut answers = Vec::new();
         for (n, meter) in [(2, "a"), (1, "b"), (3, "c")] {
@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_has_gone_is_not_carried() {
+    fn a_cancelled_request_is_not_delivered() {
         let coalescer = Coalescer::default();
         let (gone, outcome) = waiting(1);
         drop(outcome);

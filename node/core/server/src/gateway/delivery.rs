@@ -27,7 +27,7 @@ const SHORTENED_MS: u64 = 120_000;
 impl Gateway {
     /// Delivers an action in an envelope signed by the gateway, and returns the action to the caller.
     ///
-    /// Signs and delivers an action with the longest lifetime allowed, by this node's view of the ledger's time. If the envelope
+    /// The envelope gets the longest lifetime allowed, by this node's view of the ledger's time. If the envelope
     /// is refused as untimely, it is resent with the same nonce, based on the time of the refusal.
     pub(super) async fn deliver_own(
         &self,
@@ -59,7 +59,7 @@ impl Gateway {
             match delivered {
                 Ok(receipt) if is_untimely(&receipt) && receipt.now != now => now = receipt.now,
                 Ok(receipt) if is_keyed && receipt.now > now.plus(SHORTENED_MS) => {
-                    // Signed before a jump and applied after it. A retry renews the key; the first outcome stands either way.
+                    // A time jump has shortened the idempotency key's lifetime. Resending extends it, and doesn't change the outcome.
                     let not_after = receipt.now.plus(LIFETIME_MS);
                     let renewal = sign_envelope(key, self.inner.cluster, nonce, not_after, action);
                     let _ = self.deliver(&renewal, until).await;
@@ -77,7 +77,7 @@ impl Gateway {
         nonce: Option<Nonce>,
     ) -> Result<Receipt, RequestError> {
         let (_place, until) = self.begin()?;
-        // How long a client's key is remembered is counted from the time that this node knows.
+        // An idempotency key's expiry is computed from this node's ledger time, so catch up first if that may be stale.
         if nonce.is_some() && !self.inner.freshness.holds(self.read_ledger().await.now()) {
             let caught_up = tokio::time::timeout_at(until.first, self.barrier()).await;
             caught_up.unwrap_or(Err(RequestError::NoLeader))?;
@@ -94,7 +94,7 @@ impl Gateway {
         Err(RequestError::Alarmed { reason })
     }
 
-    /// Offers an envelope until it is applied here or nobody waits for it any more.
+    /// Offers an envelope to the leader until it is applied on this node or the deadline passes.
     pub(super) async fn deliver(
         &self,
         envelope: &Envelope,
@@ -119,7 +119,7 @@ impl Gateway {
         let _room = self.room_for_archived(&envelope.action, until).await?;
         let bytes = Bytes::from(envelope.to_bytes());
         let mut waiter = inner.waiters.register(envelope, bytes.clone());
-        // Until an offer was made whose fate isn't certain, giving up is without effect.
+        // Whether any attempt had an unknown outcome. Until then, a failure guarantees that the envelope had no effect.
         let mut uncertain = false;
         let mut pause = Duration::from_millis(10);
         loop {
@@ -130,9 +130,9 @@ impl Gateway {
                 offered = offer => offered.err(),
                 () = tokio::time::sleep_until(until.last) => return Err(RequestError::Unknown),
             };
-            // An offer that was cut off by the deadline may be under way; so may one that is not answered.
+            // After an attempt with an unknown outcome, a later rejection no longer proves that nothing was committed.
             match why {
-                // Committed. It is applied here as soon as this node hears so.
+                // The envelope is committed, so wait until this node has applied it.
                 None => {
                     let receipt = tokio::time::timeout_at(until.last, &mut waiter.receipt).await;
                     return receipt.ok().and_then(Result::ok).ok_or(RequestError::Unknown);
@@ -172,7 +172,7 @@ impl Gateway {
 
     /// Signs an action with the node's own key and offers it until it is applied.
     pub(crate) async fn act_as_node(&self, action: Action) -> Result<Receipt, RequestError> {
-        // It takes none of the clients' places: each of the node's few tasks has one request at a time.
+        // This takes no request slot, because each of the node's few tasks has only one request at a time.
         self.check_member()?;
         let until = Deadlines::one(Instant::now() + self.inner.patience);
         let delivered = self.deliver_with(&self.inner.node_key, action, None, until);

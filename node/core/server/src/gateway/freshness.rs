@@ -29,7 +29,7 @@ impl Freshness {
         self.0.lock().is_some_and(|(at, then)| {
             let passed = millis(at.elapsed().saturating_sub(LAG));
             let earliest = then.plus(passed.saturating_mul(2));
-            // After a jump, `then` says nothing about how late it can be.
+            // The upper bound detects a time jump, after which `then` no longer bounds the current time.
             (earliest..=earliest.plus(4 * millis(LAG))).contains(&now)
         })
     }

@@ -48,7 +48,7 @@ impl Gateway {
     async fn diagnose_leader_link(&self) {
         let (since, timing) = (Instant::now(), self.replica().timing());
         let term = self.replica().status().term;
-        // By then no node takes a dead leader for a live one.
+        // Wait until the peers would have noticed that the leader is dead.
         sleep(2 * timing.election_max).await;
         let mut previous = None;
         while !self.prober().is_removed() {

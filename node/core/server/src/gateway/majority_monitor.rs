@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_majority_that_is_silent_for_seconds_is_gone_until_it_answers() {
+    async fn the_majority_counts_as_lost_after_the_timeout_until_it_responds_again() {
         const PATIENCE: Duration = Duration::from_secs(3);
         let majority = MajorityMonitor::new(&raft::Timing::default());
         let mut shown = Vec::new();

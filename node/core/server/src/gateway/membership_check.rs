@@ -58,7 +58,7 @@ pub(crate) async fn roll_call(
         // `enough` may wait for the ledger, which must not happen while the status is borrowed.
         while !enough(&responding(&replica.status())) && watch.changed().await.is_ok() {}
     };
-    // Those that have responded when time is up are the result.
+    // A timeout is not an error: the result is the members that have responded by then.
     let _ = tokio::time::timeout(ROLL_CALL, waiting).await;
     let status = replica.status();
     (status.role == raft::Role::Leader).then(|| responding(&status))

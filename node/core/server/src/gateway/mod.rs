@@ -168,14 +168,14 @@ pub(crate) struct Inner {
 impl Gateway {
     pub(crate) fn new(inner: Inner) -> Self {
         let inner = Arc::new(inner);
-        // A service belongs to one gateway.
+        // This can't fail, because each peer service is given to only one gateway.
         let _ = inner.peers.gateway.set(Arc::downgrade(&inner));
         Gateway { inner }
     }
 
     /// Lets the parent process inject faults into this node.
     pub fn enable_fault_injection(&self, parent: ParentChannel) {
-        // It has one parent.
+        // A node has only one parent process, so a second call is ignored.
         let _ = self.inner.parent.set(parent);
     }
 

@@ -102,7 +102,7 @@ impl State {
     /// The members other than `own` that may not read entries of version 3: jumps and batches.
     fn jump_blockers(&self, own: NodeId) -> impl Iterator<Item = NodeId> {
         let reads = |report: Report| report.entry_version >= JUMP_VERSION;
-        // A member that is down may have been seen by others only.
+        // A member that is down counts as upgraded if another member has seen that it is.
         let mut reports = self.answers.values().filter_map(|answer| answer.report);
         let upgraded = self.upgraded || reports.any(|report| report.all_upgraded);
         let blocks = move |node: &NodeId| match self.answers.get(node) {
@@ -165,7 +165,7 @@ impl PeerProber {
         let mut tick = tokio::time::interval(EVERY);
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
-            // A new leader means that nodes have come back: it must not wait a second for their clocks.
+            // Probe at once after an election or a membership change: a new leader needs the members' clocks before it can serve.
             let is_news = |now: &Status| (now.leader, now.membership_at) != (seen.leader, seen.membership_at);
             let news = async { status.wait_for(is_news).await.is_ok() };
             let answered = tokio::select! {
@@ -310,9 +310,9 @@ impl PeerProber {
         let state = self.state.lock();
         let blockers: Vec<NodeId> = match action.version() {
             BATCH_VERSION => state.jump_blockers(self.node).collect(),
-            // A build that doesn't read the version can't read the genesis either.
+            // In a jointly founded cluster every member reads this version, because the genesis entry has it too.
             ACCESS_VERSION if state.joint => Vec::new(),
-            // Refused before their rules, which only builds that read the version support.
+            // These actions are refused until their rules are adopted, which requires builds that read the version.
             SAFEGUARDS_VERSION | LIMITS_VERSION => Vec::new(),
             version => state.not_seen_to_read(version, self.node).collect(),
         };
@@ -335,7 +335,7 @@ impl PeerProber {
         action: &Action,
         deadline: Instant,
     ) -> Result<(), RequestError> {
-        // Keeps all other writes off the lock of `probed`.
+        // Ordinary writes return here, so that they don't contend for the lock inside `probed`.
         if action.version() < BATCH_VERSION {
             return self.check_readable(action);
         }
@@ -356,7 +356,7 @@ impl PeerProber {
 
     fn clocks(&self) -> Clocks {
         let (own, state) = (self.clock.now(), self.state.lock());
-        // An answer is older than its arrival, so this underestimates the peer's clock.
+        // The response's transit time is ignored, so this underestimates the peer's clock.
         let reported = |node| {
             let answer = state.fresh(node)?;
             let read = Timestamp::ZERO.plus(answer.report?.clock_ms);
@@ -533,7 +533,7 @@ mod tests {
         prober.note(2, Ok(vouching));
         assert_eq!(checked().await, Ok(()));
         assert!(prober.notice_upgrade() && prober.report(2).all_upgraded);
-        // A member's own answer counts for more.
+        // A member's own response overrides what others report about it.
         prober.note(3, Ok(None));
         assert_eq!(
             checked().await,
@@ -565,7 +565,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn one_member_cannot_declare_a_node_removed_against_another() {
+    async fn a_removal_is_believed_only_if_most_responding_members_report_it() {
         let prober = prober();
         prober.note(2, Ok(report(DAY, true)));
         prober.note(3, Ok(report(DAY, false)));

@@ -109,7 +109,7 @@ const VERSION: u8 = 1;
 
 /// Encodes a request or response.
 pub(crate) fn encode(message: &impl Serialize) -> Bytes {
-    // Writing to a vector can't fail, and these types serialize totally; an empty answer reads as malformed.
+    // Serializing these types into a vector can't fail. If it did, the receiver would reject the empty message.
     postcard::to_extend(message, vec![VERSION])
         .map(Bytes::from)
         .unwrap_or_default()

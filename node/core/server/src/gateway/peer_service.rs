@@ -83,13 +83,13 @@ impl PeerService {
     /// Decides how to handle a forwarded envelope; `None` if no correct node would send it.
     async fn intake(&self, bytes: &[u8]) -> Option<Intake> {
         let envelope = Envelope::from_bytes(bytes).ok()?;
-        // A peer's calls share one task, and its reads must not wait behind this.
+        // Wait for the lock asynchronously, because the same task serves the peer's other requests.
         let ledger = self.view.read_original().await;
         let refusal = ledger.check_envelope(&envelope).err();
         if matches!(refusal, Some(Refusal::BadSignature {})) {
             return None;
         }
-        // The asking node would have let in neither, and may know less than this one. Of all else the log decides, and says so.
+        // Drop envelopes that exceed the archive budget, or that load archived epochs for an unknown signer. The ledger judges the rest.
         let stranger = refusal.is_some() && !ledger.knows_signer(&envelope);
         let taken =
             archive_budget::needed(&ledger, &envelope.action).is_ok_and(|shares| shares == 0 || !stranger);
@@ -111,8 +111,8 @@ impl PeerService {
     }
 
     async fn propose(&self, from: u64, envelopes: Vec<Bytes>, attestations: Vec<Bytes>) -> Response {
-        // A node offers its own signatures only. One for another header can't be verified by whoever has not got that
-        // header, so nobody may speak for others: a quorum of such makes every node raise its alarm.
+        // A node may offer only its own signatures. A signature of a different header can't be verified without that header,
+        // so a node that forged a quorum of them in other nodes' names could raise an alarm on every node.
         let own = |bytes: &Bytes| Attestation::from_bytes(bytes).is_ok_and(|signed| signed.node == from);
         if !attestations.iter().all(own) {
             return Response::Malformed;
@@ -124,13 +124,13 @@ impl PeerService {
             match self.intake(&bytes).await {
                 Some(Intake::Propose) => taken.push(bytes),
                 Some(Intake::Check(envelope)) => changes.push(envelope),
-                // Other clients' parts don't wait for it.
+                // The rest of the batch is proposed without this envelope.
                 Some(Intake::LeaveOut) => {}
                 Some(Intake::Defer) => responses.push(Response::Busy),
-                // It would spoil the whole entry.
+                // An invalid envelope would make the whole log entry invalid.
                 None => return Response::Malformed,
             }
-            // Many signatures take a while, for which nobody else must wait.
+            // Verifying many signatures is slow, so let other tasks run in between.
             tokio::task::coop::consume_budget().await;
         }
         if !taken.is_empty() || !attestations.is_empty() {
@@ -138,12 +138,12 @@ impl PeerService {
         }
         for envelope in changes {
             responses.push(match self.change_members(&envelope).await {
-                // The asking build can't decode the reason.
+                // The sender runs an older build, which can't decode the reason.
                 Err(NotProposed::Refused(_)) => Response::Busy,
                 outcome => respond(outcome),
             });
         }
-        // One answer stands for all parts. Where they differ, the asking node offers them again.
+        // One response covers the whole batch. If the results differ it is `Unknown`, and the sender retries everything.
         let merge = |one, other| if one == other { one } else { Response::Unknown };
         responses.into_iter().reduce(merge).unwrap_or(Response::Busy)
     }
@@ -157,7 +157,7 @@ impl PeerService {
             forwarded: true,
             answer,
         };
-        // A full queue is said at once: the asking node has a queue of its own.
+        // Report a full queue at once instead of waiting, because the sender has its own queue.
         self.offers.try_send(offer).map_err(|_| NotProposed::Busy)?;
         outcome.await.unwrap_or(Err(NotProposed::Unknown))
     }
@@ -245,7 +245,7 @@ impl Service for PeerService {
                     if let Some(replica) = self.replica.get() {
                         self.checkpoints.propose(replica, index).await;
                     }
-                    // The asking node watches its log.
+                    // The sender ignores the response, and waits for the checkpoint to appear in its log.
                     Response::Unknown
                 }
                 Some(Request::CheckpointSignatures(index)) => {
@@ -373,7 +373,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn nobody_offers_signatures_in_the_name_of_another() {
+    async fn a_peer_cannot_offer_another_nodes_signatures() {
         let (offers, mut offered) = mpsc::channel(1);
         let peers = peers(offers, Ledger::new());
         for attestations in [
@@ -381,7 +381,7 @@ mod tests {
             vec![signed(2), signed(1)],
             vec![Bytes::from_static(b"none")],
         ] {
-            // At once: what is passed on is answered only once somebody takes it.
+            // The response is immediate, whereas an accepted offer would wait for the batcher.
             let answer = peers.propose(2, Vec::new(), attestations).now_or_never();
             assert!(matches!(answer, Some(Response::Malformed)), "{answer:?}");
         }
@@ -407,7 +407,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_peer_gets_no_envelope_into_the_log_that_a_client_would_not() {
+    async fn forwarded_envelopes_are_checked_like_those_of_clients() {
         let (offers, mut offered) = mpsc::channel(1);
         let peers = peers(offers, with_archive());
         let sent = |envelope: &Envelope| Bytes::from(envelope.to_bytes());
@@ -426,7 +426,7 @@ mod tests {
             envelope(&stranger, 8, 2_000, settle(&[1])),
             envelope(&key, 8, 2_000, settle(&[1, 2])),
         ];
-        // What came too late is told so by the log, and so is a stranger for whom nothing is fetched.
+        // An expired envelope, and an unknown signer's that needs no archived epoch, are proposed for the ledger to refuse.
         let others = [
             good,
             envelope(&key, 8, 999, settle(&[1])),

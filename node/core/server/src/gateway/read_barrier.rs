@@ -47,7 +47,7 @@ async fn run(
         waiting.extend(new.drain(..).map(|reader| (begun, reader)));
         let leader = status.borrow_and_update().leader;
         let answer = match leader {
-            // A read point must cover the jump after an outage, or nodes would be ready at a time long past.
+            // After an outage, wait for the time jump, or nodes would report ready while their ledger's time is far behind.
             Some(leader) if leader == replica.status().id => match prober.is_on_time() {
                 true => local(&replica, patience).await,
                 false => Err(Retry::WhenChanged),
@@ -63,10 +63,10 @@ async fn run(
             Err(Retry::Never(why)) => Err(why),
             Err(Retry::WhenChanged) => {
                 majority.silent(replica.status().committed);
-                // The status may already be newer than the one that misled us; a short pause bounds the rest.
+                // Retry when Raft's status changes, or after a short pause at the latest.
                 let changed = tokio::time::timeout(PAUSE.min(patience), status.changed()).await;
                 match changed {
-                    // A replica that has stopped changes no more, and would be asked again without any pause.
+                    // The status channel is closed, so the replica has stopped. Retrying would spin.
                     Ok(Err(_)) => Err(RequestError::Stopping),
                     _ => {
                         for (_, reader) in waiting.extract_if(.., |(since, _)| since.elapsed() >= patience) {
@@ -97,7 +97,7 @@ async fn local(replica: &Replica, left: Duration) -> Result<u64, Retry> {
 }
 
 async fn remote(replica: &Replica, leader: NodeId, left: Duration) -> Result<u64, Retry> {
-    // One attempt must not use up all patience: the leader may be the one that just died.
+    // Limit each attempt, so that there is time to try a new leader if this one has just died.
     let attempt = left.min(Duration::from_millis(500).max(3 * replica.timing().heartbeat));
     match call_while_leader(
         replica,
@@ -166,7 +166,7 @@ impl Gateway {
                     cadence::majority_check(self.replica().timing())
                 }
                 Err(RequestError::Stopping) => return,
-                // The round itself waited; the next one may find a leader.
+                // The failed request has already waited for its timeout, so retry soon.
                 Err(_) => Duration::from_millis(50),
             };
             tokio::time::sleep(pause).await;

@@ -76,7 +76,7 @@ impl Gateway {
             }
             let (started, revision) = (Instant::now(), self.inner.view.read().revision(epoch));
             let is_needed = self.needs_seal(epoch).await;
-            // Checking a long history takes at most half a core.
+            // Sleep as long as the check took, so that checking a long history uses at most half a core.
             sleep(started.elapsed()).await;
             let is_done = match is_needed {
                 Some(is_needed) => !is_needed || self.seal_due(epoch).await?,
@@ -125,7 +125,7 @@ fn next_batch(ledger: &Ledger, end: u64, stuck: &Stuck) -> Vec<Epoch> {
     };
     let rank = |epoch: Epoch| match ledger.is_held(epoch) {
         true => Some((1, epoch)),
-        // The scheduler seals those.
+        // Epochs with unsealed statements are left to the scheduler.
         false if ledger.has_unsealed(epoch) => None,
         false if ledger.is_as_restored(epoch) => Some((2, epoch)),
         false => Some((0, epoch)),

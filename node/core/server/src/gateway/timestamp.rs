@@ -104,11 +104,11 @@ impl Stamper {
 
     /// Updates the policy and the timestamp at `moment`, when the ledger's time is `now`.
     pub(super) fn look(&mut self, policy: TimePolicy, now: Timestamp, moment: Instant) {
-        // What is left of a millisecond counts at the next look: they may come faster than that.
+        // Count whole milliseconds and carry the remainder over, because calls may be less than a millisecond apart.
         let passed = millis(moment.saturating_duration_since(self.looked));
         self.looked += Duration::from_millis(passed);
         self.policy = policy;
-        // A new leader may not have applied yet what others had stamped: it goes on from there.
+        // The ledger's time may overtake the last timestamp while a new leader applies its predecessor's entries.
         let base = self.reached.max(now);
         let wanted = match policy {
             TimePolicy::Follow(time) => time,
@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn a_minority_of_clocks_moves_nothing() {
+    fn a_minority_of_wrong_clocks_does_not_change_the_time() {
         let time = |configs: &[&[NodeId]], clocks: &[(NodeId, u64)]| {
             let configs: Vec<_> = configs.iter().map(|ids| ids.iter().copied().collect()).collect();
             let clock = |node| clocks.iter().find(|(id, _)| *id == node).map(|(_, ms)| at(*ms));
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn looks_that_come_faster_than_milliseconds_lose_no_time() {
+    fn updates_less_than_a_millisecond_apart_lose_no_time() {
         let (start, policy) = (Instant::now(), TimePolicy::Creep(at(DAY)));
         let mut stamper = Stamper::new(policy, at(0), start);
         for micros in (0..=10_000).step_by(300) {

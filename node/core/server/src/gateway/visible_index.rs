@@ -36,7 +36,7 @@ impl Gateway {
 
     /// The progress that this node reports to members; `None` until it has heard from a leader since its start.
     pub(super) fn progress(&self) -> Option<Progress> {
-        // It may have applied this much before a restart.
+        // Before a restart, this node may have applied entries up to the commit index that it learned at startup.
         let before_start = (*self.inner.ready_at.borrow())?;
         let status = self.replica().status();
         Some(Progress {
@@ -51,7 +51,7 @@ impl Gateway {
         if older_build_seen.is_some_and(|seen| seen.elapsed() < OLDER_BUILD_PAUSE) {
             return None;
         }
-        // Then all unapplied entries are from the present leader, which has sent them only to these members.
+        // If the term and the membership are stable, all unapplied entries come from the current leader, and only these members have them.
         let status = self.replica().status();
         let is_stable = status.addrs.contains_key(&status.leader?)
             && status.membership_at <= status.applied

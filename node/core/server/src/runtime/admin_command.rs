@@ -54,7 +54,7 @@ pub struct AdminCommand {
 impl AdminCommand {
     /// The digest that identifies the command.
     pub fn digest(&self) -> Digest {
-        // Plain data always has a JSON form.
+        // Serializing this struct to JSON can't fail.
         ledger::crypto::digest::digest("order", &serde_json::to_vec(self).unwrap_or_default())
     }
 }
@@ -93,7 +93,7 @@ pub enum AdminError {
 
 /// Signs an admin command.
 pub fn issue(order: &AdminCommand, key: &PublicKey, sign: impl FnOnce(&[u8]) -> Signature) -> String {
-    // Plain data always has a JSON form.
+    // Serializing this struct to JSON can't fail.
     let payload = serde_json::to_vec(order).unwrap_or_default();
     let header = base64url(protected(key, TYP_ORDER).as_bytes());
     let message = format!("{header}.{}", base64url(&payload));
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn an_admins_order_to_this_node_in_time_counts_and_no_other() {
+    fn only_an_admins_unexpired_command_for_this_node_is_accepted() {
         let genesis = genesis(false);
         let good = order(&genesis);
         let now = Timestamp::ZERO;
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn an_altered_order_and_a_signature_for_something_else_are_none() {
+    fn an_altered_command_and_a_token_of_another_type_are_rejected() {
         let genesis = genesis(true);
         let good = token(&order(&genesis), &key(9));
         let read = |token: &str| read(token, 2, &genesis, Timestamp::ZERO);

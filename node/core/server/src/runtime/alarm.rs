@@ -59,7 +59,7 @@ impl Alarms {
             }
         }
         self.raised.send_replace(true);
-        // Last: whatever becomes of the line, the alarm counts.
+        // Log last, so that the alarm takes effect even if logging blocks or panics.
         tracing::error!(index, message, "ALARM");
     }
 

@@ -72,7 +72,7 @@ impl DiskWatchdog {
                 if logged_term.replace(status.term) != Some(status.term) {
                     tracing::warn!("handing leadership over, because the disk hangs");
                 }
-                // For the same reason, even a successful transfer may time out here, and the node still appears to lead.
+                // Because the vote can't be stored, even a successful transfer may time out here, and the node still appears to lead.
                 if let Err(ChangeError::Unknown(_)) = replica.transfer_leader(None).await {
                     let mut statuses = replica.watch_status();
                     let _ = statuses.wait_for(|now| now.term != status.term).await;

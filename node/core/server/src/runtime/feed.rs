@@ -170,7 +170,7 @@ impl Backlog {
         let backlog = Arc::clone(self);
         Some(Box::pin(async move {
             loop {
-                // From here on no notice is missed.
+                // Register for the notification before checking, so that none is missed.
                 let less = backlog.less.notified();
                 tokio::pin!(less);
                 less.as_mut().enable();
@@ -190,7 +190,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn as_much_may_wait_as_the_largest_requests_have_but_no_more_than_ever() {
+    fn the_backlog_limit_grows_with_the_request_size_up_to_a_maximum() {
         for (body_bytes, most) in [
             (1 << 10, 8 << 10),
             (8 << 20, MOST),
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn paused_actors_wait_until_they_are_resumed_or_there_is_no_room() {
+    async fn paused_actors_wait_until_they_are_resumed_or_the_backlog_is_full() {
         let backlog = Backlog::new(10);
         assert!(backlog.resumed().now_or_never().is_some());
         backlog.pause();
@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn there_is_room_again_once_enough_was_worked_off_or_nobody_works() {
+    async fn a_full_backlog_blocks_until_it_drains_or_the_actors_stop() {
         let backlog = Backlog::new(10);
         backlog.add(10 * REQUESTS);
         assert!(backlog.room().is_none(), "as much as may be");

@@ -41,7 +41,7 @@ pub(crate) async fn serve(mut listener: HttpListener, app: Router, mut stopping:
     loop {
         let connection = tokio::select! {
             biased;
-            // The sender lives as long as the node; if it is gone, so is the node.
+            // A closed channel also ends the loop, because it means that the node was dropped.
             _ = stopping.wait_for(|stop| *stop) => break,
             connection = listener.accept() => connection,
         };
@@ -125,7 +125,7 @@ impl HttpListener {
 
 impl HttpListener {
     async fn accept(&mut self) -> Connection {
-        // The semaphore is never closed; were it, no connection would be counted.
+        // Acquiring fails only on a closed semaphore, and this one is never closed.
         let place = Arc::clone(&self.places).acquire_owned().await.ok();
         loop {
             match self.inner.accept().await {
@@ -138,7 +138,7 @@ impl HttpListener {
                     };
                 }
                 Err(error) => {
-                    // Out of file descriptors, mostly: others end meanwhile.
+                    // The usual cause is a lack of file descriptors, so give other connections time to close.
                     tracing::warn!(%error, "can't accept a connection");
                     tokio::time::sleep(Duration::from_millis(100)).await;
                 }
@@ -269,10 +269,10 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_connection_that_sends_nothing_or_half_a_head_is_closed_in_the_end() {
+    async fn a_connection_that_is_idle_or_sends_incomplete_headers_times_out() {
         for begun in [&b""[..], b"GET / HTTP/1.1\r\nho"] {
             let (mut client, _stop) = connect().await;
-            // One that talks now and then may go on.
+            // Each request restarts the idle timeout.
             for _ in 0..3 {
                 tokio::time::sleep(IDLE_TIMEOUT / 2).await;
                 ask(&mut client).await;
@@ -287,10 +287,10 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn who_doesn_t_take_his_answer_is_left_alone_with_it() {
+    async fn a_client_that_does_not_read_its_responses_is_disconnected() {
         let (mut client, stop) = connect().await;
         let hello = b"GET / HTTP/1.1\r\nhost: x\r\n\r\n";
-        // More answers than fit on the way to him.
+        // Request more responses than the connection can buffer.
         client.write_all(&hello.repeat(20)).await.expect("it hears");
         tokio::time::sleep(STALL * 2).await;
         let begun = Instant::now();
@@ -315,7 +315,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn whoever_asked_before_the_node_stopped_is_answered_and_it_waits_for_that() {
+    async fn shutdown_waits_until_requests_in_flight_are_answered() {
         let (mut client, stop) = connect().await;
         let asking = tokio::spawn(async move { ask(&mut client).await });
         tokio::time::sleep(Duration::from_millis(500)).await;

@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn outliers_the_first_election_and_old_ones_do_not_count() {
+    async fn round_trip_outliers_and_the_first_and_old_elections_are_ignored() {
         let mut stats = LinkStats::default();
         for ms in [1, 1, 1, 900, 300, 310, 290] {
             stats.probed(2, Duration::from_millis(ms));

@@ -170,7 +170,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_waits_for_the_ledger_keeps_no_other_task_of_its_thread_waiting() {
+    fn waiting_for_the_ledger_lock_does_not_block_other_tasks() {
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(1)
             .enable_time()

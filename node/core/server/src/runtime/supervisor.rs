@@ -112,12 +112,12 @@ impl Supervisor {
         let mut task = Box::pin(AssertUnwindSafe(task).catch_unwind());
         let ended = (&mut task).await;
         if let Err(panic) = ended {
-            // Before it is dropped: an actor runs once more then, and may panic again.
+            // Raise the alarm before dropping the task: an actor runs once more when dropped, and may panic again.
             self.panicked(name, &*panic);
         }
-        // Others may wait for what it holds.
+        // Release the task's channels and locks before waiting below.
         drop(task);
-        // Some end when there is an alarm.
+        // Some tasks exit on purpose after an alarm, which needs no second alarm.
         if !self.alarms.raised() && !self.node_ends().await {
             self.raise(name, "ended");
         }
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn whatever_ends_before_the_node_is_named() {
+    async fn a_task_that_exits_or_panics_early_raises_an_alarm_with_its_name() {
         let local = tokio::task::LocalSet::new();
         let falls = async {
             let ends = supervisor();
@@ -209,11 +209,11 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_ends_with_the_node_or_is_done_is_no_alarm() {
+    async fn a_finished_one_off_task_or_an_exit_during_shutdown_raises_no_alarm() {
         let supervisor = supervisor();
         supervisor.spawn_once("messenger", std::future::ready(()));
         let clerk = supervisor.spawn("clerk", std::future::ready(()));
-        // The first to go may do so before the node is known to stop.
+        // A task may exit shortly before the supervisor learns of the shutdown.
         tokio::time::sleep(SHUTDOWN_GRACE / 2).await;
         supervisor.stop();
         clerk.await.expect("no panic");

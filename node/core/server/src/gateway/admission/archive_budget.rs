@@ -66,7 +66,7 @@ impl Gateway {
         let share = {
             let ledger = self.read_ledger().await;
             let share = needed(&ledger, action)?;
-            // To seal or correct is how room is made.
+            // Only new values are refused. Seals and corrections must pass, because they let loaded epochs return to the archive.
             if action.books_values() && share > 0 && !self.inner.archive.has_room_for_late(&ledger) {
                 return Err(busy);
             }
@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn many_small_epochs_or_few_large_ones_or_any_single_one_come_back() {
+    fn the_budget_fits_many_small_epochs_a_few_large_ones_or_any_single_one() {
         let share = |epochs: &[u64]| super::share(epochs.iter().copied());
         assert_eq!(share(&[]), Ok(0));
         assert_eq!(share(&[1; 64]), Ok(64));

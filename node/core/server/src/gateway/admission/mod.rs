@@ -110,7 +110,7 @@ impl Gateway {
         }
         match permitted.and_then(|()| ledger.check_budget(key, action)) {
             Ok(()) => admit().unwrap_or_else(Verdict::Wait),
-            // The key has waited as told, but only a new entry advances an idle ledger's time.
+            // The required wait has passed in real time. Admit the envelope, because only a new entry advances an idle ledger's time.
             Err(Refusal::TooManyOutcomes { seconds })
                 if self.inner.rates.lag(key, ledger.now()).as_secs() >= seconds =>
             {

@@ -110,7 +110,7 @@ impl Gateway {
 /// Whether an action adds data that sealing, billing, ending a contract and administration can do without.
 fn adds_data(action: &Action) -> bool {
     if let Action::SetOrders { lists } = action {
-        // A member must always be able to cancel.
+        // An empty list cancels a market member's orders, which must always be possible.
         return lists.iter().any(|list| !list.orders.is_empty());
     }
     action.has_values()

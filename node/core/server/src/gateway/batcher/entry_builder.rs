@@ -27,7 +27,7 @@ pub(crate) fn entry(at: Timestamp, kind: BodyKind, parts: &[Bytes]) -> Bytes {
     bytes.put_u8(version);
     bytes.put_u64(at.get());
     bytes.put_u8(kind as u8);
-    // A batch is bounded far below this.
+    // The size limit of a batch keeps the count far below `u32::MAX`.
     bytes.put_u32(u32::try_from(parts.len()).unwrap_or(u32::MAX));
     for part in parts {
         bytes.put_slice(part);
@@ -55,7 +55,7 @@ mod tests {
     use ledger::{Action, Body, Digest, Entry, Envelope, Epoch, PublicKey, Signature};
 
     #[test]
-    fn the_bytes_are_the_canonical_ones() {
+    fn an_assembled_entry_equals_its_canonical_encoding() {
         let at = Timestamp::new(1_700_000_000_000).expect("a moment");
         let envelope = Envelope {
             signer: PublicKey([1; 32]),

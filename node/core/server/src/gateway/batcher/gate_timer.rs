@@ -36,7 +36,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_fires_exactly_at_the_gate_and_backs_off_after_a_failure() {
+    fn the_timer_fires_exactly_at_the_gate_and_backs_off_after_a_failure() {
         let (mut timer, now, at) = (GateTimer::default(), Instant::now(), |ms| {
             Timestamp::ZERO.plus(ms)
         });

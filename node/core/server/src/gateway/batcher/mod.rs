@@ -82,10 +82,10 @@ impl Batcher {
         let mut status = self.replica.watch_status();
         let mut flights: FuturesUnordered<Flight> = FuturesUnordered::new();
         let mut queue: VecDeque<Offer> = VecDeque::new();
-        // Signatures may wait at the leader, and must not hold up what clients wait for.
+        // Signatures are tracked separately: the leader may buffer them, which must not delay clients' batches.
         let mut signing: FuturesUnordered<Flight> = FuturesUnordered::new();
         let mut signatures = Signatures::default();
-        // At most one entry for a gate is in flight, and it doesn't wait for a free batch.
+        // At most one entry for a market's gate is in flight, and it doesn't count towards `IN_FLIGHT`.
         let mut clearing: FuturesUnordered<Flight> = FuturesUnordered::new();
         let mut gate_timer = GateTimer::default();
         let mut duplicates = Duplicates::default();
@@ -153,9 +153,9 @@ impl Batcher {
                 Some(stamper) if ticked && flights.is_empty() => flights.extend(self.tick(stamper)),
                 _ => {}
             }
-            // Nothing goes before the genesis: the ledger would refuse it.
+            // A leader holds offers back until the genesis is applied, because the ledger would refuse them.
             let open = leading.is_none() || self.begun();
-            // Nor is anything booked at a time long past. Those who offered it try again.
+            // Reject offers while the ledger's time may be far behind the clocks. Their senders retry.
             if open && leading.is_some_and(|stamper| !stamper.policy().serves()) {
                 let answers = queue.drain(..).map(|offer| offer.answer).collect();
                 tell(answers, Err(NotProposed::NoLeader));
@@ -167,7 +167,7 @@ impl Batcher {
                     None => self.forward(leader.filter(|leader| *leader != id), offers),
                 });
             }
-            // Where there are signatures, there is a genesis.
+            // Signatures needn't wait for the genesis, because no block can exist before it.
             match &leading {
                 _ if signatures.is_empty() => {}
                 Some(stamper) => {
@@ -218,9 +218,9 @@ impl Batcher {
     fn begin(&self, stamper: &Stamper) -> Option<Flight> {
         let status = self.replica.status();
         let (at, body) = match stamper.policy() {
-            // A second genesis would be refused, but its stamp would expire all nonces.
+            // The unapplied entries may include a genesis. A second one would be refused, but its timestamp would expire all nonces.
             _ if !self.begun() && status.applied < status.last_log => return None,
-            // `created` in the genesis is one machine's clock, perhaps days ago: the ledger's time doesn't begin there.
+            // Start at the majority's time, because the genesis's `created` comes from one machine's clock and may be days old.
             policy if !self.begun() => (policy.target()?, Body::founding(self.genesis.clone())),
             TimePolicy::Jump(at) => {
                 tracing::info!(from = %stamper.stamp(), to = %at, "advancing the ledger's time to the majority's clocks");
@@ -269,7 +269,7 @@ impl Batcher {
                 Ok(_) => Ok(()),
                 Err(ProposeError::NotLeader { .. }) => Err(NotProposed::NoLeader),
                 Err(ProposeError::TooLarge { .. }) => Err(NotProposed::TooLarge),
-                // What was under way when the replica stopped may be in the log.
+                // A proposal that was in flight when the replica stopped may already be in the log.
                 Err(ProposeError::Unknown(_) | ProposeError::Stopped) => Err(NotProposed::Unknown),
             };
             (answers, result)
@@ -337,7 +337,7 @@ pub(super) fn propose_result(called: Result<Bytes, CallError>) -> Result<(), Not
         },
         Err(CallError::UnknownPeer(_)) => Err(NotProposed::NoLeader),
         Err(CallError::TooLarge(_)) => Err(NotProposed::TooLarge),
-        // The leader may have it, whoever of the two stopped before the answer.
+        // The leader may have received the proposal before the call failed.
         Err(CallError::Unreachable { .. } | CallError::Deadline(_) | CallError::Stopped) => {
             Err(NotProposed::Unknown)
         }
@@ -360,7 +360,7 @@ fn take(queue: &mut VecDeque<Offer>) -> Vec<Offer> {
 
 fn tell(answers: Answers, result: Result<(), NotProposed>) {
     for answer in answers {
-        // Whoever offered may have given up; the outcome reaches the ledger all the same.
+        // The caller may have timed out, which doesn't affect the proposal.
         let _ = answer.send(result.clone());
     }
 }
@@ -370,7 +370,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_sent_to_the_leader_and_not_answered_may_have_an_effect() {
+    fn an_unanswered_proposal_to_the_leader_has_an_unknown_outcome() {
         let unreachable = CallError::Unreachable {
             peer: 2,
             message: "the connection broke".into(),

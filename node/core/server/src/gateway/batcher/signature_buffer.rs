@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_quorum_goes_together_and_whoever_comes_later_is_not_needed() {
+    async fn a_quorum_of_signatures_is_proposed_together_and_later_ones_are_dropped() {
         let mut sealed = Sealed::new();
         let mut signatures = Signatures::default();
         signatures.add(sealed.offer(1));
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn an_offer_is_needless_once_all_that_it_signs_is_certified() {
+    async fn an_offer_is_dropped_only_once_all_its_blocks_are_certified() {
         for place in [0, 1] {
             let mut sealed = Sealed::new();
             let mut signatures = Signatures::default();
@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_the_ledger_has_counts_and_nobody_waits_for_ever() {
+    async fn signatures_are_proposed_after_the_timeout_and_logged_ones_count_towards_the_quorum() {
         let mut sealed = Sealed::new();
         let mut signatures = Signatures::default();
         signatures.add(sealed.offer(1));

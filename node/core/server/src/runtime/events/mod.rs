@@ -132,7 +132,7 @@ impl Events {
             buffer.bytes += event.bytes();
             buffer.count += 1;
             buffer.latest.push_back(event);
-            // Sealing a large epoch takes more than all there is. Whoever listens gets it all the same.
+            // A large seal alone can exceed the memory limit, so the newest event is kept while there are subscribers.
             let spared = usize::from(self.0.count.receiver_count() > 0);
             while buffer.bytes > MOST && buffer.latest.len() > spared {
                 buffer.forget();
@@ -162,7 +162,7 @@ impl Events {
             buffer.checks.push(index, state);
             buffer.bytes = 0;
             (buffer.forgotten, buffer.newest) = (index, index);
-            // One that nobody will find.
+            // Skip a sequence number, so that every subscriber gets a gap.
             buffer.count += 1;
             buffer.count
         };
@@ -218,7 +218,7 @@ impl Events {
     ) {
         let mut status = replica.watch_status();
         let mut raised = alarms.watch();
-        // One may have been raised already.
+        // An alarm may have been raised before this task started.
         raised.mark_changed();
         let mut known = (None, 0);
         let mut told = 0;
@@ -268,7 +268,7 @@ impl Subscription {
     /// The id with which a client resumes from here.
     pub(crate) fn id(&self) -> EventId {
         let buffer = self.events.0.buffer.lock();
-        // A position that is about to get a gap must get it again after a reconnect, so it is not vouched for.
+        // Omit the checksum if a gap is pending, so that a client that reconnects with this id still gets the gap.
         let is_valid = self.next != u64::MAX && self.position <= buffer.newest;
         let check = buffer
             .rollback
@@ -355,7 +355,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn who_comes_back_hears_what_he_missed() {
+    async fn a_resuming_subscriber_receives_the_events_that_it_missed() {
         let events = Events::default();
         (1..=5).for_each(|index| events.put(entry(index, 1)));
         let mut new = events.listen(None);
@@ -378,7 +378,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn who_comes_too_late_or_is_too_slow_hears_of_a_gap_and_goes_on_from_there() {
+    async fn a_late_or_slow_subscriber_receives_a_gap_and_continues_after_it() {
         let events = Events::default();
         let half = MOST / EVENT / 2;
         let mut slow = events.listen(None);
@@ -390,7 +390,7 @@ mod tests {
         }
         events.put(entry(5, 1));
         assert_eq!((hear(&mut slow).await, hear(&mut late).await), (Some(5), Some(5)));
-        // A snapshot says what the ledger is, not what happened.
+        // Installing a snapshot causes a gap, because it contains no events.
         events.skip_to(9, Digest::ZERO);
         assert_eq!(hear(&mut slow).await, Some(0));
         assert_eq!(hear(&mut events.listen(Some(8))).await, Some(0));
@@ -431,7 +431,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn an_entry_that_is_larger_than_all_room_is_heard_by_those_who_listen() {
+    async fn an_entry_larger_than_the_buffer_still_reaches_current_subscribers() {
         let events = Events::default();
         let large = |index| entry(index, MOST / EVENT + 1);
         events.put(large(1));
