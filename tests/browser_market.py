@@ -58,7 +58,8 @@ def certificate(page: Page, _url: str) -> None:
         expect(page.locator("#verdict")).to_contain_text(verdict)
 
     def misstate(route):
-        route.fulfill(body=re.sub(r'"price":\d+', '"price":1', route.fetch().text()))
+        response = route.fetch()
+        route.fulfill(response=response, body=re.sub(r'"price":\d+', '"price":1', response.text()))
 
     check("each computed this clearing and signed it")
     page.route(re.compile(r"/market/clearings\?"), misstate)

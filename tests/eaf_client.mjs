@@ -29,6 +29,7 @@ const booked = async (assetId) => (await direct.call("balancing.journal", { asse
 const faults = {
   closed: (response) => response.destroy(),
   "bad gateway": (response) => response.writeHead(502).end("<h1>Bad Gateway</h1>"),
+  "a login page": (response) => response.end("<h1>Please sign in</h1>"),
   silent: () => {},
   "cut off": (response) => response.req.method === "GET" && response.writeHead(response.req.url === "/healthz" ? 200 : 503).end(),
 };
@@ -51,7 +52,7 @@ test("a limit is waited out, or thrown if waiting won't help in time", async (co
   const script = [[429, "rate_limited", 1], [200], [429, "rate_limited", 60], [507, "low_resources"], [504], [507, "low_resources"]];
   const limited = await proxy(context, (response) => {
     const [status, code, seconds = 0] = response.req.method === "POST" ? script.shift() : [200];
-    response.writeHead(status, { "content-type": "application/json", "retry-after": seconds }).end(JSON.stringify({ error: { code } }));
+    response.writeHead(status, { "gridseal-now": 1, "retry-after": seconds }).end(JSON.stringify({ error: { code } }));
   });
   const began = performance.now();
   await connect(limited).call("access.settings");

@@ -35,6 +35,12 @@ fn external_the_lesson_gets_its_four_transactions_twice_and_retries_book_once() 
 
 #[test]
 #[ignore = "needs Node.js: run by `.ci/run`"]
+fn external_clients_report_only_outcomes_that_they_know() {
+    node("tests/client_outcomes.mjs", &[]);
+}
+
+#[test]
+#[ignore = "needs Node.js: run by `.ci/run`"]
 fn external_an_interrupted_lesson_books_nothing_twice() {
     let cluster = Plan::nodes(1).start();
     let plant = json!({"assetId": "production1", "balancerule": {"to": "seller1"}});

@@ -26,7 +26,10 @@ export interface Balance {
 export class EafError extends Error {
   /** The HTTP status. */
   code: number;
-  /** The API's error code, `no_answer` if the outcome is unknown, or `unreachable` if no node has ever accepted a connection. */
+  /**
+   * The API's error code, `no_answer` if the outcome may be unknown, `unreachable` if no node has ever accepted a connection, or
+   * `http_error` if a proxy refused or redirected the call.
+   */
   type: string;
   /** The error's other fields, such as `field`. For `no_answer`, the `idempotencyKey` to retry with. */
   data: Record<string, unknown>;

@@ -6,6 +6,10 @@ const MAX_TIMEOUT_MS = 600_000;
 const PROBE_MS = 500;
 /** Temporary refusals that every node would make. */
 const CLUSTER_LIMITS = ["rate_limited", "budget_busy", "low_resources"];
+/** Refusals, by status or code, that a node makes without looking up the idempotency key. They say nothing about an earlier attempt. */
+const INCONCLUSIVE = [401, 413, 429, 507, "expired", "not_after_too_far", "unsigned_refused", "unknown_action", "unknown_parameter", "member_too_old"];
+/** The error codes of a connection that timed out or whose certificate was rejected, before anything was sent. */
+const HANDSHAKE_ERRORS = /^UND_ERR_CONNECT_TIMEOUT$|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$|(^|_)CERT(_|$)/;
 const ENVIRONMENT = /** @type {{process?: {env: Record<string, string | undefined>}}} */ (globalThis).process?.env ?? {};
 /** The address of the simulator's clock, if this process is one of a scenario's programs. */
 const SIMULATOR = ENVIRONMENT.GRIDSEAL_NODES && ENVIRONMENT.GRIDSEAL_SIM;
@@ -54,45 +58,52 @@ export function connect(nodes = SIMULATED_NODES ?? LOCAL_NODES, { token, timeout
       /** @type {Map<string, string>} */
       const failures = new Map();
       let mayHaveEffect = false;
-      let waitMs = 0;
+      // The time until which each node has asked to be left alone.
+      const notBefore = urls.map(() => 0);
 
       for (let attempt = 0, index = preferred; (await monotonic()) < deadline; attempt++, index = (index + 1) % urls.length) {
         if (attempt >= urls.length) await pause(Math.min(25 * attempt, 500));
+        const now = await monotonic();
+        const due = Math.max(now, Math.min(...notBefore));
+        if (due > now) {
+          if (due >= deadline) break;
+          await pause(due - now);
+        }
+        while (notBefore[index] > due) index = (index + 1) % urls.length;
         const isStuck = () => shouldLeave(urls[index], urls, PROBE_MS * (1 + attempt));
         const url = new URL(`api/${action.replace(".", "/")}`, urls[index]);
         // The simulator allows no concurrent probes. A timeout that grows with each round replaces them.
         const patience = urls.length > 1 ? 2 * PROBE_MS * 2 ** Math.floor(attempt / urls.length) : timeout;
         const sent = SIMULATOR ? sendSimulated(url, request, deadline, patience) : send(url, request, deadline, isStuck);
-        const { status, body, failure, retryAfterMs = 0 } = await sent;
-        isNeverReached &&= failure === "ECONNREFUSED";
+        const { status, body, reason, isNode, isUnknown, retryAfterMs } = await sent;
+        isNeverReached &&= reason === "ECONNREFUSED";
         if (isNeverReached && attempt + 1 === urls.length) {
           const hosts = urls.map(({ host }) => host).join(", ");
           throw new EafError(`${action}: connection refused at ${hosts}. Is the cluster up?`, 503, "unreachable", {});
         }
-        if (failure) {
-          failures.set(urls[index].host, failure);
-          const isLimit = CLUSTER_LIMITS.includes(body?.error?.code);
-          mayHaveEffect ||= !isLimit && status !== 429 && failure !== "ECONNREFUSED";
-          waitMs = Math.max(waitMs, retryAfterMs);
-          // The other nodes are tried before waiting for a busy one.
-          if (!isLimit && (waitMs === 0 || (attempt + 1) % urls.length !== 0)) continue;
-          if (status !== 507 && (await monotonic()) + waitMs < deadline) {
-            await pause(waitMs);
-            waitMs = 0;
-            continue;
-          }
-          if (mayHaveEffect || !isLimit) break;
+        mayHaveEffect ||= isUnknown;
+        failures.set(urls[index].host, reason);
+        const retryAt = retryAfterMs ? (await monotonic()) + retryAfterMs : 0;
+        if (status !== 200 && CLUSTER_LIMITS.includes(body?.error?.code)) {
+          notBefore.fill(retryAt);
+          if (status === 429 && retryAt < deadline) continue;
+        } else if (isUnknown || [0, 408, 429, 503].includes(status) || (mayHaveEffect && !isNode)) {
+          notBefore[index] = retryAt;
+          continue;
         }
-        preferred = index;
+        if (isNode) preferred = index;
         if (status === 200) return body;
+        if (mayHaveEffect && [status, body?.error?.code].some((kind) => INCONCLUSIVE.includes(kind))) break;
         // EAF throws in neither of these cases.
         if (body?.err) return { err: body.err };
         if (action === "asset.get" && body?.error?.code === "unknown_asset") return undefined;
-        const { message = `HTTP ${status}`, code = "http_error", ...data } = body?.error ?? {};
+        const { message = `${urls[index].host}: ${reason}`, code = "http_error", ...data } = body?.error ?? {};
         throw new EafError(`${action}: ${message}`, status, code, data);
       }
       const reasons = [...failures].map(([host, failure]) => `${host}: ${failure}`).join("; ");
-      const advice = `A write may have taken effect; repeat it with the idempotency key ${idempotencyKey}`;
+      const advice = mayHaveEffect
+        ? `A write may have taken effect; repeat it with the idempotency key ${idempotencyKey}`
+        : "The call had no effect";
       throw new EafError(`${action}: no node answered (${reasons}). ${advice}`, 504, "no_answer", { idempotencyKey });
     },
   };
@@ -108,7 +119,7 @@ async function shouldLeave(node, nodes, timeout) {
   /** @param {URL} url */
   const probe = (url) =>
     fetch(new URL("readyz", url), { signal: AbortSignal.timeout(timeout) })
-      .then((response) => response.text().then(() => (response.ok ? "ready" : "not ready")))
+      .then((response) => response.text().then(() => (response.ok && isFromNode(response) ? "ready" : "not ready")))
       .catch(() => "silent");
   const state = await probe(node);
   if (state !== "not ready") return state === "silent";
@@ -116,7 +127,7 @@ async function shouldLeave(node, nodes, timeout) {
 }
 
 /**
- * Sends one request, and waits until the deadline or until `isStuck`. `failure` means that it should be sent again.
+ * Sends one request, and waits until the deadline or until `isStuck`.
  * @param {URL} url
  * @param {RequestInit} request
  * @param {number} deadline
@@ -150,9 +161,19 @@ async function sendSimulated(url, request, deadline, patience) {
 }
 
 /**
+ * @typedef {object} Attempt
+ * @property {number} status 0 without a complete response
+ * @property {string} reason what went wrong, if anything did
+ * @property {boolean} isUnknown whether a write may have taken effect without being acknowledged
+ * @property {boolean} [isNode] whether a node responded, rather than a proxy or another program
+ * @property {any} [body] a node's JSON
+ * @property {number} [retryAfterMs]
+ */
+
+/**
  * @param {URL} url
  * @param {RequestInit} request
- * @returns {Promise<{status: number, body?: any, failure?: string, retryAfterMs?: number}>}
+ * @returns {Promise<Attempt>}
  */
 async function exchange(url, request) {
   try {
@@ -160,15 +181,43 @@ async function exchange(url, request) {
     const response = await fetch(url, { ...request, redirect: "manual" });
     const { status } = response;
     const text = await response.text();
-    const isJson = status === 200 || response.headers.get("content-type")?.includes("json");
-    const body = text && isJson ? JSON.parse(text) : undefined;
-    const isTransient = status === 408 || status === 429 || status >= 500;
-    const retryAfterMs = status === 429 ? 1000 * Number(response.headers.get("retry-after")) || 0 : 0;
-    return { status, body, retryAfterMs, failure: isTransient ? (body?.error?.message ?? `HTTP ${status}`) : undefined };
+    const retryAfterMs = status === 429 || status === 503 ? 1000 * Number(response.headers.get("retry-after")) || 0 : 0;
+    if (!isFromNode(response)) {
+      return { status, retryAfterMs, reason: describeForeign(response, text), isUnknown: response.ok || status === 408 || status >= 500 };
+    }
+    const body = text ? JSON.parse(text) : undefined;
+    const isUnknown = status >= 500 && status !== 503 && status !== 507;
+    return { status, retryAfterMs, reason: body?.error?.message ?? `HTTP ${status}`, isUnknown, isNode: true, body };
   } catch (error) {
-    const { cause } = /** @type {{cause?: {code?: string}}} */ (error);
-    return { status: 0, failure: cause?.code === "ECONNREFUSED" ? cause.code : String(cause ?? error) };
+    const { cause } = /** @type {{cause?: NetworkError}} */ (error);
+    return { status: 0, reason: cause?.code === "ECONNREFUSED" ? cause.code : String(cause ?? error), isUnknown: !isUnsent(cause ?? {}) };
   }
+}
+
+/** @param {Response} response */
+function isFromNode(response) {
+  return /^\d+$/.test(response.headers.get("gridseal-now") ?? "");
+}
+
+/**
+ * @param {Response} response
+ * @param {string} text
+ */
+function describeForeign({ status, headers }, text) {
+  if (status >= 300 && status < 400 && headers.has("location")) return `HTTP ${status}, a redirect to ${headers.get("location")}`;
+  const detail = headers.get("content-type")?.includes("json") ? `: ${text.slice(0, 200)}` : "";
+  return `HTTP ${status} without a node's GridSeal-Now header${detail}`;
+}
+
+/** @typedef {{code?: string, syscall?: string, errors?: NetworkError[]}} NetworkError */
+
+/**
+ * Whether a request failed before any of it was sent. A host with several addresses has an error for each.
+ * @param {NetworkError} error
+ * @returns {boolean}
+ */
+function isUnsent({ code = "", syscall, errors }) {
+  return errors?.every(isUnsent) ?? (syscall === "connect" || syscall === "getaddrinfo" || HANDSHAKE_ERRORS.test(code));
 }
 
 /**

@@ -155,7 +155,7 @@ class Client:
             raise ClientError(message)
         if exit_code:
             details = response.get("error") if isinstance(response, dict) else None
-            raise _BY_STATUS.get(status, Refused)(message, status, details)
+            raise _BY_STATUS.get(status, Refused)(message, status, details if isinstance(details, dict) else None)
         if isinstance(response, dict) and response.keys() >= {"pending", "missing"} and "assetId" not in response:
             missing = response["missing"]
             raise Pending(message, response["pending"], missing["parties"], missing["admins"])

@@ -128,6 +128,7 @@ def test_calls_reuse_connections():
             self.rfile.read(int(self.headers["content-length"]))
             body = str(self.client_address[1]).encode()
             self.send_response(200)
+            self.send_header("gridseal-now", "1")
             self.send_header("content-length", str(len(body)))
             self.end_headers()
             self.wfile.write(body)

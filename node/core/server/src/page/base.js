@@ -4,11 +4,21 @@ import { request } from './token.js'
 
 const silent = () => { throw new Error('This node is not responding.') }
 
+/** A proxy's error or login page lacks the header that every response of a node has. */
+export const isFromNode = answer => answer.headers.has('gridseal-now')
+
+/** Passes a node's response on, and throws for any other. */
+export function fromNode(answer) {
+  if (isFromNode(answer)) return answer
+  const what = answer.redirected ? `a redirect to ${answer.url}` : `status ${answer.status}`
+  throw new Error(`Something other than the node responded, with ${what}.`)
+}
+
 /** Asks the node to read something. Times out: a machine without power would never answer. */
 export async function read(action, parameters = {}) {
   const given = Object.entries(parameters).filter(([, value]) => value !== undefined && value !== null)
   const query = new URLSearchParams([...given, ['consistency', 'local']])
-  const answer = await request(`/api/${action.replace('.', '/')}?${query}`, { signal: AbortSignal.timeout(8000) }).catch(silent)
+  const answer = await request(`/api/${action.replace('.', '/')}?${query}`, { signal: AbortSignal.timeout(8000) }).then(fromNode, silent)
   const body = await answer.json()
   time.ledger = Number(answer.headers.get('gridseal-now')) || time.ledger
   if (!answer.ok) throw refused(body)
@@ -17,7 +27,7 @@ export async function read(action, parameters = {}) {
 
 /** Reads a document that needn't be JSON. */
 export async function readFile(action, parameters) {
-  const answer = await request(`/api/${action.replace('.', '/')}?${new URLSearchParams(parameters)}`, { signal: AbortSignal.timeout(60000) }).catch(silent)
+  const answer = await request(`/api/${action.replace('.', '/')}?${new URLSearchParams(parameters)}`, { signal: AbortSignal.timeout(60000) }).then(fromNode, silent)
   if (!answer.ok) throw refused(await answer.json())
   return answer.blob()
 }
@@ -31,12 +41,13 @@ function refused({ error: { code, message } }) {
 /** The ledger's time by the last answer. */
 export const time = { ledger: 0 }
 
-/** Asks the node to do something. */
+/** Asks the node to do something. Without its complete response, the outcome is unknown. */
 export async function write(action, body) {
+  const unknown = error => { throw new Error(`${error.message} The request may have taken effect.`) }
   const answer = await fetch(`/api/${action.replace('.', '/')}`, {
     method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body), signal: AbortSignal.timeout(20000),
-  }).catch(silent)
-  const said = await answer.json()
+  }).then(fromNode, silent).catch(unknown)
+  const said = await answer.json().catch(silent).catch(unknown)
   if (!answer.ok) throw refused(said)
   return said
 }

@@ -1,11 +1,11 @@
 // Faults on purpose, in a cluster that `gridseal up` started on this machine.
 
-import { h, named } from './base.js'
+import { h, isFromNode, named, write } from './base.js'
 
 /** What is broken; undefined where nothing may be. */
 export async function faults() {
   const answer = await fetch('/api/break', { signal: AbortSignal.timeout(4000) }).catch(() => undefined)
-  return answer?.ok ? answer.json() : undefined
+  return answer?.ok && isFromNode(answer) ? answer.json() : undefined
 }
 
 // The button, and what is said afterwards.
@@ -42,10 +42,7 @@ export function controls(node, all, faults) {
   const act = harm => async event => {
     event.target.disabled = true
     const other = harm in NETWORK && chosen[node] ? chosen[node] : undefined
-    const body = JSON.stringify({ node, harm, other })
-    const answer = await fetch('/api/break', { method: 'POST', headers: { 'content-type': 'application/json' }, body }).catch(() => undefined)
-    if (answer?.ok) dispatchEvent(new Event('changed'))
-    else said.textContent = answer ? (await answer.json()).error.message : 'This node is not responding.'
+    await write('break', { node, harm, other }).then(() => dispatchEvent(new Event('changed')), error => { said.textContent = error.message })
     event.target.disabled = false
   }
   const button = (harm, word) => h('button', { id: `${harm}-${node}`, onclick: act(harm) }, word)

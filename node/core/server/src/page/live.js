@@ -1,13 +1,11 @@
 // Live trading, which `gridseal up` runs on request, and each node's newest certified epoch.
 
-import { h, moment, number, plural, read, to } from './base.js'
-
-const ask = (options = {}) => fetch('/api/live', { signal: AbortSignal.timeout(4000), ...options })
+import { h, isFromNode, moment, number, plural, read, to, write } from './base.js'
 
 /** The status of live trading; undefined where this page can't switch it. */
 export async function liveStatus() {
-  const answer = await ask().catch(() => undefined)
-  return answer?.ok ? answer.json() : undefined
+  const answer = await fetch('/api/live', { signal: AbortSignal.timeout(4000) }).catch(() => undefined)
+  return answer?.ok && isFromNode(answer) ? answer.json() : undefined
 }
 
 const isOn = live => live?.state === 'trading' || live?.state === 'waiting'
@@ -22,12 +20,7 @@ export function horizon(live) {
 /** A button that switches live trading, and a place for the reason if that fails. */
 function switchButton(on, attributes, ...label) {
   const said = h('span', { role: 'status', class: 'bad' })
-  const send = async () => {
-    const options = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ on }) }
-    const answer = await ask(options).catch(() => undefined)
-    if (answer?.ok) dispatchEvent(new Event('changed'))
-    else said.textContent = answer ? (await answer.json()).error.message : 'This node is not responding.'
-  }
+  const send = () => write('live', { on }).then(() => dispatchEvent(new Event('changed')), error => { said.textContent = error.message })
   return [h('button', { ...attributes, onclick: send }, ...label), said]
 }
 

@@ -1,6 +1,6 @@
 // Signing in to a jointly founded cluster, and downloads with its token.
 
-import { h, moment, section } from './base.js'
+import { fromNode, h, moment, section } from './base.js'
 import { save } from './download.js'
 import { claims, hasToken, request, setToken } from './token.js'
 
@@ -36,7 +36,7 @@ export function signedIn() {
 }
 
 async function download(link) {
-  const answer = await request(link.href)
+  const answer = fromNode(await request(link.href))
   if (!answer.ok) throw new Error((await answer.json()).error.message)
   const name = link.pathname.split('/').at(-1).replace(/(\.json)?$/, '.json')
   save(await answer.blob(), link.download || name)
