@@ -18,13 +18,13 @@ pub(in crate::cli) struct Progress {
 }
 
 impl Progress {
-    /// Begins; `what` is a noun in the plural ("settlements").
+    /// Starts the display. `what` is a plural noun, such as "settlements".
     pub(in crate::cli) fn new(what: &'static str, total: u64) -> Self {
         let bar = std::io::stderr().is_terminal().then(|| {
             let bar = ProgressBar::with_draw_target(Some(total), ProgressDrawTarget::stderr_with_hz(10));
             let template =
                 format!("  {{bar:40}} {{human_pos}} of {{human_len}} {what}, {{per_sec}}, {{eta}} left");
-            // The template is fixed; were it wrong, the default style would do.
+            // An invalid template only costs the styling.
             bar.set_style(
                 ProgressStyle::with_template(&template).unwrap_or_else(|_| ProgressStyle::default_bar()),
             );
@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_tenth_is_said_once() {
+    fn each_ten_percent_step_is_reported_once() {
         let said: Vec<u64> = (0..168)
             .filter_map(|step| tenth_passed(step, step + 1, 168))
             .collect();

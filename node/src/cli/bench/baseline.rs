@@ -18,7 +18,7 @@ use super::latency::Latencies;
 
 /// Sizes of the writes, and how many of each.
 const WRITES: [(usize, usize); 3] = [(4 << 10, 250), (64 << 10, 150), (512 << 10, 60)];
-/// Files that are written at once: one a node.
+/// The number of files that are written concurrently, one per node.
 const AT_ONCE: usize = 3;
 /// Round trips, and bytes each way.
 const TRIPS: usize = 4_000;
@@ -49,7 +49,7 @@ impl Percentiles {
 /// The machine's baseline.
 #[derive(Debug, Clone)]
 pub(super) struct Baseline {
-    /// By size: one file, and three at once.
+    /// For each write size, the latency with one file and with three concurrent files.
     writes: Vec<(usize, Percentiles, Percentiles)>,
     trip: Percentiles,
 }
@@ -71,7 +71,7 @@ impl Baseline {
         })
     }
 
-    /// What a single record may take: 1.5 × (three concurrent syncs of 4 KiB and two round trips), medians.
+    /// The latency target for one record: 1.5 × (three concurrent syncs of 4 KiB and two round trips), using medians.
     pub(super) fn single_record_bound_us(&self) -> f64 {
         let syncs = self.writes.first().map_or(0, |(_, _, three)| three.p50);
         BOUND * (syncs + 2 * self.trip.p50) as f64
@@ -90,7 +90,7 @@ impl Baseline {
         })
     }
 
-    /// In words, for people.
+    /// Formats the baseline for the terminal.
     pub(super) fn lines(&self) -> Vec<String> {
         let mut lines: Vec<String> = self
             .writes
@@ -126,7 +126,7 @@ fn write_and_sync(dir: &Path, bytes: usize, count: usize, files: usize) -> io::R
                 let path = dir.join(format!("baseline-{file}"));
                 scope.spawn(move || {
                     let prepared = prepared(&path, bytes, count);
-                    // Everyone arrives, or those who did would wait for ever.
+                    // A thread that failed must reach the barrier too, or the others would block forever.
                     begin.wait();
                     let latencies = prepared.and_then(|file| synced_writes(&file, bytes, count));
                     std::fs::remove_file(&path)?;
@@ -150,7 +150,7 @@ fn write_and_sync(dir: &Path, bytes: usize, count: usize, files: usize) -> io::R
     Ok(Percentiles::of(joined))
 }
 
-/// A file of zeros, written and synced, as the log prepares its own.
+/// Preallocates a file by writing and syncing zeros, as the write-ahead log does.
 fn prepared(path: &Path, bytes: usize, count: usize) -> io::Result<File> {
     let file = OpenOptions::new()
         .create(true)
@@ -177,7 +177,7 @@ fn synced_writes(file: &File, bytes: usize, count: usize) -> io::Result<Latencie
     Ok(latencies)
 }
 
-/// Messages to another thread and back, over TCP.
+/// Times TCP round trips to an echo thread.
 fn round_trips() -> io::Result<Percentiles> {
     let listener = TcpListener::bind("127.0.0.1:0")?;
     let address = listener.local_addr()?;

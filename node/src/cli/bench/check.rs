@@ -16,7 +16,7 @@ use super::payload::LABEL;
 use super::population::{Population, Side, Slice, mixed};
 use server::client::{ApiRequest, Client};
 
-/// About so many journals of an epoch are compared in a row.
+/// The approximate number of one epoch's journals that are compared consecutively.
 const RUN: usize = 1_000;
 
 /// What a check covered.
@@ -81,7 +81,7 @@ pub(super) async fn check(
     Ok(checked)
 }
 
-/// What one epoch may hold.
+/// The slices that were sent for one epoch.
 #[derive(Debug, Default)]
 struct Expected {
     acknowledged: Vec<Slice>,
@@ -167,7 +167,7 @@ async fn journal(
             }
         }
     }
-    // The part of a slice that this side has, as positions in it; empty if they don't meet.
+    // The slice's meters that belong to this journal, as indices into `found`. The range may be empty.
     let within = |slice: &Slice| {
         let (meters, side) = (slice.meters(), &side.meters);
         let position = |meter: usize| meter.clamp(side.start, side.end) - side.start;

@@ -25,7 +25,7 @@ use server::keys::identity::{self, os_entropy};
 const NODES: u64 = 3;
 /// How long nodes may take to agree, after a restart too.
 const TIMEOUT: Duration = Duration::from_secs(120);
-/// Between two looks.
+/// The polling interval.
 const PAUSE: Duration = Duration::from_millis(20);
 
 /// How a cluster differs from the usual one.
@@ -50,7 +50,7 @@ pub(super) struct Setup {
 }
 
 impl Setup {
-    /// Without a `program` it is this one.
+    /// `program` defaults to the running executable.
     pub(super) fn new(dir: &Path, program: Option<&Path>, rules: u32, tls: bool) -> Result<Self, Failure> {
         let program = match program {
             Some(program) => program.canonicalize().map_err(|error| {
@@ -95,7 +95,7 @@ impl Drop for TempDir {
 }
 
 impl Cluster {
-    /// Starts one and waits until every node is ready.
+    /// Starts a cluster and waits until every node is ready.
     pub(super) async fn start(setup: &Setup) -> Result<Self, Failure> {
         let layout = Layout {
             keeps_log: false,
@@ -223,7 +223,7 @@ impl Cluster {
             .collect()
     }
 
-    /// The most memory that the largest node ever had.
+    /// The highest peak resident memory of any node, in bytes.
     pub(super) fn peak_rss(&self) -> Result<u64, Failure> {
         Ok(self.peak_rss_by_node()?.into_iter().max().unwrap_or(0))
     }
@@ -285,7 +285,7 @@ impl Cluster {
         })
     }
 
-    /// What all nodes have asked of the disk since they were started.
+    /// The syncs and written bytes of all nodes since they started.
     pub(super) async fn disk_work(&self) -> Result<DiskWork, Failure> {
         let mut all = DiskWork::default();
         for node in 0..self.client.len() {
@@ -301,7 +301,7 @@ impl Cluster {
         Ok(all)
     }
 
-    /// Where a node stands, by itself.
+    /// Reads one node's local status.
     pub(super) async fn status(&self, node: usize) -> Result<Value, Failure> {
         let ask = ApiRequest::new("cluster.status", &json!({})).local();
         let answer = self
@@ -380,7 +380,7 @@ fn size(path: &Path) -> std::io::Result<u64> {
         let entry = entry?;
         match entry.metadata() {
             Ok(metadata) if metadata.is_dir() => all += size(&entry.path())?,
-            // Blocks are of 512 bytes, whatever the file system's are.
+            // `blocks` counts units of 512 bytes, regardless of the file system's block size.
             Ok(metadata) => all += metadata.blocks() * 512,
             // The node has removed it meanwhile.
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}

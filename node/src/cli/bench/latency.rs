@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// Durations, sorted when asked.
+/// Latency samples, which are sorted lazily.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Latencies {
     micros: Vec<u32>,
@@ -10,25 +10,25 @@ pub(super) struct Latencies {
 }
 
 impl Latencies {
-    /// Takes one more; beyond 71 minutes it counts as 71 minutes.
+    /// Adds a sample, saturating at 71 minutes.
     pub(super) fn add(&mut self, took: Duration) {
         self.micros
             .push(u32::try_from(took.as_micros()).unwrap_or(u32::MAX));
         self.sorted = false;
     }
 
-    /// Takes all of another.
+    /// Adds all samples of `other`.
     pub(super) fn join(&mut self, other: Latencies) {
         self.micros.extend(other.micros);
         self.sorted = false;
     }
 
-    /// How many there are.
+    /// The number of samples.
     pub(super) fn len(&self) -> usize {
         self.micros.len()
     }
 
-    /// The least duration that at least `share` (0 to 1) of all don't exceed; 0 if there are none.
+    /// The nearest-rank quantile `share` (0 to 1), in microseconds; 0 without samples.
     pub(super) fn at(&mut self, share: f64) -> u64 {
         if !self.sorted {
             self.micros.sort_unstable();

@@ -24,17 +24,17 @@ use server::base::stream_protocol;
 use server::client::stream::StreamClient;
 use server::client::{ApiRequest, Client, RawResponse};
 
-/// How long a client that was pushed back waits.
+/// The pause before a retry.
 const PUSHED_BACK: Duration = Duration::from_millis(5);
-/// How long a client tries to connect: a thousand do so at once.
+/// The time limit for connecting. It is long because a thousand clients may connect at once.
 const CONNECT: Duration = Duration::from_secs(30);
 
-/// Which slices there are, in order: epoch after epoch, each meter once in each.
+/// Hands out the slices to send, epoch by epoch.
 #[derive(Debug)]
 pub(super) struct Schedule {
     meters: usize,
     batch: usize,
-    /// How often each meter comes in an epoch.
+    /// Settlements per meter and epoch.
     rounds: u64,
     next: AtomicU64,
 }
@@ -49,7 +49,7 @@ impl Schedule {
         }
     }
 
-    /// The next slice; nobody gets it again.
+    /// Claims the next slice.
     pub(super) fn next(&self) -> Slice {
         self.slice(self.next.fetch_add(1, Ordering::Relaxed))
     }
@@ -82,7 +82,7 @@ pub(super) enum Target {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Acknowledged {
     pub(super) slice: Slice,
-    /// When, and how long after it was first sent.
+    /// When the acknowledgement arrived. `took` counts from the first attempt.
     pub(super) at: Instant,
     pub(super) took: Duration,
 }
@@ -91,9 +91,9 @@ pub(super) struct Acknowledged {
 #[derive(Debug, Default)]
 pub(super) struct LoadResult {
     pub(super) acknowledged: Vec<Acknowledged>,
-    /// Requests whose outcome nobody told.
+    /// Requests with an unknown outcome.
     pub(super) unknown: Vec<Slice>,
-    /// How often a node asked to wait.
+    /// The number of responses with status 429 or 503.
     pub(super) pushed_back: u64,
 }
 
@@ -104,7 +104,7 @@ impl LoadResult {
     }
 }
 
-/// A load under way.
+/// A running load.
 pub(super) struct Load {
     shared: Arc<Shared>,
     clients: JoinSet<Result<LoadResult, Failure>>,
@@ -118,13 +118,13 @@ struct Shared {
     target: Target,
     leader: AtomicUsize,
     stop: AtomicBool,
-    /// Silence is expected: the nodes are being killed.
+    /// Set while the nodes are being killed, when missing responses are expected.
     dying: AtomicBool,
     /// Settlements acknowledged so far.
     acknowledged: AtomicU64,
-    /// Told of each acknowledgement.
+    /// Notified of each acknowledgement.
     progress: Arc<Notify>,
-    /// Settlements acknowledged so far, by epoch, until an epoch is complete; then it goes to whoever listens.
+    /// The acknowledged settlements of each incomplete epoch. A completed epoch is removed and sent to `complete`.
     open: Mutex<BTreeMap<u64, u64>>,
     complete: Option<mpsc::UnboundedSender<u64>>,
     throttle: Throttle,
@@ -141,7 +141,7 @@ pub(super) struct LoadSpec {
     pub(super) target: Target,
     /// The position of the leader at the beginning.
     pub(super) leader: usize,
-    /// Hears of epochs in which every meter's settlement is acknowledged.
+    /// Receives each epoch whose settlements are all acknowledged.
     pub(super) complete: Option<mpsc::UnboundedSender<u64>>,
     pub(super) throttle: Throttle,
     /// Binary streams to the leader that the clients share, instead of a connection of HTTP each.
@@ -149,10 +149,10 @@ pub(super) struct LoadSpec {
 }
 
 impl LoadSpec {
-    /// Packed batches to the leader, as fast as they go.
+    /// A load that sends packed batches to the leader without a rate limit.
     ///
     /// # Errors
-    /// Nobody leads, or the population's rosters are refused.
+    /// There is no leader, or the population's rosters are refused.
     pub(super) async fn packed(
         cluster: &Cluster,
         population: &Arc<Population>,
@@ -200,7 +200,7 @@ impl Load {
         Self { shared, clients }
     }
 
-    /// Completes when a client can't go on, with the reason. Otherwise never.
+    /// Completes only if a client fails, and returns its error.
     pub(super) async fn failed(&mut self) -> Failure {
         match self.clients.join_next().await {
             Some(Ok(Err(failure))) => failure,
@@ -226,7 +226,7 @@ impl Load {
         self.shared.acknowledged.load(Ordering::Relaxed)
     }
 
-    /// What tells whoever waits of the next acknowledgement.
+    /// Returns the notifier that fires on each acknowledgement.
     pub(super) fn progress(&self) -> Arc<Notify> {
         Arc::clone(&self.shared.progress)
     }
@@ -236,7 +236,7 @@ impl Load {
         self.shared.dying.store(true, Ordering::Relaxed);
     }
 
-    /// Lets every client end with the request it is at.
+    /// Stops the clients after their current requests, and merges their results.
     pub(super) async fn stop(mut self) -> Result<LoadResult, Failure> {
         self.shared.stop.store(true, Ordering::Relaxed);
         let mut all = LoadResult::default();
@@ -251,7 +251,7 @@ impl Load {
     }
 }
 
-/// What one request came to.
+/// The outcome of one request.
 enum Outcome {
     Acknowledged,
     Unknown,
@@ -323,7 +323,7 @@ impl Shared {
                 Ok(reply) if matches!(reply.status, 429 | 503) => {
                     *pushed_back += 1;
                     if self.stop.load(Ordering::Relaxed) {
-                        // Certainly without effect, and never to be sent: as good as unknown, for the check.
+                        // The request had no effect and won't be retried. The check allows an unknown slice to be absent.
                         return Ok(Outcome::Unknown);
                     }
                     self.look_for_leader().await;
@@ -339,7 +339,7 @@ impl Shared {
                 }
                 Err(silence) if self.dying.load(Ordering::Relaxed) => {
                     drop(silence);
-                    // A dead node answers at once: without a pause this would spin.
+                    // Connecting to a killed node fails immediately, so the loop would spin without a pause.
                     sleep(PUSHED_BACK).await;
                     return Ok(Outcome::Unknown);
                 }
@@ -348,7 +348,7 @@ impl Shared {
         }
     }
 
-    /// The same over a stream.
+    /// Like [`Shared::persist`], but over a binary stream.
     async fn stream(
         &self,
         me: usize,
@@ -389,7 +389,7 @@ impl Shared {
         }
     }
 
-    /// Counts an acknowledgement, and reports an epoch of which all is acknowledged.
+    /// Counts an acknowledgement, and reports its epoch if that is now complete.
     fn count(&self, slice: &Slice) {
         self.acknowledged.fetch_add(slice.len as u64, Ordering::Relaxed);
         self.progress.notify_waiters();
@@ -399,13 +399,13 @@ impl Shared {
         *settled += slice.len as u64;
         if *settled == self.population.len() as u64 * self.throttle.rounds {
             open.remove(&slice.epoch);
-            // Nobody listens any more at the end.
+            // The sealer stops before the load does.
             let _ = complete.send(slice.epoch);
         }
     }
 }
 
-/// An acknowledgement says how many were booked; a single one's has its statement.
+/// Checks that a batch's response counts all its settlements. The response to a single settlement has no count.
 fn accepted(reply: &RawResponse, slice: &Slice) -> Result<Outcome, Failure> {
     #[derive(serde::Deserialize)]
     struct Accepted {
@@ -429,7 +429,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_meter_comes_once_an_epoch() {
+    fn each_meter_is_scheduled_once_per_epoch() {
         let schedule = Schedule::new(250, 100, 1);
         let slices: Vec<Slice> = (0..6).map(|_| schedule.next()).collect();
         let meters: Vec<(u64, usize)> = slices
@@ -443,7 +443,7 @@ mod tests {
     }
 
     #[test]
-    fn or_as_often_as_said() {
+    fn each_meter_is_scheduled_once_per_round() {
         let schedule = Schedule::new(150, 100, 3);
         let slices: Vec<(u64, usize)> = (0..12)
             .map(|_| schedule.next())

@@ -14,7 +14,7 @@ pub(super) struct Machine {
     memory_bytes: u64,
     kernel: String,
     disk: String,
-    /// Runnable processes, on average over the last minute: more than a few, and others were at work.
+    /// The one-minute load average, which shows whether the machine was idle.
     load: f64,
 }
 
@@ -56,7 +56,7 @@ impl Machine {
         })
     }
 
-    /// In words, for people.
+    /// Formats the description for the terminal.
     pub(super) fn line(&self) -> String {
         format!(
             "{} × {}, {} GiB, Linux {}, {}; load {:.1} at the start{}",

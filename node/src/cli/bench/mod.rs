@@ -103,7 +103,7 @@ impl Bench {
         }
         tokio::select! {
             outcome = self.measure(&plan) => outcome,
-            // The nodes end with this process, the directory with what is dropped here.
+            // Dropping the measurement kills the nodes and removes their directory.
             _ = tokio::signal::ctrl_c() => Err(Failure::Unavailable("interrupted".to_owned())),
         }
     }

@@ -30,7 +30,7 @@ impl Encoder for Single {
     }
 }
 
-/// An object a line, to `balancing.addSettlements`.
+/// One JSON object per line, to `balancing.addSettlements`.
 #[derive(Debug)]
 pub(super) struct Lines;
 
@@ -53,15 +53,15 @@ impl Encoder for Lines {
 #[derive(Debug)]
 pub(super) struct Packed {
     rosters: Vec<RosterId>,
-    /// Meters of a roster; a multiple of the batch, so that no slice has meters of two.
+    /// Meters per roster. It is a multiple of the batch size, so that no slice spans two rosters.
     size: usize,
 }
 
-/// About so many meters are in a roster: their list must fit into a request.
+/// The approximate size of a roster, whose ids must fit into one request.
 const ROSTER: usize = 100_000;
 
 impl Packed {
-    /// Gives the cluster the rosters of a population.
+    /// Registers a population's rosters with the cluster.
     ///
     /// # Errors
     /// As [`Client::call`], or if the cluster refuses.
@@ -115,7 +115,7 @@ impl Encoder for Packed {
     }
 }
 
-/// In which form batches travel. Single settlements are always JSON.
+/// The encoding of batches. Single settlements over HTTP are always JSON.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Encoding {
     Lines,
@@ -144,7 +144,7 @@ pub(super) fn settlements(population: &Population, slice: &Slice) -> Vec<Settlem
     slice.meters().map(settlement).collect()
 }
 
-/// The encoder for batches of a size; the cluster is given what it needs to know.
+/// Returns the encoder for a batch size, after registering any rosters that it needs.
 ///
 /// # Errors
 /// As [`Packed::prepare`].
@@ -156,7 +156,7 @@ pub(super) async fn encoder(
 ) -> Result<Box<dyn Encoder>, Error> {
     Ok(match form {
         _ if batch == 1 => Box::new(Single),
-        // What is encoded for HTTP isn't used on streams.
+        // A streaming load never calls its encoder, so any will do.
         Encoding::Lines | Encoding::Stream => Box::new(Lines),
         Encoding::Packed => Box::new(Packed::prepare(client, population, batch).await?),
     })
@@ -182,7 +182,7 @@ mod tests {
     use serde_json::Value;
 
     #[test]
-    fn what_is_sent_is_what_the_population_says() {
+    fn json_bodies_contain_the_generated_readings() {
         let population = Population::flat(100);
         let slice = Slice {
             epoch: 9,
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn packed_rows_name_meters_by_their_places() {
+    fn packed_rows_identify_meters_by_roster_index() {
         let population = Population::flat(100);
         let packed = Packed {
             rosters: vec![ledger::Digest([1; 32]), ledger::Digest([2; 32])],

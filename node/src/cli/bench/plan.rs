@@ -5,17 +5,17 @@ use std::time::Duration;
 use super::load::Target;
 use super::payload::Encoding;
 
-/// Meters of the SimBench-like year at tier L.
+/// The number of meters in the `year` workload.
 pub(super) const TIER_L: usize = 39_421;
 
 /// The kind and size of a population.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum PopulationKind {
-    /// So many meters without rules.
+    /// This many meters without balancing rules.
     Flat(usize),
-    /// So many assets with rules, and so many contracts; complete epochs are sealed meanwhile.
+    /// The numbers of meters with balancing rules, and of contracts. Complete epochs are sealed under load.
     Grid(usize, usize),
-    /// So many meters of the SimBench-like year; complete epochs are sealed meanwhile.
+    /// This many meters with SimBench-derived readings. Complete epochs are sealed under load.
     Year(usize),
 }
 
@@ -123,7 +123,7 @@ impl Workload {
     }
 }
 
-/// About a minute in all.
+/// A selection of workloads that takes about a minute.
 pub(super) fn quick(measured: Option<Duration>) -> Vec<Workload> {
     let workloads = vec![
         Workload::flat(1, 1, 10_000),
@@ -142,7 +142,7 @@ pub(super) fn quick(measured: Option<Duration>) -> Vec<Workload> {
         .collect()
 }
 
-/// Everything.
+/// All workloads.
 pub(super) fn full(measured: Option<Duration>) -> Vec<Workload> {
     let mut workloads = Vec::new();
     for batch in [1, 64, 1_000, 8_000] {
@@ -175,7 +175,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn names_are_unique_and_all_is_there_that_was_promised() {
+    fn plans_have_unique_names_and_the_required_workloads() {
         for plan in [quick(None), full(None)] {
             let names: BTreeSet<&str> = plan.iter().map(|workload| workload.name.as_str()).collect();
             assert_eq!(names.len(), plan.len());

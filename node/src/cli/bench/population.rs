@@ -14,12 +14,11 @@ use super::super::demo::Week;
 
 /// The first epoch that is settled.
 pub(super) const FIRST_EPOCH: u64 = 1_900_000;
-/// Meters whose statements are read at once when the ledger is checked; of larger populations without upstreams
-/// meters are read singly.
+/// The largest flat population that is checked through the root's journal. Larger ones are checked meter by meter.
 const READABLE: usize = 50_000;
 /// Meters below one upstream.
 const STREET: usize = 100;
-/// Streets below one upstream of theirs.
+/// Streets per town.
 const TOWN: usize = 100;
 
 /// What a meter reads.
@@ -61,7 +60,7 @@ pub(super) struct Population {
     grid: bool,
     /// Contracts between neighbours.
     contracts: usize,
-    /// Readings of real meters, to be repeated; else they are drawn.
+    /// SimBench-derived readings to repeat. Without them, readings are pseudo-random.
     week: Option<Week>,
 }
 
@@ -76,8 +75,8 @@ impl Population {
         }
     }
 
-    /// Meters below streets of a hundred, those below towns of a hundred, every other one a plant; by contract a
-    /// plant sells to its neighbour and a consumer buys from its own. As many assets as said, streets and towns aside.
+    /// A hierarchy with 100 meters per street and 100 streets per town, in which every second meter is a plant. Each of the first
+    /// `contracts` meters has a contract with its neighbour: plants sell, and consumers buy.
     pub(super) fn grid(meters: usize, contracts: usize) -> Self {
         Self {
             grid: true,
@@ -86,8 +85,7 @@ impl Population {
         }
     }
 
-    /// As [`Population::grid`], with the readings of the street that ships with the product, each meter of it
-    /// standing for many, a little larger or smaller; its photovoltaics owners sell to their neighbours.
+    /// Like [`Population::grid`], with scaled copies of the demonstration's readings. Only plants have contracts.
     pub(super) fn year(meters: usize) -> Self {
         Self {
             week: Some(Week::shipped()),
@@ -119,7 +117,7 @@ impl Population {
                 #[expect(clippy::cast_possible_truncation, reason = "below the number of rows")]
                 let row = &week.epochs[(epoch % rows) as usize].1;
                 let column = meter % row.len();
-                // Between 80 and 120 % of the real one.
+                // Each copy of a meter is scaled to between 80 and 120 %.
                 let scale = i64::try_from(80 + meter / row.len() * 7 % 41).unwrap_or(100);
                 row[column] * scale / 100
             }
@@ -128,7 +126,7 @@ impl Population {
                 i64::try_from(drawn).unwrap_or(0)
             }
         };
-        // Which way a positive amount flows is said by the rule; without one, it is consumed.
+        // A balancing rule sets the direction of positive values. Without a rule, production must be negative.
         let wh = if !self.grid && self.delivers(meter) {
             -wh
         } else {
@@ -140,7 +138,7 @@ impl Population {
         }
     }
 
-    /// Whether a meter's amounts flow out of it.
+    /// Whether a meter measures production.
     pub(super) fn delivers(&self, meter: usize) -> bool {
         match &self.week {
             Some(week) => week.produces(meter % week.meters.len()),
@@ -149,7 +147,7 @@ impl Population {
         }
     }
 
-    /// Where the ledger has each meter's statements once.
+    /// The assets whose journals together contain each meter's statements exactly once.
     pub(super) fn sides(&self) -> Vec<Side> {
         let side = |(street, meters): (usize, Range<usize>)| Side {
             asset: street_id(street),
@@ -237,7 +235,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sides_have_every_meter_once() {
+    fn the_checked_journals_cover_each_meter_once() {
         for population in [
             Population::flat(10),
             Population::flat(READABLE + 1),
@@ -259,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn readings_repeat_and_numbers_come_back() {
+    fn readings_are_deterministic_and_meter_ids_round_trip() {
         let population = Population::flat(20);
         assert_eq!(population.reading(5, 3), population.reading(5, 3));
         assert_ne!(population.reading(5, 3), population.reading(6, 3));
@@ -270,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn the_year_reads_as_the_week_does() {
+    fn the_year_scales_the_readings_of_the_shipped_week() {
         let population = Population::year(340);
         let week = Week::shipped();
         let (epoch, readings) = &week.epochs[48];
@@ -283,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn sellers_have_other_partners() {
+    fn contracts_need_a_neighbour_and_in_the_year_a_plant() {
         let [rules, contracts] = Population::grid(201, 201).prepare();
         assert_eq!(rules.len(), 201 + 3);
         // The last street has a single meter, which has no neighbour.

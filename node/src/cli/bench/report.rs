@@ -39,7 +39,7 @@ pub(super) struct Row {
     pub(super) p50_us: u64,
     pub(super) p99_us: u64,
     pub(super) p999_us: u64,
-    /// Acknowledgements behind the percentiles.
+    /// The number of latency samples.
     pub(super) samples: usize,
     pub(super) cpu_s_per_million: f64,
     pub(super) bytes_per_settlement: f64,
@@ -58,7 +58,7 @@ pub(super) struct Row {
 }
 
 impl Row {
-    /// The promised shape.
+    /// The row for `--json`, whose fields are stable.
     pub(super) fn json(&self) -> Value {
         json!({
             "name": self.name,
@@ -91,7 +91,7 @@ impl Row {
         ]
     }
 
-    /// What the table has no room for.
+    /// A line with the measurements that the table omits.
     pub(super) fn note(&self) -> String {
         let nodes: Vec<String> = self
             .shares
@@ -174,7 +174,7 @@ pub(super) fn in_workload(name: &str, failure: Failure) -> Failure {
     }
 }
 
-/// Rounded to a unit's fraction; JSON has no infinities.
+/// Rounds to a multiple of `1 / per_unit`. Non-finite numbers become 0, because JSON can't represent them.
 fn rounded(number: f64, per_unit: f64) -> f64 {
     if number.is_finite() {
         (number * per_unit).round() / per_unit

@@ -84,7 +84,7 @@ impl Sealer {
 
     /// Finishes the current epoch and waits for the outstanding certificates.
     pub(super) async fn stop(self) -> Result<Seals, Failure> {
-        // If it has already ended, its result says why.
+        // Sending fails only if the task has exited; awaiting it returns its error.
         let _ = self.stop.send(true);
         self.work
             .await

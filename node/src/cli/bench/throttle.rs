@@ -16,25 +16,24 @@ pub(super) struct Throttle {
     pub(super) rounds: u64,
     /// How many epochs are sealed already, and how many more may be open at once.
     pub(super) ahead: Option<(watch::Receiver<u64>, u64)>,
-    /// At most so many settlements a second, evenly. Then latency counts from the moment a request was due, so that
-    /// those that couldn't be sent because others waited count too.
+    /// A fixed rate. Latency then counts from when a request was due, which avoids coordinated omission.
     pub(super) rate_limit: Option<RateLimit>,
 }
 
 /// A fixed rate, shared by all clients.
 #[derive(Debug, Clone, Default)]
 pub(super) struct RateLimit {
-    /// How many settlements a second, and when the next request is due; `None`: as fast as they go.
+    /// The settlements per second, and when the next request is due. `None` means no limit.
     schedule: Arc<Mutex<Option<(f64, Instant)>>>,
 }
 
 impl RateLimit {
-    /// From now on so many settlements a second.
+    /// Sets the settlements per second, starting now.
     pub(super) fn set(&self, per_second: f64) {
         *self.schedule.lock() = Some((per_second, Instant::now()));
     }
 
-    /// Takes the next turn, for so many settlements, which could not be sent before `ready`: when they are due.
+    /// Reserves the next time slot for `settlements`, no earlier than `ready`, and returns its start.
     fn turn(&self, settlements: usize, ready: Option<Instant>) -> Option<Instant> {
         let mut schedule = self.schedule.lock();
         let (per_second, next) = schedule.as_mut()?;
@@ -55,10 +54,10 @@ impl Default for Throttle {
 }
 
 impl Throttle {
-    /// Waits until this slice is due: until its epoch may be open (or nobody seals any more), and its turn comes.
-    /// Returns the moment from which its latency counts.
+    /// Waits until sealing has come close enough to the slice's epoch, or has stopped, and then for the rate limit. Returns the time
+    /// from which the slice's latency counts.
     pub(super) async fn wait(&self, slice: &Slice) -> Instant {
-        // A turn that came while the epoch could not be open yet is put off; one that came while all clients were busy is not.
+        // Waiting for seals shifts the schedule. Waiting for a free client doesn't, so it counts as latency.
         let mut ready = None;
         if let Some((sealed, most)) = &self.ahead {
             let near = |sealed: &u64| slice.epoch < FIRST_EPOCH + sealed + most;
@@ -82,7 +81,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn turns_come_evenly_and_later_only_where_nothing_could_be_sent() {
+    async fn time_slots_follow_the_rate_and_start_no_earlier_than_ready() {
         let rate_limit = RateLimit::default();
         assert_eq!(
             rate_limit.turn(100, None),

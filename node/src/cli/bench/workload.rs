@@ -55,7 +55,7 @@ impl Usage {
     }
 }
 
-/// Runs a workload to its row, at `rate` settlements a second or as fast as possible.
+/// Runs a workload at `rate` settlements per second, or as fast as possible, and returns its results.
 ///
 /// # Errors
 /// If the cluster refuses the load, loses an acknowledged settlement, or the nodes disagree.
@@ -110,7 +110,7 @@ pub(super) async fn run(setup: &Setup, workload: &Workload, rate: Option<u32>) -
             let from = Usage::take(&cluster).await?;
             let until = from.at + workload.measured;
             let end = async {
-                // However slow the machine is, there is something to measure.
+                // Wait for at least one acknowledgement, so that even a slow machine yields a sample.
                 tokio::join!(sleep_until(until), progress.notified());
                 Usage::take(&cluster).await
             };
@@ -129,7 +129,7 @@ pub(super) async fn run(setup: &Setup, workload: &Workload, rate: Option<u32>) -
         None => Seals::default(),
     };
 
-    // Everything dies in the middle of the work.
+    // Kill all nodes while requests are in flight.
     sleep(BEFORE_THE_CRASH).await;
     load.expect_crash();
     let restart = async {
@@ -161,7 +161,7 @@ async fn streams(client: &Client, node: usize) -> Result<Vec<StreamClient>, Fail
     Ok(streams)
 }
 
-/// The figures between two marks.
+/// Computes the results for the time between two usage samples.
 fn measured(workload: &Workload, (from, to): (Usage, Usage), sent: &LoadResult, peak_rss: u64) -> Row {
     let within = |at: Instant| at >= from.at && at < to.at;
     let mut latencies = Latencies::default();
@@ -239,7 +239,7 @@ async fn send_singly(client: &Client, action: &str, items: &[Value]) -> Result<(
         .await
 }
 
-/// The term that the nodes are in: one more, and there was an election.
+/// The leader's Raft term, which each election increases.
 async fn term(cluster: &Cluster) -> Result<u64, Failure> {
     let leader = cluster.leader().await?;
     Ok(cluster.status(leader).await?["term"].as_u64().unwrap_or(0))

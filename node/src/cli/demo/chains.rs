@@ -11,10 +11,10 @@ use server::client::{ApiRequest, Client};
 
 /// How long certificates and slower nodes are waited for.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// Between two looks.
+/// The polling interval.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// A chain that all nodes have alike.
+/// A summary of the chain that all nodes agree on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Chain {
     pub(super) blocks: usize,
@@ -65,7 +65,7 @@ fn certified(block: &Value) -> bool {
     block["certified"] == true
 }
 
-/// All blocks that a node has, from its own memory.
+/// Reads all blocks from one node's local state.
 async fn read(client: &Client, node: usize) -> Result<Vec<Value>, Failure> {
     let mut chain: Vec<Value> = Vec::new();
     loop {
@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_chains_are_summed_up_and_a_difference_is_named() {
+    fn equal_chains_are_summarised_and_a_differing_block_is_reported() {
         let client = Client::new(["a:1".to_owned(), "b:2".to_owned()], Duration::ZERO);
         let chain = vec![block(5, "aa", 3), block(9, "bb", 2), block(11, "cc", 0)];
         let same = equal(&client, &[chain.clone(), chain.clone()]).expect("they are equal");

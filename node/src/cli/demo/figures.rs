@@ -18,7 +18,7 @@ use server::client::{ApiRequest, Client};
 
 /// Reads under way at once.
 const AT_ONCE: usize = 16;
-/// Balances in one answer: the most that nodes give.
+/// The largest page of balances that a node returns.
 const PAGE: usize = 100;
 /// With more epochs outside the week than this, the contracts' totals are not compared.
 const MOST_OTHER_EPOCHS: usize = 2_000;
@@ -193,7 +193,7 @@ async fn crossing(client: &Client, turn: usize, epoch: u64) -> Result<Crossing, 
         ) {
             (Some("residual"), Some(GRID), Some(GROUP)) => sum.from_grid += energy,
             (Some("residual"), Some(GROUP), Some(GRID)) => sum.to_grid += energy,
-            // Every contract of the street has its mirror here: the group makes up what the seller sold.
+            // Each sale has a counter statement, in which the group supplies the seller with the energy sold.
             (Some("counter"), Some(GROUP), _) => {
                 sum.traded += energy;
                 sum.contracts
@@ -210,7 +210,7 @@ fn figure(value: &Value, field: &str) -> i64 {
 }
 
 impl Figures {
-    /// The figures for people.
+    /// Formats the figures for the terminal.
     pub(super) fn lines(&self) -> Vec<String> {
         let kwh = |wh: i64| format!("{:>8} kWh", thousands(i128::from((wh + 500) / 1_000)));
         let local = self.production - self.to_grid;

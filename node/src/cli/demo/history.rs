@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::super::Failure;
 use server::client::{ApiRequest, Client};
 
-/// Epochs in one answer: the most that nodes give.
+/// The largest page of epochs that a node returns.
 const PAGE: u64 = 1_000;
 
 /// The entries of `balancing.epochs` within a range, oldest first. A range may end at `u64::MAX`.

@@ -20,12 +20,12 @@ const WINDOW: usize = 4;
 /// Requests under way at once.
 const AT_ONCE: usize = 12;
 
-/// What had to be done.
+/// The work of this run, excluding that of earlier runs.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Done {
-    /// Settlements booked now; the others were there.
+    /// The number of settlements booked.
     pub(super) settled: u64,
-    /// Epochs sealed now; the others were.
+    /// The number of epochs sealed.
     pub(super) sealed: u64,
 }
 
@@ -54,7 +54,7 @@ pub(super) async fn prepare(client: &Client, week: &Week, street: &Street) -> Re
         .iter()
         .map(|body| named("contract.add", body, "contractId"))
         .collect();
-    // Contracts go one at a time: the order in which they are added (their age) decides turns in the deal.
+    // Contracts are added sequentially, because their order breaks ties in the allocation.
     for (batch, at_once) in [(assets, AT_ONCE), (contracts, 1)] {
         stream::iter(batch.iter().enumerate())
             .map(|(turn, ask)| async move {
@@ -120,7 +120,7 @@ async fn window(
     Ok(done)
 }
 
-/// Whether the window's settlements are in the ledger: all are if one is.
+/// Whether the window is booked. It is one atomic batch, so checking one settlement is enough.
 async fn booked(
     client: &Client,
     turn: usize,

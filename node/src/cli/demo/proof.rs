@@ -10,12 +10,12 @@ use super::week::Week;
 use server::client::{ApiRequest, Client};
 use server::keys::identity::genesis_path;
 
-/// What was proved, and where the proof lies.
+/// A verified proof and its file.
 #[derive(Debug)]
 pub(super) struct Proved {
-    /// What the seal is of.
+    /// The seal's asset and epoch.
     pub(super) what: String,
-    /// The verifier's words.
+    /// The verifier's output.
     pub(super) verdict: String,
     pub(super) file: PathBuf,
 }

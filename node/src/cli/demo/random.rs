@@ -34,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_stream_is_the_published_one_and_stays_in_bounds() {
+    fn numbers_match_the_splitmix64_reference_and_stay_in_range() {
         // First outputs of SplitMix64 for seed 0, as its author's reference prints them.
         let mut zero = Seeded::new(0);
         assert_eq!(

@@ -19,13 +19,13 @@ use super::week::{Kind, Week};
 
 /// The balancing group of the street.
 pub(super) const GROUP: &str = "LV3.101";
-/// What stands above it: the rest of the network.
+/// The group's upstream, which represents the rest of the grid.
 pub(super) const GRID: &str = "grid";
 
 /// The epochs after the week that live trading can fill.
 pub(super) const LIVE_EPOCHS: u16 = 1_344;
 
-/// Decides the pairing and the contracts. Another seed is another book.
+/// The seed for the plants' owners and the contracts.
 const SEED: u64 = 101;
 /// g of CO2 equivalent per kWh of photovoltaics.
 const PV_GRAMS_PER_KWH: i64 = 40;
@@ -42,7 +42,7 @@ pub(super) struct Street {
 }
 
 impl Street {
-    /// The book for these meters.
+    /// Generates the households and contracts for the week's meters.
     pub(super) fn generate(week: &Week) -> Self {
         let ids = |kind| {
             week.meters
@@ -109,7 +109,7 @@ impl Street {
         assets
     }
 
-    /// The group's description: booked last, so that its being there says that all the rest is.
+    /// The group's metadata. It is written last, so its presence marks the setup as complete.
     pub(super) fn last(&self) -> Value {
         json!({"assetId": GROUP, "type": "balance",
             "source": "SimBench LV3.101, 2016 week 23 (ODbL); contracts and pairing generated"})
@@ -126,7 +126,7 @@ pub(super) fn settlements(week: &Week, epoch: u64, readings: &[i64]) -> Vec<Valu
     week.meters.iter().zip(readings).map(settle).collect()
 }
 
-/// One contract: a fifth firm and small, the others as available or matched and of a quarter-hour's order.
+/// Generates a contract. A fifth are small and firm; the others are as-available or matched, with a larger cap.
 fn contract(
     seeded: &mut Seeded,
     id: String,
@@ -170,7 +170,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn the_book_is_the_same_every_time_and_whole() {
+    fn the_generated_street_is_deterministic_and_consistent() {
         let week = Week::shipped();
         let (street, again) = (Street::generate(&week), Street::generate(&week));
         assert_eq!(street.contracts, again.contracts);

@@ -5,7 +5,7 @@
 
 use data::WEEK;
 
-/// Which way a meter counts.
+/// What a meter measures.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
     /// Consumption of a household.
@@ -19,7 +19,7 @@ pub(super) enum Kind {
 pub(in crate::cli) struct Meter {
     /// Its asset id, as the data names it: `LV3.101_Load_7`.
     pub(super) id: String,
-    /// Which way it counts.
+    /// Whether it measures consumption or production.
     pub(super) kind: Kind,
 }
 
@@ -119,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_shipped_week_is_what_its_readme_says() {
+    fn the_shipped_week_has_the_documented_totals() {
         let week = Week::shipped();
         let count = |kind| week.meters.iter().filter(|meter| meter.kind == kind).count();
         assert_eq!(
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn malformed_data_is_said() {
+    fn malformed_data_is_rejected() {
         for bad in [
             "",
             "epoch,wind:1\n",

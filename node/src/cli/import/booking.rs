@@ -18,10 +18,10 @@ use super::sending::Sender;
 use super::window::{Entry, Files, Overruled, Window};
 use server::client::Client;
 
-/// What became of the values.
+/// The numbers of imported values by outcome.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Booked {
-    /// New, or other than what was there.
+    /// Values that were new or changed.
     booked: u64,
     /// Those of them that had another value before.
     corrected: u64,
@@ -107,7 +107,7 @@ pub(super) async fn run(
         let lookup = Lookup::new(client, &window, files.assets.is_some()).await?;
         let changes = plan(&lookup, files, &window, &mut planner, &undone).await?;
         planner.known += window.repeated;
-        // Before anything is replaced, in case the command is interrupted.
+        // Print the warnings before booking, so that an interruption can't replace values silently.
         overruled
             .lines(files.paths)
             .chain(planner.take_lines())

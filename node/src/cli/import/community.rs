@@ -25,7 +25,7 @@ use server::outln;
 /// Meters that a message names.
 const NAMED: usize = 50;
 
-// No comment of its own: the help would begin with it.
+// This has no doc comment, because clap would print it at the top of the help.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct CommunityImport {
     /// Print the summary as JSON.
@@ -121,7 +121,7 @@ impl CommunityImport {
         let (due, recent): (BTreeSet<u64>, BTreeSet<u64>) =
             counts.keys().partition(|epoch| **epoch < sealed_before);
         certification::wait(client, due, &files.clock).await?;
-        // New seals have included them.
+        // The late values are now covered by new seals.
         booked.late = 0;
         community.note_gaps(&review, *first..last + 1).await;
 
@@ -288,7 +288,7 @@ fn sealed_before(sealer: Sealer, now: u64) -> Result<u64, Failure> {
     }
 }
 
-/// By the ledger's time.
+/// The current epoch according to the ledger's time.
 async fn current_epoch(client: &Client) -> Result<u64, Failure> {
     let answer = client
         .call(0, &ApiRequest::new("cluster.genesis", &json!({})))

@@ -22,7 +22,7 @@ struct Seen<'a> {
     contradiction: Option<String>,
 }
 
-/// Looks at values as they are read.
+/// Checks the direction of each value as it is read.
 pub(super) struct Directions<'a> {
     terms: &'a Terms,
     meters: BTreeMap<Arc<str>, Seen<'a>>,
@@ -86,7 +86,7 @@ impl<'a> Directions<'a> {
         });
         let findings: Vec<String> = findings.take(NAMED).collect();
         if findings.is_empty() {
-            // No declaration could confirm such a bidirectional meter, so it isn't refused.
+            // Bidirectional meters only get a warning, because the user has no declaration with which to override a refusal.
             let doubtful = self.meters.iter().filter(|(_, seen)| seen.profile.is_solar());
             for (id, _) in doubtful.take(NAMED) {
                 text::note(&format!(

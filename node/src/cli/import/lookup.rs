@@ -22,7 +22,7 @@ const ROOT: &str = "eaf_generic_balancegroup";
 pub(super) const AT_ONCE: usize = 8;
 /// The most that `balancing.epochs` returns.
 pub(super) const PAGE: usize = 1_000;
-/// From so many meters on, and so many epochs, reading upstreams saves requests.
+/// The number of meters, and of epochs, from which reading upstreams saves requests.
 const MANY: usize = 4;
 /// Reading so many statements costs about as much as a request.
 const STATEMENTS_A_REQUEST: usize = 32;
@@ -152,7 +152,7 @@ impl<'a> Lookup<'a> {
         let mut totals = BTreeMap::new();
         if meters.len() >= MANY && !self.upstreams.is_empty() {
             totals = self.read_upstreams(epoch, &meters).await?;
-            // Only the meter's own journal has all its marks, in order.
+            // Only the meter's own journal has all the statements that mark its estimates, in order.
             totals.retain(|_, stored| !stored.has_marks);
             for entry in entries.iter().filter(|entry| entry.estimated) {
                 totals.remove(&entry.meter);
@@ -283,7 +283,7 @@ impl<'a> Lookup<'a> {
 
     /// `None` if the asset is unknown.
     async fn ask<T: DeserializeOwned>(&self, action: &str, body: Value) -> Result<Option<T>, Failure> {
-        // First the cheap way: without a round to the other nodes, and without a tree of JSON values.
+        // Try a local read first, which needs no round trip to the other nodes, and decode it directly from the bytes.
         let ask = ApiRequest::new(action, &body);
         let node = (0..self.client.len()).find(|node| self.client.address(*node) == self.recent);
         if let Ok(reply) = self.client.send(node.unwrap_or(0), &ask.clone().local()).await?
@@ -305,7 +305,7 @@ impl Statement {
         self.meter.as_deref().filter(|_| self.kind == "metered").map(tidy)
     }
 
-    /// A statement that takes something back runs the other way, so its direction gives the sign.
+    /// Adds a statement to its label's total. A reversal swaps sender and receiver, so the direction gives the sign.
     fn add_to(self, stored: &mut Stored) {
         let sign = if self.meter.as_ref() == Some(&self.to) {
             1

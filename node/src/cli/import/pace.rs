@@ -8,25 +8,25 @@ use tokio::time::{Instant, sleep};
 use super::super::Failure;
 use server::client::{ApiRequest, Client};
 
-/// Sealed values that may wait for an archive. Nodes bear more, but need the memory for it.
+/// The number of sealed but unarchived values above which the import pauses, to limit the nodes' memory.
 const MOST: u64 = 200_000;
-/// Sealed values between two looks at the nodes.
+/// The number of sealed values between two polls of the nodes.
 const LOOK: u64 = 20_000;
 const PAUSE: Duration = Duration::from_millis(50);
-/// An archive that hasn't grown for so long has nothing to write yet.
+/// If the archives don't grow for this long, no epoch is due for archiving, and the import continues.
 const PATIENCE: Duration = Duration::from_secs(2);
 
-/// What was sealed, and what of it waits.
+/// Tracks the epochs that are sealed but not yet archived.
 #[derive(Debug, Default)]
 pub(super) struct Pace {
-    /// How many values each epoch had that no archive may have yet, oldest first.
+    /// The number of values in each such epoch, oldest first.
     waiting: VecDeque<u64>,
     /// Their sum.
     values: u64,
-    /// Epochs that the slowest archive had at the last look.
+    /// The number of archived epochs on the slowest node at the last poll.
     archived: Option<u64>,
     since_look: u64,
-    /// More than [`MOST`] where nodes keep more in memory.
+    /// A limit above [`MOST`], for nodes that keep more in memory before they archive.
     most: u64,
 }
 
@@ -57,7 +57,7 @@ impl Pace {
         }
     }
 
-    /// Takes in how many epochs lie in files; whether these are more than before.
+    /// Records the number of archived epochs, and returns whether it has grown.
     fn look(&mut self, archived: Option<u64>) -> bool {
         let Some(archived) = archived else { return false };
         let before = self.archived.replace(archived).unwrap_or(archived);
@@ -71,7 +71,7 @@ impl Pace {
 /// Epochs in the archive of the node that has the fewest; `None` if no node says so.
 async fn archived(client: &Client) -> Result<Option<u64>, Failure> {
     let mut least = None;
-    // A node that is down or cut off gets no entries to fill its memory with.
+    // Nodes that are down or cut off are skipped: they receive no entries, so their memory doesn't grow.
     for reply in client
         .request_all(&ApiRequest::get("/metrics"))
         .await?
@@ -98,7 +98,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_lies_in_files_waits_no_longer() {
+    fn archived_epochs_leave_the_backlog() {
         let mut pace = Pace {
             waiting: [5, 6, 7].into(),
             values: 18,
@@ -108,7 +108,7 @@ mod tests {
         assert!(!pace.look(None) && !pace.look(Some(40)));
         assert!(pace.look(Some(42)));
         assert_eq!((pace.values, pace.waiting.len()), (7, 1));
-        // Somebody else seals, too.
+        // Other clients' epochs are archived too, so the count can grow by more than the backlog.
         assert!(pace.look(Some(50)));
         assert_eq!(pace.values, 0);
     }

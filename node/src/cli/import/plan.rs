@@ -173,7 +173,7 @@ impl<'a> Planner<'a> {
                 (*fate, is_cleared) = (Fate::Replaced, true);
             }
             if *fate == Fate::Replaced {
-                // No import books CO2.
+                // Imports never book CO2, so a total with CO2 or an unusual label probably comes from another client.
                 if !may_replace(total) && (total.co2 != 0 || !channel.has_usual_label()) {
                     return Err(other_client(total));
                 }
@@ -195,7 +195,7 @@ impl<'a> Planner<'a> {
             .filter(is_confirmed)
             .collect();
         for ((entry, amount), verdict) in cell.into_iter().zip(&new).zip(comparison.verdicts) {
-            // A value that was known through a label that is now cleared must be booked after all.
+            // A value that matched a total under another label must be booked after all if that total is cleared.
             let verdict = if is_cleared { Verdict::Correction } else { verdict };
             *match verdict {
                 Verdict::New => &mut self.new,

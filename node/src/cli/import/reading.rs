@@ -10,10 +10,10 @@ use super::super::Failure;
 use super::super::progress::Progress;
 
 const MEGABYTE: u64 = 1_000_000;
-/// What is smaller is read in a moment.
+/// The total file size from which progress is shown.
 const LARGE: u64 = 20 * MEGABYTE;
 
-/// How much of some files was read.
+/// Tracks the progress of reading a set of files.
 pub(super) struct Reading(Option<Progress>);
 
 impl Reading {
@@ -47,7 +47,7 @@ impl Reading {
     }
 }
 
-/// Reads a file without showing how far it is.
+/// Reads a file without a progress display.
 pub(super) fn read(path: &Path, layout: &Layout, sink: &mut dyn FnMut(Value)) -> Result<Report, Failure> {
     Reading(None).read(path, layout, sink)
 }

@@ -16,7 +16,7 @@ const VOLTS: u64 = 230;
 const PHASES: u64 = 3;
 const QUARTERS_OF_AN_HOUR: u64 = 4;
 
-/// Looks at values as they are read.
+/// Collects warnings while the files are read.
 pub(super) struct Review {
     fuse: u32,
     /// The first values that are too large.
@@ -60,7 +60,7 @@ impl Review {
         }
     }
 
-    /// Takes in what is known of a file once it is read.
+    /// Records the summary of a file that has been read.
     pub(super) fn take(&mut self, path: &Path, summary: &Summary) {
         let time = summary.covered.time();
         for meter in summary.covered.meters() {

@@ -10,7 +10,7 @@ use server::keys::identity::key_x;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Sealer {
     Client,
-    /// They seal an epoch so many epochs after its end.
+    /// The nodes seal each epoch automatically, `grace` epochs after its end.
     Nodes {
         grace: u64,
     },

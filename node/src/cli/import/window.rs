@@ -207,7 +207,7 @@ impl Files<'_> {
                 }
             }
             merged.append(&mut known);
-            // A later entry of `files` is the user's own choice.
+            // Only files of the same entry of `files` are ordered by name; the user chose the order of the entries.
             let last = window.file(&cell[cell.len() - 1]);
             let is_by_name = |loser: &Entry| {
                 self.entries
@@ -270,7 +270,7 @@ impl Files<'_> {
         for (place, mut entry) in known.iter().copied().enumerate() {
             let same = changes().find(|new| after[*new].has_label_of(&before[place]));
             if same.is_none() && !comparison.fates.contains(&(place, Fate::Replaced)) {
-                // A repeated value takes the rank of its repetition, if that is higher.
+                // If a later file confirms a value as measured or with a later issue date, the value inherits that precedence.
                 let repeats = precedence::successors(&before, &after, &comparison, place);
                 let weakest = repeats
                     .iter()

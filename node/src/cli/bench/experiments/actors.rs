@@ -1,7 +1,7 @@
-//! Measures what a second balancing actor gains on a single node, under both versions of the rules.
+//! Measures the speedup from adding a hashing actor on a single node, under rules 1 and 2.
 //!
-//! The ledger seals an epoch first, and the actors recompute it afterwards. So the time from the request until the block is
-//! certified is split where the node reports the entry as applied.
+//! The ledger seals an epoch first. The balancing actor then recomputes it, and hashing actors help with the digests. So the time from
+//! the request until the block is certified is split where the node reports the entry as applied.
 
 use std::time::Duration;
 
@@ -22,9 +22,9 @@ use server::client::{ApiRequest, Client};
 const METERS: usize = 20_000;
 /// Epochs per cluster. Together they stay below the default of `archive.keep_seals`, so that archiving takes no core.
 const EPOCHS: u64 = 7;
-/// Settlements a request.
+/// Settlements per request.
 const BATCH: usize = 8_000;
-/// Between two polls.
+/// The polling interval.
 const PAUSE: Duration = Duration::from_millis(2);
 /// How long an epoch may take.
 const TIMEOUT: Duration = Duration::from_secs(120);

@@ -19,7 +19,7 @@ use super::import::{EPOCHS_A_DAY, FIRST_EPOCH, archived};
 use crate::cli::Failure;
 use crate::cli::support::local_nodes::at;
 
-/// It begins with [`FIRST_EPOCH`].
+/// The billed month, which begins with [`FIRST_EPOCH`].
 const MONTH: &str = "2015-01";
 
 /// The options of this experiment.

@@ -18,15 +18,15 @@ use super::super::population::Population;
 use super::super::throttle::{RateLimit, Throttle};
 use super::{EUROPE, Finding};
 
-/// Meters, and settlements a request.
+/// The number of meters that the load books for.
 const METERS: usize = 10_000;
 const BATCH: usize = 1_000;
 const CLIENTS: usize = 16;
-/// How long it is away.
+/// How long the follower is down.
 const AWAY: Duration = Duration::from_secs(10);
-/// Between two looks.
+/// The polling interval.
 const PAUSE: Duration = Duration::from_millis(10);
-/// How long it may take.
+/// The time limit for catching up.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
 pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
@@ -44,10 +44,10 @@ pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
 
 /// The measurements of one catch-up.
 struct CatchUp {
-    /// Settlements acknowledged while it was away, and how long that was.
+    /// The settlements that were acknowledged while the follower was down.
     missed: u64,
     away: Duration,
-    /// Settlements that it applied until it was level, and how long that took.
+    /// The settlements that the follower applied to catch up.
     applied: u64,
     took: Duration,
 }
@@ -82,7 +82,7 @@ impl CatchUp {
     }
 }
 
-/// Kills a follower under load, and starts it again: with an even rate while the load goes on, without one when it is over.
+/// Kills a follower under load and restarts it. With `even_rate` the load continues; otherwise it stops before the restart.
 async fn return_after(setup: &Setup, even_rate: Option<f64>) -> Result<CatchUp, Failure> {
     let mut cluster = Cluster::start(setup).await?;
     let leader = cluster.leader().await?;
@@ -134,7 +134,7 @@ async fn level(cluster: &Cluster, leader: usize, follower: usize) -> Result<(), 
     let begun = Instant::now();
     loop {
         let goal = cluster.status(leader).await?["applied"].as_u64();
-        // Silent until it is up.
+        // The follower doesn't respond until it has started.
         let answer = cluster.status(follower).await.ok();
         let applied = answer.and_then(|status| status["applied"].as_u64());
         if goal.is_some() && applied >= goal {

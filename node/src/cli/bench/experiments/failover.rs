@@ -27,7 +27,7 @@ const ROUNDS: usize = 10;
 const CLIENTS: usize = 16;
 /// Meters that they report for.
 const METERS: usize = 1_000;
-/// How long all is well between two kills.
+/// How long the cluster runs undisturbed before each kill.
 const CALM: Duration = Duration::from_secs(2);
 /// How long a failover may take at most.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -40,7 +40,7 @@ struct Shared {
     population: Population,
     schedule: Schedule,
     acknowledged: Mutex<Vec<Acknowledged>>,
-    /// When the newest write that is acknowledged was first sent, of those sent latest.
+    /// The latest start time of any acknowledged write.
     newest: watch::Sender<Option<Instant>>,
     stop: watch::Receiver<bool>,
 }
@@ -51,7 +51,7 @@ impl Shared {
         while !*self.stop.borrow() {
             let slice = self.schedule.next();
             let mut ask = encoder.encode(&self.population, &slice);
-            // With a key it may be tried on any node, as often as need be.
+            // The idempotency key makes retries on any node safe.
             ask.key = Some(format!("failover-{}-{}", slice.epoch, slice.first));
             let begun = Instant::now();
             self.client.call(me, &ask).await?.ok(&ask.action)?;
@@ -108,7 +108,7 @@ pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
         cluster.spawn(leader)?;
         cluster.ready().await?;
     }
-    // An error means that the clients have ended, and why comes with them.
+    // Sending fails only if the clients have exited; joining them below returns their errors.
     let _ = stop.send(true);
     while let Some(client) = clients.join_next().await {
         client.map_err(|error| Failure::Broken(format!("a client task failed: {error}")))??;

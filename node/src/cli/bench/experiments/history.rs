@@ -26,17 +26,17 @@ use server::client::ApiRequest;
 const BATCH: usize = 4_000;
 const CLIENTS: usize = 4;
 const METERS: usize = 4_000;
-/// How often each reports in an epoch.
+/// Settlements per meter and epoch.
 const ROUNDS: u64 = 100;
 /// Epochs that may be open at once.
 const AHEAD: u64 = 2;
-/// How long the even rate lasts, that of the European Union's meters, but no more than half of what went; and from when on
-/// its acknowledgements count: those of requests that were under way before don't.
+/// The duration of the fixed-rate phase. Its rate is [`EUROPE`], or half the measured maximum if that is lower. Latencies during the
+/// first [`SETTLING`] are ignored, because they include requests of the full-speed phase.
 const EVENLY: Duration = Duration::from_secs(30);
 const SETTLING: Duration = Duration::from_secs(1);
-/// Reads of archived epochs, each of another one.
+/// The number of archived epochs that are read.
 const READS: u64 = 50;
-/// Looks at memory and disk on the way.
+/// How often memory and disk use are sampled.
 const LOOKS: u64 = 10;
 /// How long the check may take.
 const CHECK: Duration = Duration::from_secs(30);

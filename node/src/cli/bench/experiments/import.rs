@@ -92,7 +92,7 @@ pub(super) async fn run(setup: &Setup, days: u64, meters: u64) -> Result<Finding
 /// Times a snapshot, which from rules 4 on needs a certified checkpoint, and a restart that has no log to replay.
 async fn time_snapshot(cluster: &mut Cluster) -> Result<Finding, Failure> {
     archived(cluster).await?;
-    // Without a new entry, the last snapshot might do.
+    // Without a new log entry, a node could reuse its last snapshot.
     let entry = ApiRequest::new("asset.upsert", &json!({"assetId": "snapshot"}));
     cluster.client.call(0, &entry).await?.ok(&entry.action)?;
     cluster.agreed().await?;

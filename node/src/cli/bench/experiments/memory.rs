@@ -15,14 +15,14 @@ use super::super::load::{Load, LoadSpec};
 use super::super::population::Population;
 use super::Finding;
 
-/// Meters: with each epoch they report once.
+/// The number of meters. Each reports once per epoch.
 const METERS: usize = 100_000;
-/// Settlements before the first look, and until the second.
+/// The numbers of booked settlements at which memory is sampled.
 const BEFORE: u64 = 200_000;
 const UNTIL: u64 = 4_200_000;
 const BATCH: usize = 8_000;
 const CLIENTS: usize = 4;
-/// Between two looks.
+/// The polling interval.
 const PAUSE: Duration = Duration::from_millis(20);
 
 pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
@@ -47,7 +47,7 @@ pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
     })
 }
 
-/// Waits until so many settlements are acknowledged.
+/// Waits until `goal` settlements are acknowledged.
 pub(super) async fn reach(load: &mut Load, goal: u64) -> Result<(), Failure> {
     while load.acknowledged() < goal {
         load.run_for(PAUSE).await?;

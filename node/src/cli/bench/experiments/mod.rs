@@ -21,7 +21,7 @@ use super::super::Failure;
 use super::cluster::Setup;
 use super::report::in_workload;
 
-/// Settlements a second of the European Union's 300 million metering points, every quarter of an hour.
+/// Settlements per second if the European Union's 300 million metering points each report every 15 minutes.
 const EUROPE: f64 = 333_333.0;
 
 /// The experiments to run. Without --quick or --only they run instead of the workloads.
@@ -36,7 +36,7 @@ pub(super) struct Experiments {
     /// Seal whole epochs of 1 000 to 1 000 000 assets, and measure the time per asset.
     #[arg(long)]
     seal_cost: bool,
-    /// Seal epochs on a single node with one and with two balancing actors, and measure the time until they are certified.
+    /// Seal epochs on a single node with and without a hashing actor, and measure the time until they are certified.
     #[arg(long)]
     actors: bool,
     /// Measure a node's memory per settlement of an open epoch.
@@ -62,7 +62,7 @@ pub(super) struct Experiments {
     auctions: market::MarketOptions,
 }
 
-/// An answer, for programs and for people.
+/// An experiment's result, as JSON and as text.
 #[derive(Debug)]
 struct Finding {
     json: Value,
@@ -70,7 +70,7 @@ struct Finding {
 }
 
 impl Experiments {
-    /// Whether any is asked for.
+    /// Whether any experiment is selected.
     pub(super) fn any(&self) -> bool {
         self.failover
             || self.catch_up
@@ -85,7 +85,7 @@ impl Experiments {
             || self.study.homes.is_some()
     }
 
-    /// Runs those that are asked for; says each answer as it comes.
+    /// Runs the selected experiments, and prints each result as soon as it is known.
     ///
     /// # Errors
     /// If the cluster can't be started, refuses, or loses anything.

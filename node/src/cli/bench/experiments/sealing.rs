@@ -25,7 +25,7 @@ use super::Finding;
 const SIZES: [usize; 4] = [1_000, 10_000, 100_000, 1_000_000];
 /// Epochs sealed per size: more of the small ones, whose times vary more.
 const EPOCHS: std::ops::RangeInclusive<usize> = 5..=101;
-/// Settlements a request.
+/// Settlements per request.
 const BATCH: usize = 8_000;
 
 pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
@@ -72,7 +72,7 @@ async fn median(setup: &Setup, size: usize) -> Result<Duration, Failure> {
     Ok(times[times.len() / 2])
 }
 
-/// Settles one epoch and seals it; how long the latter took.
+/// Books and seals one epoch, and returns the time that sealing took.
 async fn seal(
     cluster: &Cluster,
     population: &Population,

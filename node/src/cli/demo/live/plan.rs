@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn it_resumes_only_after_a_whole_demonstration_and_without_gaps() {
+    fn trading_resumes_only_after_a_whole_demonstration_and_without_gaps() {
         let plan = Plan::new(Some(2), 10);
         let resume = |epochs: &[(u64, u64)]| {
             let entry = |(offset, seals): &(u64, u64)| json!({"epoch": MONDAY + offset, "seals": seals});
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_valid_firm_contract_outside_the_street_is_in_the_way() {
+    fn only_a_valid_firm_contract_outside_the_street_prevents_live_trading() {
         for (partner, delivery, until, is_allowed) in [
             ("ann", "firm", Value::Null, false),
             ("ann", "firm", json!(7), false),

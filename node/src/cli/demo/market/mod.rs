@@ -89,7 +89,7 @@ impl Site {
             .call(0, &ApiRequest::new(action, &json!(lists)))
             .await?;
         if !answer.is_ok() && answer.code() != "gate_closed" {
-            // The user may have ordered for one house, which must not keep its neighbours out.
+            // The batch fails as a whole if the user has ordered for one of its houses, so retry each house separately.
             let singly = lists
                 .into_iter()
                 .map(|list| call(&self.client, "market.setOrders", list));

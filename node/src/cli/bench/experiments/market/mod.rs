@@ -164,7 +164,7 @@ async fn measure_memory(setup: &Setup, options: &MarketOptions, seals: bool) -> 
             let first = |time: u64| next.max((time / epoch_ms + 1).next_multiple_of(BATCH));
             let first = order(client, books, BATCH, &mut lead_ms, first).await?;
             if seals {
-                // Booked in advance, values keep their epoch in memory however late it is sealed.
+                // Values that are booked in advance keep their epoch from being archived before it is sealed.
                 let values = (first..first + BATCH).flat_map(|epoch| books.values(epoch));
                 call(client, "balancing.setSettlements", values.collect()).await?;
             }
@@ -318,7 +318,7 @@ async fn until(time: u64) {
     }
 }
 
-/// The nodes have the same clock.
+/// The Unix time in milliseconds. The nodes run on this machine, so they share this clock.
 fn now() -> u64 {
     SystemClock.now().get()
 }

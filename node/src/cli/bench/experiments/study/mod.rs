@@ -46,7 +46,7 @@ struct Job {
     is_optional: bool,
 }
 
-/// What a child process took.
+/// A child process's run time and peak memory.
 struct Cost {
     seconds: f64,
     peak_rss: u64,
