@@ -2,8 +2,9 @@
 
 pub mod config;
 pub(crate) mod https;
-pub(crate) mod id_text;
 pub mod output;
 pub mod seams;
 
 pub use protocol::stream as stream_protocol;
+
+pub(crate) use protocol::id_text;

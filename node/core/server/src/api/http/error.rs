@@ -12,8 +12,7 @@ use axum::http::header::{ACCEPT_ENCODING, ALLOW, CONNECTION, RETRY_AFTER, UPGRAD
 use axum::http::{HeaderName, HeaderValue, Method, StatusCode};
 use ledger::market::MarketRefusal;
 use ledger::{ContractId, ROOT, Refusal, Timestamp};
-use schemars::JsonSchema;
-use serde::Serialize;
+pub(crate) use protocol::{ErrorBody, ErrorDetail};
 use serde_json::{Map, Value, json};
 
 use super::json;
@@ -164,33 +163,9 @@ pub(crate) enum Denial {
     Closed,
 }
 
-#[derive(Serialize, JsonSchema)]
-#[schemars(rename = "Error")]
-pub(crate) struct ErrorBody {
-    error: ErrorDetail,
-    /// EAF's own error string, where EAF had one.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    err: Option<&'static str>,
-    now: u64,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-pub(crate) struct ErrorDetail {
-    code: &'static str,
-    message: String,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "String")]
-    field: Option<Value>,
-    #[serde(flatten)]
-    data: Map<String, Value>,
-}
-
-impl ErrorDetail {
-    /// A refusal that is reported inside a successful response.
-    pub(crate) fn of(refusal: &Refusal) -> ErrorDetail {
-        ApiError::from(refusal.clone()).detail()
-    }
+/// Describes a refusal that is reported inside a successful response.
+pub(crate) fn detail_of(refusal: &Refusal) -> ErrorDetail {
+    ApiError::from(refusal.clone()).detail()
 }
 
 impl From<Refusal> for ApiError {
@@ -376,23 +351,16 @@ impl ApiError {
     }
 
     pub(crate) fn detail(&self) -> ErrorDetail {
-        let mut data = self.data();
-        data.extend(
-            self.retry_after()
-                .map(|seconds| ("retry_after".to_owned(), seconds.into())),
-        );
         ErrorDetail {
-            code: self.status().1,
-            message: self.to_string(),
-            field: data.remove("field"),
-            data,
+            retry_after: self.retry_after(),
+            ..ErrorDetail::new(self.status().1, self.to_string(), self.data())
         }
     }
 
     pub(crate) fn body(&self, now: Timestamp) -> ErrorBody {
         ErrorBody {
             error: self.detail(),
-            err: (self.status().1 == "already_sealed").then_some("balance already sealed"),
+            err: (self.status().1 == "already_sealed").then(|| "balance already sealed".to_owned()),
             now: now.get(),
         }
     }

@@ -13,7 +13,7 @@ use serde_json::json;
 
 use super::records::{self, Booking, Contract, CounterReading, Hex, WrittenContract};
 use super::sealed::{self, Sealed};
-use crate::api::http::error::ErrorDetail;
+use crate::api::http::error::{ErrorDetail, detail_of};
 use crate::api::http::json_writer::JsonWriter;
 use crate::api::http::request::ToAction;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, request};
@@ -520,6 +520,6 @@ fn autoseal(autoseal: &Autoseal) -> AutosealResult<'_> {
     AutosealResult {
         settlement: autoseal.settlement,
         seal: autoseal.result.as_ref().ok().map(seal_id),
-        error: autoseal.result.as_ref().err().map(ErrorDetail::of),
+        error: autoseal.result.as_ref().err().map(detail_of),
     }
 }

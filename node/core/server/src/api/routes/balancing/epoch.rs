@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::api::guard;
-use crate::api::http::error::ErrorDetail;
+use crate::api::http::error::{ErrorDetail, detail_of};
 use crate::api::http::parse::page;
 use crate::api::http::request::require_asset;
 use crate::api::http::spec::{ASSET, ReadScope, limit_param, optional, required, schema};
@@ -285,7 +285,7 @@ async fn epoch(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let held = held.iter().map(|(asset, is_sealed, refusal)| OpenAsset {
         asset_id: asset.as_str(),
         late: *is_sealed,
-        error: refusal.as_ref().map(ErrorDetail::of),
+        error: refusal.as_ref().map(detail_of),
     });
     let parties = flows.parties.iter().map(|party| match party {
         Party::Asset { asset, is_group } => FlowParty::Asset {

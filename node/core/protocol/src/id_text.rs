@@ -3,7 +3,7 @@
 use std::fmt::{Display, Write as _};
 
 /// Characters that have no appearance and no use in a name: zero-width spaces, fillers, and marks of the writing direction.
-pub(crate) fn is_invisible(c: char) -> bool {
+pub fn is_invisible(c: char) -> bool {
     matches!(
         c,
         '\u{ad}'
@@ -19,7 +19,7 @@ pub(crate) fn is_invisible(c: char) -> bool {
 }
 
 /// Joiners, variation selectors and tags, which change how some scripts and emoji look, but not ASCII.
-pub(crate) fn is_shaping(c: char) -> bool {
+pub fn is_shaping(c: char) -> bool {
     matches!(c, '\u{200c}' | '\u{200d}' | '\u{fe00}'..='\u{fe0f}' | '\u{e0000}'..='\u{e01ef}')
 }
 

@@ -1,0 +1,174 @@
+//! The `market` service: auctions, orders and clearings.
+
+use ledger::market::Side;
+use serde::Serialize;
+
+use super::common::{ASSET, LIMIT, OFFSET};
+
+shared! {
+    MARKET = ("marketId", ID, "the market");
+    DELIVERY_EPOCH = ("epoch", DATED in Epoch, "the epoch of delivery, or a time in it");
+    FROM = ("from", DATED in Epoch, "the first epoch, or a date");
+    TO = ("to", DATED in Epoch, "the last epoch, or a date; lower it for older results");
+    EPOCH_LIMIT = ("limit", LIMIT, "maximum number of epochs; default 100, at most 1000");
+}
+
+request! {
+    /// A cleared book: all of it for a reader of the market's asset, else the orders of members that the key may read. Until it
+    /// clears, it shows no orders to anybody.
+    Book = "market.book" [ReadSealed] -> serde_json::Value;
+    required {
+        market_id: String = MARKET,
+        epoch: u64 = DELIVERY_EPOCH,
+    }
+    optional {
+        limit: usize = ("limit", LIMIT, "maximum number of orders; default 1000, at most 10000"),
+        offset: usize = OFFSET,
+    }
+}
+
+request! {
+    /// Prices and volumes, newest first. An epoch without orders has no clearing.
+    Clearings = "market.clearings" [ReadSealed] -> serde_json::Value;
+    required {
+        market_id: String = MARKET,
+    }
+    optional {
+        from: u64 = FROM,
+        to: u64 = TO,
+        limit: usize = EPOCH_LIMIT,
+    }
+}
+
+request! {
+    /// A clearing with its proof, for `gridseal verify`. It waits a few seconds for the certificate.
+    Clearing = "market.clearing" [ReadSealed] -> serde_json::Value;
+    required {
+        market_id: String = MARKET,
+        epoch: u64 = DELIVERY_EPOCH,
+    }
+    optional {
+        asset_id: String = ("assetId", ID, "also prove this member's fill"),
+    }
+}
+
+request! {
+    /// A member's fill and imbalance in each clearing, newest first. Payments are in millionths, and negative if received.
+    Fills = "market.fills" [ReadSealed] -> serde_json::Value;
+    required {
+        market_id: String = MARKET,
+        asset_id: String = ASSET,
+    }
+    optional {
+        from: u64 = FROM,
+        to: u64 = TO,
+        limit: usize = EPOCH_LIMIT,
+    }
+}
+
+request! {
+    /// Replaces a member's orders for an epoch, until its gate. After a refusal the earlier orders stay.
+    SetOrders = "market.setOrders" [Write] -> serde_json::Value;
+    required {
+        market_id: String = MARKET,
+        asset_id: String = ASSET,
+        epoch: u64 = DELIVERY_EPOCH,
+        revision: u64 = ("revision", LIMIT, "higher than that of the orders to replace"),
+        orders: Vec<Order> = ("orders", ORDERS, "limit orders, in Wh and millionths per kWh; an empty list cancels"),
+    }
+}
+
+batch! {
+    /// market.setOrders for several members or epochs, all or none.
+    SetOrdersMany(SetOrders) = "market.setOrdersMany" [Items] -> serde_json::Value;
+}
+
+request! {
+    /// A member's orders and their revision. Before the gate, a private read needs the role operator on the member.
+    Orders = "market.orders" [Read] -> serde_json::Value;
+    required {
+        market_id: String = MARKET,
+        asset_id: String = ASSET,
+        epoch: u64 = DELIVERY_EPOCH,
+    }
+}
+
+request! {
+    /// Creates a market and its asset, or replaces all its terms for the epochs beyond its horizon.
+    Open = "market.open" [Write] -> serde_json::Value;
+    required {
+        market_id: String = MARKET,
+        max_energy: i64 = ("max_energy", ENERGY in Energy, "Wh that a member may order per epoch"),
+        min_price: i64 = ("min_price", SIGNED in Price, "millionths per kWh"),
+        max_price: i64 = ("max_price", SIGNED in Price, "millionths per kWh"),
+        imbalance_buy: i64 = ("imbalance_buy", SIGNED in Price, "millionths that a seller pays per undelivered kWh"),
+        imbalance_sell: i64 = ("imbalance_sell", SIGNED in Price, "millionths that a buyer gets per unused kWh"),
+    }
+    optional {
+        kind: String = ("kind", MARKET_KIND, "uniform by default"),
+        price_rule: String = ("price_rule", PRICE_RULE, "the interval of a uniform price; range by default"),
+        k: f64 = ("k", FRACTION in Fraction, "where the price is in that interval; default 0.5"),
+        gate: f64 = ("gate", GATE in Epochs, "how many epochs before delivery a book closes; default 1"),
+        horizon: u64 = ("horizon", LIMIT in Epochs, "how many epochs ahead it takes orders; default 96"),
+    }
+}
+
+request! {
+    /// Closes a market for the epochs beyond its horizon. Earlier books still take orders and clear.
+    Close = "market.close" [Write] -> serde_json::Value;
+    required {
+        market_id: String = MARKET,
+    }
+}
+
+request! {
+    /// Admits existing assets as members, in this order, all or none.
+    Admit = "market.admit" [Write] -> serde_json::Value;
+    required {
+        market_id: String = MARKET,
+        assets: Vec<String> = ("assets", ASSETS, "the new members"),
+    }
+}
+
+request! {
+    /// A market's terms, the time, and the epochs that take orders with their gates.
+    Get = "market.get" [Read] -> serde_json::Value;
+    required {
+        market_id: String = MARKET,
+    }
+    optional {
+        epoch: u64 = ("epoch", DATED in Epoch, "the terms of this epoch; by default of the first open one"),
+    }
+}
+
+request! {
+    /// The markets, each with only its first open epoch.
+    List = "market.list" [Read] -> serde_json::Value;
+    optional {
+        limit: usize = ("limit", LIMIT, "maximum number of markets; default and at most 1000"),
+        offset: usize = OFFSET,
+    }
+}
+
+request! {
+    /// The members in order of admission: all for a reader of the market's asset, else those that the key may read.
+    Members = "market.members" [Read] -> serde_json::Value;
+    required {
+        market_id: String = MARKET,
+    }
+    optional {
+        limit: usize = LIMIT,
+        offset: usize = OFFSET,
+    }
+}
+
+/// A limit order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub struct Order {
+    /// A bid buys, and an offer sells.
+    pub side: Side,
+    /// The quantity, in Wh.
+    pub energy: i64,
+    /// The limit, in millionths of the currency per kWh.
+    pub price: i64,
+}

@@ -1,0 +1,28 @@
+//! The `meritorder` service: the order in which contracts are served.
+
+use super::common::{ASSET, LIMIT, OFFSET, TERMS_EPOCH, VALID_FROM};
+
+request! {
+    /// An asset's own contracts in the order they are served, whatever their status.
+    Get = "meritorder.get" [Read] -> serde_json::Value;
+    required {
+        asset_id: String = ASSET,
+    }
+    optional {
+        epoch: u64 = TERMS_EPOCH,
+        offset: usize = OFFSET,
+        limit: usize = LIMIT,
+    }
+}
+
+request! {
+    /// Gives the listed contracts of an asset the priorities 1, 2, 3…; contracts not listed keep theirs.
+    Set = "meritorder.set" [Write] -> serde_json::Value;
+    required {
+        asset_id: String = ASSET,
+        mol: Vec<String> = ("mol", MERIT_ORDER, "contracts, or their ids, in the order wanted"),
+    }
+    optional {
+        valid_from: u64 = VALID_FROM,
+    }
+}
