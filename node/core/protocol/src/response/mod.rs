@@ -4,4 +4,4 @@ pub mod books;
 pub mod node;
 mod scalars;
 
-pub use scalars::{Hex, Sum};
+pub use scalars::{Hex, Object, Sum, Text};

@@ -8,73 +8,11 @@ use jiff::civil::Date;
 use ledger::model::estimate::{Estimates, is_mark};
 use ledger::model::statement::MeterSide;
 use ledger::{Epoch, Ledger};
-use schemars::JsonSchema;
-use serde::Serialize;
+use protocol::response::books::run::{Epochs, MeterDays};
 
 use super::history::EpochRows;
 use super::records::{Community, RunError};
 use super::registers::Registers;
-
-/// What a month lacks for a final run.
-#[derive(Clone, Debug, Default, Serialize, JsonSchema)]
-pub(crate) struct Completeness {
-    /// Whether no value, seal or price is missing, and no value has the wrong direction. Estimates count as values.
-    pub(crate) complete: bool,
-    /// Includes the gaps that a backdated change has opened in a billed month since the last run.
-    pub(crate) missing: Vec<MeterDays>,
-    pub(crate) estimated: Vec<MeterDays>,
-    /// Values that contradict their meter's declared direction. They prevent a final run.
-    pub(crate) wrong_direction: Vec<MeterDays>,
-    /// Energy of meters that belong to no member at its time. `member` is empty.
-    pub(crate) unassigned: Vec<MeterDays>,
-    /// The meters that are expected to feed in, and fed in nothing in the month.
-    pub(crate) no_feed_in: Vec<String>,
-    /// The epochs of this month and of billed ones that await a seal, a reseal or a certificate.
-    pub(crate) unsealed: Vec<Epochs>,
-    /// The first missing price, in words.
-    pub(crate) prices: Vec<String>,
-}
-
-#[derive(Clone, Debug, Serialize, JsonSchema)]
-pub(crate) struct MeterDays {
-    /// Without the community's prefix, like `member`.
-    pub(crate) meter: String,
-    pub(crate) member: String,
-    /// `drawn` or `fed-in`, if only that direction is missing.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) direction: Option<&'static str>,
-    days: Vec<Day>,
-}
-
-impl MeterDays {
-    pub(super) fn new(meter: &str, member: &str, days: &BTreeMap<Date, u32>) -> Self {
-        let days = days.iter().map(|(day, &epochs)| Day {
-            day: day.to_string(),
-            epochs,
-        });
-        Self {
-            meter: meter.to_owned(),
-            member: member.to_owned(),
-            direction: None,
-            days: days.collect(),
-        }
-    }
-}
-
-#[derive(Clone, Debug, Serialize, JsonSchema)]
-#[schemars(inline)]
-struct Day {
-    day: String,
-    /// How many of its quarter-hours are affected.
-    epochs: u32,
-}
-
-#[derive(Clone, Debug, Serialize, JsonSchema)]
-#[schemars(inline)]
-pub(crate) struct Epochs {
-    first: u64,
-    last: u64,
-}
 
 /// Consecutive epochs as ranges.
 pub(super) fn ranges(epochs: &BTreeSet<Epoch>) -> Vec<Epochs> {

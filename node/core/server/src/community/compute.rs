@@ -8,10 +8,9 @@ use billing::layout::{self, Reader};
 use billing::{Billed, Head, Month, MonthRun, Quantities, RunResult, Stored as _};
 use ledger::model::record::Run;
 use ledger::{Digest, Epoch};
-use schemars::JsonSchema;
-use serde::Serialize;
+use protocol::response::books::run::{Completeness, RunProgress};
 
-use super::completeness::{AcceptedGaps, Completeness, DayCounts, Meters, ranges};
+use super::completeness::{AcceptedGaps, DayCounts, Meters, ranges};
 use super::directions::Directions;
 use super::history::{EpochRows, History};
 use super::records::{Community, Extension, Query, RunError, Summary, before_start, epoch};
@@ -20,13 +19,21 @@ use super::unsealed::OwnAssets;
 use super::version;
 
 /// How far a run has come.
-#[derive(Debug, Default, Serialize, JsonSchema)]
-#[schemars(rename = "RunProgress")]
+#[derive(Debug, Default)]
 pub struct Progress {
     /// The quarter-hours that were read.
     epochs: AtomicU64,
     /// Those to read; 0 while the run waits for its turn. It grows if billed months need corrections.
     of: AtomicU64,
+}
+
+impl Progress {
+    pub(crate) fn snapshot(&self) -> RunProgress {
+        RunProgress {
+            epochs: self.epochs.load(Ordering::Relaxed),
+            of: self.of.load(Ordering::Relaxed),
+        }
+    }
 }
 
 /// A run's invoices, and the record that commits to them.

@@ -14,7 +14,6 @@ mod tally;
 mod unsealed;
 mod version;
 
-pub(crate) use completeness::Completeness;
 pub(crate) use compute::{Computed, Invoices, Progress, compute};
 pub(crate) use history::{EpochRows, History, Resident};
 pub(crate) use jobs::{Finished, Job, Jobs, RunStatus};

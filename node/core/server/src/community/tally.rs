@@ -7,8 +7,9 @@ use std::sync::Arc;
 
 use billing::{Direction, Span, Terms};
 use jiff::civil::Date;
+use protocol::response::books::run::{Completeness, MeterDays};
 
-use super::completeness::{Completeness, DayCounts, MeterDays};
+use super::completeness::DayCounts;
 use super::directions::{DRAWN, Directions, FED_IN, Metered, Ways};
 
 /// A meter of the terms: its member's index, and its own.
@@ -191,8 +192,8 @@ impl Findings {
         let mut missing = by_day(&self.missing, &accepted);
         for gap in &mut missing {
             gap.direction = match self.lacking[&gap.meter] {
-                DRAWN => Some(Direction::Drawn.name()),
-                FED_IN => Some(Direction::FedIn.name()),
+                DRAWN => Some(Direction::Drawn.name().to_owned()),
+                FED_IN => Some(Direction::FedIn.name().to_owned()),
                 _ => None,
             };
         }

@@ -1,1 +1,22 @@
 //! Responses about assets, contracts, balances, markets and communities.
+
+#![allow(
+    missing_docs,
+    reason = "docs/reference/api.md explains the fields that many responses share"
+)]
+
+pub mod asset;
+pub mod audit;
+pub mod balance;
+pub mod bill;
+pub mod community;
+pub mod contract;
+pub mod epoch;
+mod fields;
+pub mod market;
+pub mod metering;
+pub mod proof;
+pub mod run;
+pub mod seal;
+pub mod statement;
+pub mod write;

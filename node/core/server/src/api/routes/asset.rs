@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use ledger::model::asset::{Asset, AssetId};
 use ledger::model::balancing_rule::Rule;
 use ledger::{Action, AssetUpsert, Ledger};
+use protocol::response::books;
+use protocol::response::books::write::{AcceptedItems, Written};
 use regex::Regex;
 use serde_json::Value;
 
@@ -52,7 +54,7 @@ pub(crate) const ROUTES: &[Route] = &[
         body: Body::OpenFields,
         about: "Creates or updates an asset. Its rule is replaced only if one is given. Any other field is stored as metadata (4 KiB in all) and merged.",
         params: UPSERT,
-        response: schema::of::<outcome::Written>,
+        response: schema::of::<Written>,
         refusals: UPSERT_REFUSALS,
         to_action: Some(upsert),
         handler: |request| Box::pin(outcome::write(request, upsert)),
@@ -63,7 +65,7 @@ pub(crate) const ROUTES: &[Route] = &[
         body: Body::OpenItems,
         about: "Creates or updates assets in the order given, all or none. Each item is as for asset.upsert.",
         params: UPSERT,
-        response: schema::of::<outcome::AcceptedItems>,
+        response: schema::of::<AcceptedItems>,
         refusals: UPSERT_REFUSALS,
         to_action: Some(upsert_many),
         handler: |request| Box::pin(outcome::write(request, upsert_many)),
@@ -79,7 +81,7 @@ pub(crate) const ROUTES: &[Route] = &[
             optional("type", schema::TEXT, "only if it is of this type"),
             EPOCH,
         ],
-        response: schema::of::<wire::Asset>,
+        response: schema::of::<books::asset::Asset>,
         handler: |request| Box::pin(get(request)),
         ..Route::READ
     },
@@ -97,7 +99,7 @@ pub(crate) const ROUTES: &[Route] = &[
             limit_param(LIMIT_ABOUT),
             OFFSET,
         ],
-        response: schema::of::<Vec<wire::Asset>>,
+        response: schema::of::<Vec<books::asset::Asset>>,
         handler: |request| Box::pin(find(request)),
         ..Route::READ
     },
@@ -115,7 +117,7 @@ pub(crate) const ROUTES: &[Route] = &[
             limit_param(LIMIT_ABOUT),
             OFFSET,
         ],
-        response: schema::of::<Vec<wire::Asset>>,
+        response: schema::of::<Vec<books::asset::Asset>>,
         handler: |request| Box::pin(query(request)),
         ..Route::READ
     },

@@ -5,16 +5,15 @@
 
 use bytes::Bytes;
 use ledger::{Action, PublicKey, Role};
-use schemars::JsonSchema;
-use serde::Serialize;
-use serde_json::{Value, json};
+use protocol::response::books::audit::{Approval, ApprovalPayload, LogChunk};
+use protocol::response::books::write::{Approved, Written};
 
 use crate::api::http::parse::{self, list, public_key, whole};
 use crate::api::http::request::require_asset;
 use crate::api::http::spec::{ASSET, ASSET_AND_EPOCH, ReadScope, optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Route};
+use crate::api::wire::outcome;
 use crate::api::wire::sealed::audit_id;
-use crate::api::wire::{Object, outcome};
 use crate::audit::kept_log::Part;
 use crate::audit::record;
 use crate::backend::RequestError;
@@ -57,7 +56,7 @@ pub(crate) const ROUTES: &[Route] = &[
                 "the auditors' Ed25519 public keys; in a development cluster, the gateways' key by default",
             ),
         ],
-        response: schema::of::<outcome::Written>,
+        response: schema::of::<Written>,
         refusals: &["audit_rule_unsatisfiable", "not_admin"],
         to_action: Some(|input| rule(input, None)),
         handler: |request| Box::pin(set_rule(request)),
@@ -67,37 +66,13 @@ pub(crate) const ROUTES: &[Route] = &[
         name: "audit.approve",
         about: "Approves the next seal. The signer must be an auditor of the asset.",
         params: ASSET_AND_EPOCH,
-        response: schema::of::<outcome::Approved>,
+        response: schema::of::<Approved>,
         refusals: &["not_auditor"],
         to_action: Some(approve),
         handler: |request| Box::pin(outcome::write(request, approve)),
         ..Route::WRITE
     },
 ];
-
-#[derive(Serialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-struct Approval {
-    service: &'static str,
-    success: bool,
-    r#type: &'static str,
-    #[schemars(with = "Object")]
-    payload: Value,
-    audit_id: String,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct LogChunk {
-    /// The chunk's records, compressed with gzip and encoded in base64url.
-    content: String,
-    /// Whether this is the last chunk, which holds the newest records and still grows.
-    last: bool,
-    /// The index and digest of the newest certified block. The last chunk includes its signatures.
-    certified: Option<(u64, String)>,
-    /// Where reads are private, the log ends before the first order of a book that is still open: at this index. `certified` is then null.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    withheld_from: Option<u64>,
-}
 
 /// Ends the log before the index `end`. Returns whether that removed anything from this chunk.
 fn truncate(part: &mut Part, end: u64) -> std::io::Result<bool> {
@@ -158,11 +133,11 @@ async fn log_chunk(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     })
 }
 
-fn approval(success: bool, payload: Value, audit_id: String) -> ApiResponse {
+fn approval(success: bool, payload: ApprovalPayload, audit_id: String) -> ApiResponse {
     ApiResponse::json(Approval {
-        service: "audit",
+        service: "audit".to_owned(),
         success,
-        r#type: "approval",
+        r#type: "approval".to_owned(),
         payload,
         audit_id,
     })
@@ -177,7 +152,7 @@ async fn request_approval(request: ApiRequest) -> Result<ApiResponse, ApiError> 
             return Err(ApiError::missing(field, "both assetId and epoch, or neither"));
         }
         let id = ledger::crypto::jws::base64url(&request.backend.nonce()[..12]);
-        return Ok(approval(true, json!({}), id));
+        return Ok(approval(true, ApprovalPayload::default(), id));
     };
     let ledger = request.ledger_at(epoch).await?;
     require_asset(&ledger, &asset)?;
@@ -186,7 +161,13 @@ async fn request_approval(request: ApiRequest) -> Result<ApiResponse, ApiError> 
         .map(|asset| asset.audit.clone())
         .unwrap_or_default();
     let next = ledger.seals(&asset, epoch).len();
-    let payload = json!({ "assetId": asset, "epoch": epoch, "version": next, "want": rule.approvals, "auditors": rule.auditors });
+    let payload = ApprovalPayload {
+        asset_id: Some(asset.to_string()),
+        epoch: Some(epoch.get()),
+        version: Some(next),
+        want: Some(rule.approvals),
+        auditors: Some(rule.auditors.iter().copied().collect()),
+    };
     let id = audit_id(&asset, epoch, u32::try_from(next).unwrap_or(u32::MAX));
     Ok(approval(rule.approvals == 0, payload, id))
 }

@@ -8,6 +8,9 @@ use ledger::model::contract::{
 };
 use ledger::query::listing::Listing;
 use ledger::{Action, NewContract, Nonce, Outcome, Refusal, Wh};
+use protocol::response::books;
+use protocol::response::books::contract::WrittenContract;
+use protocol::response::books::write::AcceptedContracts;
 
 use crate::api::http::paging::OFFSET;
 use crate::api::http::params::Params;
@@ -111,7 +114,7 @@ const fn change(name: &'static str, about: &'static str, to_action: ToAction, ha
         name,
         about,
         params: CONTRACT,
-        response: schema::of::<wire::WrittenContract>,
+        response: schema::of::<WrittenContract>,
         refusals: &["unknown_contract", "contract_status", "rules_too_old"],
         to_action: Some(to_action),
         handler,
@@ -124,7 +127,7 @@ pub(crate) const ROUTES: &[Route] = &[
         name: "contract.add",
         about: "Creates a contract (PPA) between an asset and a partner. It is served when the asset is sealed.",
         params: ADD,
-        response: schema::of::<wire::WrittenContract>,
+        response: schema::of::<WrittenContract>,
         refusals: ADD_REFUSALS,
         to_action: Some(|input| add(input, &|| input.nonce.unwrap_or_default())),
         handler: |request| Box::pin(create(request, add)),
@@ -135,7 +138,7 @@ pub(crate) const ROUTES: &[Route] = &[
         about: "Offers a contract to the other side, whose operator confirms it with contract.confirm and the digest `terms`. \
                 Without `valid_from` it begins with the epoch after its confirmation.",
         params: PROPOSE,
-        response: schema::of::<wire::WrittenContract>,
+        response: schema::of::<WrittenContract>,
         refusals: &[
             "contract_exists",
             "same_party",
@@ -153,7 +156,7 @@ pub(crate) const ROUTES: &[Route] = &[
         body: Body::Items,
         about: "Creates contracts in the order given, all or none. Each item is as for contract.add.",
         params: ADD,
-        response: schema::of::<outcome::AcceptedContracts>,
+        response: schema::of::<AcceptedContracts>,
         refusals: ADD_REFUSALS,
         to_action: Some(|input| add_many(input, &|| input.nonce.unwrap_or_default())),
         handler: |request| Box::pin(create(request, add_many)),
@@ -164,7 +167,7 @@ pub(crate) const ROUTES: &[Route] = &[
         scope: ReadScope::Contract,
         about: "A contract with what it has booked so far.",
         params: &[required("contractId", schema::ID, "the contract"), EPOCH],
-        response: schema::of::<wire::Contract>,
+        response: schema::of::<books::contract::Contract>,
         refusals: &["unknown_contract"],
         handler: |request| Box::pin(get(request)),
         ..Route::READ
@@ -181,7 +184,7 @@ pub(crate) const ROUTES: &[Route] = &[
             limit_param("maximum number of items; default 1000, at most 10000"),
             OFFSET,
         ],
-        response: schema::of::<Vec<wire::Contract>>,
+        response: schema::of::<Vec<books::contract::Contract>>,
         handler: |request| Box::pin(list(request)),
         ..Route::READ
     },
@@ -198,7 +201,7 @@ pub(crate) const ROUTES: &[Route] = &[
                 "the digest of the terms, as contract.get shows it",
             ),
         ],
-        response: schema::of::<wire::WrittenContract>,
+        response: schema::of::<WrittenContract>,
         refusals: &[
             "unknown_contract",
             "contract_status",
@@ -328,14 +331,14 @@ pub(super) async fn created(
     contract_ids: Vec<String>,
 ) -> Result<ApiResponse, ApiError> {
     let response = match &receipt.outcome {
-        &Outcome::Batch { index, count } => ApiResponse::json(outcome::AcceptedContracts {
+        &Outcome::Batch { index, count } => ApiResponse::json(AcceptedContracts {
             index,
             accepted: count,
             contract_ids,
         }),
         Outcome::Contract { index, contract } | Outcome::ContractFrom { index, contract, .. } => {
             let ledger = request.ledger();
-            ApiResponse::json(wire::WrittenContract {
+            ApiResponse::json(WrittenContract {
                 fields: wire::contract_fields(contract, None),
                 index: *index,
                 note: note(contract, ledger.list_contracts_of(&contract.terms.partner)),

@@ -11,8 +11,7 @@ use ledger::base::canonical::Canonical as _;
 use ledger::base::units::MAX_SETTLEMENT;
 use ledger::crypto::digest::digest;
 use ledger::{Action, AssetId, Epoch, GramsCo2, Label, Ledger, Settlement, Wh};
-use schemars::JsonSchema;
-use serde::Serialize;
+use protocol::response::books::metering::DemoReading;
 
 use crate::api::http::parse::rounded;
 use crate::api::http::request::accepted;
@@ -39,7 +38,7 @@ pub(crate) const ROUTES: &[Route] = &[Route {
         required("meterId", schema::ID, "the meter"),
         optional("kwha", schema::ENERGY, "kWh per year; default 3500"),
     ],
-    response: schema::of::<Vec<Reading>>,
+    response: schema::of::<Vec<DemoReading>>,
     refusals: &[
         "root_is_no_meter",
         "out_of_range",
@@ -49,17 +48,6 @@ pub(crate) const ROUTES: &[Route] = &[Route {
     handler: |request| Box::pin(populate(request)),
     ..Route::WRITE
 }];
-
-#[derive(Serialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-struct Reading<'a> {
-    meter_id: &'a str,
-    time: u64,
-    epoch: u64,
-    consumption: i64,
-    reading: i64,
-    processed: bool,
-}
 
 struct Quarter {
     begins: u64,
@@ -161,8 +149,8 @@ async fn populate(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let mut total = 0;
     let readings = quarters.iter().map(|quarter| {
         total += quarter.energy;
-        Reading {
-            meter_id: meter.as_str(),
+        DemoReading {
+            meter_id: meter.as_str().into(),
             time: quarter.begins,
             epoch: quarter.epoch.get(),
             consumption: quarter.energy,

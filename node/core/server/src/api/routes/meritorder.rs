@@ -2,6 +2,7 @@
 
 use ledger::Action;
 use ledger::model::contract::ContractId;
+use protocol::response::books::contract::Contract;
 
 use crate::api::http::paging::{LIMIT, OFFSET};
 use crate::api::http::parse::{self, ParseError, list};
@@ -16,7 +17,7 @@ pub(crate) const ROUTES: &[Route] = &[
         scope: ReadScope::Asset,
         about: "An asset's own contracts in the order they are served, whatever their status.",
         params: &[ASSET, EPOCH, OFFSET, LIMIT],
-        response: schema::of::<Vec<wire::Contract>>,
+        response: schema::of::<Vec<Contract>>,
         handler: |request| Box::pin(get(request)),
         ..Route::READ
     },
@@ -32,7 +33,7 @@ pub(crate) const ROUTES: &[Route] = &[
             ),
             VALID_FROM,
         ],
-        response: schema::of::<Vec<wire::Contract>>,
+        response: schema::of::<Vec<Contract>>,
         refusals: &[
             "unknown_contract",
             "foreign_contract",

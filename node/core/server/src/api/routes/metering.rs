@@ -6,6 +6,8 @@
 
 use ledger::model::reading::{AHEAD_MS, MOST_EPOCHS, Reading};
 use ledger::{Action, AssetId, Ledger, Timestamp, Wh};
+use protocol::response::books::metering::CounterReading;
+use protocol::response::books::write::Written;
 
 use super::asset::search_pattern;
 use crate::api::http::spec::{ReadScope, optional, required, schema};
@@ -31,7 +33,7 @@ pub(crate) const ROUTES: &[Route] = &[
                 "when it was read, in milliseconds since 1970 or as a date; now if not given",
             ),
         ],
-        response: schema::of::<wire::CounterReading>,
+        response: schema::of::<CounterReading>,
         refusals: &[
             "root_is_no_meter",
             "out_of_range",
@@ -59,7 +61,7 @@ pub(crate) const ROUTES: &[Route] = &[
                 "when it was installed, not before the last reading; now if not given",
             ),
         ],
-        response: schema::of::<wire::CounterReading>,
+        response: schema::of::<CounterReading>,
         refusals: &["no_reading", "out_of_range", "rules_too_old"],
         to_action: Some(exchange),
         handler: |request| Box::pin(outcome::write(request, exchange)),
@@ -76,7 +78,7 @@ pub(crate) const ROUTES: &[Route] = &[
                 "what it counts",
             ),
         ],
-        response: schema::of::<outcome::Written>,
+        response: schema::of::<Written>,
         refusals: &["unknown_asset", "root_is_no_meter", "rules_too_old"],
         to_action: Some(set_direction),
         handler: |request| Box::pin(outcome::write(request, set_direction)),
@@ -87,7 +89,7 @@ pub(crate) const ROUTES: &[Route] = &[
         scope: ReadScope::Meter("meterId"),
         about: "The last reading of a meter's register; null if there is none.",
         params: &[required("meterId", schema::ID, "the meter")],
-        response: schema::of::<Option<wire::CounterReading>>,
+        response: schema::of::<Option<CounterReading>>,
         handler: |request| Box::pin(last(request)),
         ..Route::READ
     },
@@ -100,7 +102,7 @@ pub(crate) const ROUTES: &[Route] = &[
             schema::STRING,
             "a meter's exact id, or a regular expression",
         )],
-        response: schema::of::<Vec<wire::CounterReading>>,
+        response: schema::of::<Vec<CounterReading>>,
         handler: |request| Box::pin(assets(request)),
         ..Route::READ
     },

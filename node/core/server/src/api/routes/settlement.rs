@@ -4,8 +4,7 @@
 
 use ledger::base::units::MAX_SETTLEMENT;
 use ledger::model::tariff;
-use schemars::JsonSchema;
-use serde::Serialize;
+use protocol::response::books::metering::Tariffs;
 
 use crate::api::http::parse::{rounded, whole};
 use crate::api::http::spec::{Methods, ReadScope, required, schema};
@@ -31,15 +30,6 @@ pub(crate) const ROUTES: &[Route] = &[Route {
     handler: |request| Box::pin(retrieve(request)),
     ..Route::LOCAL
 }];
-
-#[derive(Serialize, JsonSchema)]
-struct Tariffs {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    virtual_1: Option<Sum>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    virtual_2: Option<Sum>,
-    co2eq: Sum,
-}
 
 async fn retrieve(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let consumption = request

@@ -7,8 +7,9 @@ use std::borrow::Cow;
 use std::ops::Range;
 
 use ledger::{AssetId, Epoch, Ledger, Statement};
+use protocol::response::books::statement::Booking;
 
-use super::records::{self, Booking};
+use super::records;
 use crate::api::http::ApiError;
 use crate::api::http::json_writer::JsonWriter;
 use crate::api::http::request::ledger_at;

@@ -7,215 +7,45 @@ use ledger::log::outcome::Autoseal;
 use ledger::model::seal::SealRef;
 use ledger::{Action, Digest, Epoch, Ledger, Outcome, Settlement, Statement, StatementId};
 use parking_lot::RwLockReadGuard;
+use protocol::response::books::balance::Sealed;
+use protocol::response::books::contract::{Contract, WrittenContract};
+use protocol::response::books::metering::CounterReading;
+use protocol::response::books::seal::{EpochSealed, Held, SealName};
+use protocol::response::books::write::{
+    Accepted, AcceptedContracts, AcceptedItems, Approved, AutosealResult, Pending, Roster, Rules, SealId,
+    Set, SetMany, Settled, Written,
+};
 use schemars::JsonSchema;
-use serde::Serialize;
 use serde_json::json;
 
-use super::records::{self, Booking, Contract, CounterReading, Hex, WrittenContract};
-use super::sealed::{self, Sealed};
-use crate::api::http::error::{ErrorDetail, detail_of};
+use super::records::{self, Hex};
+use super::sealed;
+use crate::api::http::error::detail_of;
 use crate::api::http::json_writer::JsonWriter;
 use crate::api::http::request::ToAction;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, request};
 use crate::backend::{Backend, Receipt, RequestError};
 
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct Written {
-    index: u64,
-    /// The first epoch that a change of terms applies to, where terms belong to epochs.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    valid_from: Option<u64>,
-}
-
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct Approved {
-    index: u64,
-    approvals: u32,
-}
-
-/// The signature was recorded, but the action has not taken effect.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct Pending<'a> {
-    index: u64,
-    /// The action's digest.
-    pending: Hex,
-    missing: Missing<'a>,
-    /// If the change was deferred: the epoch from which it applies even without the missing signatures.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    valid_from: Option<u64>,
-}
-
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct Missing<'a> {
-    /// The assets whose operators have yet to sign; at most 16 are listed.
-    parties: Vec<&'a str>,
-    /// The number of further admin signatures that would complete the action instead; 0 if admins can't complete it.
-    admins: u32,
-}
-
-impl<'a> From<&'a ledger::log::outcome::Missing> for Missing<'a> {
-    fn from(missing: &'a ledger::log::outcome::Missing) -> Self {
-        Missing {
-            parties: missing
-                .parties
-                .iter()
-                .take(ledger::log::outcome::Missing::LISTED)
-                .map(|party| party.as_str())
-                .collect(),
-            admins: missing.admins,
-        }
-    }
-}
-
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct Rules {
-    index: u64,
-    rules: u32,
-}
-
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct Roster {
-    index: u64,
-    roster: Hex,
-}
-
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct Settled<'a> {
-    index: u64,
-    #[schemars(with = "Booking")]
-    statement: Option<Booking<'a>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    autoseal: Option<AutosealResult<'a>>,
-}
-
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct Accepted<'a> {
-    index: u64,
-    accepted: u32,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    autoseals: Vec<AutosealResult<'a>>,
-    /// Only for orders; see market.setOrders.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    note: Option<String>,
-}
-
-// `AnyWritten` covers this as `Accepted`.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct AcceptedItems {
-    index: u64,
-    accepted: u32,
-}
-
-// `AnyWritten` covers this as `Accepted`, too.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct AcceptedOrders {
-    pub(crate) index: u64,
-    /// The number of order lists.
-    pub(crate) accepted: u32,
-    /// A warning if a contract may leave nothing to back a fill.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) note: Option<String>,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct AcceptedContracts {
-    pub(crate) index: u64,
-    pub(crate) accepted: u32,
-    /// The ids of all contracts in the order of the items, including generated ones.
-    pub(crate) contract_ids: Vec<String>,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct AutosealResult<'a> {
-    settlement: u32,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    seal: Option<SealId<'a>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    error: Option<ErrorDetail>,
-}
-
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct Set<'a> {
-    index: u64,
-    statements: Vec<Booking<'a>>,
-}
-
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct SetMany {
-    index: u64,
-    accepted: usize,
-    booked: u32,
-    /// The number of values in `booked` that replaced an earlier value.
-    corrected: usize,
-    unchanged: usize,
-    late: u32,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct SealId<'a> {
-    #[serde(rename = "assetId")]
-    asset: &'a str,
-    epoch: u64,
-    version: u32,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct SealName<'a> {
-    #[serde(rename = "assetId")]
-    asset: &'a str,
-    digest: Hex,
-    epoch: u64,
-    version: u32,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-#[serde(rename_all = "camelCase")]
-struct Held<'a> {
-    asset_id: &'a str,
-    code: &'static str,
-}
-
-// Streamed by `epoch_sealed`.
-#[derive(JsonSchema)]
-#[expect(dead_code, reason = "schema only")]
-pub(crate) struct EpochSealed<'a> {
-    block: Option<u64>,
-    held: Vec<Held<'a>>,
-    index: u64,
-    seals: Vec<AnySeal<'a>>,
-}
-
-#[derive(JsonSchema)]
-#[expect(dead_code, reason = "schema only")]
-#[schemars(untagged, inline)]
-enum AnySeal<'a> {
-    Full(Box<Sealed<'a>>),
-    Brief(SealName<'a>),
-}
-
+// The schema of an envelope's response, which is that of the action in it. `Accepted` also covers `AcceptedItems` and `AcceptedOrders`.
 #[derive(JsonSchema)]
 #[expect(dead_code, reason = "schema only")]
 #[schemars(untagged)]
-pub(crate) enum AnyWritten<'a> {
+pub(crate) enum AnyWritten {
     Roster(Roster),
     Written(Written),
     Approved(Approved),
-    Contract(WrittenContract<'a>),
-    MeritOrder(Vec<Contract<'a>>),
-    Settled(Settled<'a>),
-    Accepted(Accepted<'a>),
+    Contract(WrittenContract),
+    MeritOrder(Vec<Contract>),
+    Settled(Settled),
+    Accepted(Accepted),
     AcceptedContracts(AcceptedContracts),
-    Sealed(Box<Sealed<'a>>),
-    EpochSealed(EpochSealed<'a>),
-    Set(Set<'a>),
+    Sealed(Box<Sealed>),
+    EpochSealed(EpochSealed),
+    Set(Set),
     SetMany(SetMany),
-    Reading(CounterReading<'a>),
+    Reading(CounterReading),
     Rules(Rules),
-    Pending(Pending<'a>),
+    Pending(Pending),
 }
 
 /// Which settlements were submitted; their outcome doesn't record it.
@@ -469,7 +299,7 @@ pub(crate) async fn epoch_sealed(
         out.name("held");
         out.begin(b'[');
         for held in &held {
-            let (asset_id, code) = (held.asset.as_str(), held.refusal.code());
+            let (asset_id, code) = (held.asset.to_string(), held.refusal.code().to_owned());
             out.item(&Held { asset_id, code });
             out.flush_if_full().await?;
         }
@@ -486,7 +316,7 @@ pub(crate) async fn epoch_sealed(
             let digests = digests_from(&*ledger_at(&*backend, first.epoch).await?, first, seals.len());
             for (seal, digest) in seals.iter().zip(digests.unwrap_or_default()) {
                 out.item(&SealName {
-                    asset: seal.asset.as_str(),
+                    asset: seal.asset.as_str().into(),
                     digest: Hex(digest),
                     epoch: seal.epoch.get(),
                     version: seal.version,
@@ -508,15 +338,15 @@ fn digests_from(ledger: &Ledger, first: &SealRef, count: usize) -> Option<Vec<Di
     Some(leaves.get(record.leaf as usize..)?.get(..count)?.to_vec())
 }
 
-fn seal_id(seal: &SealRef) -> SealId<'_> {
+fn seal_id(seal: &SealRef) -> SealId {
     SealId {
-        asset: seal.asset.as_str(),
+        asset: seal.asset.as_str().into(),
         epoch: seal.epoch.get(),
         version: seal.version,
     }
 }
 
-fn autoseal(autoseal: &Autoseal) -> AutosealResult<'_> {
+fn autoseal(autoseal: &Autoseal) -> AutosealResult {
     AutosealResult {
         settlement: autoseal.settlement,
         seal: autoseal.result.as_ref().ok().map(seal_id),

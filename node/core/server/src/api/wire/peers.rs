@@ -15,8 +15,7 @@ use std::collections::BTreeMap;
 
 use ledger::model::statement::KindName;
 use ledger::{AssetId, Statement};
-use schemars::JsonSchema;
-use serde::Serialize;
+use protocol::response::books::balance::Peer;
 
 use super::records::Sum;
 use crate::api::http::ApiError;
@@ -25,27 +24,17 @@ use crate::api::http::json_writer::JsonWriter;
 /// The maximum number of peer pairs that are broken down.
 const MOST_PAIRS: usize = 10_000;
 
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct Peer<'a> {
-    energy: Sum,
-    /// The peer's energy in Wh, split among the peers on the other side; empty if there are more than 10 000 pairs.
-    tx: BTreeMap<&'a str, Sum>,
-}
-
-#[derive(Debug, JsonSchema)]
-pub(crate) struct Peers<'a> {
-    #[schemars(skip)]
+/// The energy exchanged with each peer, from which a balance's `peers` are streamed.
+#[derive(Debug)]
+pub(crate) struct PeerTotals<'a> {
     asset: &'a AssetId,
-    #[schemars(with = "BTreeMap<String, Peer>")]
     from: BTreeMap<AssetId, i128>,
-    #[schemars(with = "BTreeMap<String, Peer>")]
     to: BTreeMap<AssetId, i128>,
 }
 
-impl<'a> Peers<'a> {
-    pub(crate) fn of(asset: &'a AssetId) -> Peers<'a> {
-        Peers {
+impl<'a> PeerTotals<'a> {
+    pub(crate) fn of(asset: &'a AssetId) -> PeerTotals<'a> {
+        PeerTotals {
             asset,
             from: BTreeMap::new(),
             to: BTreeMap::new(),
@@ -93,11 +82,11 @@ fn weights(these: &BTreeMap<AssetId, i128>, those: &BTreeMap<AssetId, i128>) -> 
 }
 
 /// Builds a peer whose `energy` is divided among the peers on the other side.
-fn peer_of<'a>(energy: i128, those: &'a BTreeMap<AssetId, i128>, weights: &[i128]) -> Peer<'a> {
+fn peer_of(energy: i128, those: &BTreeMap<AssetId, i128>, weights: &[i128]) -> Peer {
     let shares = shares(energy, weights).into_iter().map(Sum);
     Peer {
         energy: Sum(energy),
-        tx: those.keys().map(AssetId::as_str).zip(shares).collect(),
+        tx: those.keys().map(|id| id.as_str().into()).zip(shares).collect(),
     }
 }
 

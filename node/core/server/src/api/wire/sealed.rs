@@ -9,57 +9,18 @@
 
 use ledger::crypto::digest::digest;
 use ledger::crypto::jws::base64url;
-use ledger::model::merit_order::Reason;
 use ledger::state::journal::SealRecord;
 use ledger::{AssetId, Epoch, Ledger, Wh};
-use schemars::JsonSchema;
-use serde::Serialize;
+use protocol::response::books::balance::{Clearing, MarketDelivery, Sealed, Served};
 use serde_json::json;
 
-use super::balance::{Balance, Clearing, OpenBalance};
+use super::balance::{Balance, open_balance};
 use super::journal_reader::JournalPrefix;
 use super::records::{self, Hex, Sum};
 use crate::backend::Backend;
 use crate::keys::jwt::{self, Claims};
 
-#[derive(Serialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct Sealed<'a> {
-    #[serde(flatten)]
-    balance: OpenBalance<'a>,
-    audit_id: &'a str,
-    /// A compact EdDSA JWT issued by this node; null until the node has signed the seal's block.
-    seal: Option<String>,
-    version: u32,
-    watermark: u64,
-    residual: i64,
-    position: i64,
-    contracts: Vec<Served<'a>>,
-    digest: Hex,
-    previous: Hex,
-    /// The log index of the seal's block.
-    block: u64,
-    index: u64,
-    /// The asset's surplus (negative: deficit) over the whole journal, in Wh. Present only where epochs are allocated as a whole.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    standing: Option<i64>,
-    /// The asset's fill in a market, if it has one.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    market: Option<MarketDelivery<'a>>,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-#[serde(rename_all = "camelCase")]
-struct MarketDelivery<'a> {
-    market_id: &'a str,
-    bought: i64,
-    sold: i64,
-    /// The Wh of the fill that were delivered under this seal.
-    backed: i64,
-}
-
-fn market_delivery<'a>(ledger: &'a Ledger, record: &SealRecord) -> Option<MarketDelivery<'a>> {
+fn market_delivery(ledger: &Ledger, record: &SealRecord) -> Option<MarketDelivery> {
     let seal = &record.seal;
     ledger
         .clearings_in(seal.epoch)
@@ -69,28 +30,12 @@ fn market_delivery<'a>(ledger: &'a Ledger, record: &SealRecord) -> Option<Market
             let fill = &ledger.position(market, &seal.asset, seal.epoch)?.fill;
             let backed = ledger.backed(&seal.asset, seal.epoch, Some(seal.version))?;
             (fill.bought + fill.sold > 0).then_some(MarketDelivery {
-                market_id: market.as_str(),
+                market_id: market.as_str().into(),
                 bought: fill.bought,
                 sold: fill.sold,
                 backed,
             })
         })
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-#[serde(rename_all = "camelCase")]
-struct Served<'a> {
-    contract_id: &'a str,
-    /// The energy booked since the seal's previous version, in Wh; negative if reversed.
-    energy: i64,
-    /// The total energy delivered in the epoch, in Wh.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    total: Option<i64>,
-    /// Why the energy is 0.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "String", extend("enum" = Reason::ALL))]
-    reason: Option<Reason>,
 }
 
 /// A seal that still lacks its token.
@@ -130,22 +75,22 @@ pub(crate) fn render(ledger: &Ledger, record: &SealRecord) -> UnsignedSeal {
         _ => (&seal.asset, &seal.upstream_to),
     };
     let clearing = Clearing {
-        from: from.as_str(),
-        to: to.as_str(),
+        from: from.as_str().into(),
+        to: to.as_str().into(),
         epoch: seal.epoch.get(),
         energy: Sum(-seal.residual.wide()),
         co2eq: Sum(figures.closing_co2),
     };
     let upstreams = [upstream, &seal.upstream_from, &seal.upstream_to];
     let contracts = seal.contracts.iter().map(|served| Served {
-        contract_id: served.contract.as_str(),
+        contract_id: served.contract.as_str().into(),
         energy: served.energy.get(),
         total: served.total.map(Wh::get),
-        reason: served.reason,
+        reason: served.reason.map(|reason| reason.to_string()),
     });
     let fields = Sealed {
-        balance: OpenBalance::new(&seal.asset, &figures, upstreams, clearing),
-        audit_id: &audit,
+        balance: open_balance(&seal.asset, &figures, upstreams, clearing),
+        audit_id: audit.clone(),
         seal: None,
         version: seal.version,
         watermark: seal.watermark,

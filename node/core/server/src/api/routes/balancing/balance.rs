@@ -6,7 +6,7 @@
 
 use ledger::model::seal::SealRef;
 use ledger::{AssetId, Epoch, Ledger, Refusal};
-use schemars::JsonSchema;
+use protocol::response::books::balance::{AnyBalance, Clearing, OpenBalance, Sealed};
 
 use crate::api::guard;
 use crate::api::http::paging::{LIMIT, OFFSET};
@@ -15,7 +15,7 @@ use crate::api::http::request::{ledger_at, require_asset};
 use crate::api::http::spec::{ASSET, ASSET_AND_EPOCH, ReadScope, optional, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route, parse};
 use crate::api::wire::Sum;
-use crate::api::wire::balance::{Balance, Clearing, LISTED, OpenBalance};
+use crate::api::wire::balance::{Balance, LISTED, open_balance};
 use crate::api::wire::journal_reader::JournalPrefix;
 use crate::api::wire::sealed;
 use crate::backend::Backend;
@@ -58,7 +58,7 @@ pub(crate) const ROUTES: &[Route] = &[
                 "omit `transactions` and `peers`; `omitted` says how many statements there are",
             ),
         ],
-        response: schema::of::<Vec<sealed::Sealed>>,
+        response: schema::of::<Vec<Sealed>>,
         handler: |request| Box::pin(versions(request)),
         ..Route::READ_SEALED
     },
@@ -92,14 +92,6 @@ pub(crate) const ROUTES: &[Route] = &[
     },
 ];
 
-#[derive(JsonSchema)]
-#[expect(dead_code, reason = "schema only")]
-#[schemars(untagged, inline)]
-enum AnyBalance<'a> {
-    Sealed(Box<sealed::Sealed<'a>>),
-    Open(Box<OpenBalance<'a>>),
-}
-
 /// The meaning of an open balance's energy field.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Energy {
@@ -131,14 +123,14 @@ fn open(ledger: &Ledger, asset: &AssetId, epoch: Epoch, meaning: Energy) -> Bala
         (&upstream_to, asset, &upstream_to)
     };
     let clearing = Clearing {
-        from: from.as_str(),
-        to: to.as_str(),
+        from: from.as_str().into(),
+        to: to.as_str().into(),
         epoch: epoch.get(),
         energy: Sum(clearing),
         co2eq: Sum(co2 + figures.upstream_co2),
     };
     let upstreams = [upstream, &upstream_from, &upstream_to];
-    let mut fields = OpenBalance::new(asset, &figures, upstreams, clearing);
+    let mut fields = open_balance(asset, &figures, upstreams, clearing);
     (fields.energy, fields.co2eq) = (Sum(energy), Sum(co2));
     Balance::new(fields, JournalPrefix::all(ledger, asset, epoch))
 }

@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 
 use ledger::{ROOT, Refusal};
-use schemars::JsonSchema;
-use serde::Serialize;
+use protocol::response::books::bill::BillWithProof;
 
 use crate::api::guard;
 use crate::api::http::error::Denial;
@@ -13,7 +12,6 @@ use crate::api::http::request::require_asset;
 use crate::api::http::spec::{ASSET, ReadScope, optional, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Route};
 use crate::api::reader::Part;
-use crate::api::wire::Object;
 use crate::backend::RequestError;
 use crate::bill::{Bill, Format, Period, Proof};
 
@@ -54,13 +52,6 @@ pub(crate) const ROUTES: &[Route] = &[Route {
     handler: |request| Box::pin(bill(request)),
     ..Route::READ_SEALED
 }];
-
-#[derive(Serialize, JsonSchema)]
-struct BillWithProof {
-    bill: Bill,
-    #[schemars(with = "Object")]
-    proof: Proof,
-}
 
 fn edge(json: &Json) -> Result<String, ParseError> {
     match json {

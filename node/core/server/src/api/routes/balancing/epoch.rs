@@ -2,11 +2,12 @@
 
 use ledger::query::overview::{EpochState, Flows, Party};
 use ledger::{AssetId, Epoch, Ledger, ROOT};
-use schemars::JsonSchema;
-use serde::Serialize;
+use protocol::response::books::epoch::{
+    Delivery, EpochCounts, EpochFlows, EpochSummary, Exchanged, Flow, FlowParty, OpenAsset,
+};
 
 use crate::api::guard;
-use crate::api::http::error::{ErrorDetail, detail_of};
+use crate::api::http::error::detail_of;
 use crate::api::http::parse::page;
 use crate::api::http::request::require_asset;
 use crate::api::http::spec::{ASSET, ReadScope, limit_param, optional, required, schema};
@@ -71,113 +72,6 @@ pub(crate) const ROUTES: &[Route] = &[
         ..Route::READ_SEALED
     },
 ];
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(rename = "Epoch")]
-struct EpochSummary {
-    epoch: u64,
-    /// The start of the epoch, in Unix milliseconds.
-    time: u64,
-    archived: bool,
-    /// Whether all seals of the epoch are certified.
-    certified: bool,
-    /// Present in `balancing.epochs` if this node knows that sealing the epoch again would change nothing.
-    #[serde(rename = "upToDate", skip_serializing_if = "Option::is_none")]
-    up_to_date: Option<bool>,
-    /// Present if no asset is open, for a reader who may not see the count `open`.
-    #[serde(rename = "allSealed", skip_serializing_if = "Option::is_none")]
-    all_sealed: Option<bool>,
-    #[serde(flatten)]
-    counts: Option<EpochCounts>,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct EpochCounts {
-    statements: usize,
-    /// The number of seals, counting every version.
-    seals: usize,
-    /// The number of seals that correct an earlier version.
-    corrections: usize,
-    /// The number of assets with unsealed statements.
-    open: usize,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct Exchanged {
-    epoch: u64,
-    /// The start of the epoch, in Unix milliseconds.
-    time: u64,
-    /// The energy received from other assets, in Wh.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    got: Option<Sum>,
-    /// The energy delivered to other assets, in Wh.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    gave: Option<Sum>,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-struct EpochFlows<'a> {
-    #[serde(flatten)]
-    summary: EpochSummary,
-    /// The id of the group whose flows are shown.
-    asset_id: &'a str,
-    /// The group that contains this one.
-    upstream: Option<String>,
-    parties: Vec<FlowParty<'a>>,
-    /// The net energy flows, in Wh. `from` and `to` are zero-based indices into `parties`.
-    flows: Vec<Flow>,
-    /// The deliveries under contracts.
-    deliveries: Vec<Delivery<'a>>,
-    /// The number of contracts that delivered energy.
-    contracts: usize,
-    /// The assets that are still open.
-    held: Vec<OpenAsset<'a>>,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-#[serde(untagged)]
-enum FlowParty<'a> {
-    /// A single asset. `group` is true if it has downstream assets.
-    #[serde(rename_all = "camelCase")]
-    Asset { asset_id: &'a str, group: bool },
-    /// The number of assets that moved less energy and are not named.
-    Others { others: usize },
-    /// Everything that is not below the group.
-    Outside { outside: bool },
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct Flow {
-    from: usize,
-    to: usize,
-    energy: Sum,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-#[serde(rename_all = "camelCase")]
-struct Delivery<'a> {
-    contract_id: &'a str,
-    asset_id: &'a str,
-    partner_id: &'a str,
-    direction: &'static str,
-    energy: Sum,
-    price: i64,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-#[serde(rename_all = "camelCase")]
-struct OpenAsset<'a> {
-    asset_id: &'a str,
-    /// Whether statements were booked after the asset's last seal.
-    late: bool,
-    /// The reason why the asset can't be sealed.
-    error: Option<ErrorDetail>,
-}
 
 fn summary(state: &EpochState, epoch_ms: u64) -> EpochSummary {
     EpochSummary {
@@ -273,23 +167,23 @@ async fn epoch(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let deliveries = deliveries.iter().filter_map(|(id, energy)| {
         let terms = &ledger.contract(id)?.terms;
         Some(Delivery {
-            contract_id: id.as_str(),
-            asset_id: terms.asset.as_str(),
-            partner_id: terms.partner.as_str(),
-            direction: terms.direction.as_str(),
+            contract_id: id.as_str().into(),
+            asset_id: terms.asset.as_str().into(),
+            partner_id: terms.partner.as_str().into(),
+            direction: terms.direction.as_str().into(),
             energy: Sum(*energy),
             price: terms.price.get(),
         })
     });
     let held = ledger.open_and_why(epoch, limit);
     let held = held.iter().map(|(asset, is_sealed, refusal)| OpenAsset {
-        asset_id: asset.as_str(),
+        asset_id: asset.as_str().into(),
         late: *is_sealed,
         error: refusal.as_ref().map(detail_of),
     });
     let parties = flows.parties.iter().map(|party| match party {
         Party::Asset { asset, is_group } => FlowParty::Asset {
-            asset_id: asset.as_str(),
+            asset_id: asset.as_str().into(),
             group: *is_group,
         },
         &Party::Others(others) => FlowParty::Others { others },
@@ -302,7 +196,7 @@ async fn epoch(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     });
     Ok(ApiResponse::json(EpochFlows {
         summary: summary(&ledger.epoch_state(epoch), ledger.epoch_ms().unwrap_or_default()),
-        asset_id: group.as_str(),
+        asset_id: group.as_str().into(),
         upstream: upstream(&ledger, &group).map(|upstream| upstream.to_string()),
         parties: parties.collect(),
         flows: lines.collect(),

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use ledger::model::asset::Asset;
 use ledger::{AssetId, Epoch, Ledger, ROOT, Statement, StatementId};
+use protocol::response::books::statement::{Booking, Journal};
 use regex::Regex;
-use schemars::JsonSchema;
 
 use crate::api::http::paging::{LIMIT, OFFSET};
 use crate::api::http::request::{ledger_at, require_asset};
@@ -14,8 +14,8 @@ use crate::api::http::spec::{ASSET, ReadScope, limit_param, optional, required, 
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route, parse};
 use crate::api::reader::Part;
 use crate::api::routes::asset::search_pattern;
+use crate::api::wire;
 use crate::api::wire::journal_reader::JournalPrefix;
-use crate::api::wire::{self, Booking};
 
 /// The maximum number of late statements per response.
 const LATE: usize = 10_000;
@@ -83,15 +83,6 @@ pub(crate) const ROUTES: &[Route] = &[
         ..Route::READ_SEALED
     },
 ];
-
-// Streamed by `journal`.
-#[derive(JsonSchema)]
-#[expect(dead_code, reason = "schema only")]
-struct Journal<'a> {
-    statements: Vec<Booking<'a>>,
-    version: Option<u32>,
-    watermark: u64,
-}
 
 async fn journal(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let (asset, epoch) = request.params.asset_and_epoch()?;
@@ -186,7 +177,7 @@ async fn late(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         out.list(page, len, move |out, place| {
             let (asset, statement) = &late[place - offset];
             let mut booking = wire::statement(statement);
-            booking.asset_id = Some(asset.as_str());
+            booking.asset_id = Some(asset.as_str().into());
             out.item(&booking);
         })
     }))

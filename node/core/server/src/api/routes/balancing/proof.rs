@@ -1,17 +1,13 @@
 //! Third-party verification: `balancing.proof`, and EAF's `balancing.decodeSeal`.
 
 use ledger::crypto::jws::thumbprint;
-use ledger::log::generation::GenerationProof;
 use ledger::{NodeId, PublicKey, Refusal};
-use schemars::JsonSchema;
-use serde::Serialize;
-use serde_json::Value;
+use protocol::response::books::proof::{DecodedSeal, SealProof};
 
 use crate::api::http::parse::whole;
 use crate::api::http::request::require_asset;
 use crate::api::http::spec::{ASSET, ReadScope, optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
-use crate::api::wire::{Hex, Object};
 use crate::keys::jwt;
 
 pub(crate) const ROUTES: &[Route] = &[
@@ -26,7 +22,7 @@ pub(crate) const ROUTES: &[Route] = &[
             required("epoch", schema::EPOCH, "the epoch"),
             optional("version", schema::COUNT, "the newest if not given"),
         ],
-        response: schema::of::<Proof>,
+        response: schema::of::<SealProof>,
         refusals: &["not_sealed", "unknown_version"],
         handler: |request| Box::pin(proof(request)),
         ..Route::READ_SEALED
@@ -41,89 +37,6 @@ pub(crate) const ROUTES: &[Route] = &[
         ..Route::READ
     },
 ];
-
-#[derive(Serialize, JsonSchema)]
-struct Proof {
-    #[serde(flatten)]
-    #[schemars(with = "ProofSchema")]
-    proof: ledger::query::certificate::Proof,
-    /// After a recovery: the generation that the header's state commits to.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "GenerationSchema")]
-    generation: Option<GenerationProof>,
-}
-
-#[derive(JsonSchema)]
-#[expect(dead_code, reason = "schema only")]
-struct ProofSchema {
-    /// The seal's content: everything that its digest covers.
-    seal: Object,
-    /// The Merkle path: `leaf_index`, `hashes`.
-    path: Object,
-    header: HeaderSchema,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    chain: Vec<HeaderSchema>,
-    certificate: CertificateSchema,
-    voters: Vec<Value>,
-}
-
-#[derive(JsonSchema)]
-#[expect(dead_code, reason = "schema only")]
-#[schemars(inline)]
-struct HeaderSchema {
-    cluster: Hex,
-    index: u64,
-    count: u32,
-    root: Hex,
-    previous: Hex,
-    state: Hex,
-    voters: Hex,
-}
-
-/// A JWS in general JSON serialization.
-#[derive(JsonSchema)]
-#[expect(dead_code, reason = "schema only")]
-#[schemars(inline)]
-struct CertificateSchema {
-    payload: String,
-    signatures: Vec<SignatureSchema>,
-}
-
-#[derive(JsonSchema)]
-#[expect(dead_code, reason = "schema only")]
-#[schemars(inline)]
-struct SignatureSchema {
-    protected: String,
-    signature: String,
-}
-
-#[derive(JsonSchema)]
-#[expect(dead_code, reason = "schema only")]
-#[schemars(inline)]
-struct GenerationSchema {
-    lineage: Vec<RecoverySchema>,
-    state: Hex,
-}
-
-#[derive(JsonSchema)]
-#[expect(dead_code, reason = "schema only")]
-#[schemars(inline)]
-struct RecoverySchema {
-    block: u64,
-    head: Hex,
-    recovery: Hex,
-}
-
-/// The token's claims, and which node signed it.
-#[derive(Serialize, JsonSchema)]
-struct DecodedSeal {
-    // First, so that the fields below win over claims of the same name.
-    #[serde(flatten)]
-    #[schemars(with = "Object")]
-    claims: Value,
-    verified: bool,
-    node: Option<NodeId>,
-}
 
 async fn proof(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let (asset, epoch) = request.params.asset_and_epoch()?;
@@ -149,7 +62,7 @@ async fn proof(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     match ledger.proof(&asset, epoch, version) {
         Some(proof) => {
             let generation = ledger.generation_proof(proof.header.index);
-            Ok(ApiResponse::json(Proof { proof, generation }))
+            Ok(ApiResponse::json(SealProof { proof, generation }))
         }
         None => Err(ApiError::NotFound {
             code: "unknown_version",

@@ -1,11 +1,12 @@
 //! Sealing: `balancing.seal`, `.correct`, `.sealEpoch`.
 
 use ledger::Action;
+use protocol::response::books::balance::Sealed;
+use protocol::response::books::seal::EpochSealed;
 
 use crate::api::http::spec::{ASSET_AND_EPOCH, Methods, optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Route, parse};
 use crate::api::wire::outcome::{self, Detail};
-use crate::api::wire::sealed;
 
 pub(crate) const ROUTES: &[Route] = &[
     Route {
@@ -13,7 +14,7 @@ pub(crate) const ROUTES: &[Route] = &[
         methods: Methods::GetPost,
         about: "Seals an asset's epoch: closes its balance, serves its contracts, fixes the watermark.",
         params: ASSET_AND_EPOCH,
-        response: schema::of::<sealed::Sealed>,
+        response: schema::of::<Sealed>,
         refusals: &[
             "root_not_sealable",
             "already_sealed",
@@ -30,7 +31,7 @@ pub(crate) const ROUTES: &[Route] = &[
         name: "balancing.correct",
         about: "Creates the next version of a seal, which covers the late statements.",
         params: ASSET_AND_EPOCH,
-        response: schema::of::<sealed::Sealed>,
+        response: schema::of::<Sealed>,
         refusals: &[
             "root_not_sealable",
             "not_sealed",
@@ -59,7 +60,7 @@ pub(crate) const ROUTES: &[Route] = &[
                 "return only each seal's name and digest; for epochs with many assets",
             ),
         ],
-        response: schema::of::<outcome::EpochSealed>,
+        response: schema::of::<EpochSealed>,
         to_action: Some(whole_epoch),
         handler: |request| Box::pin(epoch(request)),
         ..Route::WRITE

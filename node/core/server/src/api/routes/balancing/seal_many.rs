@@ -5,8 +5,7 @@
 
 use futures::future::join_all;
 use ledger::{Action, Epoch, Ledger, Outcome};
-use schemars::JsonSchema;
-use serde::Serialize;
+use protocol::response::books::seal::{EpochResult, Held};
 
 use crate::api::http::spec::{required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Route, parse};
@@ -32,25 +31,6 @@ pub(crate) const ROUTES: &[Route] = &[Route {
     handler: |request| Box::pin(seal_epochs(request)),
     ..Route::WRITE
 }];
-
-#[derive(Serialize, JsonSchema)]
-struct EpochResult {
-    epoch: u64,
-    /// The index of the log entry, which is also the block's index if seals were created.
-    index: u64,
-    /// The number of seals created.
-    seals: usize,
-    /// The assets that are still open.
-    held: Vec<HeldAsset>,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-#[serde(rename_all = "camelCase")]
-struct HeldAsset {
-    asset_id: String,
-    code: &'static str,
-}
 
 /// The epochs of a request that may be sealed in it.
 pub(crate) fn requested(input: &Input) -> Result<Vec<Epoch>, ApiError> {
@@ -122,9 +102,9 @@ fn summary(epoch: Epoch, receipt: Receipt) -> Result<EpochResult, ApiError> {
     let Outcome::EpochSealed { index, seals, held } = receipt.outcome else {
         return Err(RequestError::Unknown.into());
     };
-    let held = held.iter().map(|held| HeldAsset {
+    let held = held.iter().map(|held| Held {
         asset_id: held.asset.to_string(),
-        code: held.refusal.code(),
+        code: held.refusal.code().to_owned(),
     });
     Ok(EpochResult {
         epoch: epoch.get(),

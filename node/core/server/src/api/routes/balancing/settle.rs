@@ -2,6 +2,7 @@
 
 use ledger::base::canonical::Canonical;
 use ledger::{Action, GramsCo2, RosterBatch, Settlement};
+use protocol::response::books::write::{Accepted, Roster, Set, SetMany, Settled};
 
 use crate::api::http::params::Params;
 use crate::api::http::parse::{LAST_EPOCH, list, whole};
@@ -52,7 +53,7 @@ pub(crate) const ROUTES: &[Route] = &[
         methods: Methods::GetPost,
         about: "Books a metered amount.",
         params: PARAMS,
-        response: schema::of::<outcome::Settled>,
+        response: schema::of::<Settled>,
         refusals: REFUSALS,
         to_action: Some(|input| Ok((ADD.listed)(vec![(ADD.read)(&input.params)?]))),
         handler: |request| Box::pin(one(request, ADD)),
@@ -65,7 +66,7 @@ pub(crate) const ROUTES: &[Route] = &[
                 (32 bytes), epoch (8), label (length in 2 bytes, UTF-8), number of rows (4), then 20 bytes a row: the meter's \
                 place in the roster from 0 (4), consumption in Wh (8), co2eq in g (8), big-endian.",
         params: PARAMS,
-        response: schema::of::<outcome::Accepted>,
+        response: schema::of::<Accepted>,
         refusals: &["root_is_no_meter", "out_of_range", "unknown_roster"],
         to_action: Some(|input| batch(input, ADD)),
         handler: |request| Box::pin(many(request, ADD)),
@@ -76,7 +77,7 @@ pub(crate) const ROUTES: &[Route] = &[
         about: "Sets the total that a meter drew in an epoch under a label. The difference from the booked total is booked, so a \
                 repeated value changes nothing and a new one corrects it.",
         params: TOTAL,
-        response: schema::of::<outcome::Set>,
+        response: schema::of::<Set>,
         refusals: &["root_is_no_meter", "out_of_range", "rules_too_old"],
         to_action: Some(|input| Ok((SET.listed)(vec![(SET.read)(&input.params)?]))),
         handler: |request| Box::pin(one(request, SET)),
@@ -88,7 +89,7 @@ pub(crate) const ROUTES: &[Route] = &[
         about: "Sets many totals, all or none: `booked` of them changed something, `late` of those came after a seal. Packed as for \
                 addSettlements, with `drawn` in place of the consumption.",
         params: TOTAL,
-        response: schema::of::<outcome::SetMany>,
+        response: schema::of::<SetMany>,
         refusals: &[
             "root_is_no_meter",
             "out_of_range",
@@ -108,7 +109,7 @@ pub(crate) const ROUTES: &[Route] = &[
             r#"{"type":"array","minItems":1,"items":{"type":"string","minLength":1,"maxLength":128}}"#,
             "the meters, in the order in which batches count them from 0",
         )],
-        response: schema::of::<outcome::Roster>,
+        response: schema::of::<Roster>,
         refusals: &["root_is_no_meter"],
         to_action: Some(roster),
         handler: |request| Box::pin(outcome::write(request, roster)),

@@ -3,6 +3,7 @@
 use ledger::base::units::MAX_FIGURE;
 use ledger::model::asset::Asset;
 use ledger::model::balancing_rule::Rule;
+use protocol::response::books;
 
 use crate::api::http::paging::{LIMIT, OFFSET};
 use crate::api::http::parse::{self, rounded};
@@ -22,7 +23,7 @@ pub(crate) const ROUTES: &[Route] = &[
         scope: ReadScope::Asset,
         about: "The assets whose rule names this one: its direct downstream.",
         params: &[ASSET, OFFSET, LIMIT],
-        response: schema::of::<Vec<wire::Asset>>,
+        response: schema::of::<Vec<books::asset::Asset>>,
         handler: |request| Box::pin(peers(request)),
         ..Route::READ
     },

@@ -1,13 +1,10 @@
 //! `community.layout`: what a client needs to plan the changes of a community.
 
-use std::collections::BTreeSet;
-
 use billing::Stored as _;
 use billing::layout::{Ids, Observed};
 use ledger::crypto::jws::base64url;
 use ledger::{PublicKey, Refusal, Role};
-use schemars::JsonSchema;
-use serde::Serialize;
+use protocol::response::books::community::CommunityLayout;
 
 use crate::api::http::spec::{ReadScope, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
@@ -26,21 +23,6 @@ pub(crate) const ROUTES: &[Route] = &[Route {
     handler: |request| Box::pin(layout(request)),
     ..Route::READ
 }];
-
-#[derive(Serialize, JsonSchema)]
-struct CommunityLayout {
-    /// The bytes of `layout::Observed` of the crate `gridseal-billing`, in base64url.
-    state: String,
-    /// The keys that may change the community.
-    #[schemars(with = "Vec<String>")]
-    operators: BTreeSet<PublicKey>,
-    /// The number of admins that must sign a change to a billed month.
-    admins: usize,
-    /// Whether unsigned requests are accepted.
-    development: bool,
-    /// The newest version of billing runs that all voters compute.
-    billing_version: u8,
-}
 
 async fn layout(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let invalid = |expected: String| request.params.invalid("community", expected);

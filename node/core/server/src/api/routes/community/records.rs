@@ -5,8 +5,10 @@ use ledger::base::canonical::Canonical as _;
 use ledger::crypto::jws::{base64url, base64url_decode};
 use ledger::model::record::{Document, Record};
 use ledger::{Action, AssetId};
-use schemars::JsonSchema;
-use serde::Serialize;
+use protocol::response::books::community::{
+    Communities, Documents, ListedCommunity, ListedDocument, ListedRun, RecordedRuns,
+};
+use protocol::response::books::write::Written;
 
 use super::scope::{ABOUT_MEMBER, COMMUNITY, Viewer, overlap};
 use crate::api::http::parse::{self, ParseError};
@@ -23,7 +25,7 @@ pub(crate) const ROUTES: &[Route] = &[
         about: "Adds a version of a community's terms or prices, or the `record` of a final `community.run`. A version that \
                 applies to a billed month also needs the admins.",
         params: &[COMMUNITY, required("record", schema::STRING, ABOUT_RECORD)],
-        response: schema::of::<outcome::Written>,
+        response: schema::of::<Written>,
         refusals: &[
             "unknown_asset",
             "record_conflict",
@@ -71,75 +73,6 @@ pub(crate) const ROUTES: &[Route] = &[
         ..Route::READ
     },
 ];
-
-#[derive(Serialize, JsonSchema)]
-struct Communities {
-    communities: Vec<ListedCommunity>,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct ListedCommunity {
-    community: String,
-    /// Whether the reader may read the whole community.
-    operator: bool,
-    currency: String,
-    /// The assets of the members that the reader may read.
-    members: Vec<String>,
-    /// The months to date in which one of `members` belonged to the community.
-    months: Vec<String>,
-    runs: usize,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct Documents {
-    /// The last billed epoch.
-    billed_until: Option<u64>,
-    documents: Vec<ListedDocument>,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct ListedDocument {
-    name: String,
-    version: u32,
-    valid_from: u64,
-    /// The index of the log entry that added the document.
-    index: u64,
-    digest: Hex,
-    bytes: usize,
-    /// The document's content, in base64url.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    content: Option<String>,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct RecordedRuns {
-    runs: Vec<ListedRun>,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct ListedRun {
-    number: u32,
-    month: String,
-    first: u64,
-    last: u64,
-    /// The index of the last log entry that the run takes into account.
-    entry: u64,
-    /// The index of the log entry that recorded the run.
-    index: u64,
-    /// The time at which the run was recorded, in Unix milliseconds.
-    recorded_at: u64,
-    root: Hex,
-    /// Whether meter values were missing.
-    incomplete: bool,
-    /// The decimals of the run's amounts.
-    decimals: u32,
-    /// The amount that the member has to pay, in the currency's minor unit. Present if the request names a `member`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    total: Option<i64>,
-}
 
 fn record(input: &Input) -> Result<Action, ApiError> {
     let asset = input.params.required("community", parse::asset)?;

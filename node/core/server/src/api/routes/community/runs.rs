@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use billing::{Account, Certificate, Invoice, Month, Proof};
+use billing::{Account, Certificate, Month};
 use ledger::base::canonical::Canonical as _;
 use ledger::crypto::digest::digest;
 use ledger::crypto::jws::base64url;
 use ledger::model::record::Record;
-use schemars::JsonSchema;
+use protocol::response::books::run::{BillingRun, Checked, MemberInvoice, Obstacle, Polled, Proofs};
 use serde::Serialize;
 
 use super::scope::{ABOUT_MEMBER, COMMUNITY, Viewer, still_has_its_meters};
@@ -15,8 +15,8 @@ use crate::api::http::paging::OFFSET;
 use crate::api::http::parse::{self, ParseError};
 use crate::api::http::spec::{Param, ReadScope, limit_param, optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Page, Route};
-use crate::api::wire::{Hex, Object};
-use crate::community::{Community, Completeness, Finished, Invoices, Progress, Query, RunError, RunStatus};
+use crate::api::wire::Hex;
+use crate::community::{Community, Finished, Invoices, Query, RunError, RunStatus};
 
 const MONTH: Param = required("month", schema::STRING, "a calendar month, such as 2026-11");
 const JSON: &str = "application/json";
@@ -95,73 +95,6 @@ pub(crate) const ROUTES: &[Route] = &[
     },
 ];
 
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct Polled<T> {
-    /// If false, there is only `progress`: repeat the request at the same node.
-    done: bool,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "Option<Progress>")]
-    progress: Option<serde_json::Value>,
-    #[serde(flatten)]
-    result: Option<T>,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct Checked {
-    completeness: Completeness,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct BillingRun<'a> {
-    number: u32,
-    recorded: bool,
-    /// The last log entry that it takes into account.
-    entry: u64,
-    /// Null if no invoices can be computed until epochs are sealed again.
-    root: Option<Hex>,
-    completeness: &'a Completeness,
-    #[schemars(with = "Vec<Object>")]
-    invoices: &'a [Invoice],
-    /// The community's VAT, fees and rounding. With the invoices' totals it adds up to zero.
-    #[schemars(with = "Object")]
-    account: &'a Account,
-    /// With `final`: the signed run, for `community.record`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    record: Option<String>,
-    /// Why there is no `record`, or no `root`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    obstacle: Option<Obstacle>,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct Obstacle {
-    /// `month_not_ended`, `earlier_month`, `unsealed`, `wrong_direction`, `missing_values` or `no_quorum`.
-    code: &'static str,
-    message: String,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct MemberInvoice<'a> {
-    recorded: bool,
-    #[schemars(with = "Object")]
-    invoice: &'a Invoice,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "Option<Object>")]
-    proof: Option<&'a Proof>,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct Proofs {
-    /// The number of proofs on all pages.
-    total: usize,
-    /// It differs between the pages of a draft that was computed again.
-    root: Hex,
-    #[schemars(with = "Vec<Object>")]
-    proofs: Vec<Proof>,
-}
-
 fn month(json: &Json) -> Result<Month, ParseError> {
     let month = parse::text(json).ok().and_then(|text| text.parse().ok());
     month.ok_or_else(|| ParseError::Expected(MONTH.about.to_owned()))
@@ -186,7 +119,7 @@ async fn respond(
     Ok(match request.backend.billing_run(query, is_final).await? {
         RunStatus::Running(progress) => ApiResponse::json(Polled::<()> {
             done: false,
-            progress: Some(serde_json::json!(*progress)),
+            progress: Some(progress.snapshot()),
             result: None,
         }),
         RunStatus::Finished(finished) => {
@@ -334,13 +267,14 @@ async fn run(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             recorded,
             entry: computed.entry,
             root: invoices.map(|invoices| Hex(invoices.run.root)),
-            completeness: &computed.completeness,
-            invoices: invoices.map_or(&[][..], |invoices| &invoices.result.invoices),
-            account: invoices.map_or(&Account::default(), |invoices| &invoices.result.account),
+            completeness: computed.completeness.clone(),
+            invoices: invoices.map_or_else(Vec::new, |invoices| invoices.result.invoices.clone()),
+            account: invoices.map_or(Account::default(), |invoices| invoices.result.account),
             record: signed.clone().and_then(Result::ok),
-            obstacle: signed
-                .and_then(Result::err)
-                .map(|(code, message)| Obstacle { code, message }),
+            obstacle: signed.and_then(Result::err).map(|(code, message)| Obstacle {
+                code: code.to_owned(),
+                message,
+            }),
         }))
     };
     respond(
@@ -407,8 +341,8 @@ async fn invoice(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             Some("proof") => serde_json::to_string(&proof).unwrap_or_default(),
             _ => done(MemberInvoice {
                 recorded,
-                invoice: &proof.invoice,
-                proof: recorded.then_some(&proof),
+                invoice: proof.invoice.clone(),
+                proof: recorded.then_some(proof),
             }),
         })
     };

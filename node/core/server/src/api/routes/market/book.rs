@@ -5,10 +5,8 @@ use std::sync::Arc;
 
 use ledger::Timestamp;
 use ledger::market::{Cleared, Position, Side};
-use schemars::JsonSchema;
-use serde::Serialize;
+use protocol::response::books::market::{Curves, FilledOrder, OrderBook, PriceLevel};
 
-use super::orders::LimitOrder;
 use super::{DELIVERY, MARKET, market_and_epoch, require_market};
 use crate::api::http::paging::OFFSET;
 use crate::api::http::spec::{ReadScope, limit_param, schema};
@@ -36,49 +34,6 @@ pub(crate) const ROUTES: &[Route] = &[Route {
     handler: |request| Box::pin(book(request)),
     ..Route::READ_SEALED
 }];
-
-#[derive(Serialize, JsonSchema)]
-struct OrderBook {
-    #[serde(rename = "marketId")]
-    market: String,
-    epoch: u64,
-    /// As in market.orders.
-    state: &'static str,
-    gate_at: Option<u64>,
-    price: Option<i64>,
-    volume: i64,
-    /// Whether the pages have the orders of all members.
-    complete: bool,
-    orders: Vec<FilledOrder>,
-    /// The `offset` of the next page; null on the last one.
-    next: Option<usize>,
-    /// The energy ordered at each price, best price first. Only on the first page of a complete book.
-    curves: Option<Curves>,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct FilledOrder {
-    #[serde(rename = "assetId")]
-    asset: String,
-    #[serde(flatten)]
-    order: LimitOrder,
-    filled: i64,
-    payment: i64,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct Curves {
-    demand: Vec<PriceLevel>,
-    supply: Vec<PriceLevel>,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct PriceLevel {
-    price: i64,
-    energy: i64,
-}
 
 fn curves(cleared: &Cleared) -> Curves {
     let levels = |side: Side| {
@@ -132,7 +87,7 @@ async fn book(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let mut book = OrderBook {
         market: market.to_string(),
         epoch: epoch.get(),
-        state: ledger.book_state(&market, epoch).as_str(),
+        state: ledger.book_state(&market, epoch).as_str().into(),
         gate_at: ledger.gate_at(&market, epoch).map(Timestamp::get),
         price: None,
         volume: 0,

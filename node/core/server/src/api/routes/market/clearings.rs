@@ -2,13 +2,10 @@
 
 use std::ops::RangeInclusive;
 
-use ledger::log::generation::GenerationProof;
 use ledger::market::{BookState, ClearingSummary};
-use ledger::query::certificate::ClearingProof;
 use ledger::state::markets::Market;
 use ledger::{AssetId, Epoch, Ledger, Timestamp};
-use schemars::JsonSchema;
-use serde::Serialize;
+use protocol::response::books::market::{ClearingCertificate, MemberFill, ProvedClearing, Summary};
 
 use super::{DELIVERY, MARKET, market_and_epoch, require_market, require_member};
 use crate::api::guard;
@@ -16,7 +13,6 @@ use crate::api::http::epochs::{DayEdge, dated};
 use crate::api::http::spec::{ASSET, Param, ReadScope, limit_param, optional, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
 use crate::api::reader::Part;
-use crate::api::wire::Object;
 use crate::base::id_text::quoted_id;
 
 const FROM: Param = optional("from", schema::DATED, "the first epoch, or a date");
@@ -64,62 +60,6 @@ pub(crate) const ROUTES: &[Route] = &[
     },
 ];
 
-#[derive(Serialize, JsonSchema)]
-#[schemars(rename = "ClearingSummary")]
-struct Summary<'a> {
-    #[serde(rename = "marketId")]
-    market: &'a str,
-    epoch: u64,
-    /// Millionths per kWh; null if nothing was traded.
-    price: Option<i64>,
-    volume: i64,
-    /// The sum of all payments.
-    surplus: i64,
-    /// The number of members in the book.
-    members: u32,
-    gate_at: u64,
-    cleared_at: u64,
-    block: u64,
-    certified: bool,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct ProvedClearing<'a> {
-    #[serde(flatten)]
-    summary: Summary<'a>,
-    /// As balancing.proof, with `clearing` instead of `seal`, and `member` if the asset is in the book.
-    #[schemars(with = "Object")]
-    proof: Proof,
-}
-
-#[derive(Serialize)]
-struct Proof {
-    #[serde(flatten)]
-    proof: ClearingProof,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    generation: Option<GenerationProof>,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct MemberFill {
-    epoch: u64,
-    price: Option<i64>,
-    /// The revision of the orders that cleared; 0 if there were none.
-    revision: u64,
-    bought: i64,
-    sold: i64,
-    payment: i64,
-    /// Whether the clearing is certified.
-    certified: bool,
-    /// Whether the member's epoch is sealed. Until then `backed` and the imbalance are null.
-    sealed: bool,
-    /// The Wh of the fill that meter values back, by the newest seal.
-    backed: Option<i64>,
-    /// The rest of the fill, in Wh.
-    imbalance: Option<i64>,
-    imbalance_payment: Option<i64>,
-}
-
 /// The clearings that a request asks for.
 struct Selection {
     epochs: RangeInclusive<Epoch>,
@@ -152,9 +92,9 @@ impl Selection {
     }
 }
 
-fn summary<'a>(ledger: &Ledger, market: &'a AssetId, epoch: Epoch, cleared: ClearingSummary) -> Summary<'a> {
+fn summary(ledger: &Ledger, market: &AssetId, epoch: Epoch, cleared: ClearingSummary) -> Summary {
     Summary {
-        market: market.as_str(),
+        market: market.as_str().into(),
         epoch: epoch.get(),
         price: cleared.price,
         volume: cleared.volume,
@@ -213,7 +153,7 @@ async fn clearing(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let proof = ledger.clearing_proof(&market, epoch, member.as_ref());
     Ok(ApiResponse::json(ProvedClearing {
         summary: summary(&ledger, &market, epoch, cleared),
-        proof: Proof {
+        proof: ClearingCertificate {
             proof: proof.ok_or_else(|| not_cleared(&ledger, &market, epoch))?,
             generation: ledger.generation_proof(cleared.block),
         },

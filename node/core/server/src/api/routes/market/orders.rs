@@ -3,8 +3,8 @@
 use ledger::base::units::MAX_FIGURE;
 use ledger::market::{BookState, Order, OrderList, Side};
 use ledger::{Action, AssetId, Epoch, Outcome, PublicKey, Role, Timestamp};
-use schemars::JsonSchema;
-use serde::Serialize;
+use protocol::response::books::market::{LimitOrder, MemberOrders};
+use protocol::response::books::write::AcceptedOrders;
 
 use super::{DELIVERY, MARKET, market_and_epoch, require_member};
 use crate::api::http::error::Denial;
@@ -14,7 +14,7 @@ use crate::api::http::request::ToAction;
 use crate::api::http::spec::{ASSET, Body, Param, ReadScope, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Json, Route};
 use crate::api::reader::{Part, Reader};
-use crate::api::wire::outcome::{self, AcceptedOrders};
+use crate::api::wire::outcome;
 use crate::backend::Receipt;
 use crate::base::id_text::quoted_id;
 
@@ -85,39 +85,6 @@ pub(crate) const ROUTES: &[Route] = &[
         ..Route::READ
     },
 ];
-
-#[derive(Serialize, JsonSchema)]
-struct MemberOrders<'a> {
-    #[serde(rename = "marketId")]
-    market: &'a str,
-    #[serde(rename = "assetId")]
-    asset: &'a str,
-    epoch: u64,
-    /// `open`, `closed`, `cleared` or `void`, by the ledger's time. Only the orders of an open book can change.
-    state: &'static str,
-    gate_at: Option<u64>,
-    /// 0 if the member has placed no orders.
-    revision: u64,
-    orders: Vec<LimitOrder>,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-pub(super) struct LimitOrder {
-    side: &'static str,
-    energy: i64,
-    price: i64,
-}
-
-impl From<&Order> for LimitOrder {
-    fn from(order: &Order) -> Self {
-        LimitOrder {
-            side: order.side.as_str(),
-            energy: order.energy,
-            price: order.price,
-        }
-    }
-}
 
 /// Parses an order. Fractions are refused instead of rounded: they suggest kWh or cents, and an order is binding.
 fn order(json: &Json) -> Result<Order, ParseError> {
@@ -230,10 +197,10 @@ async fn get(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     }
     let placed = ledger.orders(&market, &asset, epoch);
     Ok(ApiResponse::json(MemberOrders {
-        market: market.as_str(),
-        asset: asset.as_str(),
+        market: market.as_str().into(),
+        asset: asset.as_str().into(),
         epoch: epoch.get(),
-        state: state.as_str(),
+        state: state.as_str().into(),
         gate_at: ledger.gate_at(&market, epoch).map(Timestamp::get),
         revision: placed.map_or(0, |placed| placed.revision),
         orders: placed

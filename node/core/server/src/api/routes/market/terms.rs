@@ -3,8 +3,8 @@
 use ledger::market::{MAX_HORIZON, MarketKind, MarketTerms, PriceRule};
 use ledger::state::markets::Market;
 use ledger::{Action, AssetId, Epoch, Ledger, Timestamp};
-use schemars::JsonSchema;
-use serde::Serialize;
+use protocol::response::books::market::{MarketDescription, OpenEpoch, Terms};
+use protocol::response::books::write::{AcceptedItems, Written};
 
 use super::{MARKET, require_market};
 use crate::api::http::paging::{LIMIT, OFFSET};
@@ -66,7 +66,7 @@ pub(crate) const ROUTES: &[Route] = &[
                 "millionths that a buyer gets per unused kWh",
             ),
         ],
-        response: schema::of::<outcome::Written>,
+        response: schema::of::<Written>,
         refusals: &["asset_exists", "invalid_terms", "rules_too_old"],
         to_action: Some(open),
         handler: |request| Box::pin(outcome::write(request, open)),
@@ -76,7 +76,7 @@ pub(crate) const ROUTES: &[Route] = &[
         name: "market.close",
         about: "Closes a market for the epochs beyond its horizon. Earlier books still take orders and clear.",
         params: &[MARKET],
-        response: schema::of::<outcome::Written>,
+        response: schema::of::<Written>,
         refusals: &["unknown_market", "rules_too_old"],
         to_action: Some(close),
         handler: |request| Box::pin(outcome::write(request, close)),
@@ -93,7 +93,7 @@ pub(crate) const ROUTES: &[Route] = &[
                 "the new members",
             ),
         ],
-        response: schema::of::<outcome::AcceptedItems>,
+        response: schema::of::<AcceptedItems>,
         refusals: &[
             "unknown_market",
             "unknown_asset",
@@ -118,7 +118,7 @@ pub(crate) const ROUTES: &[Route] = &[
                 "the terms of this epoch; by default of the first open one",
             ),
         ],
-        response: schema::of::<Description>,
+        response: schema::of::<MarketDescription>,
         refusals: &["unknown_market"],
         handler: |request| Box::pin(get(request)),
         ..Route::READ
@@ -131,7 +131,7 @@ pub(crate) const ROUTES: &[Route] = &[
             limit_param("maximum number of markets; default and at most 1000"),
             OFFSET,
         ],
-        response: schema::of::<Vec<Description>>,
+        response: schema::of::<Vec<MarketDescription>>,
         handler: |request| Box::pin(markets(request)),
         ..Route::READ
     },
@@ -146,48 +146,6 @@ pub(crate) const ROUTES: &[Route] = &[
         ..Route::READ
     },
 ];
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(rename = "Market")]
-struct Description<'a> {
-    #[serde(rename = "marketId")]
-    id: &'a str,
-    members: usize,
-    epoch_ms: u64,
-    /// The ledger's time, which lags while the cluster is idle.
-    now: u64,
-    /// The time that an order would get now, in Unix milliseconds.
-    clock: u64,
-    /// The epoch of `clock`.
-    epoch: u64,
-    /// Null if the market is closed.
-    terms: Option<Terms>,
-    /// The epochs that take orders at `clock`.
-    open: Vec<OpenEpoch>,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct Terms {
-    valid_from: u64,
-    kind: &'static str,
-    price_rule: &'static str,
-    k: f64,
-    gate: f64,
-    horizon: u64,
-    max_energy: i64,
-    min_price: i64,
-    max_price: i64,
-    imbalance_buy: i64,
-    imbalance_sell: i64,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct OpenEpoch {
-    epoch: u64,
-    gate_at: u64,
-}
 
 fn open(input: &Input) -> Result<Action, ApiError> {
     let params = &input.params;
@@ -250,8 +208,8 @@ fn terms_in(market: &Market, epoch: u64) -> Option<Terms> {
         .last()?;
     terms.map(|terms| Terms {
         valid_from: valid_from.get(),
-        kind: terms.kind.as_str(),
-        price_rule: terms.price_rule.as_str(),
+        kind: terms.kind.as_str().into(),
+        price_rule: terms.price_rule.as_str().into(),
         k: f64::from(terms.k) / f64::from(MILLION),
         gate: terms.gate as f64 / f64::from(MILLION),
         horizon: terms.horizon,
@@ -264,13 +222,13 @@ fn terms_in(market: &Market, epoch: u64) -> Option<Terms> {
 }
 
 /// Describes a market at the time `clock`, with at most `epochs` open epochs.
-fn describe<'a>(
+fn describe(
     ledger: &Ledger,
-    id: &'a AssetId,
+    id: &AssetId,
     market: &Market,
     clock: Timestamp,
     epochs: usize,
-) -> Description<'a> {
+) -> MarketDescription {
     let (clock, epoch_ms) = (clock.max(ledger.now()), ledger.epoch_ms().unwrap_or(1));
     let open = ledger.open_epochs(id, clock).take(epochs);
     let open: Vec<_> = open
@@ -280,8 +238,8 @@ fn describe<'a>(
         })
         .collect();
     let epoch = clock.get() / epoch_ms;
-    Description {
-        id: id.as_str(),
+    MarketDescription {
+        id: id.as_str().into(),
         members: market.members().len(),
         epoch_ms,
         now: ledger.now().get(),

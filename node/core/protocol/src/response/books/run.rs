@@ -1,0 +1,183 @@
+//! A community's billing runs and invoices.
+
+use std::collections::BTreeMap;
+
+use billing::{Account, Invoice, Proof};
+use jiff::civil::Date;
+use schemars::JsonSchema;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Deserializer, Serialize};
+
+use super::fields::Fields;
+use crate::response::{Hex, Object};
+
+/// The result of a long computation, or its progress.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[schemars(inline)]
+pub struct Polled<T> {
+    /// If false, there is only `progress`: repeat the request at the same node.
+    pub done: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub progress: Option<RunProgress>,
+    #[serde(flatten)]
+    pub result: Option<T>,
+}
+
+impl<'de, T: DeserializeOwned> Deserialize<'de> for Polled<T> {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        #[derive(Deserialize)]
+        struct State {
+            done: bool,
+            progress: Option<RunProgress>,
+        }
+        let fields = Fields::deserialize(from)?;
+        let State { done, progress } = fields.peek::<_, D::Error>()?;
+        let result = done.then(|| fields.parse::<_, D::Error>()).transpose()?;
+        Ok(Polled {
+            done,
+            progress,
+            result,
+        })
+    }
+}
+
+/// How far a run has come.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct RunProgress {
+    /// The quarter-hours that were read.
+    pub epochs: u64,
+    /// Those to read; 0 while the run waits for its turn. It grows if billed months need corrections.
+    pub of: u64,
+}
+
+/// A month's completeness.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Checked {
+    pub completeness: Completeness,
+}
+
+/// All invoices of a month.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct BillingRun {
+    pub number: u32,
+    pub recorded: bool,
+    /// The last log entry that it takes into account.
+    pub entry: u64,
+    /// Null if no invoices can be computed until epochs are sealed again.
+    #[serde(deserialize_with = "Option::deserialize")]
+    pub root: Option<Hex>,
+    pub completeness: Completeness,
+    #[schemars(with = "Vec<Object>")]
+    pub invoices: Vec<Invoice>,
+    /// The community's VAT, fees and rounding. With the invoices' totals it adds up to zero.
+    #[schemars(with = "Object")]
+    pub account: Account,
+    /// With `final`: the signed run, for `community.record`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub record: Option<String>,
+    /// Why there is no `record`, or no `root`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub obstacle: Option<Obstacle>,
+}
+
+/// Why a run can't be final.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+pub struct Obstacle {
+    /// `month_not_ended`, `earlier_month`, `unsealed`, `wrong_direction`, `missing_values` or `no_quorum`.
+    pub code: String,
+    pub message: String,
+}
+
+/// A member's invoice, with its proof once the run is recorded.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct MemberInvoice {
+    pub recorded: bool,
+    #[schemars(with = "Object")]
+    pub invoice: Invoice,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Object>")]
+    pub proof: Option<Proof>,
+}
+
+/// A page of a run's proofs.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Proofs {
+    /// The number of proofs on all pages.
+    pub total: usize,
+    /// It differs between the pages of a draft that was computed again.
+    pub root: Hex,
+    #[schemars(with = "Vec<Object>")]
+    pub proofs: Vec<Proof>,
+}
+
+/// What a month lacks for a final run.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct Completeness {
+    /// Whether no value, seal or price is missing, and no value has the wrong direction. Estimates count as values.
+    pub complete: bool,
+    /// Includes the gaps that a backdated change has opened in a billed month since the last run.
+    pub missing: Vec<MeterDays>,
+    pub estimated: Vec<MeterDays>,
+    /// Values that contradict their meter's declared direction. They prevent a final run.
+    #[serde(default)]
+    #[schemars(!default)]
+    pub wrong_direction: Vec<MeterDays>,
+    /// Energy of meters that belong to no member at its time. `member` is empty.
+    #[serde(default)]
+    #[schemars(!default)]
+    pub unassigned: Vec<MeterDays>,
+    /// The meters that are expected to feed in, and fed in nothing in the month.
+    #[serde(default)]
+    #[schemars(!default)]
+    pub no_feed_in: Vec<String>,
+    /// The epochs of this month and of billed ones that await a seal, a reseal or a certificate.
+    pub unsealed: Vec<Epochs>,
+    /// The first missing price, in words.
+    pub prices: Vec<String>,
+}
+
+/// The days on which a meter is affected.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct MeterDays {
+    /// Without the community's prefix, like `member`.
+    pub meter: String,
+    pub member: String,
+    /// `drawn` or `fed-in`, if only that direction is missing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub direction: Option<String>,
+    pub days: Vec<Day>,
+}
+
+impl MeterDays {
+    /// `days` has the number of affected quarter-hours of each day.
+    pub fn new(meter: &str, member: &str, days: &BTreeMap<Date, u32>) -> Self {
+        let days = days.iter().map(|(day, &epochs)| Day {
+            day: day.to_string(),
+            epochs,
+        });
+        Self {
+            meter: meter.to_owned(),
+            member: member.to_owned(),
+            direction: None,
+            days: days.collect(),
+        }
+    }
+}
+
+/// A day in the community's time zone.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+pub struct Day {
+    pub day: String,
+    /// How many of its quarter-hours are affected.
+    pub epochs: u32,
+}
+
+/// An inclusive range of epochs.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+pub struct Epochs {
+    pub first: u64,
+    pub last: u64,
+}

@@ -1,0 +1,77 @@
+//! Statements and journals.
+
+use std::ops::Not;
+
+use ledger::StatementId;
+use ledger::model::statement::KindName;
+use schemars::JsonSchema;
+use serde::de::{Error as _, Unexpected};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use crate::response::Text;
+
+/// A statement: energy in Wh that one asset delivered to another in an epoch.
+// A response may have a million of these, so they are not converted to a `Value` first. The fields are declared in the order of
+// their names, as a `Value` would write them.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(rename = "Statement", rename_all = "camelCase")]
+pub struct Booking {
+    /// In a list of late statements: the asset for which it is late.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub asset_id: Option<Text>,
+    /// Whether the statement reverses an excess of another one, and so runs in the opposite direction.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub back: bool,
+    pub co2eq: i64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub contract_id: Option<Text>,
+    #[schemars(range(min = 0))]
+    pub energy: i64,
+    pub epoch: u64,
+    pub from: Text,
+    /// The log index of the entry that booked the statement, and its position in that entry.
+    #[serde(serialize_with = "as_text", deserialize_with = "from_text")]
+    #[schemars(with = "String")]
+    pub id: StatementId,
+    /// Whether the other side is the asset's upstream.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub is_upstream: Option<bool>,
+    #[schemars(with = "String", extend("enum" = KindName::ALL))]
+    pub kind: Text,
+    pub label: Text,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub meter: Option<Text>,
+    /// Whether a seal covers the statement.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sealed: Option<bool>,
+    /// The start of the statement's epoch, in Unix milliseconds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub time: Option<u64>,
+    pub to: Text,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub value: Option<i64>,
+}
+
+/// An asset's statements in an epoch. The newest seal covers the first `watermark` of them.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Journal {
+    pub statements: Vec<Booking>,
+    #[serde(deserialize_with = "Option::deserialize")]
+    pub version: Option<u32>,
+    pub watermark: u64,
+}
+
+fn as_text<S: Serializer>(id: &StatementId, out: S) -> Result<S::Ok, S::Error> {
+    out.collect_str(id)
+}
+
+fn from_text<'de, D: Deserializer<'de>>(from: D) -> Result<StatementId, D::Error> {
+    let text = String::deserialize(from)?;
+    let id = text.split_once('.').and_then(|(index, position)| {
+        Some(StatementId {
+            index: index.parse().ok()?,
+            position: position.parse().ok()?,
+        })
+    });
+    id.ok_or_else(|| D::Error::invalid_value(Unexpected::Str(&text), &"a statement id such as 17.0"))
+}
