@@ -143,7 +143,7 @@ fn read_upsert(params: &Params) -> Result<AssetUpsert, ApiError> {
             });
         }
         let text = value.to_string();
-        // It is given back as JSON, so what no JSON reader takes (1e999) isn't let in.
+        // Metadata is returned in responses, so reject numbers that JSON parsers can't represent, such as 1e999.
         if serde_json::from_str::<Value>(&text).is_err() {
             let (field, got) = (params.name(name), value.excerpt());
             return Err(ApiError::invalid(
@@ -187,7 +187,7 @@ async fn find(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let kind = params.optional("type", parse::text)?;
     let page = Page::within(params, 1000, LIMIT)?;
     let is_of_kind = move |asset: &Asset| kind.is_none() || asset.kind == kind;
-    // Who knows the id gets that asset, however many there are.
+    // If `q` is an exact id, return only that asset, without a scan.
     if let Some((q, _)) = &search_pattern
         && let Ok(id) = AssetId::try_from(q.as_str())
     {

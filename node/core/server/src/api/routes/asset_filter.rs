@@ -101,7 +101,7 @@ impl Filter {
                     .iter()
                     .try_fold(object, |value, name| value.get(name))
                     .filter(|value| !value.is_null());
-                // Null is what is not there.
+                // A null value counts as an absent field.
                 let is = |json: &Json| match json {
                     Json::Null => value.is_none(),
                     json => value.is_some_and(|value| equal(json, value)),
@@ -130,7 +130,7 @@ pub(crate) fn pattern(text: &str) -> Result<Regex, String> {
         .size_limit(1 << 20)
         .build()
         .map_err(|error| {
-            // The last line says what is wrong; those before draw it.
+            // The last line of the error has the reason; the earlier ones only mark its position in the pattern.
             let error = error.to_string();
             format!("{WHAT}: {}", error.lines().last().unwrap_or_default())
         })
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn the_subset_holds() {
+    fn supported_operators_match_as_documented() {
         let asset =
             json!({ "assetId": "m1", "type": "balance", "balancerule": { "to": "g" }, "n": 5, "flag": true });
         for (filter, yes) in [
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn all_else_is_refused() {
+    fn unsupported_queries_are_refused() {
         let asset = json!({});
         for filter in [
             "[]",
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn a_query_costs_a_bounded_amount() {
+    fn the_size_of_a_query_is_limited() {
         let many = |one: &str, n: usize| format!(r#"{{"$or":[{}]}}"#, vec![one; n].join(","));
         let values = |n: usize| format!(r#"{{"a":{{"$in":[{}]}}}}"#, vec!["1"; n].join(","));
         let asset = json!({"a": "x"});

@@ -273,7 +273,7 @@ fn read_contract(params: &Params, id_seed: impl FnOnce() -> Vec<u8>) -> Result<N
     })
 }
 
-/// Returns what generated ids derive from. A retry with the same Idempotency-Key makes the same ids, or it would be another action.
+/// Returns the seed for generated ids. A retry with the same Idempotency-Key must generate the same ids to count as the same action.
 type IdNonce<'a> = &'a dyn Fn() -> Nonce;
 
 fn add(input: &Input, nonce: IdNonce) -> Result<Action, ApiError> {

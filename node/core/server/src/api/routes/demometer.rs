@@ -56,7 +56,7 @@ struct Quarter {
 }
 
 fn quarters(meter: &AssetId, kwha: i64, now: u64, epoch_ms: u64) -> Vec<Quarter> {
-    // Whole epochs where they are longer than a quarter, so that none is booked in part.
+    // If an epoch spans several quarter-hours, end the day on an epoch boundary, so that no epoch is partly booked.
     let step = if epoch_ms.is_multiple_of(QUARTER_MS) && epoch_ms <= QUARTERS * QUARTER_MS {
         epoch_ms
     } else {
@@ -83,7 +83,7 @@ fn energy(meter: &AssetId, kwha: i64, begins: u64) -> i64 {
     let name = format!("{meter}/{}", begins / QUARTER_MS);
     let noise = digest("demometer", name.as_bytes()).0;
     let noise = u64::from(u16::from_be_bytes([noise[0], noise[1]]));
-    // A day's Wh × thousandths of the hour ÷ 4 × (0.75 + noise / 2), in one division.
+    // Daily Wh × the hour's share ÷ 4 × (0.75 + noise / 2), with noise in [0, 1). A single division rounds only once.
     let share = i128::from(kwha) * 1000 * i128::from(PROFILE[hour]) * (i128::from(noise) + 98_304);
     let divisor = 365 * 1000 * 4 * 131_072;
     ledger::base::units::round_div(share, divisor)
@@ -101,12 +101,12 @@ fn reported(ledger: &Ledger, meter: &AssetId, epoch: Epoch) -> bool {
 
 async fn populate(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let meter = request.params.required("meterId", parse::asset)?;
-    // As much as keeps every reading within what a settlement may have.
+    // This upper bound keeps every generated value within the limit for a settlement.
     let kwha = request
         .params
         .optional("kwha", rounded(0, MAX_SETTLEMENT / 1000))?
         .unwrap_or(KWH);
-    // What was populated through another node must be seen here, or it would be booked again.
+    // Catch up with the log first, or values that were generated through another node would be booked again.
     request.backend.barrier().await?;
     let label = Label::try_from(LABEL).map_err(|what| request.params.invalid("meterId", what))?;
     let quarters = {
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn the_profile_is_a_whole_day() {
+    fn the_hourly_shares_add_up_to_one() {
         assert_eq!(PROFILE.iter().sum::<u64>(), 1000);
     }
 
@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn hours_are_never_booked_in_part() {
+    fn hourly_epochs_get_all_four_quarter_hours() {
         let mut count = BTreeMap::<u64, u32>::new();
         for quarter in day("m", 3_600_000) {
             *count.entry(quarter.epoch.get()).or_default() += 1;
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn noise_is_the_meters_own_and_always_the_same() {
+    fn noise_is_deterministic_and_differs_between_meters() {
         let energies = |name| {
             day(name, 900_000)
                 .into_iter()

@@ -122,7 +122,7 @@ fn stage(ledger: &Ledger, action: &Action, most_archived: usize) -> Option<Actio
     let archived = ledger.needs_of(action).into_iter().nth(most_archived);
     let many = from.checked_div(epoch_ms)? + MOST_EPOCHS;
     let begins = epoch_ms.checked_mul(archived.map_or(many, |epoch| epoch.get().min(many)))?;
-    // What will be refused in the end isn't begun.
+    // Book no intermediate readings if the ledger will refuse or ignore the final one.
     let is_ahead = to > ledger.now().plus(AHEAD_MS).get();
     if is_ahead || !(from + 1..to).contains(&begins) || *reading < last.reading {
         return None;

@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn a_slip_of_the_pen_is_recognized() {
+    fn a_mistyped_action_gets_a_suggestion() {
         for (service, action, meant) in [
             ("balancing", "addsettlement", Some("balancing.addSettlement")),
             ("assets", "get", Some("asset.get")),

@@ -120,7 +120,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             if self.last && self.open.is_empty() && flushed.is_ready() {
                 return pin!(&mut self.io).poll_shutdown(cx);
             }
-            // Round again as long as this made room for what was left lying; else something that was just polled
+            // Repeat if this freed capacity for requests that are still buffered. Otherwise one of the futures just polled
             // will wake this task.
             if starved || !self.has_capacity() {
                 let silent = self.silence.as_mut().poll(cx);
@@ -184,7 +184,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         let (number, bytes) = (frame.number, frame.content.len());
         let reserved = self.reserved.take();
         if reserved.is_some() {
-            // Lets the large buffer go with its frame.
+            // Replace the buffer, so that the large allocation is freed together with its frame.
             self.inbox = BytesMut::from(&self.inbox[..]);
         }
         let Some(request) = StreamRequest::read(frame) else {
@@ -279,7 +279,7 @@ fn bounded(state: &AppState, count: usize) -> Result<(), ApiError> {
 
 fn reply(receipt: &Receipt) -> StreamResponse {
     let (first, count) = match &receipt.outcome {
-        // `done` would say that the values are booked.
+        // A pending action must not get the status `done`, which means that the values are booked.
         Outcome::Pending { action, .. } => {
             return StreamResponse::Failed {
                 status: StatusCode::ACCEPTED.as_u16(),

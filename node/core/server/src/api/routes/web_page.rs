@@ -111,7 +111,7 @@ mod tests {
 
     /// Browsers cache it for a year.
     #[test]
-    fn the_address_of_the_library_for_charts_names_its_version() {
+    fn the_chart_library_url_contains_its_version() {
         let library = charts::script();
         let (_, version) = library.split_once("plotly.js v").expect("it is there");
         let version = version.lines().next().expect("a line").trim();

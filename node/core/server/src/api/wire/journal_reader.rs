@@ -28,7 +28,7 @@ pub(crate) struct JournalPrefix {
     pub(crate) len: usize,
     /// The number of statements held in memory at once while reading.
     pub(crate) at_once: usize,
-    /// All statements, if there are few.
+    /// A copy of all statements if they fit into one batch; otherwise empty.
     few: Vec<Statement>,
 }
 
@@ -52,7 +52,7 @@ impl JournalPrefix {
         JournalPrefix::of(ledger, asset, epoch, ledger.journal_len(asset, epoch))
     }
 
-    /// Writes some of them as a list. `annotate` also gets each statement's position in the journal.
+    /// Writes the statements at `places` as a list. `annotate` also gets each statement's position in the journal.
     pub(crate) async fn write(
         &self,
         backend: &dyn Backend,

@@ -1,4 +1,4 @@
-//! Response bodies that several routes share.
+//! Builds the responses that several routes share.
 
 pub(crate) mod balance;
 pub(crate) mod journal_reader;

@@ -45,7 +45,7 @@ impl<'a> PeerTotals<'a> {
         if statement.kind_name() == KindName::Residual {
             return;
         }
-        // What takes back is less of what went the other way.
+        // A reversal reduces the original flow, instead of counting as a flow in the opposite direction.
         let (from, to, energy) = match statement.back {
             false => (&statement.from, &statement.to, statement.energy.wide()),
             true => (&statement.to, &statement.from, -statement.energy.wide()),
@@ -96,8 +96,7 @@ pub(crate) fn shares(total: i128, weights: &[i128]) -> Vec<i128> {
     if sum <= 0 {
         return vec![0; weights.len()];
     }
-    // Statements are below 2^53 and there are fewer than 2^32 of them in an epoch: a product of two sums might pass
-    // 2^127 only in a ledger that holds more energy than the sun gives; then the shares are 0 rather than wrong.
+    // A product overflows only with physically impossible energies. All shares are then 0.
     let product = |weight: &i128| total.checked_mul(*weight);
     let Some(products) = weights.iter().map(product).collect::<Option<Vec<_>>>() else {
         return vec![0; weights.len()];
@@ -105,7 +104,7 @@ pub(crate) fn shares(total: i128, weights: &[i128]) -> Vec<i128> {
     let mut shares: Vec<i128> = products.iter().map(|product| product / sum).collect();
     let left = total - shares.iter().sum::<i128>();
     let mut order: Vec<usize> = (0..weights.len()).collect();
-    // A stable sort: equals stay in id order.
+    // The sort is stable, so equal remainders stay in id order.
     order.sort_by_key(|i| std::cmp::Reverse(products[*i] % sum));
     for i in order.into_iter().take(usize::try_from(left).unwrap_or(0)) {
         shares[i] += 1;
@@ -118,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn beyond_ten_thousand_pairs_none_is_made() {
+    fn the_breakdown_is_omitted_above_ten_thousand_pairs() {
         let names: Vec<AssetId> = (0..101)
             .map(|n| AssetId::try_from(format!("m{n}").as_str()).expect("a name"))
             .collect();
@@ -148,7 +147,7 @@ mod tests {
             let shares = shares(total, &weights);
             assert_eq!(shares.iter().sum::<i128>(), total);
             let sum: i128 = weights.iter().sum();
-            // Each is within one of its exact share.
+            // Each share differs from the exact quotient by less than 1.
             assert!(
                 shares
                     .iter()

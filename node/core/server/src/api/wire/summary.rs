@@ -354,13 +354,9 @@ fn rank(priority: i64) -> String {
 
 /// Formats millionths with two to six decimals.
 fn millionths(figure: i64) -> String {
-    let (sign, size) = (if figure < 0 { "-" } else { "" }, figure.unsigned_abs());
-    let decimals = format!("{:06}", size % 1_000_000);
-    format!(
-        "{sign}{}.{:0<2}",
-        size / 1_000_000,
-        decimals.trim_end_matches('0')
-    )
+    let text = billing::money::decimal(figure.into(), 6);
+    let (cents, rest) = text.split_at(text.len() - 4);
+    format!("{cents}{}", rest.trim_end_matches('0'))
 }
 
 fn key(key: &PublicKey) -> String {

@@ -67,7 +67,7 @@ fn edge(json: &Json) -> Result<String, ParseError> {
 /// Refuses a customer the proof of an epoch that is withheld from it.
 async fn check_withheld(request: &ApiRequest, proof: &Proof) -> Result<(), ApiError> {
     let (asset, reader) = (&proof.asset, request.reader);
-    // What a group passed on is judged by its own journal, which may be archived.
+    // Whether a group's closing entry is withheld depends on the group's journal. That may be archived, so check those epochs below.
     let mut with_groups = BTreeSet::new();
     {
         let ledger = request.ledger();

@@ -134,7 +134,7 @@ async fn time_series(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             }
             here => here,
         };
-        // The figures are net, so a reseal removes what a move gave to somebody else.
+        // After a backdated move, the figures include another customer's energy until a reseal cancels it out.
         let is_resealed = request.ledger().up_to_date()(epoch);
         if exchanged.is_some() && !is_resealed && guard::is_withheld(&request, &asset, epoch).await? {
             continue;
@@ -157,7 +157,7 @@ async fn epoch(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     if let Some(group) = group.as_ref().filter(|group| **group != *ROOT) {
         require_asset(&ledger, group)?;
     }
-    // An epoch may have a million statements.
+    // An epoch may have a million statements, so scan it off the async executor.
     let ((group, flows), (deliveries, contracts)) = raft::block_in_place(|| {
         (
             flows(&ledger, epoch, group, limit),

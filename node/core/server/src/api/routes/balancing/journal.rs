@@ -162,7 +162,7 @@ async fn late(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         require_asset(&request.ledger(), asset)?;
     }
     Ok(ApiResponse::streamed(LATE, move |out| {
-        // One more tells whether there are more.
+        // Fetch one extra item to find out whether there is a next page.
         let (offset, limit) = page.offset_and_limit();
         let late = match &asset {
             Some(asset) if request.reader.is_customer_of(&request.ledger(), asset) => {
@@ -325,8 +325,8 @@ async fn assets(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     Ok(ApiResponse::list(found.values().rev().map(wire::statement)))
 }
 
-/// The assets asked for, each with its newest epochs that may have open statements. A statement has one id, on whichever
-/// side it is found.
+/// The assets asked for, each with its newest epochs that may have open statements. The caller removes
+/// duplicates by statement id.
 fn newest_epochs(ledger: &Ledger, search_pattern: Option<(String, Regex)>) -> Vec<(AssetId, Epoch)> {
     let exact = search_pattern
         .as_ref()
@@ -341,7 +341,7 @@ fn newest_epochs(ledger: &Ledger, search_pattern: Option<(String, Regex)>) -> Ve
         (None, None) => ledger.recent_assets(NEWEST),
     };
     let newest = assets.into_iter().flat_map(|Asset { id: asset, .. }| {
-        // The root's journals are long, and of an archived epoch its side alone is open: the newest is enough.
+        // The root is never sealed, so all its epochs count as open. Its journals are long; read only the newest.
         let epochs: Vec<Epoch> = match *asset == *ROOT {
             true => ledger.epochs_of(asset, None, 1),
             false => {

@@ -32,7 +32,7 @@ pub(crate) const ROUTES: &[Route] = &[Route {
     ..Route::WRITE
 }];
 
-/// The epochs of a request that may be sealed in it.
+/// The requested epochs, truncated to the limit for one request.
 pub(crate) fn requested(input: &Input) -> Result<Vec<Epoch>, ApiError> {
     let params = &input.params;
     let mut epochs = params.required("epochs", parse::list("a list of epochs", parse::epoch))?;
@@ -62,9 +62,9 @@ async fn seal_epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
                     now = Some(receipt.now);
                     results.push(summary(*epoch, receipt)?);
                 }
-                // The client meets the error when it sends the rest.
+                // Return the results so far. If the error persists, the client gets it when it sends the remaining epochs.
                 Err(_) if !results.is_empty() => break 'waves,
-                // Such an error promises that nothing was done, which is not known of the other epochs.
+                // These errors tell the client that nothing was done, but the other epochs in flight may have been sealed.
                 Err(ApiError::Request(
                     RequestError::NoLeader
                     | RequestError::Stopping

@@ -13,7 +13,7 @@ use crate::api::http::spec::{ReadScope, limit_param, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route};
 use crate::api::reader::Part;
 
-/// The orders on a page at most. The curves of a larger book are computed off the async executor.
+/// The maximum number of orders on a page. The curves of a larger book are computed off the async executor.
 const MAX_PAGE: usize = 10_000;
 /// The memory that a response needs for each order of the book, in bytes.
 const ORDER_BYTES: usize = 128;

@@ -172,7 +172,7 @@ async fn fills(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             ledger.position(&market, &asset, epoch),
             require_market(&ledger, &market)?.terms(epoch),
         );
-        // Without a fill here, what the seal backs belongs to another market.
+        // If the member has no fill in this market, the seal's backed energy belongs to another market and counts as 0.
         let fill = position
             .map(|position| &position.fill)
             .filter(|fill| fill.bought + fill.sold > 0);

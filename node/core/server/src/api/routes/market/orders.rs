@@ -113,7 +113,7 @@ fn order(json: &Json) -> Result<Order, ParseError> {
 fn order_list(input: &Input, params: &Params) -> Result<OrderList, ApiError> {
     const ORDERS: &str = r#"a list such as [{"side": "bid", "energy": 500, "price": 250000}]"#;
     let (market, epoch) = market_and_epoch(input, params)?;
-    // `list` takes `{}` for an empty list, which would cancel.
+    // `list` would parse `{}` as an empty list, which would cancel the member's orders.
     let orders = |json: &Json| match json {
         Json::Object(fields) if fields.is_empty() => Err(ParseError::Expected(ORDERS.to_owned())),
         _ => list(ORDERS, order)(json),

@@ -174,7 +174,7 @@ fn open(input: &Input) -> Result<Action, ApiError> {
         imbalance_buy: price("imbalance_buy")?,
         imbalance_sell: price("imbalance_sell")?,
     };
-    // The ledger's refusal would count the gate in millionths.
+    // The ledger checks this too, but its message would state the gate in millionths of an epoch.
     if terms.gate >= terms.horizon * u64::from(MILLION) {
         let expected = format!(
             "fewer epochs than the horizon of {}; the default is 1",
