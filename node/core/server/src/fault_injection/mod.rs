@@ -13,6 +13,8 @@ mod live;
 pub(crate) mod lost_response;
 mod network;
 mod parent_channel;
+#[doc(hidden)]
+pub mod wire;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

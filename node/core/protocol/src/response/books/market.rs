@@ -142,7 +142,7 @@ pub struct PriceLevel {
 }
 
 /// The price and volume of a clearing.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "ClearingSummary")]
 pub struct Summary {
     #[serde(rename = "marketId")]

@@ -1,16 +1,11 @@
 //! `access.settings` and `access.publicKey`: what an EAF client needs to know of this node.
 
-use std::collections::BTreeMap;
-
-use ledger::PublicKey;
-use ledger::crypto::jws::{base64url, thumbprint};
-use schemars::JsonSchema;
-use serde::Serialize;
-use serde_json::{Value, json};
+use protocol::response::Hex;
+use protocol::response::node::access::Settings;
+use protocol::response::node::keys::{JwtOptions, NodeKey};
 
 use crate::api::http::spec::{ReadScope, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
-use crate::api::wire::Object;
 use crate::keys::jwt;
 
 pub(crate) const ROUTES: &[Route] = &[
@@ -32,50 +27,16 @@ pub(crate) const ROUTES: &[Route] = &[
     },
 ];
 
-#[derive(Serialize, JsonSchema)]
-struct Settings(BTreeMap<&'static str, String>);
-
-#[derive(Serialize, JsonSchema)]
-#[serde(rename = "PublicKey", rename_all = "camelCase")]
-struct NodeKey {
-    public_key: String,
-    jwk: Jwk,
-    #[schemars(with = "Object")]
-    jwt_options: Value,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-pub(super) struct Jwk {
-    kty: &'static str,
-    crv: &'static str,
-    alg: &'static str,
-    #[serde(flatten)]
-    key: KeyId,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-pub(super) struct KeyId {
-    x: String,
-    kid: String,
-}
-
-pub(super) fn key_id(key: &PublicKey) -> KeyId {
-    let (x, kid) = (base64url(&key.0), thumbprint(key));
-    KeyId { x, kid }
-}
-
 async fn settings(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let ledger = request.ledger();
     let epoch_ms = ledger.epoch_ms().unwrap_or_default();
-    Ok(ApiResponse::json(Settings(BTreeMap::from([
-        ("EPOCH_DURATION", epoch_ms.to_string()),
-        ("ROOT", ledger::ROOT.to_string()),
-        ("CLUSTER", ledger.cluster().to_string()),
-        ("JWT_ALGORITHM", "EdDSA".to_owned()),
-        ("JWT_TYPE", jwt::TYP_SEAL.to_owned()),
-    ]))))
+    Ok(ApiResponse::json(Settings {
+        epoch_duration: epoch_ms.to_string(),
+        root: ledger::ROOT.to_string(),
+        cluster: Hex(ledger.cluster()),
+        jwt_algorithm: "EdDSA".to_owned(),
+        jwt_type: jwt::TYP_SEAL.to_owned(),
+    }))
 }
 
 async fn public_key(request: ApiRequest) -> Result<ApiResponse, ApiError> {
@@ -88,18 +49,13 @@ async fn public_key(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let pem = base64::Engine::encode(&base64::engine::general_purpose::STANDARD, der);
     Ok(ApiResponse::json(NodeKey {
         public_key: format!("-----BEGIN PUBLIC KEY-----\n{pem}\n-----END PUBLIC KEY-----\n"),
-        jwk: Jwk {
-            kty: "OKP",
-            crv: "Ed25519",
-            alg: "EdDSA",
-            key: key_id(&key),
+        jwk: (&key).into(),
+        jwt_options: JwtOptions {
+            algorithms: vec!["EdDSA".to_owned()],
+            typ: jwt::TYP_SEAL.to_owned(),
+            issuer: jwt::issuer(&key),
+            subject: "EAF".to_owned(),
+            audience: Hex(request.ledger().cluster()),
         },
-        jwt_options: json!({
-            "algorithms": ["EdDSA"],
-            "typ": jwt::TYP_SEAL,
-            "issuer": jwt::issuer(&key),
-            "subject": "EAF",
-            "audience": request.ledger().cluster(),
-        }),
     }))
 }

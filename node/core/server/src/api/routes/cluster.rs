@@ -3,23 +3,28 @@
 use ledger::base::units::MAX_FIGURE;
 use ledger::crypto::jws::base64url;
 use ledger::state::rules_version::NEWEST;
-use ledger::{Action, NodeId, Refusal};
-use schemars::JsonSchema;
-use serde::Serialize;
-use serde_json::{Value, json};
+use ledger::{Action, Refusal};
+use protocol::response::Hex;
+use protocol::response::books::audit::Block;
+use protocol::response::books::write::Rules;
+use protocol::response::node::cluster::{Genesis, GenesisNode, Obeyed};
+use protocol::response::node::keys::{KeyId, Keys, VoterKey};
+use protocol::response::node::status::{
+    Actors, Checkpoints, Generation, Host, KeyStatus, Member, RulesStatus, SealSettings, Status, TimeStatus,
+    TimingSettings,
+};
+use serde_json::json;
 
 use crate::api::http::paging::OFFSET;
 use crate::api::http::parse::{flag, string, whole};
 use crate::api::http::spec::{Methods, ReadScope, limit_param, optional, required, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Page, Route};
-use crate::api::routes::access::{Jwk, KeyId, key_id};
 use crate::api::routes::health;
-use crate::api::wire::{self, Hex, outcome};
+use crate::api::wire::{self, outcome};
 use crate::backend::{Backend, RequestError};
-use crate::keys::jwks;
 use crate::runtime::admin_command::{self, AdminOutcome};
 use crate::runtime::disk_watchdog::HUNG_AFTER;
-use crate::runtime::host::HostStatus;
+use crate::runtime::host::{HostStatus, Resource};
 use crate::runtime::status::BlockSummary;
 
 /// The maximum number of blocks per response.
@@ -53,7 +58,7 @@ pub(crate) const ROUTES: &[Route] = &[
             ),
             OFFSET,
         ],
-        response: schema::of::<Vec<wire::Block>>,
+        response: schema::of::<Vec<Block>>,
         handler: |request| Box::pin(blocks(request)),
         ..Route::READ
     },
@@ -112,7 +117,7 @@ pub(crate) const ROUTES: &[Route] = &[
         about: "Switches the cluster to newer rules, for every epoch without a seal. This can't be undone. All voters must support \
                 them. Admins only, except in a development cluster; `gridseal rules adopt` signs for an admin.",
         params: &[required("rules", schema::COUNT, "the rules version: 2 to 4")],
-        response: schema::of::<outcome::Rules>,
+        response: schema::of::<Rules>,
         refusals: &["rules_go_forward", "rules_unknown_to", "not_admin"],
         to_action: Some(adopt_rules),
         handler: |request| Box::pin(outcome::write(request, adopt_rules)),
@@ -120,188 +125,8 @@ pub(crate) const ROUTES: &[Route] = &[
     },
 ];
 
-#[derive(Serialize, JsonSchema)]
-pub(super) struct Status<'a> {
-    cluster: Hex,
-    generation: Generation,
-    /// Warnings for the operator; the node keeps working.
-    notices: Vec<String>,
-    node: NodeId,
-    leader: Option<NodeId>,
-    majority: bool,
-    term: u64,
-    applied: u64,
-    committed: u64,
-    voters: &'a [NodeId],
-    learners: &'a [NodeId],
-    state: Hex,
-    alarms: &'a [String],
-    missing: Vec<String>,
-    newest_block: Option<wire::Block>,
-    rules: RulesStatus<'a>,
-    removed: bool,
-    key: KeyStatus,
-    members: Vec<Member<'a>>,
-    changing: bool,
-    former_members: Vec<NodeId>,
-    seal: SealSettings,
-    time: TimeStatus<'a>,
-    /// The number of elections that this node saw in the last ten minutes, including transfers of leadership.
-    recent_elections: usize,
-    timing: TimingSettings,
-    /// Why new values are refused for lack of disk space or memory; null if they aren't.
-    refusing_values: Option<String>,
-    host: HostStatus,
-    /// The age of the oldest unfinished sync or other disk operation, in milliseconds.
-    disk_wait_ms: u64,
-    /// Whether `disk_wait_ms` has reached five seconds. The node then refuses requests and gives up leadership.
-    disk_hung: bool,
-    /// The number of voter or admin sets that lack an endorsement; `cluster.unlinked` lists them.
-    unendorsed: usize,
-    actors: Actors,
-    checkpoints: Checkpoints,
-}
-
-/// The certification of this node's snapshots.
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct Checkpoints {
-    /// Whether the rules in force require certified snapshots.
-    required: bool,
-    /// The log index of the newest certified one.
-    certified: Option<u64>,
-    /// The microseconds that the last checkpoint took to capture and hash; 0 before the first.
-    digest_us: u64,
-    /// Why a snapshot has been waiting for more than ten seconds. The log grows meanwhile.
-    problem: Option<String>,
-    /// The number of peers' snapshots and files refused since the process started. `notices` names the senders.
-    refused: u64,
-}
-
-/// The work of this node's balancing actors since its process started.
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct Actors {
-    /// The number of seals that they recomputed and found equal to the ledger's.
-    seals: u64,
-    /// Likewise, of market clearings.
-    clearings: u64,
-    /// The number of applied log entries that they haven't finished.
-    lag: u64,
-    /// False once a result has differed from the ledger's. The node then has an alarm and signs nothing.
-    matched: bool,
-    /// The log index of that result.
-    mismatch_at: Option<u64>,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct TimingSettings {
-    heartbeat_ms: u64,
-    election_min_ms: u64,
-    election_max_ms: u64,
-}
-
-/// The cluster's generation. Its number is 0 until the first disaster recovery.
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct Generation {
-    number: u32,
-    id: Hex,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct RulesStatus<'a> {
-    in_force: u32,
-    newest: u32,
-    unknown_to: &'a [NodeId],
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct KeyStatus {
-    x: String,
-    revoked: bool,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct Member<'a> {
-    node: NodeId,
-    key: String,
-    peer: Option<&'a String>,
-    unreachable: Option<&'a String>,
-    /// The round-trip time from this node as of the member's last response, in milliseconds, rounded up.
-    round_trip_ms: Option<u64>,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct SealSettings {
-    auto: bool,
-    grace_epochs: u64,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct TimeStatus<'a> {
-    lag_ms: Option<i64>,
-    skew_ms: Option<i64>,
-    jump_blocked_by: &'a [NodeId],
-}
-
-// Serialized by `jwks::set`.
-#[derive(JsonSchema)]
-#[expect(dead_code, reason = "schema only")]
-struct Keys {
-    keys: Vec<VoterKey>,
-}
-
-#[derive(JsonSchema)]
-#[expect(dead_code, reason = "schema only")]
-#[schemars(inline)]
-struct VoterKey {
-    #[serde(flatten)]
-    jwk: Jwk,
-    r#use: String,
-    node: NodeId,
-}
-
-/// The result of an admin command: the new leader, or the last log index that the snapshot covers.
-#[derive(Serialize, JsonSchema)]
-struct Obeyed {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    leader: Option<NodeId>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(extend("nullable" = true))]
-    snapshot: Option<Option<u64>>,
-}
-
-// `keys::identity::read_genesis` reads this form back.
-#[derive(Serialize, JsonSchema)]
-struct Genesis {
-    format: &'static str,
-    cluster: Hex,
-    salt: String,
-    created: u64,
-    epoch_ms: u64,
-    development: bool,
-    nodes: Vec<GenesisNode>,
-    admins: Vec<KeyId>,
-    gateways: Vec<KeyId>,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct GenesisNode {
-    id: NodeId,
-    #[serde(flatten)]
-    key: KeyId,
-}
-
 /// The node's [`Status`]; `state` is the ledger's digest at exactly the index `applied`.
-pub(crate) fn status_json(backend: &dyn Backend) -> Value {
+pub(super) fn node_status(backend: &dyn Backend) -> Status {
     let status = backend.status();
     let ledger = backend.glance();
     let (health, key) = (backend.health(), backend.node_key());
@@ -309,86 +134,99 @@ pub(crate) fn status_json(backend: &dyn Backend) -> Value {
     let members = registry.keys.iter().map(|(node, key)| Member {
         node: *node,
         key: base64url(&key.0),
-        peer: registry.addresses.get(node),
-        unreachable: health.unreachable.get(node),
+        peer: registry.addresses.get(node).cloned(),
+        unreachable: health.unreachable.get(node).cloned(),
         round_trip_ms: health
             .round_trips
             .get(node)
             .map(|took| took.as_micros().div_ceil(1000) as u64),
     });
     let lineage = backend.lineage();
-    let status = Status {
+    Status {
         cluster: Hex(ledger.cluster),
-        generation: Generation {
+        generation: Some(Generation {
             number: lineage.number(),
             id: Hex(lineage.id()),
-        },
+        }),
         notices: backend.notices(),
         node: status.node,
         leader: status.current_leader(),
-        majority: status.silent_for.is_none(),
+        majority: Some(status.silent_for.is_none()),
         term: status.term,
         applied: ledger.applied,
         committed: status.committed,
-        voters: &status.voters,
-        learners: &status.learners,
+        voters: status.voters.clone(),
+        learners: status.learners.clone(),
         state: Hex(ledger.state),
-        alarms: &status.alarms,
-        missing: health::missing(&status, &ledger, &health),
+        alarms: status.alarms.clone(),
+        missing: Some(health::missing(&status, &ledger, &health)),
         newest_block: ledger.newest.as_ref().map(wire::block),
-        rules: RulesStatus {
+        rules: Some(RulesStatus {
             in_force: ledger.rules,
             newest: NEWEST,
-            unknown_to: &ledger.unaware,
-        },
+            unknown_to: ledger.unaware.clone(),
+        }),
         removed: health.removed,
-        key: KeyStatus {
+        key: Some(KeyStatus {
             x: base64url(&key.0),
             revoked: registry.revoked.contains(&key),
-        },
-        members: members.collect(),
+        }),
+        members: Some(members.collect()),
         changing: health.changing,
         former_members: registry.removed.iter().copied().collect(),
-        seal: SealSettings {
+        seal: Some(SealSettings {
             auto: health.sealing.auto,
             grace_epochs: health.sealing.grace_epochs,
-        },
-        recent_elections: health.recent_elections,
-        timing: TimingSettings {
+        }),
+        recent_elections: Some(health.recent_elections),
+        timing: Some(TimingSettings {
             heartbeat_ms: health.timing.heartbeat_ms,
             election_min_ms: health.timing.election_min_ms,
             election_max_ms: health.timing.election_max_ms,
-        },
+        }),
         refusing_values: health.refusing_values.clone(),
-        host: health.host,
-        disk_wait_ms: u64::try_from(health.disk_wait.as_millis()).unwrap_or(u64::MAX),
+        host: Some(host(health.host)),
+        disk_wait_ms: Some(u64::try_from(health.disk_wait.as_millis()).unwrap_or(u64::MAX)),
         disk_hung: health.disk_wait >= HUNG_AFTER,
-        unendorsed: health.unendorsed,
-        checkpoints: Checkpoints {
+        unendorsed: Some(health.unendorsed),
+        checkpoints: Some(Checkpoints {
             required: health.checkpoints.required,
             certified: health.checkpoints.certified,
             digest_us: u64::try_from(health.checkpoints.digest_time.as_micros()).unwrap_or(u64::MAX),
             problem: health.checkpoints.problem.clone(),
             refused: health.checkpoints.refused,
-        },
-        actors: Actors {
+        }),
+        actors: Some(Actors {
             seals: health.actors.seals,
             clearings: health.actors.clearings,
             lag: status.backlog,
             matched: health.actors.mismatch_at.is_none(),
             mismatch_at: health.actors.mismatch_at,
-        },
-        time: TimeStatus {
+        }),
+        time: Some(TimeStatus {
             lag_ms: health.lag_ms,
             skew_ms: health.skew_ms,
-            jump_blocked_by: &health.jump_blocked_by,
-        },
-    };
-    json!(status)
+            jump_blocked_by: health.jump_blocked_by.clone(),
+        }),
+    }
+}
+
+fn host(host: HostStatus) -> Host {
+    let low_on = host.low_on.map(|resource| match resource {
+        Resource::Disk => "disk",
+        Resource::Memory => "memory",
+    });
+    Host {
+        disk_free_bytes: host.disk_free_bytes,
+        memory_free_bytes: host.memory_free_bytes,
+        low_on: low_on.map(str::to_owned),
+        certificate_expires: host.certificate_expires,
+        dropped_log_lines: host.dropped_log_lines,
+    }
 }
 
 async fn status(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    Ok(status_json(&*request.backend).into())
+    Ok(ApiResponse::json(node_status(&*request.backend)))
 }
 
 async fn blocks(request: ApiRequest) -> Result<ApiResponse, ApiError> {
@@ -398,7 +236,7 @@ async fn blocks(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let newest = request.params.optional("newest", flag)?.unwrap_or(false);
     Ok(ApiResponse::streamed(BLOCKS, move |out| {
         let (offset, limit) = page.offset_and_limit();
-        // One more tells whether there are more.
+        // Fetch one extra block to find out whether there is a next page.
         let reach = offset.saturating_add(limit + 1);
         let (blocks, len) = {
             let ledger = request.ledger();
@@ -428,27 +266,35 @@ async fn voters(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             None => return Err(Refusal::UnknownBlock { index }.into()),
         },
     };
-    // While the membership changes there are two lists, and either will do: the new one will do for longer.
+    // During a membership change, either voter set verifies the block. Return the new one, which also verifies later blocks.
     let newest = voters.0.last().into_iter().flatten();
-    let keys = newest.filter_map(|voter| Some((voter.node, voter.key?)));
-    Ok(jwks::set(keys).into())
+    let keys = newest.filter_map(|voter| {
+        Some(VoterKey {
+            jwk: (&voter.key?).into(),
+            r#use: "sig".to_owned(),
+            node: voter.node,
+        })
+    });
+    Ok(ApiResponse::json(Keys { keys: keys.collect() }))
 }
 
 async fn genesis(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let ledger = request.ledger();
-    // Before the first entry there is no cluster.
+    // The genesis is missing until the first leader has committed it.
     let genesis = ledger.genesis().ok_or(RequestError::NoLeader)?;
-    let nodes = genesis.nodes.iter().map(|(id, key)| (*id, key_id(key)));
+    let nodes = genesis.nodes.iter().map(|(id, key)| (*id, KeyId::from(key)));
     Ok(ApiResponse::json(Genesis {
-        format: "gridseal-genesis-v1",
+        format: "gridseal-genesis-v1".to_owned(),
         cluster: Hex(genesis.cluster()),
         salt: hex::encode(genesis.salt),
         created: genesis.created.get(),
         epoch_ms: genesis.epoch_ms,
         development: genesis.development,
-        nodes: nodes.map(|(id, key)| GenesisNode { id, key }).collect(),
-        admins: genesis.admins.iter().map(key_id).collect(),
-        gateways: genesis.gateways.iter().map(key_id).collect(),
+        nodes: nodes
+            .map(|(id, KeyId { x, kid })| GenesisNode { id, x, kid })
+            .collect(),
+        admins: genesis.admins.iter().map(KeyId::from).collect(),
+        gateways: genesis.gateways.iter().map(KeyId::from).collect(),
     }))
 }
 
@@ -457,7 +303,7 @@ async fn order(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let (node, read) = {
         let ledger = request.ledger();
         let node = request.backend.status().node;
-        // Before the first entry nobody is known to be an admin.
+        // The admins' keys are unknown until the genesis is applied.
         let genesis = ledger.genesis().ok_or(RequestError::NoLeader)?;
         let access = ledger.access();
         let [admins, gateways] =

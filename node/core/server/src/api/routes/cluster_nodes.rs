@@ -4,8 +4,11 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use ledger::NodeId;
-use schemars::JsonSchema;
-use serde::Serialize;
+use protocol::response::Hex;
+use protocol::response::books::audit::Block;
+use protocol::response::node::cluster::{Agreed, Node, Nodes};
+use protocol::response::node::status::Status;
+use serde::Deserialize as _;
 use serde_json::{Value, json};
 use tokio::time::{Instant, timeout};
 
@@ -13,7 +16,7 @@ use crate::api::guard;
 use crate::api::http::spec::{ReadScope, schema};
 use crate::api::http::state::ClusterNodes;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
-use crate::api::routes::cluster::{Status, status_json};
+use crate::api::routes::cluster::node_status;
 use crate::client;
 
 /// How long a response is cached.
@@ -28,25 +31,6 @@ pub(crate) const ROUTES: &[Route] = &[Route {
     handler: |request| Box::pin(nodes(request)),
     ..Route::LOCAL
 }];
-
-#[derive(Serialize, JsonSchema)]
-struct Nodes<'a> {
-    nodes: Vec<Node<'a>>,
-    agreed: Option<Agreed>,
-    agreement: String,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct Node<'a> {
-    node: NodeId,
-    api: &'a str,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "Status")]
-    status: Option<&'a Value>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    error: Option<&'a String>,
-}
 
 impl ClusterNodes {
     pub(super) async fn fetch(
@@ -66,13 +50,14 @@ impl ClusterNodes {
         }
     }
 
-    async fn statuses(&self, own: &Value) -> Vec<Result<Value, String>> {
+    /// Each node's status as plain JSON, so that the fields of another build are relayed unchanged.
+    async fn statuses(&self, own: &Status) -> Vec<Result<Value, String>> {
         let status = client::ApiRequest::new("cluster.status", &json!({})).local();
         let requests = self.ids.iter().enumerate().map(|(place, id)| {
             let status = &status;
             async move {
-                match own["node"] == *id {
-                    true => Ok(own.clone()),
+                match own.node == *id {
+                    true => Ok(json!(own)),
                     false => self.fetch(place, status, None).await,
                 }
             }
@@ -80,21 +65,24 @@ impl ClusterNodes {
         join_all(requests).await
     }
 
-    /// The digest of each node's block at an index. It covers all earlier blocks, and therefore all their seals.
+    /// The digest of each responding node's block at an index, if it has one. It covers all earlier blocks, and therefore all their seals.
     async fn digests(
         &self,
         index: u64,
-        newest: &[(usize, &Value)],
+        newest: &[(usize, Block)],
         token: Option<&str>,
-    ) -> Vec<(NodeId, Value)> {
+    ) -> Vec<(NodeId, Option<Hex>)> {
         let request =
             client::ApiRequest::new("cluster.blocks", &json!({ "from": index, "limit": 1 })).local();
         let requests = newest.iter().map(|(place, block)| {
             let request = &request;
             async move {
-                let digest = match block["index"] == index {
-                    true => block["digest"].clone(),
-                    false => self.fetch(*place, request, token).await.ok()?[0]["digest"].clone(),
+                let digest = match block.index == index {
+                    true => Some(block.digest),
+                    false => {
+                        let blocks = self.fetch(*place, request, token).await.ok()?;
+                        Block::deserialize(&blocks[0]).ok().map(|block| block.digest)
+                    }
                 };
                 Some((self.ids[*place], digest))
             }
@@ -102,31 +90,32 @@ impl ClusterNodes {
         join_all(requests).await.into_iter().flatten().collect()
     }
 
-    async fn survey(&self, own: &Value, token: Option<&str>) -> Value {
+    async fn survey(&self, own: &Status, token: Option<&str>) -> Value {
         let statuses = self.statuses(own).await;
-        let newest: Vec<(usize, &Value)> = statuses
+        let newest: Vec<(usize, Block)> = statuses
             .iter()
             .enumerate()
-            .filter_map(|(place, status)| Some((place, &status.as_ref().ok()?["newest_block"])))
-            .filter(|(_, block)| block.is_object())
+            .filter_map(|(place, status)| {
+                Some((
+                    place,
+                    Status::deserialize(status.as_ref().ok()?).ok()?.newest_block?,
+                ))
+            })
             .collect();
-        let common = newest
-            .iter()
-            .filter_map(|(_, block)| block["index"].as_u64())
-            .min();
+        let common = newest.iter().map(|(_, block)| block.index).min();
         let agreed = match common {
             None => None,
-            Some(index) => Some(Agreed::of(index, self.digests(index, &newest, token).await)),
+            Some(index) => Some(compare(index, self.digests(index, &newest, token).await)),
         };
         let agreement = agreed.as_ref().map_or_else(
             || "Nothing is sealed yet.".to_owned(),
-            |agreed| agreed.sentence(&self.ids),
+            |agreed| sentence(agreed, &self.ids),
         );
         let nodes = statuses.iter().enumerate().map(|(place, status)| Node {
             node: self.ids[place],
-            api: self.client.address(place),
+            api: self.client.address(place).to_owned(),
             status: status.as_ref().ok(),
-            error: status.as_ref().err(),
+            error: status.as_ref().err().cloned(),
         });
         let nodes = nodes.collect();
         json!(Nodes {
@@ -137,55 +126,48 @@ impl ClusterNodes {
     }
 }
 
-/// The nodes whose seals up to `block` match those of most nodes, and the nodes whose seals differ.
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct Agreed {
-    block: u64,
-    nodes: Vec<NodeId>,
-    differ: Vec<NodeId>,
+/// Splits the nodes into those with the most common digest of `block`, and the others.
+fn compare(block: u64, digests: Vec<(NodeId, Option<Hex>)>) -> Agreed {
+    let count = |digest: &Option<Hex>| digests.iter().filter(|(_, other)| other == digest).count();
+    let most = digests
+        .iter()
+        .map(|(_, digest)| digest)
+        .max_by_key(|digest| count(digest));
+    let (same, differ): (Vec<_>, Vec<_>) = digests.iter().partition(|(_, digest)| Some(digest) == most);
+    let ids = |nodes: Vec<&(NodeId, Option<Hex>)>| nodes.into_iter().map(|(id, _)| *id).collect();
+    Agreed {
+        block,
+        nodes: ids(same),
+        differ: ids(differ),
+    }
 }
 
-impl Agreed {
-    fn of(block: u64, digests: Vec<(NodeId, Value)>) -> Agreed {
-        let count = |digest: &Value| digests.iter().filter(|(_, other)| other == digest).count();
-        let most = digests
-            .iter()
-            .map(|(_, digest)| digest)
-            .max_by_key(|digest| count(digest));
-        let (same, differ): (Vec<_>, Vec<_>) = digests.iter().partition(|(_, digest)| Some(digest) == most);
-        let ids = |nodes: Vec<&(NodeId, Value)>| nodes.into_iter().map(|(id, _)| *id).collect();
-        Agreed {
-            block,
-            nodes: ids(same),
-            differ: ids(differ),
+fn sentence(agreed: &Agreed, all: &[NodeId]) -> String {
+    let Agreed { block, nodes, differ } = agreed;
+    let same = named(nodes);
+    let found = match (&nodes[..], &differ[..]) {
+        _ if all.len() == 1 => {
+            return "There is one node only, so no other node checks its results.".to_owned();
         }
-    }
-
-    fn sentence(&self, all: &[NodeId]) -> String {
-        let Agreed { block, nodes, differ } = self;
-        let same = named(nodes);
-        let found = match (&nodes[..], &differ[..]) {
-            _ if all.len() == 1 => {
-                return "There is one node only, so no other node checks its results.".to_owned();
-            }
-            ([_], []) => {
-                return format!(
-                    "Only {same} could be queried, so there is nothing to compare its sealed results with."
-                );
-            }
-            (_, []) => format!("All sealed results up to block {block} are the same on {same}."),
-            _ => format!(
-                "The sealed results up to block {block} differ: {} disagrees with {same}.",
-                named(differ)
-            ),
-        };
-        let is_compared = |node: &NodeId| nodes.contains(node) || differ.contains(node);
-        let others: Vec<NodeId> = all.iter().copied().filter(|node| !is_compared(node)).collect();
-        match others.is_empty() {
-            true => found,
-            false => format!("{found} Not compared: {}.", named(&others)),
+        ([_], []) => {
+            return format!(
+                "Only {same} could be queried, so there is nothing to compare its sealed results with."
+            );
         }
+        (_, []) => format!("All sealed results up to block {block} are the same on {same}."),
+        _ => format!(
+            "The sealed results up to block {block} differ: {} disagrees with {same}.",
+            named(differ)
+        ),
+    };
+    let others: Vec<NodeId> = all
+        .iter()
+        .copied()
+        .filter(|node| !agreed.includes(*node))
+        .collect();
+    match others.is_empty() {
+        true => found,
+        false => format!("{found} Not compared: {}.", named(&others)),
     }
 }
 
@@ -211,7 +193,7 @@ async fn nodes(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let requested = Instant::now();
     let token = guard::node_token(&*request.backend);
     let value = cluster_nodes
-        .survey(&status_json(&*request.backend), token.as_deref())
+        .survey(&node_status(&*request.backend), token.as_deref())
         .await;
     *cache = Some((requested, value.clone()));
     Ok(value.into())
@@ -222,32 +204,34 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_sentence_says_who_agrees() {
-        let describe = |digests: &[(NodeId, &str)], all: &[NodeId]| {
-            let digests = digests.iter().map(|(id, digest)| (*id, json!(digest)));
-            Agreed::of(7, digests.collect()).sentence(all)
+    fn the_agreement_sentence_names_matching_differing_and_uncompared_nodes() {
+        let describe = |digests: &[(NodeId, u8)], all: &[NodeId]| {
+            let digests = digests
+                .iter()
+                .map(|(id, digest)| (*id, Some(Hex(ledger::Digest([*digest; 32])))));
+            sentence(&compare(7, digests.collect()), all)
         };
         let all = [1, 2, 3];
         for (digests, sentence) in [
             (
-                &[(1, "a"), (2, "a"), (3, "a")][..],
+                &[(1, b'a'), (2, b'a'), (3, b'a')][..],
                 "All sealed results up to block 7 are the same on nodes 1, 2 and 3.",
             ),
             (
-                &[(1, "a"), (3, "a")],
+                &[(1, b'a'), (3, b'a')],
                 "All sealed results up to block 7 are the same on nodes 1 and 3. Not compared: node 2.",
             ),
             (
-                &[(2, "a")],
+                &[(2, b'a')],
                 "Only node 2 could be queried, so there is nothing to compare its sealed results with.",
             ),
             (
-                &[(1, "a"), (2, "b"), (3, "a")],
+                &[(1, b'a'), (2, b'b'), (3, b'a')],
                 "The sealed results up to block 7 differ: node 2 disagrees with nodes 1 and 3.",
             ),
         ] {
             assert_eq!(describe(digests, &all), sentence);
         }
-        assert!(describe(&[(1, "a")], &[1]).contains("one node only"));
+        assert!(describe(&[(1, b'a')], &[1]).contains("one node only"));
     }
 }

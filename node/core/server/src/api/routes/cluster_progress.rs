@@ -1,9 +1,9 @@
 //! `cluster.certifiedEpochs`: how far each node's certificates reach.
 
 use futures::future::join_all;
-use ledger::{Epoch, Ledger, NodeId};
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use ledger::{Epoch, Ledger};
+use protocol::response::node::cluster::CertifiedEpoch;
+use serde::Deserialize as _;
 use serde_json::json;
 
 use crate::api::guard;
@@ -25,16 +25,8 @@ pub(crate) const ROUTES: &[Route] = &[Route {
     ..Route::LOCAL
 }];
 
-#[derive(Serialize, Deserialize, JsonSchema)]
-struct CertifiedEpoch {
-    node: NodeId,
-    epoch: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    error: Option<String>,
-}
-
 fn newest_certified(ledger: &Ledger, before: Option<Epoch>) -> Option<Epoch> {
-    // Only certified epochs are archived, and those have no figures.
+    // An epoch without figures in memory is archived, and only certified epochs get archived.
     let is_certified = |epoch| {
         let figures = ledger.epoch_state(epoch).figures;
         figures.is_none_or(|figures| figures.certified)

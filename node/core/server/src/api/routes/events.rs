@@ -27,6 +27,8 @@ use futures::{FutureExt as _, SinkExt as _, StreamExt as _, stream};
 use ledger::market::Clearing;
 use ledger::model::seal::Seal;
 use ledger::{Applied, AssetId, Epoch, Event, Ledger, Statement};
+use protocol::response::Hex;
+use protocol::response::node::events;
 use serde::Serialize;
 use serde_json::json;
 use tokio::time::{Instant, timeout_at};
@@ -252,12 +254,15 @@ impl EventWriter {
         let status = self.backend.status();
         self.event(
             Kind::Leader,
-            &json!({ "leader": status.current_leader(), "term": status.term }),
+            &events::Leader {
+                leader: status.current_leader(),
+                term: status.term,
+            },
         );
-        for message in &status.alarms {
-            self.event(Kind::Alarm, &json!({ "message": message }));
+        for message in status.alarms.iter().cloned() {
+            self.event(Kind::Alarm, &events::Alarm { message });
         }
-        // The books of such a node aren't to be believed.
+        // A node with an alarm may have wrong results, so it sends no ledger events.
         let mut has_alarm = !status.alarms.is_empty();
         self.flush(listener.id()).await?;
         self.check_position(&mut listener).await?;
@@ -275,14 +280,19 @@ impl EventWriter {
                 Err(_) => self.check_connected(sent).await?,
                 Ok(None) => return Ok(()),
                 Ok(Some(SubscriptionItem::Gap)) => {
-                    self.event(Kind::Gap, &json!({ "applied": listener.position() }));
+                    self.event(
+                        Kind::Gap,
+                        &events::Position {
+                            applied: listener.position(),
+                        },
+                    );
                 }
                 Ok(Some(SubscriptionItem::Happened(NodeEvent::Leader { leader, term }))) => {
-                    self.event(Kind::Leader, &json!({ "leader": leader, "term": term }));
+                    self.event(Kind::Leader, &events::Leader { leader, term });
                 }
                 Ok(Some(SubscriptionItem::Happened(NodeEvent::Alarm(message)))) => {
                     has_alarm = true;
-                    self.event(Kind::Alarm, &json!({ "message": message }));
+                    self.event(Kind::Alarm, &events::Alarm { message });
                 }
                 Ok(Some(SubscriptionItem::Happened(NodeEvent::Applied(applied)))) => {
                     if !has_alarm {
@@ -293,7 +303,13 @@ impl EventWriter {
             if self.epochs_sent.elapsed() >= EPOCHS_INTERVAL
                 && let Some((first, last)) = self.changed.take()
             {
-                self.event(Kind::Epochs, &json!({ "first": first, "last": last }));
+                self.event(
+                    Kind::Epochs,
+                    &events::Epochs {
+                        first: first.get(),
+                        last: last.get(),
+                    },
+                );
                 self.epochs_sent = Instant::now();
             }
             if !self.text.is_empty() || self.written.elapsed() >= KEEP_ALIVE {
@@ -371,24 +387,27 @@ impl EventWriter {
             None if kind == Kind::Unavailable => "unavailable",
             None => "gap",
         };
-        // What is shown has names that are strings, and JSON has no bare line ends.
+        // Serializing can't fail, because all map keys are strings. Compact JSON has no line breaks, so it fits one `data` line.
         let data = serde_json::to_string(data).unwrap_or_default();
         self.last_event = self.text.len();
         self.text.push_str(&format!("event: {name}\ndata: {data}\n\n"));
     }
 
-    /// Sends all that is written, with `id` as the id of its last event.
+    /// Sends the buffered events, with `id` as the id of its last event.
     async fn flush(&mut self, id: EventId) -> Result<(), Disconnected> {
         let mut text = std::mem::take(&mut self.text);
-        // Without its blank line the last event takes another field.
+        // Remove the blank line that ends the last event, so that the id becomes a field of that event.
         if text.pop().is_none() && self.filter.positions {
-            text = format!("event: position\ndata: {}\n", json!({ "applied": id.index }));
+            text = format!(
+                "event: position\ndata: {}\n",
+                json!(events::Position { applied: id.index })
+            );
         }
         text.push_str(&format!("id: {id}\n\n"));
         self.send(text).await
     }
 
-    /// Sends a piece of a long entry. The last event stays behind: it may have to carry the id.
+    /// Sends the buffer if it is full, except for the last event, which may have to carry the entry's id.
     async fn flush_if_full(&mut self) -> Result<(), Disconnected> {
         if self.last_event < CHUNK_BYTES {
             return Ok(());
@@ -437,7 +456,7 @@ impl EventWriter {
             self.flush_if_full().await?;
         }
         if let Some(block) = applied.certified.last() {
-            self.event(Kind::Certificate, &json!({ "block": block }));
+            self.event(Kind::Certificate, &events::Certificate { block: *block });
         }
         Ok(())
     }
@@ -469,10 +488,15 @@ impl EventWriter {
             && self.filter.has(&seal.asset)
             && self.reads_journal(&seal.asset, seal.epoch)
         {
-            let data = json!({
-                "assetId": seal.asset, "epoch": seal.epoch, "version": seal.version, "digest": digest, "block": block,
-                "in": seal.energy_in, "out": seal.energy_out,
-            });
+            let data = events::Seal {
+                asset_id: seal.asset.to_string(),
+                block,
+                digest: Hex(*digest),
+                epoch: seal.epoch.get(),
+                r#in: seal.energy_in.get(),
+                out: seal.energy_out.get(),
+                version: seal.version,
+            };
             self.event(Kind::Seal, &data);
         }
     }
@@ -480,9 +504,13 @@ impl EventWriter {
     /// Every known key may read a clearing's price and volume.
     fn cleared(&mut self, clearing: &Clearing, block: u64) {
         if self.filter.is_of(clearing.epoch) && self.filter.has(&clearing.market) {
-            let data = json!({
-                "marketId": clearing.market, "epoch": clearing.epoch, "price": clearing.price, "volume": clearing.volume, "block": block,
-            });
+            let data = events::Cleared {
+                block,
+                epoch: clearing.epoch.get(),
+                market_id: clearing.market.to_string(),
+                price: clearing.price,
+                volume: clearing.volume,
+            };
             self.event(Kind::Cleared, &data);
         }
     }
@@ -497,9 +525,9 @@ impl EventWriter {
                 ledger.booked(epoch, index, begin, some).collect()
             };
             if statements.len() < some as usize {
-                // The epoch has gone to the archive since.
+                // The epoch was archived in the meantime, so its statements are no longer in memory.
                 let applied = self.backend.glance().applied;
-                self.event(Kind::Gap, &json!({ "applied": applied }));
+                self.event(Kind::Gap, &events::Position { applied });
                 return Ok(());
             }
             for statement in &statements {

@@ -14,12 +14,12 @@ use axum::http::header::HOST;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode, Version};
 use axum::response::Response;
-use ledger::NodeId;
 use serde::Deserialize;
 use serde_json::json;
 
 use crate::api::http::{ApiError, AppState, csrf, response};
-use crate::fault_injection::{FaultCommand, FaultKind, LiveCommand, ParentChannel, ParentRequest};
+use crate::fault_injection::wire::{FaultReport, Injection};
+use crate::fault_injection::{FaultCommand, LiveCommand, ParentChannel, ParentRequest};
 use crate::runtime::http_server::ClientAddr;
 
 /// Reverse proxies that are recognised by their process. Since version 1.29.7, an unconfigured nginx forwards with HTTP/1.1 and adds
@@ -32,15 +32,6 @@ pub(crate) const LIVE_PATH: &str = "/api/live";
 pub(crate) async fn list(State(state): State<AppState>, request: Parts) -> Response {
     let result = forward(&state, &request, Ok(ParentRequest::Fault(None))).await;
     result.unwrap_or_else(|error| state.error_response(&error))
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Injection {
-    node: NodeId,
-    harm: FaultKind,
-    other: Option<NodeId>,
-    ms: Option<u64>,
 }
 
 /// Injects or clears a fault on a node, or on the link between two.
@@ -76,8 +67,13 @@ async fn forward(
 ) -> Result<Response, ApiError> {
     let parent = parent(state, request)?;
     let faults = parent.ask(command?).await.map_err(ApiError::Unbreakable)?;
-    let body = json!({ "nodes": faults.nodes, "links": faults.links, "delays": parent.delays(), "here": state.backend.status().node });
-    Ok(response::json(StatusCode::OK, body, state.now()))
+    let body = FaultReport {
+        nodes: faults.nodes,
+        links: faults.links,
+        delays: parent.delays(),
+        here: state.backend.status().node,
+    };
+    Ok(response::json(StatusCode::OK, json!(body), state.now()))
 }
 
 #[derive(Deserialize)]
@@ -173,7 +169,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_names_of_this_machine_count() {
+    fn only_loopback_hosts_and_client_addresses_are_accepted() {
         for (host, is) in [
             ("127.0.0.1:3000", true),
             ("localhost", true),

@@ -7,6 +7,7 @@ use axum::http::header::{ACCEPT, CONTENT_TYPE};
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use ledger::NodeId;
+use protocol::response::node::cluster::Readiness;
 use serde_json::json;
 
 use crate::api::http::response::NOW;
@@ -21,13 +22,13 @@ pub(crate) fn missing(status: &NodeStatus, ledger: &LedgerStatus, health: &Healt
     if health.removed {
         return vec![RequestError::Removed.to_string()];
     }
-    // Such a node also loses track of the leader, which would suggest the wrong remedy.
+    // A node with a hung disk also loses the leader. Report only the disk, which is the cause.
     if health.disk_wait >= disk_watchdog::HUNG_AFTER {
         return vec![disk_watchdog::describe(health.disk_wait)];
     }
     let mut missing = Vec::new();
     if let Some(link) = health.broken_link {
-        missing.push(broken_link(status.node, link));
+        missing.push(broken_link(status.node, link.leader, link.outbound, link.inbound));
     } else if status.current_leader().is_none() {
         missing.push(match status.silent_for {
             // A node that has not joined yet knows no voters.
@@ -36,7 +37,7 @@ pub(crate) fn missing(status: &NodeStatus, ledger: &LedgerStatus, health: &Healt
         });
     }
     if !ledger.begun {
-        // Until then it has no time, knows no signer, and would refuse requests permanently.
+        // Without the genesis the node knows neither the ledger's time nor any key, so it would refuse valid requests.
         missing.push("the genesis is not applied yet".to_owned());
     }
     match status.ready_at {
@@ -58,9 +59,8 @@ fn not_ready(backend: &dyn Backend) -> Vec<String> {
 }
 
 /// Names the broken direction of the link between a node and the leader, and the remedy.
-fn broken_link(node: NodeId, link: raft::LeaderLink) -> String {
-    let leader = link.leader;
-    let (fault, place) = match (link.outbound, link.inbound) {
+fn broken_link(node: NodeId, leader: NodeId, outbound: bool, inbound: bool) -> String {
+    let (fault, place) = match (outbound, inbound) {
         (false, true) => ("can't connect to it", format!("node {leader}")),
         (true, _) => ("receives nothing from it", format!("node {node}")),
         (false, false) => ("has no link with it in either direction", "both nodes".to_owned()),
@@ -94,7 +94,10 @@ pub(crate) async fn readyz(State(state): State<AppState>) -> Response {
         true => StatusCode::OK,
         false => StatusCode::SERVICE_UNAVAILABLE,
     };
-    let body = json!({ "ready": missing.is_empty(), "missing": missing });
+    let body = json!(Readiness {
+        ready: missing.is_empty(),
+        missing
+    });
     response::json(status, body, state.now())
 }
 
@@ -113,4 +116,22 @@ pub(crate) async fn metrics(State(state): State<AppState>, headers: HeaderMap) -
         text,
     )
         .into_response()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The others may have a leader, and a recovery would then fork the cluster.
+    #[test]
+    fn a_node_without_a_leader_names_the_cause_and_never_advises_a_recovery() {
+        assert!(!no_majority(&[1, 2, 3], Duration::from_secs(60)).contains("recover"));
+        for (outbound, inbound) in [(false, true), (true, false), (false, false)] {
+            let text = broken_link(2, 1, outbound, inbound);
+            assert!(
+                text.starts_with("node 1 leads, but node 2 ") && !text.contains("recover"),
+                "{text}"
+            );
+        }
+    }
 }

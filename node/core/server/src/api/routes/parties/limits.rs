@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ledger::{Action, Ledger, Limit, PublicKey};
-use schemars::JsonSchema;
-use serde::Serialize;
+use protocol::response::books::write::Written;
+use protocol::response::node::access::{KeyLimits, Limits, ListedKey, Usage};
 
 use crate::api::http::paging::OFFSET;
 use crate::api::http::parse::{self, public_key, whole};
@@ -46,7 +46,7 @@ pub(crate) const ROUTES: &[Route] = &[
                 "the sustained rate of their bytes",
             ),
         ],
-        response: schema::of::<outcome::Written>,
+        response: schema::of::<Written>,
         refusals: &["unknown_key", "not_admin", "rules_too_old"],
         to_action: Some(set_limits),
         handler: |request| Box::pin(outcome::write(request, set_limits)),
@@ -67,41 +67,9 @@ pub(crate) const ROUTES: &[Route] = &[
     },
 ];
 
-/// Limits, named as in `access.setLimits`.
-type Values = BTreeMap<&'static str, u64>;
-
-#[derive(Serialize, JsonSchema)]
-struct KeyLimits {
-    /// Whether the horizon and the budgets apply, which needs rules 4.
-    in_force: bool,
-    defaults: Values,
-    keys: Vec<ListedKey>,
-    /// The `offset` of the next page of keys; null on the last one.
-    next: Option<usize>,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct ListedKey {
-    key: String,
-    limits: Values,
-    usage: Usage,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct Usage {
-    memory_bytes: u64,
-    /// The part of `memory_bytes` that sealing frees.
-    unsealed_bytes: u64,
-    /// The oldest epoch of that part.
-    oldest_unsealed_epoch: Option<u64>,
-    outcome_bytes: u64,
-}
-
 fn set_limits(input: &Input) -> Result<Action, ApiError> {
     let params = &input.params;
-    // A script's `undefined` must not pass for "all keys".
+    // Only an absent `key` means the defaults. Text such as "undefined" from a faulty script is refused.
     let key = match params.optional("key", |_| Ok(()))? {
         Some(()) => Some(params.required("key", public_key)?),
         None => None,
@@ -119,10 +87,10 @@ fn set_limits(input: &Input) -> Result<Action, ApiError> {
     Ok(Action::SetLimits { key, reset, limits })
 }
 
-fn values(ledger: &Ledger, key: Option<&PublicKey>) -> Values {
+fn values(ledger: &Ledger, key: Option<&PublicKey>) -> Limits {
     Limit::ALL
         .iter()
-        .map(|limit| (limit.as_str(), ledger.limit(key, *limit)))
+        .map(|limit| (limit.as_str().to_owned(), ledger.limit(key, *limit)))
         .collect()
 }
 

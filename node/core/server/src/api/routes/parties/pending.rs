@@ -6,16 +6,16 @@ use ledger::log::outcome::Missing;
 use ledger::model::contract::{Contract, Status};
 use ledger::state::access::Pending;
 use ledger::{Action, Ledger, PublicKey, Role};
-use schemars::JsonSchema;
-use serde::Serialize;
+use protocol::response::Hex;
+use protocol::response::node::pending::{Waiting, WaitingAction, WaitingSeal};
 
-use super::pending_values::{self, PendingValues};
+use super::pending_values;
 use crate::api::http::paging::OFFSET;
 use crate::api::http::spec::{ReadScope, limit_param, optional, schema};
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route, parse};
 use crate::api::reader::{Part, Reader};
+use crate::api::wire;
 use crate::api::wire::summary::summary;
-use crate::api::wire::{self, Hex, outcome};
 use crate::base::id_text::quoted_id;
 use crate::keys::identity::key_x;
 
@@ -51,54 +51,11 @@ pub(crate) const ROUTES: &[Route] = &[Route {
     ..Route::READ
 }];
 
-#[derive(Serialize, JsonSchema)]
-struct Waiting<'a> {
-    actions: Vec<WaitingAction<'a>>,
-    proposals: Vec<wire::Contract<'a>>,
-    approvals: Vec<WaitingSeal<'a>>,
-    /// The `offset` of the next page; null if no list has more.
-    next: Option<usize>,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct WaitingAction<'a> {
-    digest: Hex,
-    /// The action's canonical bytes in base64url; null if they exceed 4 KiB and `digest` was not given, or if they are `withheld`.
-    action: Option<String>,
-    /// A one-sentence description of the action.
-    summary: String,
-    signers: Vec<String>,
-    missing: outcome::Missing<'a>,
-    /// The time at which the pending action expires, in Unix milliseconds.
-    expires: u64,
-    /// Whether the action contains values that the reader may not read. It can be signed by its digest with `Cosign`.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    withheld: bool,
-    /// The sums of the action's values for each meter that the reader may read. Present if the request gives `digest`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    values: Option<&'a [PendingValues]>,
-    /// The epoch from which the action applies even without the missing signatures.
-    #[serde(rename = "deferredUntil", skip_serializing_if = "Option::is_none")]
-    deferred_until: Option<u64>,
-    /// For a change of a contract: what a third party needs to know of that contract, which excludes its price.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    about: Option<String>,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-#[serde(rename_all = "camelCase")]
-struct WaitingSeal<'a> {
-    asset_id: &'a str,
-    epoch: u64,
-}
-
 /// Whether the action still needs a signature that this key can give.
 fn awaits(ledger: &Ledger, key: &PublicKey, pending: &Pending, missing: &Missing) -> bool {
     let access = ledger.access();
     if pending.signers().any(|signer| signer == key) {
-        // Roles or contracts have changed since, so signing it again completes it.
+        // If a change of roles or contracts has left no signature missing, an earlier signer completes the action by signing again.
         return *missing == Missing::default()
             && (!access.is_joint()
                 || pending_values::withheld(ledger, Reader::Key(*key), pending.action()).is_none());
@@ -199,7 +156,7 @@ async fn pending(request: ApiRequest) -> Result<ApiResponse, ApiError> {
                 .then(|| base64url(&bytes)),
             withheld: withheld.is_some(),
             summary: withheld.unwrap_or_else(|| summary(pending.action())),
-            values: values.as_deref(),
+            values: values.clone(),
             deferred_until: ledger.deferred_until(digest).map(ledger::Epoch::get),
             about: about(&ledger, pending.action())
                 .filter(|_| reader.passes(&ledger, |key| awaits(&ledger, key, pending, missing))),
@@ -209,7 +166,7 @@ async fn pending(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         }
     });
     let approvals = approvals.into_iter().map(|(asset, epoch)| WaitingSeal {
-        asset_id: asset.as_str(),
+        asset_id: asset.to_string(),
         epoch: epoch.get(),
     });
     let next = more_actions.or(more_proposals).or(more_approvals);

@@ -5,33 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use ledger::model::allowance::{Allowance, Sums};
 use ledger::model::reading::MeterDirection;
 use ledger::{Action, AssetId, Epoch, Ledger};
-use schemars::JsonSchema;
-use serde::Serialize;
+use protocol::response::node::pending::{Flows, PendingValues};
 
 use crate::api::http::{ApiError, ApiRequest};
 use crate::api::reader::{Part, Reader};
-
-/// The change that a pending action would make to one meter's values. Sums are in Wh.
-#[derive(Serialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub(super) struct PendingValues {
-    meter_id: String,
-    first: u64,
-    last: u64,
-    count: u64,
-    old: Flows,
-    new: Flows,
-    /// Whether `old` was declared by the metering party rather than read from the ledger.
-    declared: bool,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-#[serde(rename_all = "camelCase")]
-struct Flows {
-    drawn: u64,
-    fed_in: u64,
-}
 
 /// Epoch, meter, label and amount.
 type Value<'a> = (Epoch, AssetId, &'a str, i64);
@@ -66,7 +43,8 @@ fn values<'a>(ledger: &Ledger, action: &'a Action) -> Vec<Value<'a>> {
     }
 }
 
-/// A summary without values, if the action has some that the reader may not read. Under rules 2 it needs them all to sign.
+/// A summary without values, if the action has some that the reader may not read. Under rules 2 nothing is withheld,
+/// because a signer needs the whole action.
 pub(super) fn withheld(ledger: &Ledger, reader: Reader, action: &Action) -> Option<String> {
     let cells: Vec<(u64, AssetId)> = match action {
         _ if !ledger.has_safeguards() => return None,

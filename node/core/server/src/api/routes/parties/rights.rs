@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use ledger::{Action, Grant, PublicKey, Role, SealPolicy};
-use schemars::JsonSchema;
-use serde::Serialize;
+use protocol::response::books::write::Written;
+use protocol::response::node::access::{ListedGrant, Policy, Rights};
 
 use crate::api::http::paging::OFFSET;
 use crate::api::http::parse::{self, LAST_EPOCH, public_key, whole, word};
@@ -28,7 +28,7 @@ const GRANT: &[Param] = &[
 const fn write(name: &'static str, to_action: ToAction, handler: Handler) -> Route {
     Route {
         name,
-        response: schema::of::<outcome::Written>,
+        response: schema::of::<Written>,
         to_action: Some(to_action),
         handler,
         ..Route::WRITE
@@ -157,37 +157,6 @@ pub(crate) const ROUTES: &[Route] = &[
     },
 ];
 
-#[derive(Serialize, JsonSchema)]
-struct Rights {
-    /// Whether several parties founded the cluster.
-    joint: bool,
-    admins: Vec<String>,
-    /// The number of admins that must sign an admin action.
-    threshold: usize,
-    gateways: Vec<String>,
-    grants: Vec<ListedGrant>,
-    /// The sealing policy; null until an admin sets one, unless the cluster was founded jointly.
-    policy: Option<Policy>,
-    /// The `offset` of the next page of grants; null on the last one.
-    next: Option<usize>,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct ListedGrant {
-    key: String,
-    role: &'static str,
-    scope: String,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline)]
-struct Policy {
-    auto: bool,
-    grace_epochs: u64,
-    correction_epochs: u64,
-}
-
 fn read_grant(input: &Input) -> Result<Grant, ApiError> {
     Ok(Grant {
         key: input.params.required("key", public_key)?,
@@ -222,7 +191,7 @@ fn set_admins(input: &Input) -> Result<Action, ApiError> {
 
 fn replace_key(input: &Input) -> Result<Action, ApiError> {
     let old = input.params.required("old", public_key)?;
-    // A script's `undefined` must not pass for "no successor", which can't be undone.
+    // Revoking without a successor can't be undone, so text such as "undefined" from a faulty script doesn't count as absent.
     let new = match input.params.optional("new", |_| Ok(()))? {
         Some(()) => Some(input.params.required("new", public_key)?),
         None => None,
@@ -256,7 +225,7 @@ async fn list(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let ledger = request.ledger();
     let access = ledger.access();
     let texts = |keys: &BTreeSet<PublicKey>| keys.iter().map(key_x).collect();
-    // Grants name assets, and tell who deals with whom.
+    // Grants reveal asset ids and business relations, so they are filtered by the reader.
     let reads_all = request.reader.reads_all(&ledger);
     let may_see = |grant: &&Grant| {
         reads_all
@@ -273,7 +242,7 @@ async fn list(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let (grants, next) = page.take(meant.filter(may_see));
     let grants = grants.into_iter().map(|grant| ListedGrant {
         key: key_x(&grant.key),
-        role: grant.role.as_str(),
+        role: grant.role.as_str().to_owned(),
         scope: grant.scope.to_string(),
     });
     Ok(ApiResponse::json(Rights {

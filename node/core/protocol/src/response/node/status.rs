@@ -1,0 +1,307 @@
+//! The response of `cluster.status`.
+//!
+//! A field that older nodes don't send is `None` for them. It has a default instead where the older node lacked the feature, so that
+//! the default is true of it.
+
+use ledger::NodeId;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::response::Hex;
+use crate::response::books::audit::Block;
+
+/// One node's view of itself and of the cluster.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Status {
+    /// The cluster's id; zeros until the genesis is applied.
+    pub cluster: Hex,
+    /// The cluster's generation. Its number is 0 until the first disaster recovery.
+    #[schemars(with = "Generation")]
+    pub generation: Option<Generation>,
+    /// Warnings for the operator; the node keeps working.
+    #[serde(default)]
+    #[schemars(!default)]
+    pub notices: Vec<String>,
+    /// This node's id.
+    pub node: NodeId,
+    /// The leader, if this node knows one.
+    #[serde(deserialize_with = "Option::deserialize")]
+    pub leader: Option<NodeId>,
+    /// Whether this node is in contact with a majority of the voters.
+    #[schemars(with = "bool")]
+    pub majority: Option<bool>,
+    /// The Raft term.
+    pub term: u64,
+    /// The index of the last log entry that this node has applied.
+    pub applied: u64,
+    /// The highest log index that this node knows to be committed.
+    pub committed: u64,
+    /// The members that vote.
+    pub voters: Vec<NodeId>,
+    /// The members that replicate the log without voting.
+    pub learners: Vec<NodeId>,
+    /// The ledger's running digest at `applied`.
+    pub state: Hex,
+    /// The reasons why this node's results can't be trusted.
+    pub alarms: Vec<String>,
+    /// The reasons why this node is not ready; empty if it is.
+    #[schemars(with = "Vec<String>")]
+    pub missing: Option<Vec<String>>,
+    /// The newest block of seals.
+    pub newest_block: Option<Block>,
+    /// The rules version in force, and the support for newer ones.
+    #[schemars(with = "RulesStatus")]
+    pub rules: Option<RulesStatus>,
+    /// Whether this node was removed from the cluster.
+    #[serde(default)]
+    #[schemars(!default)]
+    pub removed: bool,
+    /// This node's signing key.
+    #[schemars(with = "KeyStatus")]
+    pub key: Option<KeyStatus>,
+    /// The nodes with a registered key.
+    #[schemars(with = "Vec<Member>")]
+    pub members: Option<Vec<Member>>,
+    /// Whether a membership change is not yet committed.
+    #[serde(default)]
+    #[schemars(!default)]
+    pub changing: bool,
+    /// The nodes that were removed.
+    #[serde(default)]
+    #[schemars(!default)]
+    pub former_members: Vec<NodeId>,
+    /// When this node seals epochs by itself.
+    #[schemars(with = "SealSettings")]
+    pub seal: Option<SealSettings>,
+    /// How the ledger's time and this node's clock compare with the clocks of a majority.
+    #[schemars(with = "TimeStatus")]
+    pub time: Option<TimeStatus>,
+    /// The number of elections that this node saw in the last ten minutes, including transfers of leadership.
+    #[schemars(with = "usize")]
+    pub recent_elections: Option<usize>,
+    /// This node's Raft timeouts.
+    #[schemars(with = "TimingSettings")]
+    pub timing: Option<TimingSettings>,
+    /// Why new values are refused for lack of disk space or memory; null if they aren't.
+    pub refusing_values: Option<String>,
+    /// The state of this node's machine.
+    #[schemars(with = "Host")]
+    pub host: Option<Host>,
+    /// The age of the oldest unfinished sync or other disk operation, in milliseconds.
+    #[schemars(with = "u64")]
+    pub disk_wait_ms: Option<u64>,
+    /// Whether `disk_wait_ms` has reached five seconds. The node then refuses requests and gives up leadership.
+    #[serde(default)]
+    #[schemars(!default)]
+    pub disk_hung: bool,
+    /// The number of voter or admin sets that lack an endorsement; `cluster.unlinked` lists them.
+    #[schemars(with = "usize")]
+    pub unendorsed: Option<usize>,
+    /// The work of this node's balancing actor since the process started.
+    #[schemars(with = "Actors")]
+    pub actors: Option<Actors>,
+    /// The certification of this node's snapshots.
+    #[schemars(with = "Checkpoints")]
+    pub checkpoints: Option<Checkpoints>,
+}
+
+impl Status {
+    /// Whether the node says that it is ready.
+    pub fn is_ready(&self) -> bool {
+        self.missing.as_ref().is_some_and(Vec::is_empty)
+    }
+
+    /// Whether the node considers itself the leader.
+    pub fn leads(&self) -> bool {
+        self.leader == Some(self.node)
+    }
+
+    /// What this node knows about a member.
+    pub fn member(&self, node: NodeId) -> Option<&Member> {
+        self.members.iter().flatten().find(|member| member.node == node)
+    }
+
+    /// The rules version in force. Nodes that don't report it know only version 1.
+    pub fn rules_in_force(&self) -> u32 {
+        self.rules.as_ref().map_or(1, |rules| rules.in_force)
+    }
+}
+
+/// A period of a cluster's history between two disaster recoveries.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+pub struct Generation {
+    /// The number of recoveries so far.
+    pub number: u32,
+    /// The generation's id.
+    pub id: Hex,
+}
+
+/// The rules version in force, and the support for newer ones.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+pub struct RulesStatus {
+    /// The version in force.
+    pub in_force: u32,
+    /// The newest version that this node supports.
+    pub newest: u32,
+    /// The voters that haven't announced support for `newest`.
+    pub unknown_to: Vec<NodeId>,
+}
+
+/// A node's signing key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+pub struct KeyStatus {
+    /// The public key in base64url.
+    pub x: String,
+    /// Whether the cluster has revoked the key.
+    pub revoked: bool,
+}
+
+/// A member of the cluster, as the responding node sees it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+pub struct Member {
+    /// The member's id.
+    pub node: NodeId,
+    /// Its registered public key in base64url.
+    pub key: String,
+    /// Its registered address for other nodes.
+    #[serde(deserialize_with = "Option::deserialize")]
+    pub peer: Option<String>,
+    /// Why this node can't reach it; null if it can.
+    #[serde(deserialize_with = "Option::deserialize")]
+    pub unreachable: Option<String>,
+    /// The round-trip time from this node as of the member's last response, in milliseconds, rounded up.
+    pub round_trip_ms: Option<u64>,
+}
+
+/// When a node seals epochs by itself.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+pub struct SealSettings {
+    /// Whether due epochs are sealed automatically.
+    pub auto: bool,
+    /// An epoch is due this many epochs after its end.
+    pub grace_epochs: u64,
+}
+
+/// Offsets from the time that the clocks of a majority have reached.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+pub struct TimeStatus {
+    /// How far the ledger's time is behind, in milliseconds.
+    #[serde(deserialize_with = "Option::deserialize")]
+    pub lag_ms: Option<i64>,
+    /// How far this node's clock is ahead, in milliseconds.
+    #[serde(deserialize_with = "Option::deserialize")]
+    pub skew_ms: Option<i64>,
+    /// The nodes that keep the ledger's time from jumping ahead.
+    pub jump_blocked_by: Vec<NodeId>,
+}
+
+/// A node's Raft timeouts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+pub struct TimingSettings {
+    /// The interval between heartbeats, in milliseconds.
+    pub heartbeat_ms: u64,
+    /// The shortest election timeout, in milliseconds.
+    pub election_min_ms: u64,
+    /// The longest election timeout, in milliseconds.
+    pub election_max_ms: u64,
+}
+
+/// The state of a node's machine.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+pub struct Host {
+    /// The disk space available to the node in its data directory, in bytes.
+    #[serde(deserialize_with = "Option::deserialize")]
+    pub disk_free_bytes: Option<u64>,
+    /// The memory available to the node on its machine and in its control group, in bytes.
+    pub memory_free_bytes: Option<u64>,
+    /// The resource of which the node has only its reserve left, if any.
+    #[schemars(extend("enum" = ["disk", "memory", null]))]
+    pub low_on: Option<String>,
+    /// The expiry time of the node's HTTPS certificate, in Unix milliseconds.
+    #[serde(deserialize_with = "Option::deserialize")]
+    pub certificate_expires: Option<u64>,
+    /// The number of log lines that were dropped because standard error was blocked.
+    pub dropped_log_lines: u64,
+}
+
+/// The work of a node's balancing actor since the process started.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+pub struct Actors {
+    /// The number of seals that it recomputed and found equal to the ledger's.
+    pub seals: u64,
+    /// The number of market clearings that it recomputed and found equal to the ledger's.
+    pub clearings: u64,
+    /// The number of applied log entries that the node's actors haven't finished.
+    pub lag: u64,
+    /// False once a result has differed from the ledger's. The node then has an alarm and signs nothing.
+    pub matched: bool,
+    /// The log index of that result.
+    #[serde(deserialize_with = "Option::deserialize")]
+    pub mismatch_at: Option<u64>,
+}
+
+/// The certification of a node's snapshots.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+pub struct Checkpoints {
+    /// Whether the rules in force require certified snapshots.
+    pub required: bool,
+    /// The log index of the newest certified one.
+    #[serde(deserialize_with = "Option::deserialize")]
+    pub certified: Option<u64>,
+    /// The microseconds that the last checkpoint took to capture and hash; 0 before the first.
+    pub digest_us: u64,
+    /// Why a snapshot has been waiting for more than ten seconds. The log grows meanwhile.
+    #[serde(deserialize_with = "Option::deserialize")]
+    pub problem: Option<String>,
+    /// The number of peers' snapshots and files refused since the process started. `notices` names the senders.
+    pub refused: u64,
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    /// The fields that the oldest supported build sends.
+    fn oldest() -> Value {
+        let digest = "ab".repeat(32);
+        json!({"alarms": [], "applied": 7, "cluster": digest, "committed": 7, "leader": 1, "learners": [], "node": 1,
+            "state": digest, "term": 2, "voters": [1]})
+    }
+
+    #[test]
+    fn the_oldest_status_is_readable_and_does_not_claim_readiness() {
+        let status = Status::deserialize(oldest()).expect("a status");
+        assert!(status.leads() && !status.is_ready());
+        assert_eq!((status.majority, status.rules_in_force()), (None, 1));
+    }
+
+    #[test]
+    fn a_field_that_every_build_sends_is_required() {
+        for name in oldest().as_object().expect("an object").keys() {
+            let mut status = oldest();
+            status.as_object_mut().expect("an object").remove(name);
+            assert!(Status::deserialize(status).is_err(), "{name}");
+        }
+    }
+
+    #[test]
+    fn unknown_fields_and_resources_of_a_newer_build_are_accepted() {
+        let mut status = oldest();
+        status["uptime_ms"] = json!(5);
+        status["host"] = json!({"disk_free_bytes": 1, "certificate_expires": null, "dropped_log_lines": 0, "low_on": "inodes"});
+        let host = Status::deserialize(status).expect("a status").host;
+        assert_eq!(host.and_then(|host| host.low_on).as_deref(), Some("inodes"));
+    }
+}
