@@ -130,7 +130,7 @@ pub struct Served {
 #[schemars(inline)]
 #[serde(untagged)]
 pub enum AnyBalance {
-    Sealed(Box<sealed::Sealed>),
+    Sealed(Box<Sealed>),
     Open(Box<OpenBalance>),
 }
 

@@ -1,7 +1,7 @@
 //! The response for a seal: EAF's figures, the seal's own fields, and this node's token.
 //!
 //! `in`, `out` and their CO2 cover everything up to the watermark. `energy` equals `upstreamenergy`: energy from the upstream minus
-//! energy to it, after contracts. `balancesum` is EAF's figure of that name. `upstream` is the side on which that energy flowed. `block`
+//! energy to it, after contracts. `balancesum` is EAF's figure, without this seal's own bookings. `upstream` is the side on which that energy flowed. `block`
 //! is the log index of the seal's block, which is also the `index` of the entry that made it.
 //!
 //! `seal` is a compact JWT ([`crate::keys::jwt`]), which this node issues only for a block that it signed. It is null if the node's
