@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::Args;
 use futures::stream::{FuturesUnordered, StreamExt as _};
-use serde_json::Value;
+use serde::Serialize;
 use tokio::time::timeout;
 
 use super::cluster_file;
@@ -147,7 +147,9 @@ pub(in crate::cli) fn random_key() -> Result<String, Failure> {
 }
 
 /// Prints JSON on standard output.
-pub(in crate::cli) fn print(value: &Value, compact: bool) -> Result<(), Failure> {
+pub(in crate::cli) fn print(value: &impl Serialize, compact: bool) -> Result<(), Failure> {
+    // Converting first gives a struct's fields the same order as those of a parsed response.
+    let value = serde_json::to_value(value).map_err(|error| Failure::Broken(error.to_string()))?;
     let text = if compact {
         value.to_string()
     } else {
