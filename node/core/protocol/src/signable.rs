@@ -1,70 +1,72 @@
-//! Turns a request into the actions that a client signs, with the routes' own parsers and without a node.
+//! Turns a request into the actions that a client signs, with the parsers that a node uses.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use axum::http::header::CONTENT_TYPE;
-use axum::http::{HeaderMap, HeaderValue};
 use bytes::Bytes;
 use ledger::{Action, Nonce, Timestamp};
 use serde_json::json;
 
-use super::http::ids::{self, Kind};
-use super::http::request::{IDEMPOTENCY_KEY, part_nonce};
-use super::http::spec::{Access, Body};
-use super::http::state::Limits;
-use super::http::{ApiError, Input, Route, parse};
-use super::routes;
+use crate::error::{ErrorBody, ErrorDetail};
+use crate::input::ids::{self, Kind};
+use crate::input::nonce::part_nonce;
+use crate::input::{Input, InputError, Limits, parse};
+use crate::spec::{Access, Body, Call as _, Spec};
+use crate::{actions, request};
 
 /// An id as it was sent, and the action and parameter that look it up.
-pub(crate) type SentId = (&'static str, &'static str, String);
+pub type SentId = (&'static str, &'static str, String);
 
 /// The signable form of a write.
 #[derive(Debug)]
-pub(crate) struct Signable {
+pub struct Signable {
     /// The actions with their nonces. Only `balancing.sealEpochs` has more than one.
-    pub(crate) actions: Vec<(Nonce, Action)>,
+    pub actions: Vec<(Nonce, Action)>,
     /// The query with which `envelope.submit` responds as the route does.
-    pub(crate) query: &'static str,
+    pub query: &'static str,
     /// The ids that were normalized.
-    pub(crate) normalized: BTreeSet<SentId>,
+    pub normalized: BTreeSet<SentId>,
 }
 
 /// A request that a node would refuse too, with the status and body that it would get.
 #[derive(Debug)]
-pub(crate) struct Invalid(ApiError);
+pub struct Invalid(InputError);
 
 impl Invalid {
-    pub(crate) fn response(&self, now: Timestamp) -> (u16, Bytes) {
-        (
-            self.0.status().0.as_u16(),
-            json!(self.0.body(now)).to_string().into(),
-        )
+    /// The status and body of a node's response at this ledger time.
+    pub fn response(&self, now: Timestamp) -> (u16, Bytes) {
+        let (status, code) = self.0.status();
+        let body = ErrorBody {
+            error: ErrorDetail::new(code, self.0.to_string(), self.0.data()),
+            err: None,
+            now: now.get(),
+        };
+        (status, json!(body).to_string().into())
     }
 }
 
 /// A route that writes.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Write(&'static Route);
+pub struct Write(&'static Spec);
 
 impl Write {
     /// The write of this name, unless it takes an envelope that is signed already.
-    pub(crate) fn find(name: &str) -> Option<Write> {
-        let route = routes::all().find(|route| route.name == name)?;
+    pub fn find(name: &str) -> Option<Write> {
+        let route = request::find(name)?;
         (route.access == Access::Write && route.body != Body::Bytes).then_some(Write(route))
     }
 
     /// Whether the write is one action for each of several epochs.
-    pub(crate) fn seals_epochs(self) -> bool {
-        self.0.name == "balancing.sealEpochs"
+    pub fn seals_epochs(self) -> bool {
+        self.0.name == request::balancing::SealEpochs::NAME
     }
 
     /// False if the node chooses the action's content.
-    pub(crate) fn can_be_signed(self) -> bool {
-        self.0.to_action.is_some() || self.seals_epochs()
+    pub fn can_be_signed(self) -> bool {
+        actions::find(self.0.name).is_some() || self.seals_epochs()
     }
 
     /// Parses a body. The ids in `keep` are used as sent, because the ledger has them in that form.
-    pub(crate) fn parse(
+    pub fn parse(
         self,
         content_type: &str,
         body: Bytes,
@@ -72,13 +74,9 @@ impl Write {
         epoch_ms: u64,
         keep: &BTreeSet<SentId>,
     ) -> Result<Signable, Invalid> {
-        let mut headers = HeaderMap::new();
-        if !content_type.is_empty() {
-            headers.extend(HeaderValue::from_str(content_type).map(|value| (CONTENT_TYPE, value)));
-        }
-        // What is no header value is refused like an empty key.
-        let key = HeaderValue::from_bytes(idempotency_key.as_bytes()).unwrap_or(HeaderValue::from_static(""));
-        headers.insert(IDEMPOTENCY_KEY, key);
+        // A key that can't be sent in a header is refused like an empty one.
+        let is_sendable = !idempotency_key.contains(|c: char| c.is_ascii_control() && c != '\t');
+        let key = if is_sendable { idempotency_key } else { "" };
         // The node applies its own limits to the envelope.
         let limits = Limits {
             body_bytes: usize::MAX,
@@ -86,7 +84,8 @@ impl Write {
             epoch_ms: epoch_ms.cast_signed().max(1),
         };
         let input = Input::parse(
-            &headers,
+            Some(content_type).filter(|text| !text.is_empty()),
+            Some(key.as_bytes()),
             BTreeMap::new(),
             body,
             self.0.params,
@@ -96,7 +95,7 @@ impl Write {
         input.and_then(|input| self.actions(input, keep)).map_err(Invalid)
     }
 
-    fn actions(self, mut input: Input, keep: &BTreeSet<SentId>) -> Result<Signable, ApiError> {
+    fn actions(self, mut input: Input, keep: &BTreeSet<SentId>) -> Result<Signable, InputError> {
         let mut normalized = BTreeSet::new();
         ids::each_id(&mut input.params, &mut input.batch, &mut |kind, id| {
             let Some(form) = ids::normalized(id) else { return };
@@ -110,9 +109,9 @@ impl Write {
             }
         });
         let nonce = input.nonce.unwrap_or_default();
-        let actions = match self.0.to_action {
+        let actions = match actions::find(self.0.name) {
             Some(to_action) => vec![(nonce, to_action(&input)?)],
-            None => routes::requested_epochs(&input)?
+            None => actions::seal::requested_epochs(&input)?
                 .into_iter()
                 .map(|epoch| {
                     (

@@ -9,7 +9,7 @@ use jiff::civil::{Date, DateTime};
 use jiff::tz::Offset;
 use ledger::{Action, Epoch, Timestamp};
 
-use super::error::ApiError;
+use super::error::InputError;
 use super::json::Json;
 use super::parse::{self, ParseError, whole};
 
@@ -24,7 +24,7 @@ pub(super) fn last(epoch_ms: i64) -> i64 {
 }
 
 /// Reads the epoch of a new settlement.
-pub(crate) fn settled(epoch_ms: i64) -> impl Fn(&Json) -> Result<Epoch, ParseError> {
+pub fn settled(epoch_ms: i64) -> impl Fn(&Json) -> Result<Epoch, ParseError> {
     move |json| {
         let epoch = whole(0, last(epoch_ms))(json)?;
         Epoch::new(epoch.unsigned_abs()).map_err(|error| ParseError::Range(error.to_string()))
@@ -33,13 +33,15 @@ pub(crate) fn settled(epoch_ms: i64) -> impl Fn(&Json) -> Result<Epoch, ParseErr
 
 /// The epoch of a day to use for a date without a time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum DayEdge {
+pub enum DayEdge {
+    /// The day's first epoch.
     First,
+    /// The day's last epoch.
     Last,
 }
 
 /// Parses an epoch, or a date within it.
-pub(crate) fn dated(epoch_ms: i64, of_day: DayEdge) -> impl Fn(&Json) -> Result<Epoch, ParseError> {
+pub fn dated(epoch_ms: i64, of_day: DayEdge) -> impl Fn(&Json) -> Result<Epoch, ParseError> {
     move |json| {
         let date = json.as_text().and_then(|text| date(text, of_day));
         let form = ", or a date such as 2026-12-01T00:00+01:00 (without an offset UTC)";
@@ -54,7 +56,7 @@ pub(crate) fn dated(epoch_ms: i64, of_day: DayEdge) -> impl Fn(&Json) -> Result<
 }
 
 /// Parses a plausible timestamp: Unix milliseconds or a date.
-pub(crate) fn moment(json: &Json) -> Result<Timestamp, ParseError> {
+pub fn moment(json: &Json) -> Result<Timestamp, ParseError> {
     let date = json.as_text().and_then(|text| date(text, DayEdge::First));
     let ms = date
         .filter(|ms| (BEGIN_MS..END_MS).contains(ms))
@@ -91,7 +93,7 @@ fn date(text: &str, of_day: DayEdge) -> Option<i64> {
 }
 
 /// Refuses an action that would book beyond the year 2200.
-pub(crate) fn check(epoch_ms: i64, action: &Action) -> Result<(), ApiError> {
+pub fn check(epoch_ms: i64, action: &Action) -> Result<(), InputError> {
     let last = last(epoch_ms);
     let is_late = |epoch: Epoch| epoch.get() > last.unsigned_abs();
     let (field, epoch) = match action {
@@ -111,11 +113,11 @@ pub(crate) fn check(epoch_ms: i64, action: &Action) -> Result<(), ApiError> {
     let invalid = settled(epoch_ms)(&number).map_err(|invalid| invalid.and(&help(epoch_ms, &number)));
     invalid
         .map(drop)
-        .map_err(|invalid| invalid.into_api_error(field, &number))
+        .map_err(|invalid| invalid.into_input_error(field, &number))
 }
 
 /// Explains what an epoch is, and suggests one if the client sent a timestamp.
-pub(crate) fn help(epoch_ms: i64, sent: &Json) -> String {
+pub fn help(epoch_ms: i64, sent: &Json) -> String {
     let what = format!(": the milliseconds since 1970, divided by {epoch_ms}");
     match whole(0, i64::MAX)(sent).ok().and_then(time) {
         Some((unit, ms)) => format!(
@@ -143,7 +145,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn a_date_is_the_epoch_that_it_lies_in() {
+    fn a_date_parses_to_the_epoch_that_contains_it() {
         const HOUR: i64 = 3_600_000;
         let read = |text: &str, of_day| dated(HOUR, of_day)(&Json::Text(text.to_owned()));
         for (text, first) in [
@@ -181,7 +183,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_moment_is_the_same_in_every_time_zone(minute in 0i64..130 * 365 * 1440, ahead in -14 * 60i32..=14 * 60) {
+        fn a_time_parses_to_the_same_instant_with_any_offset(minute in 0i64..130 * 365 * 1440, ahead in -14 * 60i32..=14 * 60) {
             let moment = jiff::Timestamp::from_second(minute * 60).expect("a moment");
             let offset = Offset::from_seconds(ahead * 60).expect("an offset");
             let local = offset.to_datetime(moment).strftime("%Y-%m-%dT%H:%M").to_string();
@@ -191,14 +193,14 @@ mod tests {
         }
 
         #[test]
-        fn no_text_is_too_odd(text in "[-+:TZ 0-9.]{0,30}|\\PC{0,12}") {
+        fn arbitrary_text_never_panics(text in "[-+:TZ 0-9.]{0,30}|\\PC{0,12}") {
             let sent = Json::Text(text);
             let _ = (dated(900_000, DayEdge::Last)(&sent), moment(&sent));
         }
     }
 
     #[test]
-    fn the_epoch_that_a_time_lies_in_is_told() {
+    fn a_timestamp_sent_as_an_epoch_gets_a_hint_with_its_epoch() {
         let sent = |text: &str| Json::Text(text.to_owned());
         for (text, part) in [
             ("8099616", "divided by 900000"),

@@ -15,33 +15,38 @@ use serde::de::{Deserialize, Deserializer, Error as _, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
 /// The maximum nesting depth of objects and arrays.
-pub(crate) const MAX_DEPTH: usize = 16;
+pub const MAX_DEPTH: usize = 16;
 
 /// A JSON value as the client sent it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Json {
+pub enum Json {
     /// A null value, treated as absent.
     Null,
+    /// A boolean.
     Flag(bool),
     /// A number, exactly as written.
     Number(String),
+    /// A string.
     Text(String),
+    /// An array.
     List(Vec<Json>),
+    /// An object.
     Object(BTreeMap<String, Json>),
 }
 
 /// Why a body is invalid JSON, with line and column where they are known.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub(crate) struct Malformed(pub(crate) String);
+pub struct Malformed(pub String);
 
 impl Json {
-    pub(crate) fn parse(bytes: &[u8]) -> Result<Json, Malformed> {
+    /// Parses one JSON value.
+    pub fn parse(bytes: &[u8]) -> Result<Json, Malformed> {
         let text = std::str::from_utf8(bytes)
             .map_err(|error| Malformed(format!("not UTF-8 from byte {}", error.valid_up_to())))?;
         // Windows tools write a byte order mark.
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-        // The whole is checked first, so that the position in the message is one in the whole.
+        // Check the syntax of the whole body first, so that an error has its line and column in the body, not in a fragment.
         let raw: &RawValue = serde_json::from_str(text).map_err(|error| Malformed(error.to_string()))?;
         Json::build(raw.get(), 0)
     }
@@ -74,7 +79,8 @@ impl Json {
         })
     }
 
-    pub(crate) fn as_text(&self) -> Option<&str> {
+    /// The string, if the value is one.
+    pub fn as_text(&self) -> Option<&str> {
         match self {
             Json::Text(text) => Some(text),
             _ => None,
@@ -82,7 +88,7 @@ impl Json {
     }
 
     /// The items of a list, or of a query string's `a[0]=x&a[1]=y`.
-    pub(crate) fn items(&self) -> Option<Vec<&Json>> {
+    pub fn items(&self) -> Option<Vec<&Json>> {
         match self {
             Json::List(items) => Some(items.iter().collect()),
             Json::Object(fields) => (0..fields.len()).map(|i| fields.get(&i.to_string())).collect(),
@@ -91,7 +97,7 @@ impl Json {
     }
 
     /// The name of the value's type, for error messages.
-    pub(crate) fn kind(&self) -> &'static str {
+    pub fn kind(&self) -> &'static str {
         match self {
             Json::Null => "null",
             Json::Flag(_) => "a boolean",
@@ -103,7 +109,7 @@ impl Json {
     }
 
     /// Formats the value for an error message, truncating it if it is long.
-    pub(crate) fn excerpt(&self) -> String {
+    pub fn excerpt(&self) -> String {
         const LONGEST: usize = 40;
         let text = self.to_string();
         match text.char_indices().nth(LONGEST) {
@@ -192,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_may_begin_as_windows_writes_it() {
+    fn a_byte_order_mark_is_skipped() {
         assert_eq!(parse("\u{feff}[]"), Ok(Json::List(Vec::new())));
     }
 
@@ -210,14 +216,14 @@ mod tests {
     }
 
     #[test]
-    fn it_prints_what_it_read() {
+    fn display_keeps_values_and_sorts_names() {
         let text = r#"{"a":[1,-2.50,{"b":null}],"ä\n":"x\"y","t":true,"f":false}"#;
         let sorted = r#"{"a":[1,-2.50,{"b":null}],"f":false,"t":true,"ä\n":"x\"y"}"#;
         assert_eq!(parse(text).map(|json| json.to_string()).as_deref(), Ok(sorted));
     }
 
     #[test]
-    fn what_is_malformed_is_refused_with_its_place() {
+    fn malformed_json_is_refused_with_its_position() {
         for (text, part) in [
             ("{\"a\":1,\n \"b\":}", "line 2 column"),
             ("", "EOF"),
@@ -240,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn nesting_is_bounded_however_deep_it_goes() {
+    fn excessive_nesting_is_refused() {
         let nested = |depth: usize| format!("{}{}", "[".repeat(depth), "]".repeat(depth));
         assert!(parse(&nested(MAX_DEPTH)).is_ok());
         assert!(parse(&nested(MAX_DEPTH + 1)).is_err());

@@ -13,14 +13,15 @@ use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::{ContractId, WHOLE_SHARE};
 use ledger::{Digest, Epoch, GramsCo2, Label, MicroCurrency, PublicKey, Scope, Wh};
 
-use super::error::ApiError;
+use super::error::InputError;
 use super::json::Json;
 
-pub(crate) const LAST_EPOCH: i64 = EPOCHS.cast_signed() - 1;
+/// The highest epoch number.
+pub const LAST_EPOCH: i64 = EPOCHS.cast_signed() - 1;
 
 /// A parse error, which describes the expected input.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum ParseError {
+pub enum ParseError {
     /// The value has the wrong type or format.
     Expected(String),
     /// The value must be a number within these bounds.
@@ -29,7 +30,9 @@ pub(crate) enum ParseError {
     Within {
         /// The path of the part, to be appended to the field's name.
         part: String,
+        /// An excerpt of the part.
         got: String,
+        /// What is wrong with it.
         invalid: Box<ParseError>,
     },
 }
@@ -47,7 +50,7 @@ impl ParseError {
     }
 
     /// Appends a hint to the error.
-    pub(crate) fn and(self, help: &str) -> ParseError {
+    pub fn and(self, help: &str) -> ParseError {
         match self {
             ParseError::Expected(what) => ParseError::Expected(what + help),
             ParseError::Range(what) => ParseError::Range(what + help),
@@ -56,25 +59,26 @@ impl ParseError {
     }
 
     /// The same error, located in `part` of the parameter, which is `value`.
-    pub(crate) fn within(self, part: String, value: &Json) -> ParseError {
+    pub fn within(self, part: String, value: &Json) -> ParseError {
         let (got, invalid) = (value.excerpt(), Box::new(self));
         ParseError::Within { part, got, invalid }
     }
 
-    pub(crate) fn into_api_error(self, field: String, got: &Json) -> ApiError {
+    pub(crate) fn into_input_error(self, field: String, got: &Json) -> InputError {
         self.at(field, got.excerpt())
     }
 
-    fn at(self, field: String, got: String) -> ApiError {
+    fn at(self, field: String, got: String) -> InputError {
         match self {
-            ParseError::Expected(expected) => ApiError::Invalid { field, got, expected },
-            ParseError::Range(expected) => ApiError::OutOfRange { field, got, expected },
+            ParseError::Expected(expected) => InputError::Invalid { field, got, expected },
+            ParseError::Range(expected) => InputError::OutOfRange { field, got, expected },
             ParseError::Within { part, got, invalid } => invalid.at(field + &part, got),
         }
     }
 }
 
-pub(crate) fn text(json: &Json) -> Result<String, ParseError> {
+/// Parses a short text without control characters.
+pub fn text(json: &Json) -> Result<String, ParseError> {
     const WHAT: &str = "a string of at most 256 characters, none of them a control character";
     match json {
         Json::Text(text) if text.chars().count() <= 256 && !text.chars().any(char::is_control) => {
@@ -85,14 +89,15 @@ pub(crate) fn text(json: &Json) -> Result<String, ParseError> {
 }
 
 /// Any string; the caller limits its length.
-pub(crate) fn string(json: &Json) -> Result<String, ParseError> {
+pub fn string(json: &Json) -> Result<String, ParseError> {
     match json {
         Json::Text(text) => Ok(text.clone()),
         _ => expected("a string"),
     }
 }
 
-pub(crate) fn flag(json: &Json) -> Result<bool, ParseError> {
+/// Parses a boolean.
+pub fn flag(json: &Json) -> Result<bool, ParseError> {
     match json {
         Json::Flag(flag) => Ok(*flag),
         Json::Text(text) if text == "true" => Ok(true),
@@ -103,15 +108,18 @@ pub(crate) fn flag(json: &Json) -> Result<bool, ParseError> {
 
 const ID: &str = "a string of 1 to 128 characters, none of them a control character";
 
-pub(crate) fn asset(json: &Json) -> Result<AssetId, ParseError> {
+/// Parses an asset's id.
+pub fn asset(json: &Json) -> Result<AssetId, ParseError> {
     named(json, ID)
 }
 
-pub(crate) fn contract(json: &Json) -> Result<ContractId, ParseError> {
+/// Parses a contract's id.
+pub fn contract(json: &Json) -> Result<ContractId, ParseError> {
     named(json, ID)
 }
 
-pub(crate) fn label(json: &Json) -> Result<Label, ParseError> {
+/// Parses a settlement's label.
+pub fn label(json: &Json) -> Result<Label, ParseError> {
     named(json, format_args!("{ID}, not starting with a dot"))
 }
 
@@ -140,7 +148,7 @@ fn number(json: &Json) -> Option<&str> {
 }
 
 /// Parses an integer within bounds. Accepts `5.0` but not `5.5`.
-pub(crate) fn whole(min: i64, max: i64) -> impl Fn(&Json) -> Result<i64, ParseError> {
+pub fn whole(min: i64, max: i64) -> impl Fn(&Json) -> Result<i64, ParseError> {
     move |json| {
         let what = || format!("a whole number from {min} to {max}");
         let Some(text) = number(json) else {
@@ -163,7 +171,7 @@ pub(crate) fn whole(min: i64, max: i64) -> impl Fn(&Json) -> Result<i64, ParseEr
 }
 
 /// Parses a number within bounds and rounds it to an integer, halves away from zero.
-pub(crate) fn rounded(min: i64, max: i64) -> impl Fn(&Json) -> Result<i64, ParseError> {
+pub fn rounded(min: i64, max: i64) -> impl Fn(&Json) -> Result<i64, ParseError> {
     move |json| {
         let what = || format!("a number from {min} to {max}");
         let Some(text) = number(json) else {
@@ -172,7 +180,7 @@ pub(crate) fn rounded(min: i64, max: i64) -> impl Fn(&Json) -> Result<i64, Parse
         match round_decimal(text) {
             Ok(value) if (min..=max).contains(&value) => Ok(value),
             Ok(_) | Err(DecimalError::TooLarge { .. }) => Err(ParseError::Range(what())),
-            // As people and spreadsheets write numbers: 1.234,5 or 500 Wh.
+            // Show the syntax to a client that sent a localized number or a unit, such as 1.234,5 or 500 Wh.
             Err(DecimalError::Malformed { .. }) if text.contains(|c: char| c.is_numeric()) => {
                 expected(what() + ", written like -1234.5")
             }
@@ -181,7 +189,8 @@ pub(crate) fn rounded(min: i64, max: i64) -> impl Fn(&Json) -> Result<i64, Parse
     }
 }
 
-pub(crate) fn epoch(json: &Json) -> Result<Epoch, ParseError> {
+/// Parses an epoch's number.
+pub fn epoch(json: &Json) -> Result<Epoch, ParseError> {
     let value = whole(0, LAST_EPOCH)(json)?;
     Epoch::new(value.unsigned_abs()).or_else(expected)
 }
@@ -191,11 +200,13 @@ fn settled(json: &Json) -> Result<i64, ParseError> {
     rounded(-MAX_FIGURE, MAX_FIGURE)(json).or_else(|_| rounded(-MAX_SETTLEMENT, MAX_SETTLEMENT)(json))
 }
 
-pub(crate) fn signed_energy(json: &Json) -> Result<Wh, ParseError> {
+/// Parses a settlement's watt-hours.
+pub fn signed_energy(json: &Json) -> Result<Wh, ParseError> {
     Wh::new(settled(json)?).or_else(expected)
 }
 
-pub(crate) fn co2(json: &Json) -> Result<GramsCo2, ParseError> {
+/// Parses a settlement's grams of CO2 equivalent.
+pub fn co2(json: &Json) -> Result<GramsCo2, ParseError> {
     GramsCo2::new(settled(json)?).or_else(expected)
 }
 
@@ -207,13 +218,13 @@ fn is_fraction(text: &str) -> bool {
 }
 
 /// Parses a share and returns it in millionths.
-pub(crate) fn share(json: &Json) -> Result<u32, ParseError> {
+pub fn share(json: &Json) -> Result<u32, ParseError> {
     const WHAT: &str = "a number above 0 and at most 1, with up to six decimals: 0.25 is a quarter";
     millionths(1..=WHOLE_SHARE, WHAT)(json)
 }
 
 /// Parses a decimal number and returns it in millionths, which must be within `range`.
-pub(crate) fn millionths<T: TryFrom<i64> + PartialOrd>(
+pub fn millionths<T: TryFrom<i64> + PartialOrd>(
     range: RangeInclusive<T>,
     what: &'static str,
 ) -> impl Fn(&Json) -> Result<T, ParseError> {
@@ -235,7 +246,7 @@ pub(crate) fn millionths<T: TryFrom<i64> + PartialOrd>(
 }
 
 /// Parses non-negative watt-hours. A client that sends 0.2 means kWh or MWh, and must not get a contract that delivers nothing.
-pub(crate) fn energy(json: &Json) -> Result<Wh, ParseError> {
+pub fn energy(json: &Json) -> Result<Wh, ParseError> {
     match rounded(0, MAX_FIGURE)(json)? {
         0 if number(json).is_some_and(is_fraction) => {
             expected("watt-hours, at least 1, or 0: 0.2 kWh are 200")
@@ -245,7 +256,7 @@ pub(crate) fn energy(json: &Json) -> Result<Wh, ParseError> {
 }
 
 /// Parses signed millionths of the currency. A client that sends 0.12 or 5e-05 means whole units, and must not get a price of 0.
-pub(crate) fn money(json: &Json) -> Result<MicroCurrency, ParseError> {
+pub fn money(json: &Json) -> Result<MicroCurrency, ParseError> {
     if number(json).is_some_and(is_fraction) {
         return expected("whole millionths of the currency: 0.12 are 120000");
     }
@@ -253,9 +264,9 @@ pub(crate) fn money(json: &Json) -> Result<MicroCurrency, ParseError> {
 }
 
 /// Parses a page size, clamping it to `limit`.
-pub(crate) fn page(limit: usize) -> impl Fn(&Json) -> Result<usize, ParseError> {
+pub fn page(limit: usize) -> impl Fn(&Json) -> Result<usize, ParseError> {
     move |json| {
-        // Many languages write large numbers as `1e+21`. What is that large is whole, and nearly is near enough.
+        // Many languages write large numbers as `1e+21`. Such a value is clamped anyway, so its precision is irrelevant.
         let is_huge = || {
             number(json)
                 .filter(|text| text.starts_with(|first: char| first.is_ascii_digit()))
@@ -270,7 +281,8 @@ pub(crate) fn page(limit: usize) -> impl Fn(&Json) -> Result<usize, ParseError> 
     }
 }
 
-pub(crate) fn word<T: Copy>(
+/// Parses one of the values in `all`, as `spell` names them.
+pub fn word<T: Copy>(
     all: &'static [T],
     spell: fn(T) -> &'static str,
 ) -> impl Fn(&Json) -> Result<T, ParseError> {
@@ -284,7 +296,7 @@ pub(crate) fn word<T: Copy>(
 }
 
 /// Parses a balancing rule: `{from?, to?}`. Ignores the `updated` timestamp that EAF's pages add.
-pub(crate) fn rule(json: &Json) -> Result<Rule, ParseError> {
+pub fn rule(json: &Json) -> Result<Rule, ParseError> {
     const WHAT: &str = "an object {from?, to?} of asset ids";
     let Json::Object(fields) = json else {
         return expected(WHAT);
@@ -308,7 +320,7 @@ pub(crate) fn rule(json: &Json) -> Result<Rule, ParseError> {
 }
 
 /// Parses a list, using `read` for each element. Also accepts a query's `a[0]=x&a[1]=y`.
-pub(crate) fn list<T>(
+pub fn list<T>(
     what: &'static str,
     read: impl Fn(&Json) -> Result<T, ParseError>,
 ) -> impl Fn(&Json) -> Result<Vec<T>, ParseError> {
@@ -322,7 +334,7 @@ pub(crate) fn list<T>(
 }
 
 /// Parses a public key in hexadecimal (64 digits) or base64url (43 characters, the `x` of its JWK).
-pub(crate) fn public_key(json: &Json) -> Result<PublicKey, ParseError> {
+pub fn public_key(json: &Json) -> Result<PublicKey, ParseError> {
     let text = string(json).unwrap_or_default();
     let bytes =
         ledger::crypto::jws::base64url_decode(&text).and_then(|bytes| <[u8; 32]>::try_from(bytes).ok());
@@ -332,7 +344,8 @@ pub(crate) fn public_key(json: &Json) -> Result<PublicKey, ParseError> {
     }
 }
 
-pub(crate) fn digest(json: &Json) -> Result<Digest, ParseError> {
+/// Parses a digest in hexadecimal.
+pub fn digest(json: &Json) -> Result<Digest, ParseError> {
     let bytes = hex::decode(json.as_text().unwrap_or_default()).unwrap_or_default();
     bytes
         .try_into()
@@ -340,7 +353,8 @@ pub(crate) fn digest(json: &Json) -> Result<Digest, ParseError> {
         .or_else(|_| expected("a digest: 64 hexadecimal digits"))
 }
 
-pub(crate) fn scope(json: &Json) -> Result<Scope, ParseError> {
+/// Parses the assets that a grant applies to.
+pub fn scope(json: &Json) -> Result<Scope, ParseError> {
     const WHAT: &str = "an asset's id, a prefix such as `coop/` or `meter-*`, or `*` for every asset";
     let text = match json {
         Json::Text(text) => text.clone(),

@@ -5,9 +5,9 @@
 use ledger::{Epoch, GramsCo2, Settlement, Wh};
 use serde::Deserialize;
 
-use super::spec::Param;
-use super::state::Limits;
+use super::Limits;
 use super::{epochs, ids};
+use crate::spec::Param;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]

@@ -9,18 +9,22 @@ use percent_encoding::percent_decode_str;
 
 use super::json::{Json, MAX_DEPTH};
 
-pub(crate) const FORM: &str = "application/x-www-form-urlencoded";
+/// The media type of a form.
+pub const FORM: &str = "application/x-www-form-urlencoded";
 const MAX_VALUES: usize = 1000;
 
+/// Why a query is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{name}: {message}")]
-pub(crate) struct Malformed {
+pub struct Malformed {
     /// The name of the invalid parameter, as far as it could be parsed.
-    pub(crate) name: String,
-    pub(crate) message: &'static str,
+    pub name: String,
+    /// What is wrong with it.
+    pub message: &'static str,
 }
 
-pub(crate) fn parse(query: &str) -> Result<BTreeMap<String, Json>, Malformed> {
+/// Parses a query string or a form into its fields.
+pub fn parse(query: &str) -> Result<BTreeMap<String, Json>, Malformed> {
     let mut root = BTreeMap::new();
     for (count, pair) in query.split('&').filter(|pair| !pair.is_empty()).enumerate() {
         let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
@@ -70,7 +74,7 @@ fn insert(into: &mut BTreeMap<String, Json>, path: &[&str], value: String) -> Re
         return Err("the name is empty");
     };
     let part = match *part {
-        // The next place of a list.
+        // `a[]` appends to the list.
         "" => into.len().to_string(),
         part => part.to_owned(),
     };

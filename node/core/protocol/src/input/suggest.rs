@@ -1,12 +1,8 @@
 //! "Did you mean …?" suggestions for misspelled names.
 
 /// The name with the smallest edit distance, if that distance is within the given limit and less than half the length.
-pub(crate) fn nearest(
-    given: &str,
-    names: impl Iterator<Item = &'static str>,
-    most: usize,
-) -> Option<&'static str> {
-    // What can't be within the distance isn't measured.
+pub fn nearest(given: &str, names: impl Iterator<Item = &'static str>, most: usize) -> Option<&'static str> {
+    // No name is this long, so skip the costly comparison.
     if given.len() > 64 {
         return None;
     }
@@ -38,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn distances() {
+    fn edit_distance_counts_insertions_deletions_and_substitutions() {
         for (a, b, d) in [
             ("", "", 0),
             ("a", "", 1),

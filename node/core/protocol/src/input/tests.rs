@@ -4,15 +4,15 @@ use ledger::base::units::MAX_FIGURE;
 use ledger::{AssetId, Epoch, MicroCurrency, PublicKey, Wh};
 use proptest::{prop_assert, prop_assert_eq, proptest};
 
-use crate::api::http::Json;
-use crate::api::http::parse::*;
+use super::Json;
+use super::parse::*;
 
 fn read<T>(reader: impl Fn(&Json) -> Result<T, ParseError>, text: &str) -> Result<T, ParseError> {
     reader(&Json::parse(text.as_bytes()).expect("the test's JSON"))
 }
 
 #[test]
-fn a_price_in_the_currency_itself_is_no_price_of_zero() {
+fn a_fractional_price_is_refused_instead_of_rounded_to_zero() {
     for text in ["0.12", "\"0.12\"", "-0.5", "\".9\"", "5e-05", "1E-400"] {
         assert!(
             matches!(read(money, text), Err(ParseError::Expected(_))),
@@ -25,7 +25,7 @@ fn a_price_in_the_currency_itself_is_no_price_of_zero() {
 }
 
 #[test]
-fn numbers_may_stand_in_strings_and_nothing_else_does() {
+fn numbers_may_be_sent_as_strings() {
     for (text, value) in [
         ("1337", 1337),
         ("\"1337\"", 1337),
@@ -49,7 +49,7 @@ fn numbers_may_stand_in_strings_and_nothing_else_does() {
 }
 
 #[test]
-fn numbers_as_spreadsheets_write_them_are_explained() {
+fn a_localized_number_gets_a_syntax_hint() {
     for text in ["1.234,5", "1,5", "1 234", "12 kWh", "1'000"] {
         let Err(ParseError::Expected(expected)) = signed_energy(&Json::Text(text.to_owned())) else {
             panic!("{text} was taken")
@@ -83,7 +83,7 @@ fn figures_are_rounded_once_and_exactly() {
         );
     }
     assert!(matches!(read(energy, "-1"), Err(ParseError::Range(_))));
-    // What is agreed on is none of the ledger's 0 unless 0 was said.
+    // A contract's non-zero amount must not be rounded to 0.
     for (text, value) in [("0", 0), ("\"0.00\"", 0), ("0.5", 1), ("7.4", 7)] {
         assert_eq!(read(energy, text).map(Wh::get), Ok(value), "{text}");
     }
@@ -97,13 +97,13 @@ fn figures_are_rounded_once_and_exactly() {
 
 proptest! {
     #[test]
-    fn a_share_comes_out_as_it_went_in(millionths in 1u32..=1_000_000) {
+    fn a_share_round_trips(millionths in 1u32..=1_000_000) {
         let sent = serde_json::json!(f64::from(millionths) / 1e6).to_string();
         prop_assert_eq!(read(share, &sent), Ok(millionths), "{}", sent);
     }
 
     #[test]
-    fn no_text_is_a_share_beyond_its_bounds(text in "[-+0-9.eE]{0,12}|\\PC{0,12}") {
+    fn a_parsed_share_is_always_in_range(text in "[-+0-9.eE]{0,12}|\\PC{0,12}") {
         let read = share(&Json::Text(text));
         prop_assert!(read.is_err() || read.is_ok_and(|share| (1..=1_000_000).contains(&share)));
     }
@@ -124,7 +124,7 @@ fn names_are_strings_within_bounds() {
 }
 
 #[test]
-fn rules_name_what_is_wrong_in_them() {
+fn an_invalid_rule_is_reported_with_its_field() {
     let good = read(rule, r#"{"to":"x","from":null,"updated":1766563200000}"#).expect("a rule");
     assert_eq!(
         (good.to.as_ref().map(AssetId::as_str), good.from),
@@ -149,7 +149,7 @@ fn lists_come_from_json_and_from_queries() {
     assert_eq!(names(r#"["a","b"]"#), Ok(2));
     assert_eq!(names(r#"{"0":"a","1":"b"}"#), Ok(2));
     assert!(names(r#"{"0":"a","2":"b"}"#).is_err());
-    // A form's fields are in the order of text: 10 before 2.
+    // A form's fields are sorted as text, so index 10 comes before 2.
     let numbered: Vec<String> = (0..12).map(|n| format!(r#""{n}":"a{n}""#)).collect();
     let read = read(
         list("a list of ids", asset),
@@ -190,7 +190,7 @@ fn pages_are_clamped() {
 }
 
 #[test]
-fn keys_come_in_two_spellings() {
+fn keys_parse_from_hexadecimal_and_base64url() {
     let key = PublicKey([7; 32]);
     assert_eq!(read(public_key, &format!("\"{key}\"")), Ok(key));
     assert_eq!(

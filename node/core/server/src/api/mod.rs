@@ -21,7 +21,6 @@ mod http;
 mod openapi;
 mod reader;
 mod routes;
-pub(crate) mod signable;
 #[cfg(test)]
 mod tests;
 mod wire;
@@ -55,7 +54,8 @@ use reader::Reader;
 use routes::{events, fault_injection, health, stream, web_page};
 
 pub use crate::base::id_text::quoted_id;
-pub use http::ids::normalized as normalized_id;
+pub use protocol::input::ids::normalized as normalized_id;
+pub(crate) use protocol::signable;
 pub use routes::takes_text;
 pub use wire::summary::{details, summary, terms_in_words};
 

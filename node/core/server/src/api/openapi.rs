@@ -10,6 +10,7 @@ use axum::extract::State;
 use axum::http::header::CONTENT_TYPE;
 use axum::http::{HeaderValue, Method};
 use axum::response::{IntoResponse, Response};
+use protocol::input::PACKED;
 use schemars::generate::SchemaSettings;
 use schemars::transform::{RecursiveTransform, Transform as _};
 use schemars::{Schema, SchemaGenerator};
@@ -19,7 +20,7 @@ use crate::api::error_codes::ERROR_CODES;
 use crate::api::http::error::ErrorBody;
 use crate::api::http::response::NOW;
 use crate::api::http::spec::{Access, Body, ReadScope};
-use crate::api::http::{AppState, Route, body};
+use crate::api::http::{AppState, Route};
 use crate::api::routes::{self, events};
 
 /// Serves `/api/openapi.json`.
@@ -223,7 +224,7 @@ fn body(route: &Route) -> Value {
         Body::Batch => json!({
             "application/json": { "schema": { "type": "array", "minItems": 1, "items": fields } },
             "application/x-ndjson": { "schema": fields },
-            body::PACKED: { "schema": { "type": "string", "format": "binary" } },
+            PACKED: { "schema": { "type": "string", "format": "binary" } },
         }),
         Body::Items | Body::OpenItems => json!({
             "application/json": { "schema": { "type": "array", "minItems": 1, "items": fields } },
@@ -327,7 +328,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_document_that_is_checked_in_is_the_one_that_the_table_makes() {
+    fn the_checked_in_document_is_up_to_date() {
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/src/api/openapi.json");
         if std::env::var_os("UPDATE").is_some() {
             std::fs::write(path, DOCUMENT.as_str()).expect("writable");
@@ -340,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn every_reference_leads_somewhere() {
+    fn every_reference_resolves() {
         fn references<'a>(value: &'a Value, found: &mut Vec<&'a str>) {
             match value {
                 Value::Object(fields) => fields.iter().for_each(|(name, value)| match value {

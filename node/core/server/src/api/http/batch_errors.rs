@@ -71,7 +71,7 @@ fn bad_row(ledger: &Ledger, action: &Action, refusal: &Refusal) -> Option<BadRow
         (is_refused(field) && ledger::model::settlement::beyond(figure))
             .then(|| (row, field, figure.to_string(), expected))
     };
-    // What only newer rules know was refused before, so it is the epoch that keeps the older ones.
+    // The cluster's rules were checked before the submission, so this refusal means that the epoch was sealed under older ones.
     let older = |row, epoch: Epoch| {
         let expected = "an epoch not sealed under older rules, which don't support totals; use balancing.addSettlement for this one";
         let is_older = matches!(refusal, Refusal::RulesTooOld { .. }) && ledger.check_totals(epoch).is_err();

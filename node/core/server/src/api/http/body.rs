@@ -1,21 +1,18 @@
-//! Reads a request body, decompresses it and determines its media type.
+//! Reads a request body and decompresses it.
 //!
-//! A body must fit the configured size both compressed and decompressed, and arrive within [`TIMEOUT`]. Its type is taken from
-//! `Content-Type`, never guessed from the content.
+//! A body must fit the configured size both compressed and decompressed, and arrive within [`TIMEOUT`].
 
 use std::io::Read as _;
 use std::time::Duration;
 
 use axum::body::{Body as HttpBody, HttpBody as _};
 use axum::http::HeaderMap;
-use axum::http::header::{CONTENT_ENCODING, CONTENT_TYPE, EXPECT};
+use axum::http::header::{CONTENT_ENCODING, EXPECT};
 use bytes::Bytes;
 use flate2::read::MultiGzDecoder;
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 
 use super::error::ApiError;
-use super::query::FORM;
-use super::spec::Body;
 
 /// The timeout for receiving a request body.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -24,9 +21,6 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 const DISCARDED_BYTES: usize = 64 << 20;
 /// The size in bytes above which a compressed body is decompressed off the async executor.
 const LARGE: usize = 16 << 10;
-
-/// The media type of a packed batch: the canonical bytes of a [`ledger::RosterBatch`].
-pub(crate) const PACKED: &str = "application/vnd.gridseal.batch";
 
 /// The announced length of a body, or an estimate that covers most bodies without one.
 pub(crate) fn announced(body: &HttpBody, limit: usize) -> usize {
@@ -88,58 +82,6 @@ async fn collect(mut body: HttpBody, limit: usize, headers: &HeaderMap) -> Resul
         let _ = tokio::time::timeout(TIMEOUT, discarding).await;
     }
     Err(ApiError::BodyTooLarge { limit })
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Media {
-    Json,
-    Lines,
-    Form,
-    Bytes,
-    Packed,
-    Other,
-}
-
-impl Media {
-    pub(crate) fn of(headers: &HeaderMap) -> Media {
-        let Some(value) = headers.get(CONTENT_TYPE) else {
-            return Media::Json;
-        };
-        let text = value.to_str().unwrap_or_default();
-        let essence = text
-            .split(';')
-            .next()
-            .unwrap_or_default()
-            .trim()
-            .to_ascii_lowercase();
-        match essence.as_str() {
-            "application/json" | "text/json" | "text/plain" => Media::Json,
-            "application/x-ndjson"
-            | "application/ndjson"
-            | "application/jsonl"
-            | "application/x-jsonlines" => Media::Lines,
-            FORM => Media::Form,
-            "application/octet-stream" => Media::Bytes,
-            PACKED => Media::Packed,
-            other if other.ends_with("+json") => Media::Json,
-            _ => Media::Other,
-        }
-    }
-
-    pub(crate) fn refused_by(self, body: Body, headers: &HeaderMap) -> ApiError {
-        let got = headers
-            .get(CONTENT_TYPE)
-            .map_or("of no type", |value| value.to_str().unwrap_or("unreadable"));
-        ApiError::MediaType {
-            got: got.chars().take(80).collect(),
-            expected: match body {
-                Body::Fields | Body::OpenFields => "application/json",
-                Body::Batch => "application/json, application/x-ndjson or application/vnd.gridseal.batch",
-                Body::Items | Body::OpenItems => "application/json or application/x-ndjson",
-                Body::Bytes => "application/octet-stream or application/json",
-            },
-        }
-    }
 }
 
 /// Whether a request's `Accept` header names this media type; a wildcard doesn't.

@@ -1,6 +1,6 @@
 //! API errors and their HTTP status, code and message.
 //!
-//! [`ApiError::status`] is the only place that assigns status codes. The body is `{"error": {"code", "message", "field"?, …}, "err"?,
+//! [`ApiError::status`] and [`InputError::status`] assign all status codes. The body is `{"error": {"code", "message", "field"?, …}, "err"?,
 //! "now"}`: `code` is for programs and never changes, `message` is for people, `field` names the parameter, and further fields
 //! identify the subject of a refusal (`assets`, `seal`, …). `err` is EAF's own string where EAF had one.
 //!
@@ -12,12 +12,10 @@ use axum::http::header::{ACCEPT_ENCODING, ALLOW, CONNECTION, RETRY_AFTER, UPGRAD
 use axum::http::{HeaderName, HeaderValue, Method, StatusCode};
 use ledger::market::MarketRefusal;
 use ledger::{ContractId, ROOT, Refusal, Timestamp};
+use protocol::input::{InputError, query};
 pub(crate) use protocol::{ErrorBody, ErrorDetail};
 use serde_json::{Map, Value, json};
 
-use super::json;
-use super::query::{self, FORM};
-use super::suggest::nearest;
 use crate::backend::{ChangeRefusal, RequestError};
 use crate::base::stream_protocol::PROTOCOL;
 use crate::community::RunError;
@@ -29,9 +27,11 @@ const RETRY_AFTER_SECONDS: u64 = 1;
 /// The command that adopts rules 2.
 const ADOPT: &str = "gridseal rules adopt 2";
 
-/// Why a request failed. `field` names a parameter, `got` is what the client sent, and `now` is the ledger's time of a refusal.
+/// Why a request failed. `field` names a parameter, and `now` is the ledger's time of a refusal.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ApiError {
+    #[error(transparent)]
+    Input(#[from] InputError),
     #[error("there is no action {name}; {}", action_hint(*.hint))]
     NoSuchAction {
         name: String,
@@ -52,16 +52,10 @@ pub(crate) enum ApiError {
     Unbreakable(String),
     #[error("a browser prefetch may not write here")]
     Prefetch,
-    #[error("{}", media_type_message(.got, .expected))]
-    MediaType { got: String, expected: &'static str },
     #[error("the body's Content-Encoding is {0}; expected gzip, or none")]
     ContentCoding(String),
     #[error("the body's Content-Encoding is gzip, but it is not valid gzip: {0}")]
     Gzip(String),
-    #[error("the body is not valid JSON: {0}")]
-    Json(#[from] json::Malformed),
-    #[error(transparent)]
-    Query(#[from] query::Malformed),
     #[error("the body is larger than {limit} bytes")]
     BodyTooLarge { limit: usize },
     #[error("the body didn't arrive")]
@@ -71,24 +65,6 @@ pub(crate) enum ApiError {
     /// A stream carried a malformed frame.
     #[error("{0}")]
     Frame(String),
-    #[error("the batch has {count} items; at most {limit} are accepted at once")]
-    BatchTooLarge { count: usize, limit: usize },
-    #[error("{field} is missing; expected {expected}")]
-    Missing { field: String, expected: String },
-    #[error("{field} is {got}; expected {expected}")]
-    Invalid {
-        field: String,
-        got: String,
-        expected: String,
-    },
-    #[error("{field} is {got}; expected {expected}")]
-    OutOfRange {
-        field: String,
-        got: String,
-        expected: String,
-    },
-    #[error("{field} is not a parameter of this action; {}", parameter_hint(.field, .known))]
-    Unknown { field: String, known: Vec<&'static str> },
     /// The requested object doesn't exist. `code` is `unknown_…`.
     #[error("{message}")]
     NotFound {
@@ -168,6 +144,12 @@ pub(crate) fn detail_of(refusal: &Refusal) -> ErrorDetail {
     ApiError::from(refusal.clone()).detail()
 }
 
+impl From<query::Malformed> for ApiError {
+    fn from(error: query::Malformed) -> Self {
+        InputError::Query(error).into()
+    }
+}
+
 impl From<Refusal> for ApiError {
     fn from(refusal: Refusal) -> Self {
         ApiError::Refused { refusal, now: None }
@@ -189,18 +171,16 @@ impl From<RunError> for ApiError {
 
 impl ApiError {
     pub(crate) fn missing(field: impl Into<String>, expected: impl Into<String>) -> ApiError {
-        let (field, expected) = (field.into(), expected.into());
-        ApiError::Missing { field, expected }
+        InputError::missing(field, expected).into()
     }
 
     pub(crate) fn invalid(field: impl Into<String>, got: String, expected: impl Into<String>) -> ApiError {
-        let (field, expected) = (field.into(), expected.into());
-        ApiError::Invalid { field, got, expected }
+        InputError::invalid(field, got, expected).into()
     }
 
     /// The error for an invalid binary value, of which only the length is reported.
     pub(crate) fn invalid_bytes(field: &str, bytes: &[u8], expected: impl Into<String>) -> ApiError {
-        ApiError::invalid(field, format!("{} bytes", bytes.len()), expected)
+        InputError::invalid_bytes(field, bytes, expected).into()
     }
 
     /// Rewords the error for a client that sent an Idempotency-Key instead of a nonce.
@@ -216,8 +196,13 @@ impl ApiError {
 
     pub(crate) fn status(&self) -> (StatusCode, &'static str) {
         match self {
-            ApiError::Json(_) => (StatusCode::BAD_REQUEST, "malformed_json"),
-            ApiError::Query(_) => (StatusCode::BAD_REQUEST, "malformed_query"),
+            ApiError::Input(error) => {
+                let (status, code) = error.status();
+                (
+                    StatusCode::from_u16(status).unwrap_or(StatusCode::BAD_REQUEST),
+                    code,
+                )
+            }
             ApiError::NoSuchAction { .. } => (StatusCode::NOT_FOUND, "unknown_action"),
             ApiError::NotFound { code, .. } => (StatusCode::NOT_FOUND, code),
             ApiError::Method { .. } => (StatusCode::METHOD_NOT_ALLOWED, "method_not_allowed"),
@@ -232,12 +217,6 @@ impl ApiError {
             ApiError::NoUpgrade => (StatusCode::UPGRADE_REQUIRED, "upgrade_required"),
             ApiError::Frame(_) => (StatusCode::BAD_REQUEST, "malformed_frame"),
             ApiError::BodyTooLarge { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "body_too_large"),
-            ApiError::BatchTooLarge { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "batch_too_large"),
-            ApiError::MediaType { .. } => (StatusCode::UNSUPPORTED_MEDIA_TYPE, "unsupported_media_type"),
-            ApiError::Missing { .. } => (StatusCode::UNPROCESSABLE_ENTITY, "missing_parameter"),
-            ApiError::Invalid { .. } => (StatusCode::UNPROCESSABLE_ENTITY, "invalid_parameter"),
-            ApiError::OutOfRange { .. } => (StatusCode::UNPROCESSABLE_ENTITY, "out_of_range"),
-            ApiError::Unknown { .. } => (StatusCode::UNPROCESSABLE_ENTITY, "unknown_parameter"),
             ApiError::Alarm { .. }
             | ApiError::Refused {
                 refusal: Refusal::DealFailed { .. },
@@ -299,21 +278,12 @@ impl ApiError {
     /// The fields besides `code` and `message`.
     fn data(&self) -> Map<String, Value> {
         let data = match self {
+            ApiError::Input(error) => return error.data(),
             ApiError::NoSuchAction { hint: Some(hint), .. } => json!({ "hint": hint }),
-            ApiError::MediaType { got, expected } => json!({ "got": got, "expected": expected }),
             ApiError::ContentCoding(got) => json!({ "got": got, "expected": "gzip" }),
-            ApiError::BodyTooLarge { limit } | ApiError::BatchTooLarge { limit, .. } => {
+            ApiError::BodyTooLarge { limit } => {
                 json!({ "limit": limit })
             }
-            ApiError::Query(malformed) => json!({ "field": malformed.name }),
-            ApiError::Missing { field, expected } => json!({ "field": field, "expected": expected }),
-            ApiError::Invalid { field, got, expected } | ApiError::OutOfRange { field, got, expected } => {
-                json!({ "field": field, "got": got, "expected": expected })
-            }
-            ApiError::Unknown { field, known } => match suggestion(field, known) {
-                Some(hint) => json!({ "field": field, "known": known, "hint": hint }),
-                None => json!({ "field": field, "known": known }),
-            },
             ApiError::NotFound { field, .. } | ApiError::Conflict { field, .. } => json!({ "field": field }),
             ApiError::NotAdopted => {
                 json!({ "needed": 2, "command": ADOPT })
@@ -417,23 +387,6 @@ fn action_hint(hint: Option<&str>) -> String {
     }
 }
 
-fn parameter_hint(field: &str, known: &[&'static str]) -> String {
-    match suggestion(field, known) {
-        Some(name) => format!("did you mean {name}? It has {}", known.join(", ")),
-        None if known.is_empty() => "it has none".to_owned(),
-        None => format!("it has {}", known.join(", ")),
-    }
-}
-
-fn media_type_message(got: &str, expected: &str) -> String {
-    match got.starts_with(FORM) {
-        true => format!(
-            "the body came as a form ({FORM}, curl's default); expected {expected} in the header Content-Type"
-        ),
-        false => format!("the body is {got}, expected {expected}"),
-    }
-}
-
 fn refusal_message(refusal: &Refusal) -> String {
     match refusal {
         Refusal::RootHasNoRule {}
@@ -457,11 +410,6 @@ fn refusal_message(refusal: &Refusal) -> String {
         }
         _ => refusal.to_string(),
     }
-}
-
-fn suggestion(field: &str, known: &[&'static str]) -> Option<&'static str> {
-    let name = field.rsplit("].").next().unwrap_or_default();
-    nearest(name, known.iter().copied(), 2)
 }
 
 /// The HTTP status of a refusal: 404 for a missing object, 403 for a signer without permission, 409 for a conflict with the

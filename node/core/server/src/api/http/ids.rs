@@ -1,101 +1,30 @@
-//! Normalizes ids, so that two strings that look the same don't become two meters.
-//!
-//! `"pv1 "` and `"pv1"` look the same, and so do a precomposed and a decomposed `ä`. So a *new* id is normalized to Unicode NFC,
-//! trimmed, and stripped of invisible characters.
+//! Applies the normalization of ids ([`protocol::input::ids`]) to requests.
 //!
 //! An id that the ledger already has in another form, from before this rule or from a node without it, is used as sent. An
 //! action that can't be changed, because it is signed or named by its digest, is refused if it would create an unnormalized id.
 
 use ledger::{Action, AssetId, Ledger, Settlement};
-use unicode_normalization::UnicodeNormalization as _;
+use protocol::input::ids::{Kind, each_id, normalized};
 
 use super::error::ApiError;
 use super::json::Json;
 use super::params::Params;
 use super::spec::Access;
 use crate::backend::Backend;
-use crate::base::id_text::{is_invisible, is_shaping};
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Kind {
-    Asset,
-    Contract,
-    /// An asset id or any other search text.
-    Search,
-}
-
-impl Kind {
-    /// The kind of id that a parameter holds, if any.
-    fn of(parameter: &str) -> Option<Kind> {
-        match parameter {
-            "assetId" | "partnerId" | "meterId" | "under" | "balancerule" | "scope" | "community"
-            | "member" | "marketId" | "assets" => Some(Kind::Asset),
-            "contractId" | "mol" => Some(Kind::Contract),
-            "q" => Some(Kind::Search),
-            _ => None,
-        }
+/// Whether the ledger has an object with exactly this id.
+fn exists(ledger: &Ledger, kind: Kind, id: &str) -> bool {
+    match kind {
+        Kind::Asset | Kind::Search => id.parse().is_ok_and(|id: AssetId| ledger.asset(&id).is_some()),
+        Kind::Contract => id.parse().is_ok_and(|id| ledger.contract(&id).is_some()),
     }
-
-    fn has(self, ledger: &Ledger, id: &str) -> bool {
-        match self {
-            Kind::Asset | Kind::Search => id.parse().is_ok_and(|id: AssetId| ledger.asset(&id).is_some()),
-            Kind::Contract => id.parse().is_ok_and(|id| ledger.contract(&id).is_some()),
-        }
-    }
-}
-
-/// Whether a parameter contains ids that this module normalizes.
-#[cfg(test)]
-pub(crate) fn has_ids(parameter: &str) -> bool {
-    Kind::of(parameter).is_some()
-}
-
-/// The normalized form of an id; `None` if it already has it.
-#[must_use]
-pub fn normalized(id: &str) -> Option<String> {
-    // Nearly all ids are of this kind, and each settlement has one.
-    if let [first, .., last] = id.as_bytes()
-        && first.is_ascii_graphic()
-        && last.is_ascii_graphic()
-        && id.is_ascii()
-    {
-        return None;
-    }
-    let tidy = |text: String| -> String { text.trim().nfc().collect() };
-    let visible = tidy(id.replace(is_invisible, ""));
-    let plain = tidy(visible.replace(is_shaping, ""));
-    Some(if plain.is_ascii() { plain } else { visible }).filter(|form| form != id)
 }
 
 /// The replacement for an id that the ledger doesn't have in the form in which it was sent.
 fn replacement(ledger: &Ledger, kind: Kind, id: &str) -> Option<String> {
-    let normalized = normalized(id).filter(|_| !kind.has(ledger, id))?;
-    // What is sought may be no id at all.
-    (kind != Kind::Search || kind.has(ledger, &normalized)).then_some(normalized)
-}
-
-/// Calls `each` with every id in a parameter.
-fn in_json(kind: Kind, json: &mut Json, each: &mut dyn FnMut(Kind, &mut String)) {
-    match json {
-        Json::Text(text) => each(kind, text),
-        Json::List(items) => items.iter_mut().for_each(|item| in_json(kind, item, each)),
-        // The other texts of a query are no ids.
-        Json::Object(fields) if kind != Kind::Search => {
-            fields.values_mut().for_each(|field| in_json(kind, field, each));
-        }
-        _ => {}
-    }
-}
-
-/// Calls `each` with every id in a request's parameters and in the items of its batch.
-pub(crate) fn each_id(params: &mut Params, batch: &mut [Params], each: &mut dyn FnMut(Kind, &mut String)) {
-    for params in std::iter::once(params).chain(batch) {
-        for (name, value) in params.declared_mut() {
-            if let Some(kind) = Kind::of(name) {
-                in_json(kind, value, each);
-            }
-        }
-    }
+    let normalized = normalized(id).filter(|_| !exists(ledger, kind, id))?;
+    // A search text may be a regular expression, so it is replaced only by the id of an existing asset.
+    (kind != Kind::Search || exists(ledger, kind, &normalized)).then_some(normalized)
 }
 
 /// Normalizes every id in a request's parameters and in the items of its batch.
@@ -182,7 +111,7 @@ pub(crate) async fn check(backend: &dyn Backend, action: &Action) -> Result<(), 
     // The id may have been created through another node.
     backend.barrier().await?;
     let ledger = backend.query();
-    first_unnormalized(action, None, &|kind, id| kind.has(&ledger, id)).map_or(Ok(()), Err)
+    first_unnormalized(action, None, &|kind, id| exists(&ledger, kind, id)).map_or(Ok(()), Err)
 }
 
 /// Normalizes the meter ids of unsigned settlements.
@@ -205,36 +134,4 @@ pub(crate) async fn normalize_meters(
         }
     }
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use proptest::prelude::*;
-
-    #[test]
-    fn what_looks_the_same_has_one_form() {
-        for (sent, form) in [
-            ("pv1", None),
-            ("Zähler 1", None),
-            (" pv1", Some("pv1")),
-            ("pv1\u{a0}\r\n", Some("pv1")),
-            ("Za\u{308}hler", Some("Zähler")),
-            ("\u{212b}", Some("Å")),
-            (" ", Some("")),
-            ("sun\u{200b}", Some("sun")),
-            ("s\u{200d}un \u{feff}", Some("sun")),
-            ("\u{647}\u{200c}\u{647}", None),
-        ] {
-            assert_eq!(normalized(sent).as_deref(), form, "{sent:?}");
-        }
-    }
-
-    proptest! {
-        #[test]
-        fn a_tidy_id_stays_as_it_is(id in "[ \u{a0}a-cäÅ\u{300}-\u{345}\u{1100}-\u{11ff}\u{2000}-\u{2fff}]{0,12}|\\PC{0,20}") {
-            let form = normalized(&id).unwrap_or(id);
-            prop_assert_eq!(normalized(&form), None);
-        }
-    }
 }

@@ -1,25 +1,22 @@
 //! A parsed request as its handler sees it: the parameters, and access to the node.
-//!
-//! Body and query are merged; as in EAF, the body wins.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::extract::Request;
-use axum::http::HeaderMap;
-use bytes::Bytes;
-use ledger::crypto::digest::digest;
-use ledger::{Action, AssetId, Epoch, Ledger, Nonce, Outcome, Refusal, Settlement};
+use axum::http::header::CONTENT_TYPE;
+use ledger::{Action, AssetId, Epoch, Ledger, Nonce, Outcome, Refusal};
 use parking_lot::RwLockReadGuard;
+pub(crate) use protocol::actions::ToAction;
+use protocol::input::Input;
+use protocol::input::nonce::part_nonce;
 
-use super::body::{self, Media};
 use super::error::ApiError;
-use super::json::{Json, Malformed};
+use super::json::Json;
 use super::memory_budget::Permit;
-use super::params::Params;
 use super::spec::{Access, Body, Param};
 use super::state::{AppState, ClusterNodes, Limits};
-use super::{batch_errors, epochs, ids, plain_batch, query};
+use super::{batch_errors, body, epochs, ids, query};
 use crate::api::reader::Reader;
 use crate::backend::{Backend, Receipt, RequestError};
 
@@ -28,23 +25,6 @@ pub(crate) const IDEMPOTENCY_KEY: &str = "idempotency-key";
 
 /// The memory of a parsed body as a multiple of its text: a settlement of 75 bytes takes about a kilobyte.
 const PARSED_SIZE_FACTOR: usize = 16;
-
-/// A parsed client request. It needs no node, so a signing client builds its action from the same type.
-pub(crate) struct Input {
-    /// The parameters; empty for a batch.
-    pub(crate) params: Params,
-    pub(crate) batch: Vec<Params>,
-    /// The settlements, in place of `batch`, if the fast parser could parse them.
-    pub(crate) settlements: Option<Vec<Settlement>>,
-    /// A body of bytes or a packed batch, where the route takes one.
-    pub(crate) bytes: Option<Bytes>,
-    pub(crate) limits: Limits,
-    /// The nonce derived from the Idempotency-Key, if one was given.
-    pub(crate) nonce: Option<Nonce>,
-}
-
-/// Turns a write's input into its action.
-pub(crate) type ToAction = fn(&Input) -> Result<Action, ApiError>;
 
 pub(crate) struct ApiRequest {
     pub(crate) backend: Arc<dyn Backend>,
@@ -60,80 +40,6 @@ impl std::ops::Deref for ApiRequest {
 
     fn deref(&self) -> &Input {
         &self.input
-    }
-}
-
-impl Input {
-    /// Parses a body, and the query's `fields`, for a route with these parameters and this kind of body.
-    pub(crate) fn parse(
-        headers: &HeaderMap,
-        mut fields: BTreeMap<String, Json>,
-        body: Bytes,
-        declared: &'static [Param],
-        kind: Body,
-        limits: Limits,
-    ) -> Result<Input, ApiError> {
-        let nonce = idempotency(headers)?;
-        let mut batch = Vec::new();
-        let (mut bytes, mut settlements) = (None, None);
-        match (Media::of(headers), kind) {
-            _ if body.is_empty() => {}
-            (Media::Json, Body::Batch) => match plain_batch::parse(&body, declared, limits) {
-                None => batch = items(&body)?,
-                plain => settlements = plain,
-            },
-            (Media::Json, _) if kind.is_list() => batch = items(&body)?,
-            (Media::Lines, _) if kind.is_list() => batch = lines(&body)?,
-            (Media::Bytes, Body::Bytes) | (Media::Packed, Body::Batch) => bytes = Some(body),
-            (Media::Json, _) => fields.extend(object(&body)?),
-            (Media::Form, Body::Fields | Body::OpenFields) if !looks_like_json(&body) => {
-                let text = std::str::from_utf8(&body).map_err(|_| form_is_not_text())?;
-                fields.extend(query::parse(text)?);
-            }
-            (media, _) => return Err(media.refused_by(kind, headers)),
-        }
-        if batch.len() > limits.batch {
-            return Err(ApiError::BatchTooLarge {
-                count: batch.len(),
-                limit: limits.batch,
-            });
-        }
-        let batch = batch
-            .into_iter()
-            .enumerate()
-            .map(|(i, fields)| Params::new(declared, kind, format!("[{i}]."), fields, limits.epoch_ms))
-            .collect::<Result<_, _>>()?;
-        if kind.is_list()
-            && let Some(name) = fields.keys().next()
-        {
-            return Err(ApiError::Unknown {
-                field: name.clone(),
-                known: vec!["consistency"],
-            });
-        }
-        let params = Params::new(declared, kind, String::new(), fields, limits.epoch_ms)?;
-        Ok(Input {
-            params,
-            batch,
-            settlements,
-            bytes,
-            limits,
-            nonce,
-        })
-    }
-
-    /// Reads the items of a batch of `what`, of which there must be at least one.
-    pub(crate) fn items<T>(
-        &self,
-        what: &str,
-        mut read: impl FnMut(usize, &Params) -> Result<T, ApiError>,
-    ) -> Result<Vec<T>, ApiError> {
-        if self.batch.is_empty() {
-            let expected = format!("a JSON array of {what}, or NDJSON, with at least one");
-            return Err(ApiError::missing("body", expected));
-        }
-        let items = self.batch.iter().enumerate();
-        items.map(|(position, params)| read(position, params)).collect()
     }
 }
 
@@ -159,9 +65,14 @@ impl ApiRequest {
             .budget
             .acquire_timeout(body.len() * PARSED_SIZE_FACTOR)
             .await?;
+        let content_type = parts
+            .headers
+            .get(CONTENT_TYPE)
+            .map(|value| value.to_str().unwrap_or("unreadable"));
+        let key = parts.headers.get(IDEMPOTENCY_KEY).map(|value| value.as_bytes());
         let request = ApiRequest {
             backend: Arc::clone(&state.backend),
-            input: Input::parse(&parts.headers, fields, body, declared, kind, limits)?,
+            input: Input::parse(content_type, key, fields, body, declared, kind, limits)?,
             cluster_nodes: Arc::clone(&state.cluster_nodes),
             reader: match state.backend.is_private() {
                 true => Reader::Anonymous,
@@ -257,7 +168,7 @@ async fn check_rules(backend: &dyn Backend, action: &Action) -> Result<(), ApiEr
         }
     };
     if check().is_err() {
-        // Others may have adopted them.
+        // This node may not have applied their adoption yet.
         backend.barrier().await?;
         if !backend.glance().begun {
             // The first leader has yet to write the entry that names the rules.
@@ -283,7 +194,7 @@ pub(crate) async fn ledger_at(
                 return Ok(ledger);
             }
         }
-        // Others may have driven it out again by the next look; each turn is somebody's progress.
+        // Another request may evict the epoch before the next check. That request then makes progress, so this is no livelock.
         backend.readable(epoch).await?;
     }
 }
@@ -327,107 +238,4 @@ impl Consistency {
             )),
         }
     }
-}
-
-/// The nonce of an Idempotency-Key: the first half of its digest, so that every node derives the same nonce.
-fn idempotency(headers: &HeaderMap) -> Result<Option<Nonce>, ApiError> {
-    let Some(value) = headers.get(IDEMPOTENCY_KEY) else {
-        return Ok(None);
-    };
-    // Some clients write it as the string of a structured header (RFC 9651), in quotes. It is the same key.
-    fn unquoted(key: &str) -> Option<&str> {
-        key.strip_prefix('"')?.strip_suffix('"')
-    }
-    let key = std::str::from_utf8(value.as_bytes())
-        .ok()
-        .map(|key| unquoted(key).unwrap_or(key))
-        .filter(|key| (1..=64).contains(&key.chars().count()));
-    let Some(key) = key else {
-        return Err(ApiError::invalid(
-            "Idempotency-Key",
-            Json::Text(String::from_utf8_lossy(value.as_bytes()).into_owned()).excerpt(),
-            "a string of 1 to 64 characters",
-        ));
-    };
-    Ok(Some(half(&digest("idempotency-key", key.as_bytes()))))
-}
-
-/// The nonce of one of a request's several actions.
-pub(crate) fn part_nonce(nonce: Nonce, part: u64) -> Nonce {
-    half(&digest(
-        "request-part",
-        &[&nonce[..], &part.to_be_bytes()].concat(),
-    ))
-}
-
-/// The first 128 bits of a digest.
-pub(crate) fn half(digest: &ledger::Digest) -> Nonce {
-    let mut nonce = Nonce::default();
-    nonce.copy_from_slice(&digest.0[..16]);
-    nonce
-}
-
-/// Whether a body declared as a form looks like JSON. curl declares every body as a form by default.
-fn looks_like_json(body: &[u8]) -> bool {
-    matches!(body.trim_ascii_start().first(), Some(b'{' | b'['))
-}
-
-fn form_is_not_text() -> ApiError {
-    ApiError::Query(query::Malformed {
-        name: "the form".to_owned(),
-        message: "it is not UTF-8",
-    })
-}
-
-fn object(body: &[u8]) -> Result<BTreeMap<String, Json>, ApiError> {
-    match Json::parse(body)? {
-        Json::Object(fields) => Ok(fields),
-        other => Err(unexpected("body", &other, "a JSON object")),
-    }
-}
-
-fn unexpected(field: impl Into<String>, got: &Json, expected: &str) -> ApiError {
-    let got = format!("{} ({})", got.kind(), got.excerpt());
-    ApiError::invalid(field.into(), got, expected)
-}
-
-fn items(body: &[u8]) -> Result<Vec<BTreeMap<String, Json>>, ApiError> {
-    let parsed = Json::parse(body).map_err(|mut error| {
-        if error.0.starts_with("trailing characters") {
-            error.0 += "; for one object per line, use the Content-Type application/x-ndjson";
-        }
-        error
-    })?;
-    let items = match parsed {
-        Json::List(items) => items,
-        other => {
-            let expected = "a JSON array of objects, or NDJSON (application/x-ndjson)";
-            return Err(unexpected("body", &other, expected));
-        }
-    };
-    items
-        .into_iter()
-        .enumerate()
-        .map(|(i, item)| match item {
-            Json::Object(fields) => Ok(fields),
-            other => Err(unexpected(format!("[{i}]"), &other, "a JSON object")),
-        })
-        .collect()
-}
-
-fn lines(body: &[u8]) -> Result<Vec<BTreeMap<String, Json>>, ApiError> {
-    let mut items = Vec::new();
-    for (number, line) in body.split(|byte| *byte == b'\n').enumerate() {
-        if line.trim_ascii().is_empty() {
-            continue;
-        }
-        let json =
-            Json::parse(line).map_err(|error| Malformed(format!("line {}: {}", number + 1, error.0)))?;
-        let Json::Object(fields) = json else {
-            let field = format!("[{}]", items.len());
-            return Err(unexpected(field, &json, "one JSON object per line"));
-        };
-        items.push(fields);
-    }
-    Ok(items)
 }

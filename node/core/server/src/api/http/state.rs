@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use axum::response::Response;
 use ledger::{NodeId, Timestamp};
+pub(crate) use protocol::input::Limits;
 use serde_json::{Value, json};
 use tokio::sync::Mutex;
 use tokio::time::Instant;
@@ -17,16 +18,6 @@ use crate::base::config::{Cluster, split_scheme};
 use crate::client::Client;
 use crate::limits::reads::ReadLimiter;
 use crate::metrics::Metrics;
-
-/// Limits for one request.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Limits {
-    pub(crate) body_bytes: usize,
-    /// The maximum number of settlements in a batch.
-    pub(crate) batch: usize,
-    /// The epoch length in milliseconds, from which the valid epochs of new settlements follow.
-    pub(crate) epoch_ms: i64,
-}
 
 #[derive(Clone)]
 pub(crate) struct AppState {

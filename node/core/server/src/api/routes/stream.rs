@@ -26,7 +26,7 @@ use crate::api::guard;
 use crate::api::http::memory_budget::Permit;
 use crate::api::http::request::{accepted, admit};
 use crate::api::http::response::NOW;
-use crate::api::http::{ApiError, AppState, batch_errors, ids};
+use crate::api::http::{ApiError, AppState, InputError, batch_errors, ids};
 use crate::backend::Receipt;
 use crate::base::stream_protocol::{self, Frame, PROTOCOL, StreamRequest, StreamResponse};
 use crate::runtime::listen::SILENCE;
@@ -272,7 +272,7 @@ fn bounded(state: &AppState, count: usize) -> Result<(), ApiError> {
         return Err(ApiError::missing("settlements", "at least one settlement"));
     }
     if count > limit {
-        return Err(ApiError::BatchTooLarge { count, limit });
+        return Err(InputError::BatchTooLarge { count, limit }.into());
     }
     Ok(())
 }

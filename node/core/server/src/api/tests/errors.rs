@@ -4,8 +4,8 @@ use serde_json::{Value, json};
 
 use super::{Client, Got};
 use crate::api::error_codes::ERROR_CODES;
-use crate::api::http::ApiError;
 use crate::api::http::spec::{Access, Body, schema};
+use crate::api::http::{ApiError, InputError};
 use crate::api::routes;
 use crate::backend::RequestError;
 
@@ -434,11 +434,12 @@ fn codes_that_are_documented_are_those_that_are_answered() {
     let name = || "x".to_owned();
     let expected = name();
     let faults = [
-        ApiError::Json(crate::api::http::json::Malformed(name())),
-        ApiError::Query(crate::api::http::query::Malformed {
+        InputError::Json(crate::api::http::json::Malformed(name())).into(),
+        InputError::Query(crate::api::http::query::Malformed {
             name: name(),
             message: "x",
-        }),
+        })
+        .into(),
         ApiError::NoSuchAction {
             name: name(),
             hint: None,
@@ -454,22 +455,25 @@ fn codes_that_are_documented_are_those_that_are_answered() {
         ApiError::ContentCoding(name()),
         ApiError::BodyLost,
         ApiError::BodyTooLarge { limit: 1 },
-        ApiError::BatchTooLarge { count: 2, limit: 1 },
-        ApiError::MediaType {
+        InputError::BatchTooLarge { count: 2, limit: 1 }.into(),
+        InputError::MediaType {
             got: name(),
             expected: "y",
-        },
+        }
+        .into(),
         ApiError::missing(name(), expected.clone()),
         ApiError::invalid(name(), name(), expected.clone()),
-        ApiError::OutOfRange {
+        InputError::OutOfRange {
             field: name(),
             got: name(),
             expected,
-        },
-        ApiError::Unknown {
+        }
+        .into(),
+        InputError::Unknown {
             field: name(),
             known: vec![],
-        },
+        }
+        .into(),
         ApiError::Alarm { reason: name() },
         RequestError::UnsignedRefused.into(),
         RequestError::TooLarge.into(),

@@ -132,7 +132,7 @@ fn every_parameter_that_is_an_id_is_known_as_one() {
     use crate::api::routes;
     for route in routes::all() {
         for param in route.params.iter().filter(|param| param.schema == schema::ID) {
-            let known = crate::api::http::ids::has_ids(param.name) || param.name == "label";
+            let known = protocol::input::ids::Kind::of(param.name).is_some() || param.name == "label";
             assert!(known, "{} of {}", param.name, route.name);
         }
     }

@@ -13,7 +13,6 @@ mod metering;
 mod methods;
 mod node;
 mod packed;
-mod params;
 mod parties;
 mod refusals;
 mod retries;

@@ -8,12 +8,12 @@ use ledger::{Action, Digest, EnvelopeRef, PublicKey, Timestamp};
 use serde_json::{Value, json};
 
 use super::{Client, EPOCH_MS, key, public};
-use crate::api::http::body::PACKED;
 use crate::api::http::spec::Access;
 use crate::api::signable::{Signable, Write};
 use crate::api::{details, routes, summary};
 use crate::keys::identity::{key_x, sign_envelope};
 use crate::keys::reader_token;
+use protocol::input::PACKED;
 
 const JSON: &str = "application/json";
 
