@@ -1,6 +1,8 @@
 //! The `access` service: keys, roles, limits and pending actions.
 
 use super::common::OFFSET;
+use crate::response::books::write;
+use crate::response::node::{access, keys, pending};
 
 shared! {
     KEY = ("key", KEY, "the public key that holds the role");
@@ -10,17 +12,17 @@ shared! {
 
 request! {
     /// Settings under EAF's names, as strings.
-    Settings = "access.settings" [Local] -> serde_json::Value;
+    Settings = "access.settings" [Local] -> access::Settings;
 }
 
 request! {
     /// The key with which this node signs tokens, and the options for verifying them.
-    PublicKey = "access.publicKey" [Local] -> serde_json::Value;
+    PublicKey = "access.publicKey" [Local] -> keys::NodeKey;
 }
 
 request! {
     /// Changes the limits of one key with roles, or the defaults for all. Omitted limits stay as they are. Admins only.
-    SetLimits = "access.setLimits" [Write] -> serde_json::Value;
+    SetLimits = "access.setLimits" [Write] -> write::Written;
     optional {
         key: String = ("key", KEY, "the key; omit it to change the defaults"),
         reset: bool = ("reset", FLAG, "first drop what was set earlier"),
@@ -35,7 +37,7 @@ request! {
 request! {
     /// The default limits, and the limits and usage of each key with roles. Admins and readers of `*` see all keys, others
     /// their own.
-    Limits = "access.limits" [Read] -> serde_json::Value;
+    Limits = "access.limits" [Read] -> access::KeyLimits;
     optional {
         key: String = ("key", KEY, "only this key"),
         limit: usize = ("limit", LIMIT, "maximum number of keys; default 100, at most 1000"),
@@ -46,7 +48,7 @@ request! {
 request! {
     /// What waits for a key: `actions` that lack its signature, `proposals` offered to its assets, and ended epochs whose seals
     /// lack its audit `approvals`. `limit` and `offset` apply to each of the three lists.
-    Pending = "access.pending" [Read] -> serde_json::Value;
+    Pending = "access.pending" [Read] -> pending::Waiting;
     optional {
         key: String = ("key", KEY,
             "whose signature is awaited; by default the token's key, or anybody's where reads need no token"),
@@ -60,7 +62,7 @@ request! {
 request! {
     /// Gives a key a role on an asset, on a prefix (`coop/`, `meter-*`) or on every asset (`*`). The admins grant every role;
     /// an operator grants `member` and `reader` on its own assets.
-    Grant = "access.grant" [Write] -> serde_json::Value;
+    Grant = "access.grant" [Write] -> write::Written;
     required {
         key: String = KEY,
         role: String = ROLE,
@@ -70,7 +72,7 @@ request! {
 
 request! {
     /// Takes back exactly this grant. Who may grant it may revoke it.
-    Revoke = "access.revoke" [Write] -> serde_json::Value;
+    Revoke = "access.revoke" [Write] -> write::Written;
     required {
         key: String = KEY,
         role: String = ROLE,
@@ -80,7 +82,7 @@ request! {
 
 request! {
     /// Replaces the set of admins. Admins only.
-    SetAdmins = "access.setAdmins" [Write] -> serde_json::Value;
+    SetAdmins = "access.setAdmins" [Write] -> write::Written;
     required {
         admins: Vec<String> = ("admins", ADMINS, "the public keys of all admins"),
     }
@@ -88,7 +90,7 @@ request! {
 
 request! {
     /// Revokes a key for good. Its grants and its place as an admin or gateway go to the new key, if one is given. Admins only.
-    ReplaceKey = "access.replaceKey" [Write] -> serde_json::Value;
+    ReplaceKey = "access.replaceKey" [Write] -> write::Written;
     required {
         old: String = ("old", KEY, "the public key to revoke"),
     }
@@ -99,7 +101,7 @@ request! {
 
 request! {
     /// Replaces the sealing policy. Admins only.
-    SetSealPolicy = "access.setSealPolicy" [Write] -> serde_json::Value;
+    SetSealPolicy = "access.setSealPolicy" [Write] -> write::Written;
     required {
         auto: bool = ("auto", FLAG, "whether the nodes seal due epochs"),
         grace_epochs: u64 = ("grace_epochs", COUNT in Epochs, "an epoch is due this many epochs after its end"),
@@ -110,7 +112,7 @@ request! {
 
 request! {
     /// Takes the signer's signature off a pending action.
-    Withdraw = "access.withdraw" [Write] -> serde_json::Value;
+    Withdraw = "access.withdraw" [Write] -> write::Written;
     required {
         digest: String = ("digest", DIGEST, "the pending action"),
     }
@@ -118,7 +120,7 @@ request! {
 
 request! {
     /// The admins, gateways, grants and sealing policy in force. Keys are in base64url.
-    List = "access.list" [Read] -> serde_json::Value;
+    List = "access.list" [Read] -> access::Rights;
     optional {
         key: String = ("key", KEY, "only this key's grants"),
         limit: usize = ("limit", LIMIT, "maximum number of grants; default 1000, at most 10000"),

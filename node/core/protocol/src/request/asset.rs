@@ -4,6 +4,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::common::{ASSET, OFFSET, TERMS_EPOCH, VALID_FROM};
+use crate::response::books::{asset, write};
 
 shared! {
     ASSET_LIMIT = ("limit", LIMIT, "maximum number of assets, in id order; default 1000, at most 10000");
@@ -12,7 +13,7 @@ shared! {
 request! {
     /// Creates or updates an asset. Its rule is replaced only if one is given. Any other field is stored as metadata (4 KiB in
     /// all) and merged.
-    Upsert = "asset.upsert" [Write, OpenFields] -> serde_json::Value;
+    Upsert = "asset.upsert" [Write, OpenFields] -> write::Written;
     required {
         asset_id: String = ASSET,
     }
@@ -26,12 +27,12 @@ request! {
 
 batch! {
     /// Creates or updates assets in the order given, all or none. Each item is as for asset.upsert.
-    UpsertMany(Upsert) = "asset.upsertMany" [OpenItems] -> serde_json::Value;
+    UpsertMany(Upsert) = "asset.upsertMany" [OpenItems] -> write::AcceptedItems;
 }
 
 request! {
     /// An asset with its rule and its other fields.
-    Get = "asset.get" [Read] -> serde_json::Value;
+    Get = "asset.get" [Read] -> asset::Asset;
     required {
         asset_id: String = ASSET,
     }
@@ -43,7 +44,7 @@ request! {
 
 request! {
     /// The assets whose id is `q`, or matches it as a regular expression, and that have the type.
-    Find = "asset.find" [Read] -> serde_json::Value;
+    Find = "asset.find" [Read] -> Vec<asset::Asset>;
     optional {
         q: String = ("q", STRING, "an exact id, or a regular expression (linear-time syntax: no look-around)"),
         kind: String = ("type", TEXT, "only of this type"),
@@ -55,7 +56,7 @@ request! {
 request! {
     /// The assets that match a Mongo query, in this subset: equality, `$or`, `$and`, `$in`, `$ne`, `$exists`, `$regex`, dotted
     /// paths.
-    Query = "asset.query" [Read] -> serde_json::Value;
+    Query = "asset.query" [Read] -> Vec<asset::Asset>;
     required {
         q: Value = ("q", QUERY, "the query, e.g. `q[$or][0][balancerule.to]=g`"),
     }

@@ -4,6 +4,7 @@ use super::common::{
     ASSET, BEFORE, EPOCH, LIMIT, LIMIT_DEFAULT_100, LIMIT_DEFAULT_1000, MONTH, NEW_OR_KNOWN_METER, OFFSET,
     TERMS_EPOCH,
 };
+use crate::response::books::{asset, balance, bill, epoch, proof, seal, statement, write};
 
 shared! {
     METERED_EPOCH = ("epoch", EPOCH in Epoch, "the market time unit it was measured in");
@@ -12,7 +13,7 @@ shared! {
 
 request! {
     /// The newest sealed balance, or the open one if there is none.
-    Balance = "balancing.balance" [ReadSealed] -> serde_json::Value;
+    Balance = "balancing.balance" [ReadSealed] -> balance::AnyBalance;
     required {
         asset_id: String = ASSET,
         epoch: u64 = EPOCH,
@@ -21,7 +22,7 @@ request! {
 
 request! {
     /// The open balance of an epoch that isn't sealed.
-    UnsealedBalance = "balancing.unsealedBalance" [ReadSealed] -> serde_json::Value;
+    UnsealedBalance = "balancing.unsealedBalance" [ReadSealed] -> balance::OpenBalance;
     required {
         asset_id: String = ASSET,
         epoch: u64 = EPOCH,
@@ -30,7 +31,7 @@ request! {
 
 request! {
     /// All versions of the seal, the newest first; none if it isn't sealed.
-    SealedBalance = "balancing.sealedBalance" [ReadSealed] -> serde_json::Value;
+    SealedBalance = "balancing.sealedBalance" [ReadSealed] -> Vec<balance::Sealed>;
     required {
         asset_id: String = ASSET,
         epoch: u64 = EPOCH,
@@ -44,7 +45,7 @@ request! {
 
 request! {
     /// Whether there is a seal.
-    IsSealed = "balancing.isSealed" [ReadSealed] -> serde_json::Value;
+    IsSealed = "balancing.isSealed" [ReadSealed] -> bool;
     required {
         asset_id: String = ASSET,
         epoch: u64 = EPOCH,
@@ -55,7 +56,7 @@ request! {
     /// The balances of `n` consecutive epochs, newest first, each with the `time` at which its epoch begins: back from the
     /// newest in which the asset has a statement and that isn't in the future, or is before `before`. If a balance covers more
     /// than 1000 statements, `transactions` and `peers` are empty and `omitted` has the count; balancing.balance returns them.
-    LatestBalances = "balancing.latestBalances" [ReadSealed] -> serde_json::Value;
+    LatestBalances = "balancing.latestBalances" [ReadSealed] -> Vec<balance::AnyBalance>;
     required {
         asset_id: String = ASSET,
     }
@@ -68,7 +69,7 @@ request! {
 request! {
     /// An asset's bill: metered energy, contracts' deliveries, fills and imbalance, with a proof that `gridseal verify` checks
     /// against the genesis. The period is a `month`, or `from` and `to`: at most 36,000 epochs and 300,000 statements.
-    Bill = "balancing.bill" [ReadSealed] -> serde_json::Value;
+    Bill = "balancing.bill" [ReadSealed] -> bill::BillWithProof;
     required {
         asset_id: String = ASSET,
     }
@@ -86,7 +87,7 @@ request! {
     /// The progress of the latest epochs, newest first: the numbers of statements, seals and open assets. An archived epoch,
     /// which is sealed and certified, is listed without these numbers, and so is every epoch for a reader without a role on
     /// `*`.
-    Epochs = "balancing.epochs" [ReadSealed] -> serde_json::Value;
+    Epochs = "balancing.epochs" [ReadSealed] -> Vec<epoch::EpochSummary>;
     optional {
         before: u64 = BEFORE,
         limit: usize = LIMIT_DEFAULT_100,
@@ -96,7 +97,7 @@ request! {
 request! {
     /// An epoch's energy flows among an asset and those directly below it, each including its own downstream; the contracts'
     /// deliveries; and the open assets, with the reason. The largest parties are named and the rest combined.
-    Epoch = "balancing.epoch" [ReadSealed] -> serde_json::Value;
+    Epoch = "balancing.epoch" [ReadSealed] -> epoch::EpochFlows;
     required {
         epoch: u64 = EPOCH,
     }
@@ -110,7 +111,7 @@ request! {
     /// The energy that an asset, including its downstream, received from and delivered to others in its latest epochs, newest
     /// first, netted per counterparty. The newest 48 archived epochs are read; older ones are listed without figures, as are
     /// all for the role `metering`.
-    Course = "balancing.course" [ReadSealed] -> serde_json::Value;
+    Course = "balancing.course" [ReadSealed] -> Vec<epoch::Exchanged>;
     required {
         asset_id: String = ASSET,
     }
@@ -123,7 +124,7 @@ request! {
 request! {
     /// The statements of an asset's epoch in booking order, and how many of them the newest seal covers. The role `metering`
     /// gets only the asset's own metered statements.
-    Journal = "balancing.journal" [ReadSealed] -> serde_json::Value;
+    Journal = "balancing.journal" [ReadSealed] -> statement::Journal;
     required {
         asset_id: String = ASSET,
         epoch: u64 = EPOCH,
@@ -136,7 +137,7 @@ request! {
 
 request! {
     /// The statements past a seal's watermark, each with the asset for which it is late.
-    Late = "balancing.late" [ReadSealed] -> serde_json::Value;
+    Late = "balancing.late" [ReadSealed] -> Vec<statement::Booking>;
     optional {
         asset_id: String = ("assetId", ID, "only for this asset"),
         epoch: u64 = ("epoch", EPOCH in Epoch, "only in this epoch"),
@@ -148,7 +149,7 @@ request! {
 request! {
     /// An asset's statements as EAF shows them: with `sealed`, the `time` of the epoch, and whether the other side is its
     /// upstream. Without an epoch: the newest 50, newest first.
-    Statements = "balancing.statements" [ReadSealed] -> serde_json::Value;
+    Statements = "balancing.statements" [ReadSealed] -> Vec<statement::Booking>;
     required {
         asset_id: String = ASSET,
     }
@@ -161,7 +162,7 @@ request! {
 
 request! {
     /// The newest 50 open statements, newest first, of the most recently booked assets or of those that match `q`.
-    Assets = "balancing.assets" [ReadSealed] -> serde_json::Value;
+    Assets = "balancing.assets" [ReadSealed] -> Vec<statement::Booking>;
     optional {
         q: String = ("q", STRING, "an asset's exact id, or a regular expression"),
     }
@@ -171,7 +172,7 @@ request! {
     /// Everything needed to verify a seal offline, except the node keys: content, Merkle path, block header, signatures (a
     /// JWS), voters; and the headers between, where a later block carries the signatures. Right after sealing it waits a few
     /// seconds for the signatures; retry if there are still too few.
-    Proof = "balancing.proof" [ReadSealed] -> serde_json::Value;
+    Proof = "balancing.proof" [ReadSealed] -> proof::SealProof;
     required {
         asset_id: String = ASSET,
         epoch: u64 = EPOCH,
@@ -183,7 +184,7 @@ request! {
 
 request! {
     /// Decodes a seal's token. `verified` is true if one of the cluster's nodes (`node`) signed it.
-    DecodeSeal = "balancing.decodeSeal" [Read] -> serde_json::Value;
+    DecodeSeal = "balancing.decodeSeal" [Read] -> proof::DecodedSeal;
     required {
         seal: String = ("seal", STRING, "the token: a compact JWT"),
     }
@@ -191,7 +192,7 @@ request! {
 
 request! {
     /// Seals an asset's epoch: closes its balance, serves its contracts, fixes the watermark.
-    Seal = "balancing.seal" [Write] -> serde_json::Value;
+    Seal = "balancing.seal" [Write] -> balance::Sealed;
     required {
         asset_id: String = ASSET,
         epoch: u64 = EPOCH,
@@ -200,7 +201,7 @@ request! {
 
 request! {
     /// Creates the next version of a seal, which covers the late statements.
-    Correct = "balancing.correct" [Write] -> serde_json::Value;
+    Correct = "balancing.correct" [Write] -> balance::Sealed;
     required {
         asset_id: String = ASSET,
         epoch: u64 = EPOCH,
@@ -209,7 +210,7 @@ request! {
 
 request! {
     /// Seals and corrects everything that is open in an epoch, in one action.
-    SealEpoch = "balancing.sealEpoch" [Write] -> serde_json::Value;
+    SealEpoch = "balancing.sealEpoch" [Write] -> seal::EpochSealed;
     required {
         epoch: u64 = EPOCH,
     }
@@ -222,7 +223,7 @@ request! {
 request! {
     /// Seals several epochs, each as by sealEpoch, and returns a summary of each. The response may cover only the first of
     /// them: send the rest again, with the same Idempotency-Key.
-    SealEpochs = "balancing.sealEpochs" [Write] -> serde_json::Value;
+    SealEpochs = "balancing.sealEpochs" [Write] -> Vec<seal::EpochResult>;
     required {
         epochs: Vec<u64> = ("epochs", EPOCHS in Epoch, "the epochs, in ascending order"),
     }
@@ -230,7 +231,7 @@ request! {
 
 request! {
     /// Books a metered amount.
-    AddSettlement = "balancing.addSettlement" [Write] -> serde_json::Value;
+    AddSettlement = "balancing.addSettlement" [Write] -> write::Settled;
     required {
         meter_id: String = NEW_OR_KNOWN_METER,
         epoch: u64 = METERED_EPOCH,
@@ -248,13 +249,13 @@ batch! {
     /// Books metered amounts in the order given, all or none. Packed (`application/vnd.gridseal.batch`): roster (32 bytes),
     /// epoch (8), label (length in 2 bytes, UTF-8), number of rows (4), then 20 bytes a row: the meter's place in the roster
     /// from 0 (4), consumption in Wh (8), co2eq in g (8), big-endian.
-    AddSettlements(AddSettlement) = "balancing.addSettlements" [Batch] -> serde_json::Value;
+    AddSettlements(AddSettlement) = "balancing.addSettlements" [Batch] -> write::Accepted;
 }
 
 request! {
     /// Sets the total that a meter drew in an epoch under a label. The difference from the booked total is booked, so a
     /// repeated value changes nothing and a new one corrects it.
-    SetSettlement = "balancing.setSettlement" [Write] -> serde_json::Value;
+    SetSettlement = "balancing.setSettlement" [Write] -> write::Set;
     required {
         meter_id: String = NEW_OR_KNOWN_METER,
         epoch: u64 = METERED_EPOCH,
@@ -270,13 +271,13 @@ request! {
 batch! {
     /// Sets many totals, all or none: `booked` of them changed something, `late` of those came after a seal. Packed as for
     /// addSettlements, with `drawn` in place of the consumption.
-    SetSettlements(SetSettlement) = "balancing.setSettlements" [Batch] -> serde_json::Value;
+    SetSettlements(SetSettlement) = "balancing.setSettlements" [Batch] -> write::SetMany;
 }
 
 request! {
     /// Registers an immutable list of meters, so that packed batches can refer to each by its position. The roster's name is
     /// the digest of the list; sending a list again changes nothing.
-    AddRoster = "balancing.addRoster" [Write] -> serde_json::Value;
+    AddRoster = "balancing.addRoster" [Write] -> write::Roster;
     required {
         meters: Vec<String> = ("meters", METERS, "the meters, in the order in which batches count them from 0"),
     }
@@ -284,7 +285,7 @@ request! {
 
 request! {
     /// The assets whose rule names this one: its direct downstream.
-    Peers = "balancing.peers" [Read] -> serde_json::Value;
+    Peers = "balancing.peers" [Read] -> Vec<asset::Asset>;
     required {
         asset_id: String = ASSET,
     }
@@ -296,7 +297,7 @@ request! {
 
 request! {
     /// The upstream of an asset: the asset that it draws a deficit from or delivers a surplus to.
-    GetUpstream = "balancing.getUpstream" [Read] -> serde_json::Value;
+    GetUpstream = "balancing.getUpstream" [Read] -> String;
     required {
         asset_id: String = ASSET,
     }

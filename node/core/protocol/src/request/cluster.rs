@@ -1,6 +1,8 @@
 //! The `cluster` service: the nodes' status, the chain of blocks and admin commands.
 
 use super::common::{BEFORE, LIMIT_DEFAULT_100, OFFSET};
+use crate::response::books::{audit, write};
+use crate::response::node::{cluster, keys, status};
 
 request! {
     /// This node's status. `state` is the ledger's running digest at `applied`; `missing` lists why the node is not ready.
@@ -9,12 +11,12 @@ request! {
     /// signing key; `members` has the registered keys and addresses, and why this node can't reach a member; `changing` is true
     /// until a membership change is committed. In `time`, `lag_ms` is how far the ledger's time is behind the time that a
     /// majority's clocks have reached, and `skew_ms` how far this node's clock is ahead of that.
-    Status = "cluster.status" [Local] -> serde_json::Value;
+    Status = "cluster.status" [Local] -> status::Status;
 }
 
 request! {
     /// The chain of seal blocks, from a log index on.
-    Blocks = "cluster.blocks" [Read] -> serde_json::Value;
+    Blocks = "cluster.blocks" [Read] -> Vec<audit::Block>;
     optional {
         from: u64 = ("from", COUNT, "the first log index; default 0"),
         limit: usize = LIMIT_DEFAULT_100,
@@ -25,12 +27,12 @@ request! {
 
 request! {
     /// The first entry of the log, as genesis.json has it. Trust it only if the cluster id is one you know.
-    Genesis = "cluster.genesis" [Local] -> serde_json::Value;
+    Genesis = "cluster.genesis" [Local] -> cluster::Genesis;
 }
 
 request! {
     /// The public keys of the voters as a JWK set, for verifying certificates. A verifier must get it from a trusted source.
-    Voters = "cluster.voters" [Read] -> serde_json::Value;
+    Voters = "cluster.voters" [Read] -> keys::Keys;
     optional {
         block: u64 = ("block", COUNT, "the log index of a block, to get its voters; the current voters by default"),
     }
@@ -39,7 +41,7 @@ request! {
 request! {
     /// An admin's order to this node: a compact JWS with a command. `transfer` hands leadership over, `snapshot` takes a
     /// snapshot and drops the log it covers. It is valid once, for at most a minute.
-    Order = "cluster.order" [Local] -> serde_json::Value;
+    Order = "cluster.order" [Local] -> cluster::Obeyed;
     required {
         order: String = ("order", STRING, "the JWS, typ gridseal-order+jws"),
     }
@@ -48,7 +50,7 @@ request! {
 request! {
     /// Switches the cluster to newer rules, for every epoch without a seal. This can't be undone. All voters must support them.
     /// Admins only, except in a development cluster; `gridseal rules adopt` signs for an admin.
-    AdoptRules = "cluster.adoptRules" [Write] -> serde_json::Value;
+    AdoptRules = "cluster.adoptRules" [Write] -> write::Rules;
     required {
         rules: u32 = ("rules", COUNT, "the rules version: 2 to 4"),
     }
@@ -56,20 +58,20 @@ request! {
 
 request! {
     /// The sets of voters, present and past, that a verifier can't link to the genesis. `gridseal member endorse` signs them.
-    Unlinked = "cluster.unlinked" [Read] -> serde_json::Value;
+    Unlinked = "cluster.unlinked" [Read] -> cluster::Unlinked;
 }
 
 request! {
     /// All nodes of this node's cluster file, each with its own `cluster.status` or an `error`. `agreed` lists the nodes that
     /// have the same seals up to the newest block that all have, and those that `differ`; `agreement` is the same as a
     /// sentence.
-    Nodes = "cluster.nodes" [Local] -> serde_json::Value;
+    Nodes = "cluster.nodes" [Local] -> cluster::Nodes;
 }
 
 request! {
     /// For each node of this node's cluster file, the newest epoch whose seals that node knows to be certified. `epoch` is null
     /// if there is none, or if the node couldn't be asked; `error` then says why.
-    CertifiedEpochs = "cluster.certifiedEpochs" [Local] -> serde_json::Value;
+    CertifiedEpochs = "cluster.certifiedEpochs" [Local] -> Vec<cluster::CertifiedEpoch>;
     optional {
         before: u64 = BEFORE,
         own: bool = ("own", FLAG, "only this node"),

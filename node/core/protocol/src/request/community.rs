@@ -1,6 +1,7 @@
 //! The `community` service: an energy community's records and billing runs.
 
 use super::common::{MONTH, OFFSET};
+use crate::response::books::{community, run, write};
 
 shared! {
     COMMUNITY = ("community", ID, "the community's asset, such as `street/community`");
@@ -10,7 +11,7 @@ shared! {
 request! {
     /// A community's rules, contracts, terms and prices over all time, for `gridseal community plan`. It need not exist yet.
     /// The reader needs a role on its whole prefix.
-    Layout = "community.layout" [Read] -> serde_json::Value;
+    Layout = "community.layout" [Read] -> community::CommunityLayout;
     required {
         community: String = ("community", ID, "the community's asset, `NAME/community`"),
     }
@@ -19,7 +20,7 @@ request! {
 request! {
     /// Adds a version of a community's terms or prices, or the `record` of a final `community.run`. A version that applies to a
     /// billed month also needs the admins.
-    Record = "community.record" [Write] -> serde_json::Value;
+    Record = "community.record" [Write] -> write::Written;
     required {
         community: String = COMMUNITY,
         record: String = ("record", STRING, "the canonical bytes of a record, in base64url"),
@@ -28,12 +29,12 @@ request! {
 
 request! {
     /// The communities of which the reader may read all or some members.
-    List = "community.list" [Read] -> serde_json::Value;
+    List = "community.list" [Read] -> community::Communities;
 }
 
 request! {
     /// All versions of a community's terms and price series, oldest first. It needs a role on the whole community.
-    Records = "community.records" [Read] -> serde_json::Value;
+    Records = "community.records" [Read] -> community::Documents;
     required {
         community: String = COMMUNITY,
     }
@@ -44,7 +45,7 @@ request! {
 
 request! {
     /// The recorded billing runs that have an invoice for `member`, or for any member that the reader may read.
-    Runs = "community.runs" [Read] -> serde_json::Value;
+    Runs = "community.runs" [Read] -> community::RecordedRuns;
     required {
         community: String = COMMUNITY,
     }
@@ -56,7 +57,7 @@ request! {
 request! {
     /// What a month lacks at present: values by meter and day, seals and prices. A member sees only its own meters. Repeat the
     /// request until it is `done`.
-    Completeness = "community.completeness" [ReadSealed] -> serde_json::Value;
+    Completeness = "community.completeness" [ReadSealed] -> run::Polled<run::Checked>;
     required {
         community: String = COMMUNITY,
         month: String = MONTH,
@@ -66,7 +67,7 @@ request! {
 request! {
     /// All invoices of a month: those of its recorded run, or else a draft. It changes nothing, and needs a role on the whole
     /// community. Repeat the request until it is `done`.
-    Run = "community.run" [ReadSealed] -> serde_json::Value;
+    Run = "community.run" [ReadSealed] -> run::Polled<run::BillingRun>;
     required {
         community: String = COMMUNITY,
         month: String = MONTH,
@@ -79,7 +80,7 @@ request! {
 
 request! {
     /// A member's invoice for a billed month with its proof, or its draft so far. Repeat the request until it is `done`.
-    Invoice = "community.invoice" [ReadSealed] -> serde_json::Value;
+    Invoice = "community.invoice" [ReadSealed] -> run::Polled<run::MemberInvoice>;
     required {
         community: String = COMMUNITY,
         month: String = MONTH,
@@ -93,7 +94,7 @@ request! {
 
 request! {
     /// The proofs of `community.run`, each with its invoice; a draft's are unsigned. Repeat the request until it is `done`.
-    Proofs = "community.proofs" [ReadSealed] -> serde_json::Value;
+    Proofs = "community.proofs" [ReadSealed] -> run::Polled<run::Proofs>;
     required {
         community: String = COMMUNITY,
         month: String = MONTH,

@@ -4,6 +4,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::common::{LIMIT_DEFAULT_1000, OFFSET, TERMS_EPOCH, VALID_FROM};
+use crate::response::books::{contract, write};
 
 shared! {
     OWNER = ("assetId", ID, "the owner");
@@ -30,7 +31,7 @@ shared! {
 
 request! {
     /// Creates a contract (PPA) between an asset and a partner. It is served when the asset is sealed.
-    Add = "contract.add" [Write] -> serde_json::Value;
+    Add = "contract.add" [Write] -> contract::WrittenContract;
     required {
         asset_id: String = OWNER,
         partner_id: String = PARTNER,
@@ -58,7 +59,7 @@ request! {
 request! {
     /// Offers a contract to the other side, whose operator confirms it with contract.confirm and the digest `terms`. Without
     /// `valid_from` it begins with the epoch after its confirmation.
-    Propose = "contract.propose" [Write] -> serde_json::Value;
+    Propose = "contract.propose" [Write] -> contract::WrittenContract;
     required {
         asset_id: String = OWNER,
         partner_id: String = PARTNER,
@@ -87,12 +88,12 @@ request! {
 
 batch! {
     /// Creates contracts in the order given, all or none. Each item is as for contract.add.
-    AddMany(Add) = "contract.addMany" [Items] -> serde_json::Value;
+    AddMany(Add) = "contract.addMany" [Items] -> write::AcceptedContracts;
 }
 
 request! {
     /// A contract with what it has booked so far.
-    Get = "contract.get" [Read] -> serde_json::Value;
+    Get = "contract.get" [Read] -> contract::Contract;
     required {
         contract_id: String = CONTRACT,
     }
@@ -103,7 +104,7 @@ request! {
 
 request! {
     /// The contracts, in id order.
-    List = "contract.list" [Read] -> serde_json::Value;
+    List = "contract.list" [Read] -> Vec<contract::Contract>;
     optional {
         asset_id: String = ("assetId", ID, "only this owner's"),
         partner_id: String = ("partnerId", ID, "only with this partner"),
@@ -117,7 +118,7 @@ request! {
 request! {
     /// A proposed contract becomes active. The side that it was offered to names the `terms` that it accepts; without them, the
     /// signer must act for both sides.
-    Confirm = "contract.confirm" [Write] -> serde_json::Value;
+    Confirm = "contract.confirm" [Write] -> contract::WrittenContract;
     required {
         contract_id: String = CONTRACT,
     }
@@ -129,7 +130,7 @@ request! {
 
 request! {
     /// An active contract is not served for now.
-    Suspend = "contract.suspend" [Write] -> serde_json::Value;
+    Suspend = "contract.suspend" [Write] -> contract::WrittenContract;
     required {
         contract_id: String = CONTRACT,
     }
@@ -140,7 +141,7 @@ request! {
 
 request! {
     /// A suspended contract is served again.
-    Activate = "contract.activate" [Write] -> serde_json::Value;
+    Activate = "contract.activate" [Write] -> contract::WrittenContract;
     required {
         contract_id: String = CONTRACT,
     }
@@ -151,7 +152,7 @@ request! {
 
 request! {
     /// A contract is never served again.
-    Cancel = "contract.cancel" [Write] -> serde_json::Value;
+    Cancel = "contract.cancel" [Write] -> contract::WrittenContract;
     required {
         contract_id: String = CONTRACT,
     }

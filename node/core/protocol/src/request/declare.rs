@@ -133,3 +133,25 @@ macro_rules! argument {
     ($value:ident as String) => { $value.to_string() };
     ($value:ident as $other:ident) => { $value };
 }
+
+/// Lists the requests of every service, for lookups by name.
+macro_rules! catalog {
+    ($($service:ident: $($request:ident),+;)+) => {
+        /// All actions under `/api/SERVICE/ACTION`.
+        pub static ALL: &[Spec] = &[$($($service::$request::SPEC,)+)+];
+
+        /// Decodes a successful response to the named action into its type, and encodes it again. `None` for an unknown action.
+        ///
+        /// It is meant for tests, and generic so that only they compile all the decoders.
+        #[doc(hidden)]
+        pub fn reencode<'de, D: serde::Deserializer<'de>>(name: &str, body: D) -> Option<Result<serde_json::Value, D::Error>> {
+            use serde::Deserialize as _;
+            Some(match name {
+                $($($service::$request::NAME => {
+                    <$service::$request as Call>::Response::deserialize(body).map(|response| serde_json::json!(response))
+                })+)+
+                _ => return None,
+            })
+        }
+    };
+}

@@ -4,6 +4,7 @@ use ledger::market::Side;
 use serde::Serialize;
 
 use super::common::{ASSET, LIMIT, OFFSET};
+use crate::response::books::{market, write};
 
 shared! {
     MARKET = ("marketId", ID, "the market");
@@ -16,7 +17,7 @@ shared! {
 request! {
     /// A cleared book: all of it for a reader of the market's asset, else the orders of members that the key may read. Until it
     /// clears, it shows no orders to anybody.
-    Book = "market.book" [ReadSealed] -> serde_json::Value;
+    Book = "market.book" [ReadSealed] -> market::OrderBook;
     required {
         market_id: String = MARKET,
         epoch: u64 = DELIVERY_EPOCH,
@@ -29,7 +30,7 @@ request! {
 
 request! {
     /// Prices and volumes, newest first. An epoch without orders has no clearing.
-    Clearings = "market.clearings" [ReadSealed] -> serde_json::Value;
+    Clearings = "market.clearings" [ReadSealed] -> Vec<market::Summary>;
     required {
         market_id: String = MARKET,
     }
@@ -42,7 +43,7 @@ request! {
 
 request! {
     /// A clearing with its proof, for `gridseal verify`. It waits a few seconds for the certificate.
-    Clearing = "market.clearing" [ReadSealed] -> serde_json::Value;
+    Clearing = "market.clearing" [ReadSealed] -> market::ProvedClearing;
     required {
         market_id: String = MARKET,
         epoch: u64 = DELIVERY_EPOCH,
@@ -54,7 +55,7 @@ request! {
 
 request! {
     /// A member's fill and imbalance in each clearing, newest first. Payments are in millionths, and negative if received.
-    Fills = "market.fills" [ReadSealed] -> serde_json::Value;
+    Fills = "market.fills" [ReadSealed] -> Vec<market::MemberFill>;
     required {
         market_id: String = MARKET,
         asset_id: String = ASSET,
@@ -68,7 +69,7 @@ request! {
 
 request! {
     /// Replaces a member's orders for an epoch, until its gate. After a refusal the earlier orders stay.
-    SetOrders = "market.setOrders" [Write] -> serde_json::Value;
+    SetOrders = "market.setOrders" [Write] -> write::AcceptedOrders;
     required {
         market_id: String = MARKET,
         asset_id: String = ASSET,
@@ -80,12 +81,12 @@ request! {
 
 batch! {
     /// market.setOrders for several members or epochs, all or none.
-    SetOrdersMany(SetOrders) = "market.setOrdersMany" [Items] -> serde_json::Value;
+    SetOrdersMany(SetOrders) = "market.setOrdersMany" [Items] -> write::AcceptedOrders;
 }
 
 request! {
     /// A member's orders and their revision. Before the gate, a private read needs the role operator on the member.
-    Orders = "market.orders" [Read] -> serde_json::Value;
+    Orders = "market.orders" [Read] -> market::MemberOrders;
     required {
         market_id: String = MARKET,
         asset_id: String = ASSET,
@@ -95,7 +96,7 @@ request! {
 
 request! {
     /// Creates a market and its asset, or replaces all its terms for the epochs beyond its horizon.
-    Open = "market.open" [Write] -> serde_json::Value;
+    Open = "market.open" [Write] -> write::Written;
     required {
         market_id: String = MARKET,
         max_energy: i64 = ("max_energy", ENERGY in Energy, "Wh that a member may order per epoch"),
@@ -115,7 +116,7 @@ request! {
 
 request! {
     /// Closes a market for the epochs beyond its horizon. Earlier books still take orders and clear.
-    Close = "market.close" [Write] -> serde_json::Value;
+    Close = "market.close" [Write] -> write::Written;
     required {
         market_id: String = MARKET,
     }
@@ -123,7 +124,7 @@ request! {
 
 request! {
     /// Admits existing assets as members, in this order, all or none.
-    Admit = "market.admit" [Write] -> serde_json::Value;
+    Admit = "market.admit" [Write] -> write::AcceptedItems;
     required {
         market_id: String = MARKET,
         assets: Vec<String> = ("assets", ASSETS, "the new members"),
@@ -132,7 +133,7 @@ request! {
 
 request! {
     /// A market's terms, the time, and the epochs that take orders with their gates.
-    Get = "market.get" [Read] -> serde_json::Value;
+    Get = "market.get" [Read] -> market::MarketDescription;
     required {
         market_id: String = MARKET,
     }
@@ -143,7 +144,7 @@ request! {
 
 request! {
     /// The markets, each with only its first open epoch.
-    List = "market.list" [Read] -> serde_json::Value;
+    List = "market.list" [Read] -> Vec<market::MarketDescription>;
     optional {
         limit: usize = ("limit", LIMIT, "maximum number of markets; default and at most 1000"),
         offset: usize = OFFSET,
@@ -152,7 +153,7 @@ request! {
 
 request! {
     /// The members in order of admission: all for a reader of the market's asset, else those that the key may read.
-    Members = "market.members" [Read] -> serde_json::Value;
+    Members = "market.members" [Read] -> Vec<String>;
     required {
         market_id: String = MARKET,
     }

@@ -1,10 +1,11 @@
 //! The `meritorder` service: the order in which contracts are served.
 
 use super::common::{ASSET, LIMIT, OFFSET, TERMS_EPOCH, VALID_FROM};
+use crate::response::books::contract;
 
 request! {
     /// An asset's own contracts in the order they are served, whatever their status.
-    Get = "meritorder.get" [Read] -> serde_json::Value;
+    Get = "meritorder.get" [Read] -> Vec<contract::Contract>;
     required {
         asset_id: String = ASSET,
     }
@@ -17,7 +18,7 @@ request! {
 
 request! {
     /// Gives the listed contracts of an asset the priorities 1, 2, 3…; contracts not listed keep theirs.
-    Set = "meritorder.set" [Write] -> serde_json::Value;
+    Set = "meritorder.set" [Write] -> Vec<contract::Contract>;
     required {
         asset_id: String = ASSET,
         mol: Vec<String> = ("mol", MERIT_ORDER, "contracts, or their ids, in the order wanted"),

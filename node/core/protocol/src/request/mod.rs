@@ -21,108 +21,26 @@ pub mod meritorder;
 pub mod metering;
 pub mod settlement;
 
-use crate::spec::{Access, Call as _, Spec};
+use crate::spec::{Access, Call, Spec};
 
-/// All actions under `/api/SERVICE/ACTION`.
-pub static ALL: &[Spec] = &[
-    access::Settings::SPEC,
-    access::PublicKey::SPEC,
-    access::SetLimits::SPEC,
-    access::Limits::SPEC,
-    access::Pending::SPEC,
-    access::Grant::SPEC,
-    access::Revoke::SPEC,
-    access::SetAdmins::SPEC,
-    access::ReplaceKey::SPEC,
-    access::SetSealPolicy::SPEC,
-    access::Withdraw::SPEC,
-    access::List::SPEC,
-    asset::Upsert::SPEC,
-    asset::UpsertMany::SPEC,
-    asset::Get::SPEC,
-    asset::Find::SPEC,
-    asset::Query::SPEC,
-    audit::Log::SPEC,
-    audit::RequestApproval::SPEC,
-    audit::SetRule::SPEC,
-    audit::Approve::SPEC,
-    balancing::Balance::SPEC,
-    balancing::UnsealedBalance::SPEC,
-    balancing::SealedBalance::SPEC,
-    balancing::IsSealed::SPEC,
-    balancing::LatestBalances::SPEC,
-    balancing::Bill::SPEC,
-    balancing::Epochs::SPEC,
-    balancing::Epoch::SPEC,
-    balancing::Course::SPEC,
-    balancing::Journal::SPEC,
-    balancing::Late::SPEC,
-    balancing::Statements::SPEC,
-    balancing::Assets::SPEC,
-    balancing::Proof::SPEC,
-    balancing::DecodeSeal::SPEC,
-    balancing::Seal::SPEC,
-    balancing::Correct::SPEC,
-    balancing::SealEpoch::SPEC,
-    balancing::SealEpochs::SPEC,
-    balancing::AddSettlement::SPEC,
-    balancing::AddSettlements::SPEC,
-    balancing::SetSettlement::SPEC,
-    balancing::SetSettlements::SPEC,
-    balancing::AddRoster::SPEC,
-    balancing::Peers::SPEC,
-    balancing::GetUpstream::SPEC,
-    cluster::Status::SPEC,
-    cluster::Blocks::SPEC,
-    cluster::Genesis::SPEC,
-    cluster::Voters::SPEC,
-    cluster::Order::SPEC,
-    cluster::AdoptRules::SPEC,
-    cluster::Unlinked::SPEC,
-    cluster::Nodes::SPEC,
-    cluster::CertifiedEpochs::SPEC,
-    community::Layout::SPEC,
-    community::Record::SPEC,
-    community::List::SPEC,
-    community::Records::SPEC,
-    community::Runs::SPEC,
-    community::Completeness::SPEC,
-    community::Run::SPEC,
-    community::Invoice::SPEC,
-    community::Proofs::SPEC,
-    contract::Add::SPEC,
-    contract::Propose::SPEC,
-    contract::AddMany::SPEC,
-    contract::Get::SPEC,
-    contract::List::SPEC,
-    contract::Confirm::SPEC,
-    contract::Suspend::SPEC,
-    contract::Activate::SPEC,
-    contract::Cancel::SPEC,
-    demometer::Populate24h::SPEC,
-    envelope::Submit::SPEC,
-    market::Book::SPEC,
-    market::Clearings::SPEC,
-    market::Clearing::SPEC,
-    market::Fills::SPEC,
-    market::SetOrders::SPEC,
-    market::SetOrdersMany::SPEC,
-    market::Orders::SPEC,
-    market::Open::SPEC,
-    market::Close::SPEC,
-    market::Admit::SPEC,
-    market::Get::SPEC,
-    market::List::SPEC,
-    market::Members::SPEC,
-    meritorder::Get::SPEC,
-    meritorder::Set::SPEC,
-    metering::UpdateReading::SPEC,
-    metering::Exchange::SPEC,
-    metering::SetDirection::SPEC,
-    metering::LastReading::SPEC,
-    metering::Assets::SPEC,
-    settlement::Retrieve::SPEC,
-];
+catalog! {
+    access: Settings, PublicKey, SetLimits, Limits, Pending, Grant, Revoke, SetAdmins, ReplaceKey, SetSealPolicy,
+        Withdraw, List;
+    asset: Upsert, UpsertMany, Get, Find, Query;
+    audit: Log, RequestApproval, SetRule, Approve;
+    balancing: Balance, UnsealedBalance, SealedBalance, IsSealed, LatestBalances, Bill, Epochs, Epoch, Course, Journal,
+        Late, Statements, Assets, Proof, DecodeSeal, Seal, Correct, SealEpoch, SealEpochs, AddSettlement,
+        AddSettlements, SetSettlement, SetSettlements, AddRoster, Peers, GetUpstream;
+    cluster: Status, Blocks, Genesis, Voters, Order, AdoptRules, Unlinked, Nodes, CertifiedEpochs;
+    community: Layout, Record, List, Records, Runs, Completeness, Run, Invoice, Proofs;
+    contract: Add, Propose, AddMany, Get, List, Confirm, Suspend, Activate, Cancel;
+    demometer: Populate24h;
+    envelope: Submit;
+    market: Book, Clearings, Clearing, Fills, SetOrders, SetOrdersMany, Orders, Open, Close, Admit, Get, List, Members;
+    meritorder: Get, Set;
+    metering: UpdateReading, Exchange, SetDirection, LastReading, Assets;
+    settlement: Retrieve;
+}
 
 /// `GET /api/events`. It has no request type, because its response is an endless stream.
 pub const EVENTS: Spec = Spec {

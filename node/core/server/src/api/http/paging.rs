@@ -10,18 +10,9 @@ use axum::http::HeaderName;
 use super::error::ApiError;
 use super::params::Params;
 use super::parse::{page, whole};
-use super::spec::{Param, limit_param, optional, schema};
 
 /// The header that carries the next page's offset.
 pub(crate) const NEXT: HeaderName = HeaderName::from_static("gridseal-next");
-
-/// The limit parameter of lists that are returned whole by default.
-pub(crate) const LIMIT: Param = limit_param("maximum number of items; all by default");
-pub(crate) const OFFSET: Param = optional(
-    "offset",
-    schema::COUNT,
-    "number of items to skip; see the header GridSeal-Next",
-);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Page {

@@ -5,14 +5,15 @@
 
 use axum::http::Method;
 use futures::future::BoxFuture;
-use schemars::{Schema, SchemaGenerator};
+use protocol::spec::{Call, Spec};
+use schemars::{JsonSchema, Schema, SchemaGenerator};
 
 use super::error::ApiError;
-use super::request::{ApiRequest, ToAction};
+use super::request::ApiRequest;
 use super::response::ApiResponse;
-use super::spec::{Access, Body, Methods, Param, ReadScope, schema};
+use super::spec::{Access, Body, Methods, Param, ReadScope};
 
-/// One action. Declare it on top of a template such as [`Route::READ`].
+/// One action: its declaration from [`protocol::request`], and how this node serves it.
 #[derive(Debug)]
 pub(crate) struct Route {
     /// The route's name, as `service.action`.
@@ -24,38 +25,60 @@ pub(crate) struct Route {
     /// The summary in the OpenAPI document.
     pub(crate) about: &'static str,
     pub(crate) params: &'static [Param],
-    /// The schema of a successful response: [`schema::of`] its type.
+    /// The schema of a successful response.
     pub(crate) response: fn(&mut SchemaGenerator) -> Schema,
     /// Error codes that it may return besides those of every route.
     pub(crate) refusals: &'static [&'static str],
-    /// For a write that is one action: how its handler builds it. Clients that sign use the same function.
-    pub(crate) to_action: Option<ToAction>,
     pub(crate) handler: Handler,
 }
 
 pub(crate) type Handler = fn(ApiRequest) -> BoxFuture<'static, Result<ApiResponse, ApiError>>;
 
 impl Route {
-    pub(crate) const READ: Route = Route::template(Methods::GetPost, Access::Read);
-    pub(crate) const READ_SEALED: Route = Route::template(Methods::GetPost, Access::ReadSealed);
-    pub(crate) const LOCAL: Route = Route::template(Methods::GetPost, Access::Local);
-    pub(crate) const WRITE: Route = Route::template(Methods::Post, Access::Write);
-
-    /// A route without parameters that returns `null`.
-    const fn template(methods: Methods, access: Access) -> Route {
+    /// The route of the request `R`. A write accepts `POST`, and any other action also `GET`.
+    pub(crate) const fn new<R: Call<Response: JsonSchema>>(handler: Handler) -> Route {
         Route {
-            name: "",
-            methods,
-            access,
+            handler,
+            ..Route::from_spec(R::SPEC).response::<R::Response>()
+        }
+    }
+
+    /// A route that returns `null`. It describes a path that the router serves outside the table.
+    pub(crate) const fn from_spec(spec: Spec) -> Route {
+        Route {
+            name: spec.name,
+            methods: match spec.access {
+                Access::Write => Methods::Post,
+                _ => Methods::GetPost,
+            },
+            access: spec.access,
             scope: ReadScope::Closed,
-            body: Body::Fields,
-            about: "",
-            params: &[],
-            response: schema::of::<()>,
+            body: spec.body,
+            about: spec.about,
+            params: spec.params,
+            response: SchemaGenerator::subschema_for::<()>,
             refusals: &[],
-            to_action: None,
             handler: |_| Box::pin(async { Ok(ApiResponse::json(())) }),
         }
+    }
+
+    pub(crate) const fn response<T: JsonSchema>(self) -> Route {
+        Route {
+            response: SchemaGenerator::subschema_for::<T>,
+            ..self
+        }
+    }
+
+    pub(crate) const fn methods(self, methods: Methods) -> Route {
+        Route { methods, ..self }
+    }
+
+    pub(crate) const fn scope(self, scope: ReadScope) -> Route {
+        Route { scope, ..self }
+    }
+
+    pub(crate) const fn refusals(self, refusals: &'static [&'static str]) -> Route {
+        Route { refusals, ..self }
     }
 
     pub(crate) fn service(&self) -> &'static str {

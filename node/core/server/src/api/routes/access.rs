@@ -1,30 +1,18 @@
 //! `access.settings` and `access.publicKey`: what an EAF client needs to know of this node.
 
+use protocol::request;
 use protocol::response::Hex;
 use protocol::response::node::access::Settings;
 use protocol::response::node::keys::{JwtOptions, NodeKey};
 
-use crate::api::http::spec::{ReadScope, schema};
+use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
 use crate::keys::jwt;
 
 pub(crate) const ROUTES: &[Route] = &[
-    Route {
-        name: "access.settings",
-        scope: ReadScope::Public,
-        about: "Settings under EAF's names, as strings.",
-        response: schema::of::<Settings>,
-        handler: |request| Box::pin(settings(request)),
-        ..Route::LOCAL
-    },
-    Route {
-        name: "access.publicKey",
-        scope: ReadScope::Public,
-        about: "The key with which this node signs tokens, and the options for verifying them.",
-        response: schema::of::<NodeKey>,
-        handler: |request| Box::pin(public_key(request)),
-        ..Route::LOCAL
-    },
+    Route::new::<request::access::Settings>(|request| Box::pin(settings(request))).scope(ReadScope::Public),
+    Route::new::<request::access::PublicKey>(|request| Box::pin(public_key(request)))
+        .scope(ReadScope::Public),
 ];
 
 async fn settings(request: ApiRequest) -> Result<ApiResponse, ApiError> {

@@ -2,23 +2,19 @@
 
 use std::collections::BTreeMap;
 
+use ledger::Ledger;
 use ledger::model::asset::{Asset, AssetId};
 use ledger::model::balancing_rule::Rule;
-use ledger::{Action, AssetUpsert, Ledger};
-use protocol::response::books;
-use protocol::response::books::write::{AcceptedItems, Written};
+use protocol::actions::asset::{upsert, upsert_many};
+use protocol::request;
 use regex::Regex;
 use serde_json::Value;
 
 use super::asset_filter::Filter;
-use crate::api::http::paging::OFFSET;
 use crate::api::http::params::Params;
 use crate::api::http::request::require_asset;
-use crate::api::http::spec::{
-    ASSET, Body, EPOCH, Methods, Param, ReadScope, VALID_FROM, limit_param, optional, required, schema,
-};
-use crate::api::http::suggest::nearest;
-use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Json, Page, Route, parse};
+use crate::api::http::spec::{Methods, ReadScope};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Page, Route, parse};
 use crate::api::reader::Part;
 use crate::api::routes::asset_filter::pattern;
 use crate::api::wire::{self, outcome};
@@ -27,18 +23,6 @@ use crate::api::wire::{self, outcome};
 const LIMIT: usize = 10_000;
 /// The number of assets above which a scan would block other requests for too long.
 const MANY: usize = 1_000;
-const LIMIT_ABOUT: &str = "maximum number of assets, in id order; default 1000, at most 10000";
-
-const UPSERT: &[Param] = &[
-    ASSET,
-    optional("type", schema::TEXT, "EAF's type, e.g. `balance`, `meter`"),
-    optional(
-        "balancerule",
-        r#"{"type":"object","properties":{"from":{"type":"string"},"to":{"type":"string"},"updated":{"description":"EAF's; ignored"}},"additionalProperties":false}"#,
-        "the assets that it draws a deficit from and delivers a surplus to",
-    ),
-    VALID_FROM,
-];
 
 const UPSERT_REFUSALS: &[&str] = &[
     "rule_cycle",
@@ -48,120 +32,17 @@ const UPSERT_REFUSALS: &[&str] = &[
 ];
 
 pub(crate) const ROUTES: &[Route] = &[
-    Route {
-        name: "asset.upsert",
-        methods: Methods::Any,
-        body: Body::OpenFields,
-        about: "Creates or updates an asset. Its rule is replaced only if one is given. Any other field is stored as metadata (4 KiB in all) and merged.",
-        params: UPSERT,
-        response: schema::of::<Written>,
-        refusals: UPSERT_REFUSALS,
-        to_action: Some(upsert),
-        handler: |request| Box::pin(outcome::write(request, upsert)),
-        ..Route::WRITE
-    },
-    Route {
-        name: "asset.upsertMany",
-        body: Body::OpenItems,
-        about: "Creates or updates assets in the order given, all or none. Each item is as for asset.upsert.",
-        params: UPSERT,
-        response: schema::of::<AcceptedItems>,
-        refusals: UPSERT_REFUSALS,
-        to_action: Some(upsert_many),
-        handler: |request| Box::pin(outcome::write(request, upsert_many)),
-        ..Route::WRITE
-    },
-    Route {
-        name: "asset.get",
-        scope: ReadScope::Meter("assetId"),
-        methods: Methods::Any,
-        about: "An asset with its rule and its other fields.",
-        params: &[
-            ASSET,
-            optional("type", schema::TEXT, "only if it is of this type"),
-            EPOCH,
-        ],
-        response: schema::of::<books::asset::Asset>,
-        handler: |request| Box::pin(get(request)),
-        ..Route::READ
-    },
-    Route {
-        name: "asset.find",
-        scope: ReadScope::Filtered,
-        about: "The assets whose id is `q`, or matches it as a regular expression, and that have the type.",
-        params: &[
-            optional(
-                "q",
-                schema::STRING,
-                "an exact id, or a regular expression (linear-time syntax: no look-around)",
-            ),
-            optional("type", schema::TEXT, "only of this type"),
-            limit_param(LIMIT_ABOUT),
-            OFFSET,
-        ],
-        response: schema::of::<Vec<books::asset::Asset>>,
-        handler: |request| Box::pin(find(request)),
-        ..Route::READ
-    },
-    Route {
-        name: "asset.query",
-        scope: ReadScope::Filtered,
-        about: "The assets that match a Mongo query, in this subset: equality, `$or`, `$and`, `$in`, `$ne`, \
-                `$exists`, `$regex`, dotted paths.",
-        params: &[
-            required(
-                "q",
-                r#"{"type":"object"}"#,
-                "the query, e.g. `q[$or][0][balancerule.to]=g`",
-            ),
-            limit_param(LIMIT_ABOUT),
-            OFFSET,
-        ],
-        response: schema::of::<Vec<books::asset::Asset>>,
-        handler: |request| Box::pin(query(request)),
-        ..Route::READ
-    },
+    Route::new::<request::asset::Upsert>(|request| Box::pin(outcome::write(request, upsert)))
+        .methods(Methods::Any)
+        .refusals(UPSERT_REFUSALS),
+    Route::new::<request::asset::UpsertMany>(|request| Box::pin(outcome::write(request, upsert_many)))
+        .refusals(UPSERT_REFUSALS),
+    Route::new::<request::asset::Get>(|request| Box::pin(get(request)))
+        .methods(Methods::Any)
+        .scope(ReadScope::Meter("assetId")),
+    Route::new::<request::asset::Find>(|request| Box::pin(find(request))).scope(ReadScope::Filtered),
+    Route::new::<request::asset::Query>(|request| Box::pin(query(request))).scope(ReadScope::Filtered),
 ];
-
-fn upsert(input: &Input) -> Result<Action, ApiError> {
-    Ok(read_upsert(&input.params)?.into())
-}
-
-fn upsert_many(input: &Input) -> Result<Action, ApiError> {
-    let assets = input.items("assets", |_, params| read_upsert(params))?;
-    Ok(Action::UpsertAssets { assets })
-}
-
-fn read_upsert(params: &Params) -> Result<AssetUpsert, ApiError> {
-    let mut metadata = BTreeMap::new();
-    for (name, value) in params.others() {
-        // A misspelled parameter would silently become metadata.
-        if nearest(name, ["balancerule", "valid_from"].into_iter(), 2).is_some() {
-            return Err(ApiError::Unknown {
-                field: params.name(name),
-                known: vec!["assetId", "type", "balancerule", "valid_from"],
-            });
-        }
-        let text = value.to_string();
-        // Metadata is returned in responses, so reject numbers that JSON parsers can't represent, such as 1e999.
-        if serde_json::from_str::<Value>(&text).is_err() {
-            let (field, got) = (params.name(name), value.excerpt());
-            return Err(ApiError::invalid(
-                field,
-                got,
-                "JSON whose numbers fit into a double",
-            ));
-        }
-        metadata.insert(name.clone(), text);
-    }
-    Ok(AssetUpsert {
-        asset: params.required("assetId", parse::asset)?,
-        kind: params.optional("type", parse::text)?,
-        rule: params.optional("balancerule", parse::rule)?,
-        metadata,
-        valid_from: params.valid_from()?,
-    })
-}
 
 async fn get(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let id: AssetId = request.params.required("assetId", parse::asset)?;
@@ -251,7 +132,7 @@ pub(crate) fn search_pattern(params: &Params) -> Result<Option<(String, Regex)>,
     let q = params.optional("q", parse::string)?.filter(|q| !q.is_empty());
     q.map(|q| match pattern(&q) {
         Ok(pattern) => Ok((q, pattern)),
-        Err(what) => Err(params.invalid("q", what)),
+        Err(what) => Err(params.invalid("q", what).into()),
     })
     .transpose()
 }

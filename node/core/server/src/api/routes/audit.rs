@@ -4,74 +4,31 @@
 //! approves it, and nodes never call auditors. An approval applies to the next seal only.
 
 use bytes::Bytes;
-use ledger::{Action, PublicKey, Role};
+use ledger::{PublicKey, Role};
+use protocol::actions::audit::{AUDITORS, approve, rule};
+use protocol::request;
 use protocol::response::books::audit::{Approval, ApprovalPayload, LogChunk};
-use protocol::response::books::write::{Approved, Written};
 
 use crate::api::http::parse::{self, list, public_key, whole};
 use crate::api::http::request::require_asset;
-use crate::api::http::spec::{ASSET, ASSET_AND_EPOCH, ReadScope, optional, required, schema};
-use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Route};
+use crate::api::http::spec::ReadScope;
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
 use crate::api::wire::outcome;
 use crate::api::wire::sealed::audit_id;
 use crate::audit::kept_log::Part;
 use crate::audit::record;
 use crate::backend::RequestError;
 
-const AUDITORS: &str = "a list of Ed25519 public keys, in hexadecimal or base64url";
-
 pub(crate) const ROUTES: &[Route] = &[
-    Route {
-        name: "audit.log",
-        scope: ReadScope::Role(Role::Auditor),
-        about: "One chunk of the whole log, for `gridseal audit`, if the cluster keeps its log.",
-        params: &[required("chunk", schema::COUNT, "its number, from 0")],
-        response: schema::of::<LogChunk>,
-        refusals: &["log_not_kept", "unknown_chunk"],
-        handler: |request| Box::pin(log_chunk(request)),
-        ..Route::READ
-    },
-    Route {
-        name: "audit.requestApproval",
-        scope: ReadScope::AssetOrAll,
-        about: "The approvals that the next seal needs, and its audit id. `success` is true if it needs none, as in EAF without rules. \
-                The auditors in the payload approve with audit.approve.",
-        params: &[
-            optional("assetId", schema::ID, "the asset to be sealed"),
-            optional("epoch", schema::EPOCH, "its epoch"),
-        ],
-        response: schema::of::<Approval>,
-        handler: |request| Box::pin(request_approval(request)),
-        ..Route::READ
-    },
-    Route {
-        name: "audit.setRule",
-        about: "Sets how many approvals an asset's seals need, and from whom; 0 removes the rule. Admins only, except in a development cluster.",
-        params: &[
-            ASSET,
-            required("approvals", schema::COUNT, "how many"),
-            optional(
-                "auditors",
-                r#"{"type":"array","items":{"type":"string"}}"#,
-                "the auditors' Ed25519 public keys; in a development cluster, the gateways' key by default",
-            ),
-        ],
-        response: schema::of::<Written>,
-        refusals: &["audit_rule_unsatisfiable", "not_admin"],
-        to_action: Some(|input| rule(input, None)),
-        handler: |request| Box::pin(set_rule(request)),
-        ..Route::WRITE
-    },
-    Route {
-        name: "audit.approve",
-        about: "Approves the next seal. The signer must be an auditor of the asset.",
-        params: ASSET_AND_EPOCH,
-        response: schema::of::<Approved>,
-        refusals: &["not_auditor"],
-        to_action: Some(approve),
-        handler: |request| Box::pin(outcome::write(request, approve)),
-        ..Route::WRITE
-    },
+    Route::new::<request::audit::Log>(|request| Box::pin(log_chunk(request)))
+        .scope(ReadScope::Role(Role::Auditor))
+        .refusals(&["log_not_kept", "unknown_chunk"]),
+    Route::new::<request::audit::RequestApproval>(|request| Box::pin(request_approval(request)))
+        .scope(ReadScope::AssetOrAll),
+    Route::new::<request::audit::SetRule>(|request| Box::pin(set_rule(request)))
+        .refusals(&["audit_rule_unsatisfiable", "not_admin"]),
+    Route::new::<request::audit::Approve>(|request| Box::pin(outcome::write(request, approve)))
+        .refusals(&["not_auditor"]),
 ];
 
 /// Ends the log before the index `end`. Returns whether that removed anything from this chunk.
@@ -180,20 +137,6 @@ async fn set_rule(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     outcome::submit(&request, rule(&request, default)?).await
 }
 
-/// Builds the action that sets an audit rule. The request must name the auditors unless there is a `default`.
-fn rule(input: &Input, default: Option<Vec<PublicKey>>) -> Result<Action, ApiError> {
-    let keys = list(AUDITORS, public_key);
-    let auditors = match input.params.optional("auditors", &keys)?.or(default) {
-        Some(auditors) => auditors,
-        None => input.params.required("auditors", &keys)?,
-    };
-    Ok(Action::SetAuditRule {
-        asset: input.params.required("assetId", parse::asset)?,
-        approvals: u32::try_from(input.params.required("approvals", whole(0, 1000))?).unwrap_or(u32::MAX),
-        auditors: auditors.into_iter().collect(),
-    })
-}
-
 /// The gateways' keys, in a development cluster. A node that has just joined has to learn first which cluster it is.
 async fn gateways(request: &ApiRequest) -> Result<Option<Vec<PublicKey>>, ApiError> {
     let is_known = request.ledger().genesis().is_some();
@@ -203,9 +146,4 @@ async fn gateways(request: &ApiRequest) -> Result<Option<Vec<PublicKey>>, ApiErr
     let ledger = request.ledger();
     let development = ledger.genesis().filter(|genesis| genesis.development);
     Ok(development.map(|genesis| genesis.gateways.clone()))
-}
-
-fn approve(input: &Input) -> Result<Action, ApiError> {
-    let (asset, epoch) = input.params.asset_and_epoch()?;
-    Ok(Action::Approve { asset, epoch })
 }

@@ -1,12 +1,12 @@
 //! The cluster itself: `cluster.status`, `.blocks`, `.genesis`, `.order`, `.adoptRules`.
 
+use ledger::Refusal;
 use ledger::base::units::MAX_FIGURE;
 use ledger::crypto::jws::base64url;
 use ledger::state::rules_version::NEWEST;
-use ledger::{Action, Refusal};
+use protocol::actions::cluster::adopt_rules;
+use protocol::request;
 use protocol::response::Hex;
-use protocol::response::books::audit::Block;
-use protocol::response::books::write::Rules;
 use protocol::response::node::cluster::{Genesis, GenesisNode, Obeyed};
 use protocol::response::node::keys::{KeyId, Keys, VoterKey};
 use protocol::response::node::status::{
@@ -15,10 +15,9 @@ use protocol::response::node::status::{
 };
 use serde_json::json;
 
-use crate::api::http::paging::OFFSET;
 use crate::api::http::parse::{flag, string, whole};
-use crate::api::http::spec::{Methods, ReadScope, limit_param, optional, required, schema};
-use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Page, Route};
+use crate::api::http::spec::{Methods, ReadScope};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route};
 use crate::api::routes::health;
 use crate::api::wire::{self, outcome};
 use crate::backend::{Backend, RequestError};
@@ -31,72 +30,16 @@ use crate::runtime::status::BlockSummary;
 const BLOCKS: usize = 1000;
 
 pub(crate) const ROUTES: &[Route] = &[
-    Route {
-        name: "cluster.status",
-        scope: ReadScope::Public,
-        about: "This node's status. `state` is the ledger's running digest at `applied`; `missing` lists why the node is not ready. \
-                Without a `majority` there is no leader, and only reads with `consistency=local` are served. `rules` has the version \
-                in force, the newest that this node supports, and the voters that haven't announced support for it. `key` is this \
-                node's signing key; `members` has the registered keys and addresses, and why this node can't reach a member; \
-                `changing` is true until a membership change is committed. In `time`, `lag_ms` is how far the ledger's time is behind \
-                the time that a majority's clocks have reached, and `skew_ms` how far this node's clock is ahead of that.",
-        response: schema::of::<Status>,
-        handler: |request| Box::pin(status(request)),
-        ..Route::LOCAL
-    },
-    Route {
-        name: "cluster.blocks",
-        scope: ReadScope::KnownKey,
-        about: "The chain of seal blocks, from a log index on.",
-        params: &[
-            optional("from", schema::COUNT, "the first log index; default 0"),
-            limit_param("maximum number of items; default 100, at most 1000"),
-            optional(
-                "newest",
-                schema::FLAG,
-                "return the last blocks instead of the first; `offset` then skips the newest",
-            ),
-            OFFSET,
-        ],
-        response: schema::of::<Vec<Block>>,
-        handler: |request| Box::pin(blocks(request)),
-        ..Route::READ
-    },
-    Route {
-        name: "cluster.genesis",
-        scope: ReadScope::Public,
-        about: "The first entry of the log, as genesis.json has it. Trust it only if the cluster id is one you know.",
-        response: schema::of::<Genesis>,
-        handler: |request| Box::pin(genesis(request)),
-        ..Route::LOCAL
-    },
-    Route {
-        name: "cluster.voters",
-        scope: ReadScope::Public,
-        about: "The public keys of the voters as a JWK set, for verifying certificates. A verifier must get it from a trusted source.",
-        params: &[optional(
-            "block",
-            schema::COUNT,
-            "the log index of a block, to get its voters; the current voters by default",
-        )],
-        response: schema::of::<Keys>,
-        refusals: &["unknown_block"],
-        handler: |request| Box::pin(voters(request)),
-        ..Route::READ
-    },
-    Route {
-        name: "cluster.order",
-        scope: ReadScope::Public,
-        methods: Methods::Post,
-        about: "An admin's order to this node: a compact JWS with a command. `transfer` hands leadership over, \
-                `snapshot` takes a snapshot and drops the log it covers. It is valid once, for at most a minute.",
-        params: &[required(
-            "order",
-            schema::STRING,
-            "the JWS, typ gridseal-order+jws",
-        )],
-        response: schema::of::<Obeyed>,
-        refusals: &[
+    Route::new::<request::cluster::Status>(|request| Box::pin(status(request))).scope(ReadScope::Public),
+    Route::new::<request::cluster::Blocks>(|request| Box::pin(blocks(request))).scope(ReadScope::KnownKey),
+    Route::new::<request::cluster::Genesis>(|request| Box::pin(genesis(request))).scope(ReadScope::Public),
+    Route::new::<request::cluster::Voters>(|request| Box::pin(voters(request)))
+        .scope(ReadScope::Public)
+        .refusals(&["unknown_block"]),
+    Route::new::<request::cluster::Order>(|request| Box::pin(order(request)))
+        .methods(Methods::Post)
+        .scope(ReadScope::Public)
+        .refusals(&[
             "unknown_signer",
             "not_admin",
             "bad_signature",
@@ -108,21 +51,9 @@ pub(crate) const ROUTES: &[Route] = &[
             "no_leader",
             "stopping",
             "outcome_unknown",
-        ],
-        handler: |request| Box::pin(order(request)),
-        ..Route::LOCAL
-    },
-    Route {
-        name: "cluster.adoptRules",
-        about: "Switches the cluster to newer rules, for every epoch without a seal. This can't be undone. All voters must support \
-                them. Admins only, except in a development cluster; `gridseal rules adopt` signs for an admin.",
-        params: &[required("rules", schema::COUNT, "the rules version: 2 to 4")],
-        response: schema::of::<Rules>,
-        refusals: &["rules_go_forward", "rules_unknown_to", "not_admin"],
-        to_action: Some(adopt_rules),
-        handler: |request| Box::pin(outcome::write(request, adopt_rules)),
-        ..Route::WRITE
-    },
+        ]),
+    Route::new::<request::cluster::AdoptRules>(|request| Box::pin(outcome::write(request, adopt_rules)))
+        .refusals(&["rules_go_forward", "rules_unknown_to", "not_admin"]),
 ];
 
 /// The node's [`Status`]; `state` is the ledger's digest at exactly the index `applied`.
@@ -325,10 +256,4 @@ async fn order(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         AdminOutcome::Snapshot(index) => (None, Some(index)),
     };
     Ok(ApiResponse::json(Obeyed { leader, snapshot }))
-}
-
-fn adopt_rules(input: &Input) -> Result<Action, ApiError> {
-    let rules = input.params.required("rules", whole(1, NEWEST.into()))?;
-    let rules = u32::try_from(rules).unwrap_or(NEWEST);
-    Ok(Action::AdoptRules { rules })
 }

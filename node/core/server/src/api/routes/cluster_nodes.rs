@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use ledger::NodeId;
+use protocol::request;
 use protocol::response::Hex;
 use protocol::response::books::audit::Block;
 use protocol::response::node::cluster::{Agreed, Node, Nodes};
@@ -13,7 +14,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, timeout};
 
 use crate::api::guard;
-use crate::api::http::spec::{ReadScope, schema};
+use crate::api::http::spec::ReadScope;
 use crate::api::http::state::ClusterNodes;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
 use crate::api::routes::cluster::node_status;
@@ -22,15 +23,8 @@ use crate::client;
 /// How long a response is cached.
 const CACHE_TTL: Duration = Duration::from_millis(500);
 
-pub(crate) const ROUTES: &[Route] = &[Route {
-    name: "cluster.nodes",
-    scope: ReadScope::KnownKey,
-    about: "All nodes of this node's cluster file, each with its own `cluster.status` or an `error`. `agreed` lists the nodes that \
-            have the same seals up to the newest block that all have, and those that `differ`; `agreement` is the same as a sentence.",
-    response: schema::of::<Nodes>,
-    handler: |request| Box::pin(nodes(request)),
-    ..Route::LOCAL
-}];
+pub(crate) const ROUTES: &[Route] =
+    &[Route::new::<request::cluster::Nodes>(|request| Box::pin(nodes(request))).scope(ReadScope::KnownKey)];
 
 impl ClusterNodes {
     pub(super) async fn fetch(

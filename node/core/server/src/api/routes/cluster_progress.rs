@@ -2,28 +2,21 @@
 
 use futures::future::join_all;
 use ledger::{Epoch, Ledger};
+use protocol::request;
 use protocol::response::node::cluster::CertifiedEpoch;
 use serde::Deserialize as _;
 use serde_json::json;
 
 use crate::api::guard;
-use crate::api::http::spec::{ReadScope, optional, schema};
+use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
 use crate::client;
 
-pub(crate) const ROUTES: &[Route] = &[Route {
-    name: "cluster.certifiedEpochs",
-    scope: ReadScope::KnownKey,
-    about: "For each node of this node's cluster file, the newest epoch whose seals that node knows to be certified. `epoch` is null \
-            if there is none, or if the node couldn't be asked; `error` then says why.",
-    params: &[
-        optional("before", schema::EPOCH, "only epochs before this one"),
-        optional("own", schema::FLAG, "only this node"),
-    ],
-    response: schema::of::<Vec<CertifiedEpoch>>,
-    handler: |request| Box::pin(certified_epochs(request)),
-    ..Route::LOCAL
-}];
+pub(crate) const ROUTES: &[Route] =
+    &[
+        Route::new::<request::cluster::CertifiedEpochs>(|request| Box::pin(certified_epochs(request)))
+            .scope(ReadScope::KnownKey),
+    ];
 
 fn newest_certified(ledger: &Ledger, before: Option<Epoch>) -> Option<Epoch> {
     // An epoch without figures in memory is archived, and only certified epochs get archived.

@@ -11,11 +11,12 @@ use ledger::base::canonical::Canonical as _;
 use ledger::base::units::MAX_SETTLEMENT;
 use ledger::crypto::digest::digest;
 use ledger::{Action, AssetId, Epoch, GramsCo2, Label, Ledger, Settlement, Wh};
+use protocol::request;
 use protocol::response::books::metering::DemoReading;
 
 use crate::api::http::parse::rounded;
 use crate::api::http::request::accepted;
-use crate::api::http::spec::{Methods, optional, required, schema};
+use crate::api::http::spec::Methods;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
 
 const QUARTER_MS: u64 = 900_000;
@@ -29,25 +30,17 @@ const PROFILE: [u64; 24] = [
 ];
 const LABEL: &str = "virtual_1";
 
-pub(crate) const ROUTES: &[Route] = &[Route {
-    name: "demometer.populate24h",
-    methods: Methods::GetPost,
-    about: "Books the last 24 hours of a fictional household, 96 readings of 15 minutes, into those epochs in which the \
-            meter has reported nothing yet.",
-    params: &[
-        required("meterId", schema::ID, "the meter"),
-        optional("kwha", schema::ENERGY, "kWh per year; default 3500"),
-    ],
-    response: schema::of::<Vec<DemoReading>>,
-    refusals: &[
-        "root_is_no_meter",
-        "out_of_range",
-        "archive_busy",
-        "too_many_archived",
-    ],
-    handler: |request| Box::pin(populate(request)),
-    ..Route::WRITE
-}];
+pub(crate) const ROUTES: &[Route] =
+    &[
+        Route::new::<request::demometer::Populate24h>(|request| Box::pin(populate(request)))
+            .methods(Methods::GetPost)
+            .refusals(&[
+                "root_is_no_meter",
+                "out_of_range",
+                "archive_busy",
+                "too_many_archived",
+            ]),
+    ];
 
 struct Quarter {
     begins: u64,

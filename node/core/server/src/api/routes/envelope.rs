@@ -5,63 +5,43 @@
 use ledger::base::canonical::Canonical;
 use ledger::crypto::jws::base64url_decode;
 use ledger::{Envelope, Outcome};
+use protocol::request;
 
 use super::contract;
 use super::market::orders;
 use crate::api::guard;
 use crate::api::http::parse::ParseError;
 use crate::api::http::request::{accepted, admit};
-use crate::api::http::spec::{Body, ReadScope, optional, schema};
+use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Route, batch_errors, parse};
 use crate::api::reader::Reader;
 use crate::api::wire::outcome::{self, Detail, Submitted};
 
-pub(crate) const ROUTES: &[Route] = &[Route {
-    name: "envelope.submit",
-    scope: ReadScope::Signer,
-    body: Body::Bytes,
-    about: "Submits an action that its client signed: the envelope's canonical bytes (application/octet-stream), or JSON \
-            with them in base64url. Returns that action's response.",
-    params: &[
-        optional(
-            "envelope",
-            r#"{"type":"string","contentEncoding":"base64url"}"#,
-            "the canonical bytes",
-        ),
-        optional(
-            "batch",
-            schema::FLAG,
-            "respond as to a batch even if there is only one settlement",
-        ),
-        optional(
-            "brief",
-            schema::FLAG,
-            "for a whole epoch: return only each seal's name and digest",
-        ),
-    ],
-    response: schema::of::<outcome::AnyWritten>,
-    refusals: &[
-        "bad_signature",
-        "unknown_signer",
-        "not_after_too_far",
-        "no_majority_left",
-        "node_exists",
-        "unknown_node",
-        "bad_address",
-        "missing_role",
-        "needs_both_sides",
-        "signer_revoked",
-        "epoch_not_ended",
-        "not_due",
-        "too_many_pending",
-        "beyond_horizon",
-        "over_budget",
-        "budget_busy",
-        "foreign_id",
-    ],
-    handler: |request| Box::pin(submit(request)),
-    ..Route::WRITE
-}];
+pub(crate) const ROUTES: &[Route] =
+    &[
+        Route::new::<request::envelope::Submit>(|request| Box::pin(submit(request)))
+            .scope(ReadScope::Signer)
+            .refusals(&[
+                "bad_signature",
+                "unknown_signer",
+                "not_after_too_far",
+                "no_majority_left",
+                "node_exists",
+                "unknown_node",
+                "bad_address",
+                "missing_role",
+                "needs_both_sides",
+                "signer_revoked",
+                "epoch_not_ended",
+                "not_due",
+                "too_many_pending",
+                "beyond_horizon",
+                "over_budget",
+                "budget_busy",
+                "foreign_id",
+            ])
+            .response::<outcome::AnyWritten>(),
+    ];
 
 const EXPECTED: &str =
     "the canonical bytes of a signed envelope: signer, nonce, not_after, action, signature";

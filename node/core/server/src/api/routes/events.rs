@@ -27,6 +27,7 @@ use futures::{FutureExt as _, SinkExt as _, StreamExt as _, stream};
 use ledger::market::Clearing;
 use ledger::model::seal::Seal;
 use ledger::{Applied, AssetId, Epoch, Event, Ledger, Statement};
+use protocol::request;
 use protocol::response::Hex;
 use protocol::response::node::events;
 use serde::Serialize;
@@ -37,7 +38,7 @@ use crate::api::guard::{self, Session, Token};
 use crate::api::http::params::Params;
 use crate::api::http::parse::{self, ParseError};
 use crate::api::http::response::NOW;
-use crate::api::http::spec::{ReadScope, optional, schema};
+use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, AppState, Json, Route, body, query};
 use crate::api::reader::{Part, Reader};
 use crate::api::wire;
@@ -58,21 +59,7 @@ const CHUNK_BYTES: usize = 64 << 10;
 const READ: u32 = 1000;
 
 /// Declares the parameters; [`serve`] is the handler.
-pub(crate) const ROUTE: Route = Route {
-    name: "events",
-    scope: ReadScope::Filtered,
-    about: "Server-sent events from now on, or from the id in the header Last-Event-ID.",
-    params: &[
-        optional("assetId", schema::ID, "only events of this asset or market"),
-        optional("epoch", schema::EPOCH, "only events of this epoch"),
-        optional(
-            "kinds",
-            schema::STRING,
-            "a comma-separated list of: statement, seal, certificate, leader, alarm, epochs, cleared; the first five if not given",
-        ),
-    ],
-    ..Route::LOCAL
-};
+pub(crate) const ROUTE: Route = Route::from_spec(request::EVENTS).scope(ReadScope::Filtered);
 
 #[derive(Debug)]
 struct EventFilter {

@@ -6,12 +6,12 @@
 
 use ledger::model::reading::{AHEAD_MS, MOST_EPOCHS, Reading};
 use ledger::{Action, AssetId, Ledger, Timestamp, Wh};
-use protocol::response::books::metering::CounterReading;
-use protocol::response::books::write::Written;
+use protocol::actions::metering::{exchange, reading, set_direction};
+use protocol::request;
 
 use super::asset::search_pattern;
-use crate::api::http::spec::{ReadScope, optional, required, schema};
-use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Route, batch_errors, epochs, parse};
+use crate::api::http::spec::ReadScope;
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, batch_errors, parse};
 use crate::api::reader::Part;
 use crate::api::wire::{self, outcome};
 use crate::backend::RequestError;
@@ -20,92 +20,19 @@ use crate::backend::RequestError;
 const NEWEST: usize = 50;
 
 pub(crate) const ROUTES: &[Route] = &[
-    Route {
-        name: "metering.updateReading",
-        about: "Records a register reading. The first is the baseline; each later one books the consumption since the previous one, \
-                spread evenly over the epochs between. One that isn't newer, or is lower, changes nothing: `processed` is false.",
-        params: &[
-            required("meterId", schema::ID, "the meter; created if it is new"),
-            required("reading", schema::ENERGY, "the register value, in Wh"),
-            optional(
-                "time",
-                schema::TIME,
-                "when it was read, in milliseconds since 1970 or as a date; now if not given",
-            ),
-        ],
-        response: schema::of::<CounterReading>,
-        refusals: &[
-            "root_is_no_meter",
-            "out_of_range",
-            "rules_too_old",
-            "archive_busy",
-        ],
-        to_action: Some(reading),
-        handler: |request| Box::pin(update(request)),
-        ..Route::WRITE
-    },
-    Route {
-        name: "metering.exchange",
-        about: "Declares that a meter's device was replaced: later readings count from this one. It books nothing, so send the old \
-                device's final reading first.",
-        params: &[
-            required("meterId", schema::ID, "the meter"),
-            required(
-                "reading",
-                schema::ENERGY,
-                "the new device's register value, in Wh",
-            ),
-            optional(
-                "time",
-                schema::TIME,
-                "when it was installed, not before the last reading; now if not given",
-            ),
-        ],
-        response: schema::of::<CounterReading>,
-        refusals: &["no_reading", "out_of_range", "rules_too_old"],
-        to_action: Some(exchange),
-        handler: |request| Box::pin(outcome::write(request, exchange)),
-        ..Route::WRITE
-    },
-    Route {
-        name: "metering.setDirection",
-        about: "Says whether a meter's later readings and positive added settlements are drawn or fed in, whatever its rule.",
-        params: &[
-            required("meterId", schema::ID, "the meter"),
-            required(
-                "direction",
-                r#"{"type":"string","enum":["drawn","fed_in"]}"#,
-                "what it counts",
-            ),
-        ],
-        response: schema::of::<Written>,
-        refusals: &["unknown_asset", "root_is_no_meter", "rules_too_old"],
-        to_action: Some(set_direction),
-        handler: |request| Box::pin(outcome::write(request, set_direction)),
-        ..Route::WRITE
-    },
-    Route {
-        name: "metering.lastReading",
-        scope: ReadScope::Meter("meterId"),
-        about: "The last reading of a meter's register; null if there is none.",
-        params: &[required("meterId", schema::ID, "the meter")],
-        response: schema::of::<Option<CounterReading>>,
-        handler: |request| Box::pin(last(request)),
-        ..Route::READ
-    },
-    Route {
-        name: "metering.assets",
-        scope: ReadScope::Filtered,
-        about: "The last readings of the 50 meters that were read most recently, optionally filtered by `q`.",
-        params: &[optional(
-            "q",
-            schema::STRING,
-            "a meter's exact id, or a regular expression",
-        )],
-        response: schema::of::<Vec<CounterReading>>,
-        handler: |request| Box::pin(assets(request)),
-        ..Route::READ
-    },
+    Route::new::<request::metering::UpdateReading>(|request| Box::pin(update(request))).refusals(&[
+        "root_is_no_meter",
+        "out_of_range",
+        "rules_too_old",
+        "archive_busy",
+    ]),
+    Route::new::<request::metering::Exchange>(|request| Box::pin(outcome::write(request, exchange)))
+        .refusals(&["no_reading", "out_of_range", "rules_too_old"]),
+    Route::new::<request::metering::SetDirection>(|request| Box::pin(outcome::write(request, set_direction)))
+        .refusals(&["unknown_asset", "root_is_no_meter", "rules_too_old"]),
+    Route::new::<request::metering::LastReading>(|request| Box::pin(last(request)))
+        .scope(ReadScope::Meter("meterId")),
+    Route::new::<request::metering::Assets>(|request| Box::pin(assets(request))).scope(ReadScope::Filtered),
 ];
 
 /// The next intermediate reading, if a reading is too far from the last one to be booked at once. It is interpolated at the start of
@@ -134,33 +61,6 @@ fn stage(ledger: &Ledger, action: &Action, most_archived: usize) -> Option<Actio
         time: Some(Timestamp::new(begins).ok()?),
         reading: Wh::new(last.reading.wide() + flowed).ok()?,
         stage: true,
-    })
-}
-
-fn reading(input: &Input) -> Result<Action, ApiError> {
-    let params = &input.params;
-    Ok(Action::UpdateReading {
-        meter: params.required("meterId", parse::asset)?,
-        time: params.optional("time", epochs::moment)?,
-        reading: params.required("reading", parse::energy)?,
-        stage: false,
-    })
-}
-
-fn exchange(input: &Input) -> Result<Action, ApiError> {
-    let params = &input.params;
-    Ok(Action::ExchangeMeter {
-        meter: params.required("meterId", parse::asset)?,
-        time: params.optional("time", epochs::moment)?,
-        reading: params.required("reading", parse::energy)?,
-    })
-}
-
-fn set_direction(input: &Input) -> Result<Action, ApiError> {
-    let direction = parse::word(&[false, true], |fed_in| if fed_in { "fed_in" } else { "drawn" });
-    Ok(Action::SetMeterDirection {
-        meter: input.params.required("meterId", parse::asset)?,
-        fed_in: input.params.required("direction", direction)?,
     })
 }
 

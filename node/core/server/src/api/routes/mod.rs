@@ -24,8 +24,6 @@ mod settlement;
 pub(super) mod stream;
 pub(super) mod web_page;
 
-pub(super) use balancing::seal_many::requested as requested_epochs;
-
 use crate::api::http::Route;
 use crate::api::http::suggest::nearest;
 
@@ -98,6 +96,12 @@ mod tests {
         let names: Vec<_> = all().map(|route| route.name).collect();
         assert_eq!(names.iter().collect::<BTreeSet<_>>().len(), names.len());
         assert!(names.iter().all(|name| name.split('.').count() == 2));
+    }
+
+    #[test]
+    fn every_declared_request_has_a_route() {
+        let declared: BTreeSet<_> = protocol::request::ALL.iter().map(|spec| spec.name).collect();
+        assert_eq!(declared, all().map(|route| route.name).collect());
     }
 
     #[test]

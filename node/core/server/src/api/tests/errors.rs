@@ -1,10 +1,11 @@
 //! Tests that bad input gets a 4xx that names the field, and changes nothing.
 
+use protocol::schema;
 use serde_json::{Value, json};
 
 use super::{Client, Got};
 use crate::api::error_codes::ERROR_CODES;
-use crate::api::http::spec::{Access, Body, schema};
+use crate::api::http::spec::{Access, Body};
 use crate::api::http::{ApiError, InputError};
 use crate::api::routes;
 use crate::backend::RequestError;

@@ -128,8 +128,8 @@ fn a_whole_number_is_an_id_with_all_its_digits() {
 
 #[test]
 fn every_parameter_that_is_an_id_is_known_as_one() {
-    use crate::api::http::spec::schema;
     use crate::api::routes;
+    use protocol::schema;
     for route in routes::all() {
         for param in route.params.iter().filter(|param| param.schema == schema::ID) {
             let known = protocol::input::ids::Kind::of(param.name).is_some() || param.name == "label";

@@ -10,7 +10,7 @@ use protocol::response::books::audit::Block;
 use protocol::response::books::contract::{Contract, ContractFields, Disclosure, Offer};
 use protocol::response::books::metering::CounterReading;
 use protocol::response::books::statement::Booking;
-pub(crate) use protocol::response::{Hex, Object, Sum};
+pub(crate) use protocol::response::{Hex, Sum};
 use serde_json::{Value, json};
 
 use crate::runtime::status::BlockSummary;

@@ -6,13 +6,13 @@
 
 use ledger::model::seal::SealRef;
 use ledger::{AssetId, Epoch, Ledger, Refusal};
-use protocol::response::books::balance::{AnyBalance, Clearing, OpenBalance, Sealed};
+use protocol::request;
+use protocol::response::books::balance::Clearing;
 
 use crate::api::guard;
-use crate::api::http::paging::{LIMIT, OFFSET};
 use crate::api::http::parse::page;
 use crate::api::http::request::{ledger_at, require_asset};
-use crate::api::http::spec::{ASSET, ASSET_AND_EPOCH, ReadScope, optional, schema};
+use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route, parse};
 use crate::api::wire::Sum;
 use crate::api::wire::balance::{Balance, LISTED, open_balance};
@@ -24,72 +24,16 @@ use crate::backend::Backend;
 const MOST: usize = 100;
 
 pub(crate) const ROUTES: &[Route] = &[
-    Route {
-        name: "balancing.balance",
-        scope: ReadScope::Asset,
-        about: "The newest sealed balance, or the open one if there is none.",
-        params: ASSET_AND_EPOCH,
-        response: schema::of::<AnyBalance>,
-        handler: |request| Box::pin(balance(request)),
-        ..Route::READ_SEALED
-    },
-    Route {
-        name: "balancing.unsealedBalance",
-        scope: ReadScope::Asset,
-        about: "The open balance of an epoch that isn't sealed.",
-        params: ASSET_AND_EPOCH,
-        response: schema::of::<OpenBalance>,
-        refusals: &["already_sealed"],
-        handler: |request| Box::pin(unsealed(request)),
-        ..Route::READ_SEALED
-    },
-    Route {
-        name: "balancing.sealedBalance",
-        scope: ReadScope::Asset,
-        about: "All versions of the seal, the newest first; none if it isn't sealed.",
-        params: &[
-            ASSET_AND_EPOCH[0],
-            ASSET_AND_EPOCH[1],
-            OFFSET,
-            LIMIT,
-            optional(
-                "brief",
-                schema::FLAG,
-                "omit `transactions` and `peers`; `omitted` says how many statements there are",
-            ),
-        ],
-        response: schema::of::<Vec<Sealed>>,
-        handler: |request| Box::pin(versions(request)),
-        ..Route::READ_SEALED
-    },
-    Route {
-        name: "balancing.isSealed",
-        scope: ReadScope::Asset,
-        about: "Whether there is a seal.",
-        params: ASSET_AND_EPOCH,
-        response: schema::of::<bool>,
-        handler: |request| Box::pin(is_sealed(request)),
-        ..Route::READ_SEALED
-    },
-    Route {
-        name: "balancing.latestBalances",
-        scope: ReadScope::Asset,
-        about: "The balances of `n` consecutive epochs, newest first, each with the `time` at which its epoch begins: back from the \
-                newest in which the asset has a statement and that isn't in the future, or is before `before`. If a balance covers \
-                more than 1000 statements, `transactions` and `peers` are empty and `omitted` has the count; balancing.balance returns them.",
-        params: &[
-            ASSET,
-            optional("n", schema::LIMIT, "how many; default 1, at most 100"),
-            optional(
-                "before",
-                schema::EPOCH,
-                "only epochs before this one, including future ones",
-            ),
-        ],
-        response: schema::of::<Vec<AnyBalance>>,
-        handler: |request| Box::pin(latest(request)),
-        ..Route::READ_SEALED
-    },
+    Route::new::<request::balancing::Balance>(|request| Box::pin(balance(request))).scope(ReadScope::Asset),
+    Route::new::<request::balancing::UnsealedBalance>(|request| Box::pin(unsealed(request)))
+        .scope(ReadScope::Asset)
+        .refusals(&["already_sealed"]),
+    Route::new::<request::balancing::SealedBalance>(|request| Box::pin(versions(request)))
+        .scope(ReadScope::Asset),
+    Route::new::<request::balancing::IsSealed>(|request| Box::pin(is_sealed(request)))
+        .scope(ReadScope::Asset),
+    Route::new::<request::balancing::LatestBalances>(|request| Box::pin(latest(request)))
+        .scope(ReadScope::Asset),
 ];
 
 /// The meaning of an open balance's energy field.

@@ -3,55 +3,31 @@
 use std::collections::BTreeSet;
 
 use ledger::{ROOT, Refusal};
+use protocol::request;
 use protocol::response::books::bill::BillWithProof;
 
 use crate::api::guard;
 use crate::api::http::error::Denial;
 use crate::api::http::parse::{self, ParseError};
 use crate::api::http::request::require_asset;
-use crate::api::http::spec::{ASSET, ReadScope, optional, schema};
+use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Route};
 use crate::api::reader::Part;
 use crate::backend::RequestError;
 use crate::bill::{Bill, Format, Period, Proof};
 
-const EDGE: &str = r#"{"type":["string","integer"],"examples":["2026-11-01","2026-11-01T06:00",1992764]}"#;
 const FORMATS: &[&str] = &["json", "proof", "html", "csv", "text"];
 
 /// The estimated memory for one epoch of a proof, in bytes. The estimate for a whole proof is capped at `MOST_BYTES`.
 const EPOCH_BYTES: u64 = 16 << 10;
 const MOST_BYTES: u64 = 128 << 20;
 
-pub(crate) const ROUTES: &[Route] = &[Route {
-    name: "balancing.bill",
-    scope: ReadScope::Asset,
-    about: "An asset's bill: metered energy, contracts' deliveries, fills and imbalance, with a proof that `gridseal verify` checks \
-            against the genesis. The period is a `month`, or `from` and `to`: at most 36,000 epochs and 300,000 statements.",
-    params: &[
-        ASSET,
-        optional("month", schema::STRING, "a calendar month, such as 2026-11"),
-        optional(
-            "from",
-            EDGE,
-            "the first day or epoch, or the time at which the period begins",
-        ),
-        optional(
-            "to",
-            EDGE,
-            "the last day or epoch, or the time at which the period ends",
-        ),
-        optional("zone", schema::STRING, "an IANA time zone; UTC if not given"),
-        optional(
-            "format",
-            r#"{"type":"string","enum":["json","proof","html","csv","text"]}"#,
-            "`json` (the default) has the bill and its proof, `proof` only the proof; the others are the bill in that media type",
-        ),
-    ],
-    response: schema::of::<BillWithProof>,
-    refusals: &["root_not_sealable"],
-    handler: |request| Box::pin(bill(request)),
-    ..Route::READ_SEALED
-}];
+pub(crate) const ROUTES: &[Route] =
+    &[
+        Route::new::<request::balancing::Bill>(|request| Box::pin(bill(request)))
+            .scope(ReadScope::Asset)
+            .refusals(&["root_not_sealable"]),
+    ];
 
 fn edge(json: &Json) -> Result<String, ParseError> {
     match json {

@@ -2,6 +2,7 @@
 
 use ledger::query::overview::{EpochState, Flows, Party};
 use ledger::{AssetId, Epoch, Ledger, ROOT};
+use protocol::request;
 use protocol::response::books::epoch::{
     Delivery, EpochCounts, EpochFlows, EpochSummary, Exchanged, Flow, FlowParty, OpenAsset,
 };
@@ -10,7 +11,7 @@ use crate::api::guard;
 use crate::api::http::error::detail_of;
 use crate::api::http::parse::page;
 use crate::api::http::request::require_asset;
-use crate::api::http::spec::{ASSET, ReadScope, limit_param, optional, required, schema};
+use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
 use crate::api::reader::Part;
 use crate::api::wire::Sum;
@@ -25,52 +26,12 @@ const READ: usize = 48;
 const DEEPEST: usize = 8;
 
 pub(crate) const ROUTES: &[Route] = &[
-    Route {
-        name: "balancing.epochs",
-        scope: ReadScope::Filtered,
-        about: "The progress of the latest epochs, newest first: the numbers of statements, seals and open assets. An archived epoch, \
-                which is sealed and certified, is listed without these numbers, and so is every epoch for a reader without a role on `*`.",
-        params: &[
-            optional("before", schema::EPOCH, "only epochs before this one"),
-            limit_param("maximum number of items; default 100, at most 1000"),
-        ],
-        response: schema::of::<Vec<EpochSummary>>,
-        handler: |request| Box::pin(epochs(request)),
-        ..Route::READ_SEALED
-    },
-    Route {
-        name: "balancing.epoch",
-        scope: ReadScope::All,
-        about: "An epoch's energy flows among an asset and those directly below it, each including its own downstream; the contracts' \
-                deliveries; and the open assets, with the reason. The largest parties are named and the rest combined.",
-        params: &[
-            required("epoch", schema::EPOCH, "the epoch"),
-            optional(
-                "assetId",
-                schema::ID,
-                "the group; if not given the outermost one that has more than one part",
-            ),
-            limit_param("maximum number of named items; default 20, at most 100"),
-        ],
-        response: schema::of::<EpochFlows>,
-        refusals: &["unknown_asset"],
-        handler: |request| Box::pin(epoch(request)),
-        ..Route::READ_SEALED
-    },
-    Route {
-        name: "balancing.course",
-        scope: ReadScope::Meter("assetId"),
-        about: "The energy that an asset, including its downstream, received from and delivered to others in its latest epochs, newest \
-                first, netted per counterparty. The newest 48 archived epochs are read; older ones are listed without figures, as are all for the role `metering`.",
-        params: &[
-            ASSET,
-            optional("before", schema::EPOCH, "only epochs before this one"),
-            limit_param("maximum number of items; default 48, at most 1000"),
-        ],
-        response: schema::of::<Vec<Exchanged>>,
-        handler: |request| Box::pin(time_series(request)),
-        ..Route::READ_SEALED
-    },
+    Route::new::<request::balancing::Epochs>(|request| Box::pin(epochs(request))).scope(ReadScope::Filtered),
+    Route::new::<request::balancing::Epoch>(|request| Box::pin(epoch(request)))
+        .scope(ReadScope::All)
+        .refusals(&["unknown_asset"]),
+    Route::new::<request::balancing::Course>(|request| Box::pin(time_series(request)))
+        .scope(ReadScope::Meter("assetId")),
 ];
 
 fn summary(state: &EpochState, epoch_ms: u64) -> EpochSummary {

@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use ledger::model::asset::Asset;
 use ledger::{AssetId, Epoch, Ledger, ROOT, Statement, StatementId};
-use protocol::response::books::statement::{Booking, Journal};
+use protocol::request;
+use protocol::response::books::statement::Booking;
 use regex::Regex;
 
-use crate::api::http::paging::{LIMIT, OFFSET};
 use crate::api::http::request::{ledger_at, require_asset};
-use crate::api::http::spec::{ASSET, ReadScope, limit_param, optional, required, schema};
+use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route, parse};
 use crate::api::reader::Part;
 use crate::api::routes::asset::search_pattern;
@@ -25,63 +25,12 @@ const NEWEST: usize = 50;
 const EPOCHS_BACK: usize = 50;
 
 pub(crate) const ROUTES: &[Route] = &[
-    Route {
-        name: "balancing.journal",
-        scope: ReadScope::Meter("assetId"),
-        about: "The statements of an asset's epoch in booking order, and how many of them the newest seal covers. The role `metering` \
-                gets only the asset's own metered statements.",
-        params: &[
-            ASSET,
-            required("epoch", schema::EPOCH, "the epoch"),
-            OFFSET,
-            LIMIT,
-        ],
-        response: schema::of::<Journal>,
-        handler: |request| Box::pin(journal(request)),
-        ..Route::READ_SEALED
-    },
-    Route {
-        name: "balancing.late",
-        scope: ReadScope::AssetOrAll,
-        about: "The statements past a seal's watermark, each with the asset for which it is late.",
-        params: &[
-            optional("assetId", schema::ID, "only for this asset"),
-            optional("epoch", schema::EPOCH, "only in this epoch"),
-            OFFSET,
-            limit_param("maximum number of items; default 1000, at most 10000"),
-        ],
-        response: schema::of::<Vec<Booking>>,
-        handler: |request| Box::pin(late(request)),
-        ..Route::READ_SEALED
-    },
-    Route {
-        name: "balancing.statements",
-        scope: ReadScope::Asset,
-        about: "An asset's statements as EAF shows them: with `sealed`, the `time` of the epoch, and whether the other \
-                side is its upstream. Without an epoch: the newest 50, newest first.",
-        params: &[
-            ASSET,
-            optional("epoch", schema::EPOCH, "the epoch"),
-            OFFSET,
-            LIMIT,
-        ],
-        response: schema::of::<Vec<Booking>>,
-        handler: |request| Box::pin(statements(request)),
-        ..Route::READ_SEALED
-    },
-    Route {
-        name: "balancing.assets",
-        scope: ReadScope::All,
-        about: "The newest 50 open statements, newest first, of the most recently booked assets or of those that match `q`.",
-        params: &[optional(
-            "q",
-            schema::STRING,
-            "an asset's exact id, or a regular expression",
-        )],
-        response: schema::of::<Vec<Booking>>,
-        handler: |request| Box::pin(assets(request)),
-        ..Route::READ_SEALED
-    },
+    Route::new::<request::balancing::Journal>(|request| Box::pin(journal(request)))
+        .scope(ReadScope::Meter("assetId")),
+    Route::new::<request::balancing::Late>(|request| Box::pin(late(request))).scope(ReadScope::AssetOrAll),
+    Route::new::<request::balancing::Statements>(|request| Box::pin(statements(request)))
+        .scope(ReadScope::Asset),
+    Route::new::<request::balancing::Assets>(|request| Box::pin(assets(request))).scope(ReadScope::All),
 ];
 
 async fn journal(request: ApiRequest) -> Result<ApiResponse, ApiError> {

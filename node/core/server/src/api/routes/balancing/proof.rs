@@ -2,40 +2,21 @@
 
 use ledger::crypto::jws::thumbprint;
 use ledger::{NodeId, PublicKey, Refusal};
+use protocol::request;
 use protocol::response::books::proof::{DecodedSeal, SealProof};
 
 use crate::api::http::parse::whole;
 use crate::api::http::request::require_asset;
-use crate::api::http::spec::{ASSET, ReadScope, optional, required, schema};
+use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
 use crate::keys::jwt;
 
 pub(crate) const ROUTES: &[Route] = &[
-    Route {
-        name: "balancing.proof",
-        scope: ReadScope::Asset,
-        about: "Everything needed to verify a seal offline, except the node keys: content, Merkle path, block header, \
-                signatures (a JWS), voters; and the headers between, where a later block carries the signatures. Right after \
-                sealing it waits a few seconds for the signatures; retry if there are still too few.",
-        params: &[
-            ASSET,
-            required("epoch", schema::EPOCH, "the epoch"),
-            optional("version", schema::COUNT, "the newest if not given"),
-        ],
-        response: schema::of::<SealProof>,
-        refusals: &["not_sealed", "unknown_version"],
-        handler: |request| Box::pin(proof(request)),
-        ..Route::READ_SEALED
-    },
-    Route {
-        name: "balancing.decodeSeal",
-        scope: ReadScope::KnownKey,
-        about: "Decodes a seal's token. `verified` is true if one of the cluster's nodes (`node`) signed it.",
-        params: &[required("seal", schema::STRING, "the token: a compact JWT")],
-        response: schema::of::<DecodedSeal>,
-        handler: |request| Box::pin(decode(request)),
-        ..Route::READ
-    },
+    Route::new::<request::balancing::Proof>(|request| Box::pin(proof(request)))
+        .scope(ReadScope::Asset)
+        .refusals(&["not_sealed", "unknown_version"]),
+    Route::new::<request::balancing::DecodeSeal>(|request| Box::pin(decode(request)))
+        .scope(ReadScope::KnownKey),
 ];
 
 async fn proof(request: ApiRequest) -> Result<ApiResponse, ApiError> {
@@ -77,7 +58,8 @@ async fn decode(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let Some(token) = jwt::decode(&token) else {
         return Err(request
             .params
-            .invalid("seal", "a compact JWT with a JSON object in it, of at most 8 KiB"));
+            .invalid("seal", "a compact JWT with a JSON object in it, of at most 8 KiB")
+            .into());
     };
     let is_signer = |(_, key): &(NodeId, PublicKey)| token.kid.as_deref() == Some(&*thumbprint(key));
     let signer = request.ledger().node_keys().clone().into_iter().find(is_signer);

@@ -5,46 +5,24 @@
 
 use futures::future::join_all;
 use ledger::{Action, Epoch, Ledger, Outcome};
+use protocol::actions::seal::requested_epochs;
+use protocol::request;
 use protocol::response::books::seal::{EpochResult, Held};
 
-use crate::api::http::spec::{required, schema};
-use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Route, parse};
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
 use crate::backend::{Receipt, RequestError};
 
-/// The maximum number of epochs that one request seals.
-const MOST_EPOCHS: usize = 64;
 /// The maximum number of statements sealed per request, unless the first epoch has more. Other requests wait meanwhile.
 const MOST_STATEMENTS: u64 = 20_000;
 /// The approximate archived size of a statement and its share of the seals, in bytes.
 const ARCHIVED_BYTES: u64 = 64;
 
-pub(crate) const ROUTES: &[Route] = &[Route {
-    name: "balancing.sealEpochs",
-    about: "Seals several epochs, each as by sealEpoch, and returns a summary of each. The response may cover only the first of \
-            them: send the rest again, with the same Idempotency-Key.",
-    params: &[required(
-        "epochs",
-        r#"{"type":"array","minItems":1,"items":{"type":"integer","minimum":0}}"#,
-        "the epochs, in ascending order",
-    )],
-    response: schema::of::<Vec<EpochResult>>,
-    handler: |request| Box::pin(seal_epochs(request)),
-    ..Route::WRITE
-}];
-
-/// The requested epochs, truncated to the limit for one request.
-pub(crate) fn requested(input: &Input) -> Result<Vec<Epoch>, ApiError> {
-    let params = &input.params;
-    let mut epochs = params.required("epochs", parse::list("a list of epochs", parse::epoch))?;
-    if epochs.is_empty() || !epochs.is_sorted_by(|one, next| one < next) {
-        return Err(params.invalid("epochs", "at least one epoch, each later than the one before"));
-    }
-    epochs.truncate(MOST_EPOCHS);
-    Ok(epochs)
-}
+pub(crate) const ROUTES: &[Route] = &[Route::new::<request::balancing::SealEpochs>(|request| {
+    Box::pin(seal_epochs(request))
+})];
 
 async fn seal_epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
-    let mut epochs = requested(&request)?;
+    let mut epochs = requested_epochs(&request)?;
     // A cap or an audit rule may have been added through another node.
     request.backend.barrier().await?;
     let at_once = {

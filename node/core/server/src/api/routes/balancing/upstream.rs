@@ -3,12 +3,11 @@
 use ledger::base::units::MAX_FIGURE;
 use ledger::model::asset::Asset;
 use ledger::model::balancing_rule::Rule;
-use protocol::response::books;
+use protocol::request;
 
-use crate::api::http::paging::{LIMIT, OFFSET};
 use crate::api::http::parse::{self, rounded};
 use crate::api::http::request::require_asset;
-use crate::api::http::spec::{ASSET, EPOCH, ReadScope, optional, schema};
+use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route};
 use crate::api::reader::Part;
 use crate::api::routes::asset::PresentRules;
@@ -18,32 +17,9 @@ use crate::api::wire;
 const MANY: usize = 1_000;
 
 pub(crate) const ROUTES: &[Route] = &[
-    Route {
-        name: "balancing.peers",
-        scope: ReadScope::Asset,
-        about: "The assets whose rule names this one: its direct downstream.",
-        params: &[ASSET, OFFSET, LIMIT],
-        response: schema::of::<Vec<books::asset::Asset>>,
-        handler: |request| Box::pin(peers(request)),
-        ..Route::READ
-    },
-    Route {
-        name: "balancing.getUpstream",
-        scope: ReadScope::Meter("assetId"),
-        about: "The upstream of an asset: the asset that it draws a deficit from or delivers a surplus to.",
-        params: &[
-            ASSET,
-            optional(
-                "energy",
-                schema::SIGNED,
-                "negative or not given: a deficit; otherwise a surplus",
-            ),
-            EPOCH,
-        ],
-        response: schema::of::<String>,
-        handler: |request| Box::pin(upstream(request)),
-        ..Route::READ
-    },
+    Route::new::<request::balancing::Peers>(|request| Box::pin(peers(request))).scope(ReadScope::Asset),
+    Route::new::<request::balancing::GetUpstream>(|request| Box::pin(upstream(request)))
+        .scope(ReadScope::Meter("assetId")),
 ];
 
 async fn peers(request: ApiRequest) -> Result<ApiResponse, ApiError> {

@@ -4,25 +4,17 @@ use billing::Stored as _;
 use billing::layout::{Ids, Observed};
 use ledger::crypto::jws::base64url;
 use ledger::{PublicKey, Refusal, Role};
+use protocol::request;
 use protocol::response::books::community::CommunityLayout;
 
-use crate::api::http::spec::{ReadScope, required, schema};
+use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
 
-pub(crate) const ROUTES: &[Route] = &[Route {
-    name: "community.layout",
-    scope: ReadScope::Filtered,
-    about: "A community's rules, contracts, terms and prices over all time, for `gridseal community plan`. It need not exist yet. \
-            The reader needs a role on its whole prefix.",
-    params: &[required(
-        "community",
-        schema::ID,
-        "the community's asset, `NAME/community`",
-    )],
-    response: schema::of::<CommunityLayout>,
-    handler: |request| Box::pin(layout(request)),
-    ..Route::READ
-}];
+pub(crate) const ROUTES: &[Route] =
+    &[
+        Route::new::<request::community::Layout>(|request| Box::pin(layout(request)))
+            .scope(ReadScope::Filtered),
+    ];
 
 async fn layout(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let invalid = |expected: String| request.params.invalid("community", expected);

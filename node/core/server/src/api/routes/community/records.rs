@@ -1,88 +1,40 @@
 //! Adds records, and lists communities, their documents and their runs.
 
 use billing::layout::Ids;
-use ledger::base::canonical::Canonical as _;
-use ledger::crypto::jws::{base64url, base64url_decode};
-use ledger::model::record::{Document, Record};
-use ledger::{Action, AssetId};
+use ledger::AssetId;
+use ledger::crypto::jws::base64url;
+use ledger::model::record::Document;
+use protocol::actions::community::record;
+use protocol::request;
 use protocol::response::books::community::{
     Communities, Documents, ListedCommunity, ListedDocument, ListedRun, RecordedRuns,
 };
-use protocol::response::books::write::Written;
 
-use super::scope::{ABOUT_MEMBER, COMMUNITY, Viewer, overlap};
-use crate::api::http::parse::{self, ParseError};
-use crate::api::http::spec::{ReadScope, optional, required, schema};
-use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Json, Route};
+use super::scope::{Viewer, overlap};
+use crate::api::http::parse;
+use crate::api::http::spec::ReadScope;
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
 use crate::api::wire::{Hex, outcome};
 use crate::community::{Community, months};
 
-const ABOUT_RECORD: &str = "the canonical bytes of a record, in base64url";
-
 pub(crate) const ROUTES: &[Route] = &[
-    Route {
-        name: "community.record",
-        about: "Adds a version of a community's terms or prices, or the `record` of a final `community.run`. A version that \
-                applies to a billed month also needs the admins.",
-        params: &[COMMUNITY, required("record", schema::STRING, ABOUT_RECORD)],
-        response: schema::of::<Written>,
-        refusals: &[
+    Route::new::<request::community::Record>(|request| Box::pin(outcome::write(request, record))).refusals(
+        &[
             "unknown_asset",
             "record_conflict",
             "run_unconfirmed",
             "not_admin",
             "rules_too_old",
         ],
-        to_action: Some(record),
-        handler: |request| Box::pin(outcome::write(request, record)),
-        ..Route::WRITE
-    },
-    Route {
-        name: "community.list",
-        scope: ReadScope::Filtered,
-        about: "The communities of which the reader may read all or some members.",
-        response: schema::of::<Communities>,
-        handler: |request| Box::pin(list(request)),
-        ..Route::READ
-    },
-    Route {
-        name: "community.records",
-        scope: ReadScope::Filtered,
-        about: "All versions of a community's terms and price series, oldest first. It needs a role on the whole community.",
-        params: &[
-            COMMUNITY,
-            optional(
-                "content",
-                schema::FLAG,
-                "include the content of each document's newest version",
-            ),
-        ],
-        response: schema::of::<Documents>,
-        refusals: &["missing_role"],
-        handler: |request| Box::pin(documents(request)),
-        ..Route::READ
-    },
-    Route {
-        name: "community.runs",
-        scope: ReadScope::Filtered,
-        about: "The recorded billing runs that have an invoice for `member`, or for any member that the reader may read.",
-        params: &[COMMUNITY, optional("member", schema::ID, ABOUT_MEMBER)],
-        response: schema::of::<RecordedRuns>,
-        refusals: &["missing_role", "cannot_bill"],
-        handler: |request| Box::pin(runs(request)),
-        ..Route::READ
-    },
+    ),
+    Route::new::<request::community::List>(|request| Box::pin(list(request))).scope(ReadScope::Filtered),
+    Route::new::<request::community::Records>(|request| Box::pin(documents(request)))
+        .scope(ReadScope::Filtered)
+        .refusals(&["missing_role"]),
+    Route::new::<request::community::Runs>(|request| Box::pin(runs(request)))
+        .scope(ReadScope::Filtered)
+        .refusals(&["missing_role", "cannot_bill"]),
 ];
-
-fn record(input: &Input) -> Result<Action, ApiError> {
-    let asset = input.params.required("community", parse::asset)?;
-    let record = input.params.required("record", |json: &Json| {
-        let record =
-            base64url_decode(&parse::string(json)?).and_then(|bytes| Record::from_bytes(&bytes).ok());
-        record.ok_or_else(|| ParseError::Expected(ABOUT_RECORD.to_owned()))
-    })?;
-    Ok(Action::Record { asset, record })
-}
 
 async fn list(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let assets: Vec<AssetId> = request

@@ -7,92 +7,38 @@ use ledger::base::canonical::Canonical as _;
 use ledger::crypto::digest::digest;
 use ledger::crypto::jws::base64url;
 use ledger::model::record::Record;
+use protocol::request;
+use protocol::request::common::MONTH;
 use protocol::response::books::run::{BillingRun, Checked, MemberInvoice, Obstacle, Polled, Proofs};
 use serde::Serialize;
 
-use super::scope::{ABOUT_MEMBER, COMMUNITY, Viewer, still_has_its_meters};
-use crate::api::http::paging::OFFSET;
+use super::scope::{Viewer, still_has_its_meters};
 use crate::api::http::parse::{self, ParseError};
-use crate::api::http::spec::{Param, ReadScope, limit_param, optional, required, schema};
+use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Page, Route};
 use crate::api::wire::Hex;
 use crate::community::{Community, Finished, Invoices, Query, RunError, RunStatus};
 
-const MONTH: Param = required("month", schema::STRING, "a calendar month, such as 2026-11");
 const JSON: &str = "application/json";
 /// Estimated memory for one invoice in a response, and for one proof.
 const INVOICE_BYTES: usize = 8 << 10;
 const PROOF_BYTES: usize = 200 << 10;
 
-const COMPUTED: Route = Route {
-    scope: ReadScope::Filtered,
-    refusals: &["missing_role", "cannot_bill"],
-    ..Route::READ_SEALED
-};
+const REFUSALS: &[&str] = &["missing_role", "cannot_bill"];
 
 pub(crate) const ROUTES: &[Route] = &[
-    Route {
-        name: "community.completeness",
-        about: "What a month lacks at present: values by meter and day, seals and prices. A member sees only its own meters. \
-                Repeat the request until it is `done`.",
-        params: &[COMMUNITY, MONTH],
-        response: schema::of::<Polled<Checked>>,
-        handler: |request| Box::pin(completeness(request)),
-        ..COMPUTED
-    },
-    Route {
-        name: "community.run",
-        about: "All invoices of a month: those of its recorded run, or else a draft. It changes nothing, and needs a role on the \
-                whole community. Repeat the request until it is `done`.",
-        params: &[
-            COMMUNITY,
-            MONTH,
-            optional(
-                "final",
-                schema::FLAG,
-                "have a quorum compute and sign it, for `community.record`",
-            ),
-            optional(
-                "allow_missing",
-                schema::FLAG,
-                "with `final`: even if meter values are missing",
-            ),
-        ],
-        response: schema::of::<Polled<BillingRun>>,
-        handler: |request| Box::pin(run(request)),
-        ..COMPUTED
-    },
-    Route {
-        name: "community.invoice",
-        about: "A member's invoice for a billed month with its proof, or its draft so far. Repeat the request until it is `done`.",
-        params: &[
-            COMMUNITY,
-            MONTH,
-            required("member", schema::ID, ABOUT_MEMBER),
-            optional(
-                "format",
-                r#"{"type":"string","enum":["json","proof","html"]}"#,
-                "once it is done, respond with only the `proof`, or with the invoice as a page",
-            ),
-        ],
-        response: schema::of::<Polled<MemberInvoice>>,
-        refusals: &["missing_role", "cannot_bill", "unknown_invoice"],
-        handler: |request| Box::pin(invoice(request)),
-        ..COMPUTED
-    },
-    Route {
-        name: "community.proofs",
-        about: "The proofs of `community.run`, each with its invoice; a draft's are unsigned. Repeat the request until it is `done`.",
-        params: &[
-            COMMUNITY,
-            MONTH,
-            limit_param("maximum number of proofs; at most and by default 100"),
-            OFFSET,
-        ],
-        response: schema::of::<Polled<Proofs>>,
-        handler: |request| Box::pin(proofs(request)),
-        ..COMPUTED
-    },
+    Route::new::<request::community::Completeness>(|request| Box::pin(completeness(request)))
+        .scope(ReadScope::Filtered)
+        .refusals(REFUSALS),
+    Route::new::<request::community::Run>(|request| Box::pin(run(request)))
+        .scope(ReadScope::Filtered)
+        .refusals(REFUSALS),
+    Route::new::<request::community::Invoice>(|request| Box::pin(invoice(request)))
+        .scope(ReadScope::Filtered)
+        .refusals(&["missing_role", "cannot_bill", "unknown_invoice"]),
+    Route::new::<request::community::Proofs>(|request| Box::pin(proofs(request)))
+        .scope(ReadScope::Filtered)
+        .refusals(REFUSALS),
 ];
 
 fn month(json: &Json) -> Result<Month, ParseError> {

@@ -5,19 +5,12 @@ use std::ops::Range;
 use billing::layout::Ids;
 use billing::{Month, Terms};
 use ledger::{AssetId, Ledger, Refusal, Role};
+use protocol::request::community::{COMMUNITY, MEMBER};
 
 use crate::api::guard;
 use crate::api::http::parse::{self, ParseError};
-use crate::api::http::spec::{Param, required, schema};
 use crate::api::http::{ApiError, ApiRequest, Json};
 use crate::api::reader::{Part, Reader};
-
-pub(super) const COMMUNITY: Param = required(
-    "community",
-    schema::ID,
-    "the community's asset, such as `street/community`",
-);
-pub(super) const ABOUT_MEMBER: &str = "the member's asset, or its id within the community";
 
 /// A community, as one reader sees it.
 pub(super) struct Viewer {
@@ -70,7 +63,7 @@ impl Viewer {
         let asset = self
             .ids
             .member(id)
-            .map_err(|_| request.params.invalid("member", ABOUT_MEMBER))?;
+            .map_err(|_| request.params.invalid("member", MEMBER.about))?;
         guard::require(&request.ledger(), self.reader, Part::Whole, &asset)?;
         Ok(id.to_owned())
     }

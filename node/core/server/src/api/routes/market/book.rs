@@ -5,11 +5,12 @@ use std::sync::Arc;
 
 use ledger::Timestamp;
 use ledger::market::{Cleared, Position, Side};
+use protocol::actions::market::market_and_epoch;
+use protocol::request;
 use protocol::response::books::market::{Curves, FilledOrder, OrderBook, PriceLevel};
 
-use super::{DELIVERY, MARKET, market_and_epoch, require_market};
-use crate::api::http::paging::OFFSET;
-use crate::api::http::spec::{ReadScope, limit_param, schema};
+use super::require_market;
+use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route};
 use crate::api::reader::Part;
 
@@ -18,22 +19,11 @@ const MAX_PAGE: usize = 10_000;
 /// The memory that a response needs for each order of the book, in bytes.
 const ORDER_BYTES: usize = 128;
 
-pub(crate) const ROUTES: &[Route] = &[Route {
-    name: "market.book",
-    scope: ReadScope::Filtered,
-    about: "A cleared book: all of it for a reader of the market's asset, else the orders of members that the key may read. \
-            Until it clears, it shows no orders to anybody.",
-    params: &[
-        MARKET,
-        DELIVERY,
-        limit_param("maximum number of orders; default 1000, at most 10000"),
-        OFFSET,
-    ],
-    response: schema::of::<OrderBook>,
-    refusals: &["unknown_market"],
-    handler: |request| Box::pin(book(request)),
-    ..Route::READ_SEALED
-}];
+pub(crate) const ROUTES: &[Route] = &[
+    Route::new::<request::market::Book>(|request| Box::pin(book(request)))
+        .scope(ReadScope::Filtered)
+        .refusals(&["unknown_market"]),
+];
 
 fn curves(cleared: &Cleared) -> Curves {
     let levels = |side: Side| {

@@ -5,59 +5,28 @@ use std::ops::RangeInclusive;
 use ledger::market::{BookState, ClearingSummary};
 use ledger::state::markets::Market;
 use ledger::{AssetId, Epoch, Ledger, Timestamp};
+use protocol::actions::market::market_and_epoch;
+use protocol::request;
 use protocol::response::books::market::{ClearingCertificate, MemberFill, ProvedClearing, Summary};
 
-use super::{DELIVERY, MARKET, market_and_epoch, require_market, require_member};
+use super::{require_market, require_member};
 use crate::api::guard;
 use crate::api::http::epochs::{DayEdge, dated};
-use crate::api::http::spec::{ASSET, Param, ReadScope, limit_param, optional, schema};
+use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
 use crate::api::reader::Part;
 use crate::base::id_text::quoted_id;
 
-const FROM: Param = optional("from", schema::DATED, "the first epoch, or a date");
-const TO: Param = optional(
-    "to",
-    schema::DATED,
-    "the last epoch, or a date; lower it for older results",
-);
-const LIMIT: Param = limit_param("maximum number of epochs; default 100, at most 1000");
-
 pub(crate) const ROUTES: &[Route] = &[
-    Route {
-        name: "market.clearings",
-        scope: ReadScope::KnownKey,
-        about: "Prices and volumes, newest first. An epoch without orders has no clearing.",
-        params: &[MARKET, FROM, TO, LIMIT],
-        response: schema::of::<Vec<Summary>>,
-        refusals: &["unknown_market"],
-        handler: |request| Box::pin(clearings(request)),
-        ..Route::READ_SEALED
-    },
-    Route {
-        name: "market.clearing",
-        scope: ReadScope::Filtered,
-        about: "A clearing with its proof, for `gridseal verify`. It waits a few seconds for the certificate.",
-        params: &[
-            MARKET,
-            DELIVERY,
-            optional("assetId", schema::ID, "also prove this member's fill"),
-        ],
-        response: schema::of::<ProvedClearing>,
-        refusals: &["unknown_market", "not_admitted", "not_cleared"],
-        handler: |request| Box::pin(clearing(request)),
-        ..Route::READ_SEALED
-    },
-    Route {
-        name: "market.fills",
-        scope: ReadScope::Asset,
-        about: "A member's fill and imbalance in each clearing, newest first. Payments are in millionths, and negative if received.",
-        params: &[MARKET, ASSET, FROM, TO, LIMIT],
-        response: schema::of::<Vec<MemberFill>>,
-        refusals: &["unknown_market", "not_admitted"],
-        handler: |request| Box::pin(fills(request)),
-        ..Route::READ_SEALED
-    },
+    Route::new::<request::market::Clearings>(|request| Box::pin(clearings(request)))
+        .scope(ReadScope::KnownKey)
+        .refusals(&["unknown_market"]),
+    Route::new::<request::market::Clearing>(|request| Box::pin(clearing(request)))
+        .scope(ReadScope::Filtered)
+        .refusals(&["unknown_market", "not_admitted", "not_cleared"]),
+    Route::new::<request::market::Fills>(|request| Box::pin(fills(request)))
+        .scope(ReadScope::Asset)
+        .refusals(&["unknown_market", "not_admitted"]),
 ];
 
 /// The clearings that a request asks for.
@@ -77,7 +46,9 @@ impl Selection {
             .optional("to", dated(epoch_ms, DayEdge::Last))?
             .unwrap_or(last);
         if to < from {
-            return Err(params.invalid("to", format_args!("an epoch that isn't before `from`, {from}")));
+            return Err(params
+                .invalid("to", format_args!("an epoch that isn't before `from`, {from}"))
+                .into());
         }
         let limit = params.optional("limit", parse::page(1000))?.unwrap_or(100);
         Ok(Selection {

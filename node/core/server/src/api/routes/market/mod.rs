@@ -6,25 +6,10 @@ pub(crate) mod orders;
 pub(crate) mod terms;
 
 use ledger::state::markets::Market;
-use ledger::{AssetId, Epoch, Ledger};
+use ledger::{AssetId, Ledger};
 
-use crate::api::http::epochs::{self, DayEdge};
-use crate::api::http::params::Params;
-use crate::api::http::spec::{Param, required, schema};
-use crate::api::http::{ApiError, Input, parse};
+use crate::api::http::ApiError;
 use crate::base::id_text::quoted_id;
-
-const MARKET: Param = required("marketId", schema::ID, "the market");
-const DELIVERY: Param = required("epoch", schema::DATED, "the epoch of delivery, or a time in it");
-
-/// The market and the epoch that a request, or an item of its batch, names.
-fn market_and_epoch(input: &Input, params: &Params) -> Result<(AssetId, Epoch), ApiError> {
-    let market = params.required("marketId", parse::asset)?;
-    Ok((
-        market,
-        params.required("epoch", epochs::dated(input.limits.epoch_ms, DayEdge::First))?,
-    ))
-}
 
 fn require_market<'a>(ledger: &'a Ledger, id: &AssetId) -> Result<&'a Market, ApiError> {
     ledger.market(id).ok_or_else(|| ApiError::NotFound {

@@ -1,39 +1,22 @@
 //! Placing a member's orders, and looking them up.
 
-use ledger::base::units::MAX_FIGURE;
-use ledger::market::{BookState, Order, OrderList, Side};
+use ledger::market::BookState;
 use ledger::{Action, AssetId, Epoch, Outcome, PublicKey, Role, Timestamp};
+use protocol::actions::market::{many_lists, market_and_epoch, one_list};
+use protocol::request;
 use protocol::response::books::market::{LimitOrder, MemberOrders};
 use protocol::response::books::write::AcceptedOrders;
 
-use super::{DELIVERY, MARKET, market_and_epoch, require_member};
+use super::require_member;
 use crate::api::http::error::Denial;
-use crate::api::http::params::Params;
-use crate::api::http::parse::{self, ParseError, list, whole, word};
+use crate::api::http::parse;
 use crate::api::http::request::ToAction;
-use crate::api::http::spec::{ASSET, Body, Param, ReadScope, required, schema};
-use crate::api::http::{ApiError, ApiRequest, ApiResponse, Input, Json, Route};
+use crate::api::http::spec::ReadScope;
+use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
 use crate::api::reader::{Part, Reader};
 use crate::api::wire::outcome;
 use crate::backend::Receipt;
 use crate::base::id_text::quoted_id;
-
-const LIST: &[Param] = &[
-    MARKET,
-    ASSET,
-    DELIVERY,
-    required(
-        "revision",
-        schema::LIMIT,
-        "higher than that of the orders to replace",
-    ),
-    required(
-        "orders",
-        r#"{"type":"array","items":{"type":"object","required":["side","energy","price"],"additionalProperties":false,"properties":{
-            "side":{"type":"string","enum":["bid","offer"]},"energy":{"type":"integer","minimum":1},"price":{"type":"integer"}}}}"#,
-        "limit orders, in Wh and millionths per kWh; an empty list cancels",
-    ),
-];
 
 const REFUSALS: &[&str] = &[
     "unknown_market",
@@ -53,89 +36,13 @@ const REFUSALS: &[&str] = &[
 ];
 
 pub(crate) const ROUTES: &[Route] = &[
-    Route {
-        name: "market.setOrders",
-        about: "Replaces a member's orders for an epoch, until its gate. After a refusal the earlier orders stay.",
-        params: LIST,
-        response: schema::of::<AcceptedOrders>,
-        refusals: REFUSALS,
-        to_action: Some(one_list),
-        handler: |request| Box::pin(set(request, one_list)),
-        ..Route::WRITE
-    },
-    Route {
-        name: "market.setOrdersMany",
-        body: Body::Items,
-        about: "market.setOrders for several members or epochs, all or none.",
-        params: LIST,
-        response: schema::of::<AcceptedOrders>,
-        refusals: REFUSALS,
-        to_action: Some(many_lists),
-        handler: |request| Box::pin(set(request, many_lists)),
-        ..Route::WRITE
-    },
-    Route {
-        name: "market.orders",
-        scope: ReadScope::Asset,
-        about: "A member's orders and their revision. Before the gate, a private read needs the role operator on the member.",
-        params: &[MARKET, ASSET, DELIVERY],
-        response: schema::of::<MemberOrders>,
-        refusals: &["unknown_market", "not_admitted"],
-        handler: |request| Box::pin(get(request)),
-        ..Route::READ
-    },
+    Route::new::<request::market::SetOrders>(|request| Box::pin(set(request, one_list))).refusals(REFUSALS),
+    Route::new::<request::market::SetOrdersMany>(|request| Box::pin(set(request, many_lists)))
+        .refusals(REFUSALS),
+    Route::new::<request::market::Orders>(|request| Box::pin(get(request)))
+        .scope(ReadScope::Asset)
+        .refusals(&["unknown_market", "not_admitted"]),
 ];
-
-/// Parses an order. Fractions are refused instead of rounded: they suggest kWh or cents, and an order is binding.
-fn order(json: &Json) -> Result<Order, ParseError> {
-    let is_known = |name: &String| ["side", "energy", "price"].contains(&name.as_str());
-    let fields = match json {
-        Json::Object(fields) if fields.keys().all(is_known) => fields,
-        _ => {
-            return Err(ParseError::Expected(
-                "an object with only side, energy and price".to_owned(),
-            ));
-        }
-    };
-    let field = |name: &str| fields.get(name).unwrap_or(&Json::Null);
-    let locate =
-        |error: ParseError, name: &str, hint: &str| error.and(hint).within(format!(".{name}"), field(name));
-    Ok(Order {
-        side: word(Side::ALL, Side::as_str)(field("side"))
-            .map_err(|error| locate(error, "side", ": a bid buys, an offer sells"))?,
-        energy: whole(0, MAX_FIGURE)(field("energy"))
-            .map_err(|error| locate(error, "energy", ", in Wh: 1.5 kWh are 1500"))?,
-        price: whole(-MAX_FIGURE, MAX_FIGURE)(field("price"))
-            .map_err(|error| locate(error, "price", ", in millionths per kWh: 0.12 are 120000"))?,
-    })
-}
-
-fn order_list(input: &Input, params: &Params) -> Result<OrderList, ApiError> {
-    const ORDERS: &str = r#"a list such as [{"side": "bid", "energy": 500, "price": 250000}]"#;
-    let (market, epoch) = market_and_epoch(input, params)?;
-    // `list` would parse `{}` as an empty list, which would cancel the member's orders.
-    let orders = |json: &Json| match json {
-        Json::Object(fields) if fields.is_empty() => Err(ParseError::Expected(ORDERS.to_owned())),
-        _ => list(ORDERS, order)(json),
-    };
-    Ok(OrderList {
-        market,
-        asset: params.required("assetId", parse::asset)?,
-        epoch,
-        revision: params.required("revision", whole(1, MAX_FIGURE))?.unsigned_abs(),
-        orders: params.required("orders", orders)?,
-    })
-}
-
-fn one_list(input: &Input) -> Result<Action, ApiError> {
-    let lists = vec![order_list(input, &input.params)?];
-    Ok(Action::SetOrders { lists })
-}
-
-fn many_lists(input: &Input) -> Result<Action, ApiError> {
-    let lists = input.items("members' orders", |_, params| order_list(input, params))?;
-    Ok(Action::SetOrders { lists })
-}
 
 async fn set(request: ApiRequest, to_action: ToAction) -> Result<ApiResponse, ApiError> {
     let action = to_action(&request)?;

@@ -6,12 +6,12 @@ use ledger::log::outcome::Missing;
 use ledger::model::contract::{Contract, Status};
 use ledger::state::access::Pending;
 use ledger::{Action, Ledger, PublicKey, Role};
+use protocol::request;
 use protocol::response::Hex;
 use protocol::response::node::pending::{Waiting, WaitingAction, WaitingSeal};
 
 use super::pending_values;
-use crate::api::http::paging::OFFSET;
-use crate::api::http::spec::{ReadScope, limit_param, optional, schema};
+use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route, parse};
 use crate::api::reader::{Part, Reader};
 use crate::api::wire;
@@ -22,34 +22,11 @@ use crate::keys::identity::key_x;
 /// The maximum size in bytes of an action whose encoding is included in a list.
 const LISTED_BYTES: usize = 4096;
 
-pub(crate) const ROUTES: &[Route] = &[Route {
-    name: "access.pending",
-    scope: ReadScope::Filtered,
-    about: "What waits for a key: `actions` that lack its signature, `proposals` offered to its assets, and ended epochs whose seals \
-            lack its audit `approvals`. `limit` and `offset` apply to each of the three lists.",
-    params: &[
-        optional(
-            "key",
-            schema::KEY,
-            "whose signature is awaited; by default the token's key, or anybody's where reads need no token",
-        ),
-        optional(
-            "signed",
-            schema::FLAG,
-            "list instead what the key has signed or proposed, and others have not",
-        ),
-        optional(
-            "digest",
-            schema::DIGEST,
-            "only the action with this digest, whomever it waits for, with all its bytes",
-        ),
-        limit_param("maximum number of items in each list; default 100, at most 1000"),
-        OFFSET,
-    ],
-    response: schema::of::<Waiting>,
-    handler: |request| Box::pin(pending(request)),
-    ..Route::READ
-}];
+pub(crate) const ROUTES: &[Route] =
+    &[
+        Route::new::<request::access::Pending>(|request| Box::pin(pending(request)))
+            .scope(ReadScope::Filtered),
+    ];
 
 /// Whether the action still needs a signature that this key can give.
 fn awaits(ledger: &Ledger, key: &PublicKey, pending: &Pending, missing: &Missing) -> bool {

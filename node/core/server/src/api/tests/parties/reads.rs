@@ -5,6 +5,7 @@ use serde_json::json;
 use super::*;
 use crate::api::guard;
 use crate::api::http::Route;
+use crate::api::http::spec::Access;
 
 fn names<'a>(list: &'a Value, field: &str) -> Vec<&'a str> {
     let items = list.as_array().expect("a list").iter();
@@ -81,7 +82,11 @@ fn a_prefix_of_the_roots_id_does_not_open_its_journal() {
 #[test]
 fn a_route_without_a_scope_is_closed() {
     let client = Client::joint();
-    for route in [Route::READ, Route::READ_SEALED, Route::LOCAL] {
+    for spec in protocol::request::ALL
+        .iter()
+        .filter(|spec| spec.access != Access::Write)
+    {
+        let route = Route::from_spec(*spec);
         let refused = guard::token(&*client.solo, &route, &Default::default()).err();
         assert_eq!(refused.map(|error| error.status().1), Some("route_closed"));
     }
