@@ -1,38 +1,6 @@
-//! Formats tables for a terminal: columns as wide as their widest cell, numbers right-aligned.
+//! Formats tables and their numbers for a terminal.
 
-/// Lines of a table; `right` says which columns hold numbers.
-pub(in crate::cli) fn render(head: &[&str], right: &[bool], rows: &[Vec<String>]) -> String {
-    let width = |column: usize| {
-        let cells = rows
-            .iter()
-            .filter_map(|row| row.get(column))
-            .map(|cell| cell.chars().count());
-        cells
-            .chain(head.get(column).map(|cell| cell.chars().count()))
-            .max()
-            .unwrap_or(0)
-    };
-    let line = |cells: &[String]| {
-        let padded: Vec<String> = cells
-            .iter()
-            .enumerate()
-            .map(|(column, cell)| {
-                let gap = " ".repeat(width(column) - cell.chars().count().min(width(column)));
-                if right.get(column).copied().unwrap_or(false) {
-                    gap + cell
-                } else {
-                    cell.clone() + &gap
-                }
-            })
-            .collect();
-        padded.join("  ").trim_end().to_owned()
-    };
-    let head: Vec<String> = head.iter().map(|&cell| cell.to_owned()).collect();
-    let lines: Vec<String> = std::iter::once(line(&head))
-        .chain(rows.iter().map(|row| line(row)))
-        .collect();
-    lines.join("\n")
-}
+pub(in crate::cli) use proofs::table::render;
 
 /// Formats an integer with a space every three digits: 1 234 567.
 pub(in crate::cli) fn thousands(number: i128) -> String {
@@ -55,18 +23,6 @@ pub(in crate::cli) fn whole_kwh(watt_hours: i64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn columns_line_up() {
-        let rows = vec![
-            vec!["a".to_owned(), "7".to_owned()],
-            vec!["long".to_owned(), "1234".to_owned()],
-        ];
-        assert_eq!(
-            render(&["who", "n"], &[false, true], &rows),
-            "who      n\na        7\nlong  1234"
-        );
-    }
 
     #[test]
     fn digits_are_grouped_in_threes() {

@@ -24,3 +24,5 @@ pub mod genesis;
 pub mod jwks;
 pub mod jwt;
 pub mod keys;
+#[doc(hidden)]
+pub mod table;

@@ -39,22 +39,16 @@ fn wrap(text: &str, out: &mut String) {
 }
 
 fn table(table: &Table, out: &mut String) {
-    let mut rows: Vec<Vec<String>> = vec![table.head.iter().copied().map(visible).collect()];
-    rows.extend(
-        table
-            .rows
-            .iter()
-            .map(|row| row.iter().map(|cell| visible(cell)).collect()),
-    );
-    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max();
-    let widths: Vec<usize> = (0..table.head.len()).filter_map(width).collect();
-    for row in &rows {
-        let pad = |(column, (cell, &width)): (usize, (&String, &usize))| match column < table.numbers_from {
-            true => format!("{cell:<width$}"),
-            false => format!("{cell:>width$}"),
-        };
-        let cells: Vec<String> = row.iter().zip(&widths).enumerate().map(pad).collect();
-        out.push_str(cells.join("  ").trim_end());
-        out.push('\n');
-    }
+    let head: Vec<String> = table.head.iter().copied().map(visible).collect();
+    let head: Vec<&str> = head.iter().map(String::as_str).collect();
+    let right: Vec<bool> = (0..head.len())
+        .map(|column| column >= table.numbers_from)
+        .collect();
+    let rows: Vec<Vec<String>> = table
+        .rows
+        .iter()
+        .map(|row| row.iter().map(|cell| visible(cell)).collect())
+        .collect();
+    out.push_str(&crate::table::render(&head, &right, &rows));
+    out.push('\n');
 }
