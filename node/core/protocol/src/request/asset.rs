@@ -76,3 +76,29 @@ pub struct Rule {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub to: Option<String>,
 }
+
+impl Rule {
+    /// Draws a deficit from `upstream`, as a consumer does.
+    pub fn draws_from(upstream: &str) -> Self {
+        Self {
+            from: Some(upstream.to_owned()),
+            to: None,
+        }
+    }
+
+    /// Delivers a surplus to `upstream`, as a producer does.
+    pub fn delivers_to(upstream: &str) -> Self {
+        Self {
+            from: None,
+            to: Some(upstream.to_owned()),
+        }
+    }
+
+    /// Uses one upstream for both directions.
+    pub fn both(upstream: &str) -> Self {
+        Self {
+            from: Some(upstream.to_owned()),
+            to: Some(upstream.to_owned()),
+        }
+    }
+}

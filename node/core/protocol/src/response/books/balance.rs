@@ -134,6 +134,16 @@ pub enum AnyBalance {
     Open(Box<OpenBalance>),
 }
 
+impl AnyBalance {
+    /// The fields that open and sealed balances have in common.
+    pub fn totals(&self) -> &OpenBalance {
+        match self {
+            Self::Sealed(sealed) => &sealed.balance,
+            Self::Open(open) => open,
+        }
+    }
+}
+
 impl<'de> Deserialize<'de> for AnyBalance {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         let fields = Fields::deserialize(from)?;

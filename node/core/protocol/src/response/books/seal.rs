@@ -27,13 +27,14 @@ pub struct Held {
 }
 
 /// The result of sealing an epoch.
+// A client that only counts the seals can skip decoding them with `serde::de::IgnoredAny`.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
-pub struct EpochSealed {
+pub struct EpochSealed<Seal = AnySeal> {
     #[serde(deserialize_with = "Option::deserialize")]
     pub block: Option<u64>,
     pub held: Vec<Held>,
     pub index: u64,
-    pub seals: Vec<AnySeal>,
+    pub seals: Vec<Seal>,
 }
 
 /// A whole seal, or with `brief` only its id and digest.

@@ -66,7 +66,7 @@ fn as_text<S: Serializer>(id: &StatementId, out: S) -> Result<S::Ok, S::Error> {
 }
 
 fn from_text<'de, D: Deserializer<'de>>(from: D) -> Result<StatementId, D::Error> {
-    let text = String::deserialize(from)?;
+    let text = Text::deserialize(from)?;
     let id = text.split_once('.').and_then(|(index, position)| {
         Some(StatementId {
             index: index.parse().ok()?,
