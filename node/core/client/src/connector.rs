@@ -11,7 +11,6 @@ use hyper::Uri;
 use hyper_util::client::legacy::connect::{Connected, Connection, HttpConnector};
 use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
-use raft::BoxStream;
 use rustls::pki_types::ServerName;
 use rustls::{CertificateError, ClientConfig, RootCertStore};
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -20,13 +19,13 @@ use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-use crate::base::config::split_scheme;
-use crate::base::https::{certificates, provider};
+use crate::address::split_scheme;
+use crate::https::{certificates, provider};
 
 /// The timeout for opening a connection, and separately for its TLS handshake.
-pub(super) const CONNECT: Duration = Duration::from_secs(5);
+pub(crate) const CONNECT: Duration = Duration::from_secs(5);
 
-/// The certificates that this process trusts besides the system's, and the configuration once it was needed.
+/// The certificates that this process trusts besides the system's, and the TLS configuration, which is built on first use.
 static TRUST: Mutex<(RootCertStore, Option<Arc<ClientConfig>>)> =
     Mutex::new((RootCertStore { roots: Vec::new() }, None));
 
@@ -65,7 +64,7 @@ fn config() -> io::Result<Arc<ClientConfig>> {
 ///
 /// # Errors
 /// The network's error; `InvalidData` if the certificate is refused or the port doesn't serve HTTPS.
-pub async fn connect(address: &str) -> io::Result<BoxStream> {
+pub async fn connect(address: &str) -> io::Result<Box<dyn Socket>> {
     let (https, authority) = split_scheme(address);
     let stream = TcpStream::connect(authority).await?;
     stream.set_nodelay(true)?;
@@ -91,7 +90,9 @@ fn explain(error: io::Error) -> io::Error {
         Some(InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature)) => {
             "the certificate's issuer is not trusted; name its certificate with --ca FILE, or as tls.ca in the cluster file"
         }
-        Some(InvalidCertificate(why)) if format!("{why:?}").contains("CaUsedAsEndEntity") => {
+        Some(InvalidCertificate(CertificateError::Other(other)))
+            if matches!(other.0.downcast_ref(), Some(webpki::Error::CaUsedAsEndEntity)) =>
+        {
             "the node presents a CA's certificate; it needs one with basicConstraints CA:FALSE"
         }
         Some(InvalidMessage(_)) => "this port doesn't serve HTTPS; try the address without https://",
@@ -100,12 +101,12 @@ fn explain(error: io::Error) -> io::Error {
     io::Error::new(error.kind(), why)
 }
 
-/// A connection of the pool.
-pub(super) trait Pooled: AsyncRead + AsyncWrite + Send + Unpin {}
+/// A connection to a node, with or without TLS.
+pub trait Socket: AsyncRead + AsyncWrite + Send + Unpin {}
 
-impl<T: AsyncRead + AsyncWrite + Send + Unpin> Pooled for T {}
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Socket for T {}
 
-impl Connection for Box<dyn Pooled> {
+impl Connection for Box<dyn Socket> {
     fn connected(&self) -> Connected {
         Connected::new()
     }
@@ -113,10 +114,10 @@ impl Connection for Box<dyn Pooled> {
 
 /// Opens the connections of a pool.
 #[derive(Clone, Debug)]
-pub(super) struct Connector(HttpConnector);
+pub(crate) struct Connector(HttpConnector);
 
 impl Connector {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let mut tcp = HttpConnector::new();
         tcp.set_nodelay(true);
         tcp.set_connect_timeout(Some(CONNECT));
@@ -126,7 +127,7 @@ impl Connector {
 }
 
 impl tower::Service<Uri> for Connector {
-    type Response = TokioIo<Box<dyn Pooled>>;
+    type Response = TokioIo<Box<dyn Socket>>;
     type Error = Box<dyn std::error::Error + Send + Sync>;
     type Future = BoxFuture<'static, Result<Self::Response, Self::Error>>;
 
@@ -138,7 +139,7 @@ impl tower::Service<Uri> for Connector {
         let connecting = self.0.call(uri.clone());
         Box::pin(async move {
             let stream = connecting.await?.into_inner();
-            let stream: Box<dyn Pooled> = match uri.scheme_str() {
+            let stream: Box<dyn Socket> = match uri.scheme_str() {
                 Some("https") => Box::new(secure(stream, uri.host().unwrap_or_default()).await?),
                 _ => Box::new(stream),
             };

@@ -1,18 +1,22 @@
-//! How a client identifies itself. Signing needs the API's parsers, so it is implemented above both, in `crate::signing`.
+//! How a client identifies itself: not at all, with a reader token, or with a key.
 
-use futures::future::BoxFuture;
+use std::time::Duration;
+
+use ed25519_dalek::SigningKey;
 use hyper::header::HeaderValue;
-use ledger::{Nonce, PublicKey, Timestamp};
+use ledger::base::canonical::Canonical as _;
+use ledger::{Action, Genesis, PublicKey};
 
-use super::{ApiRequest, Client, Error, RawResponse};
+use crate::signing::{BUILT_ACTION, KeySigner};
+use crate::{ApiRequest, ApiResponse, Client, Error};
 
 pub(crate) enum Credentials {
     None,
     Token(String),
-    Key(Box<dyn Signer>),
+    Key(Box<KeySigner>),
 }
 
-// A token is a secret.
+// Written by hand, so that no token or secret key reaches a log.
 impl std::fmt::Debug for Credentials {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
@@ -23,37 +27,52 @@ impl std::fmt::Debug for Credentials {
     }
 }
 
-/// The result of one attempt. The inner error is a network failure or a timeout.
-pub(crate) type Attempt = Result<Result<RawResponse, String>, Error>;
+impl Client {
+    /// Signs every write with this key, and sends a reader token with every request. A node of another cluster than that of
+    /// `genesis` is refused; without a genesis, the first node that responds says which cluster it is.
+    ///
+    /// Writes must be named `service.action`, not by a path.
+    #[must_use]
+    pub fn with_key(self, key: SigningKey, genesis: Option<&Genesis>) -> Self {
+        let credentials = Credentials::Key(Box::new(KeySigner::new(key, genesis)));
+        Self { credentials, ..self }
+    }
 
-/// Signs writes and reader tokens.
-pub(crate) trait Signer: Send + Sync {
-    fn public(&self) -> PublicKey;
+    /// The public key of the client's signing key, if it has one.
+    #[must_use]
+    pub fn signer(&self) -> Option<PublicKey> {
+        match &self.credentials {
+            Credentials::Key(signer) => Some(signer.public()),
+            _ => None,
+        }
+    }
 
-    /// Makes one attempt of a call at one node.
-    fn attempt<'a>(
-        &'a self,
-        client: &'a Client,
-        node: usize,
-        request: &'a ApiRequest,
-        state: &'a mut CallState,
-    ) -> BoxFuture<'a, Attempt>;
+    /// A reader token for other programs, such as a browser, valid for this long from the ledger's time.
+    ///
+    /// # Errors
+    /// If the client has no key, or no node of its cluster responds.
+    pub async fn token(&self, lifetime: Duration) -> Result<String, Error> {
+        let Credentials::Key(signer) = &self.credentials else {
+            return Err(Error::Impossible("a token needs a key to sign it".to_owned()));
+        };
+        let lifetime_ms = u64::try_from(lifetime.as_millis()).unwrap_or(u64::MAX);
+        signer.token(self, lifetime_ms).await
+    }
 
-    /// A reader token that is valid for `lifetime_ms`.
-    fn token<'a>(&'a self, client: &'a Client, lifetime_ms: u64) -> BoxFuture<'a, Result<String, Error>>;
+    /// Signs and submits an action, with the retries of [`Client::call`].
+    ///
+    /// # Errors
+    /// As [`Client::call`]; [`Error::Impossible`] if the client has no key.
+    pub async fn submit(&self, action: &Action) -> Result<ApiResponse, Error> {
+        if self.signer().is_none() {
+            return Err(Error::Impossible("an action needs a key to sign it".to_owned()));
+        }
+        let request = ApiRequest::bytes(BUILT_ACTION, "", action.to_bytes().into());
+        self.call(0, &request).await
+    }
 }
 
-/// The state that the attempts of one signed write share, so that it takes effect once.
-#[derive(Debug, Default)]
-pub(crate) struct CallState {
-    /// Random bits, for a request without an Idempotency-Key.
-    pub(crate) nonce: Option<Nonce>,
-    pub(crate) not_after: Option<Timestamp>,
-    /// Whether an attempt may have taken effect without saying so.
-    pub(crate) uncertain: bool,
-}
-
-pub(super) fn bearer(token: &str) -> Result<HeaderValue, Error> {
+pub(crate) fn bearer(token: &str) -> Result<HeaderValue, Error> {
     let mut value = HeaderValue::try_from(format!("Bearer {token}")).map_err(|_| {
         Error::Impossible(
             "the token has characters that no token has; `gridseal token` prints one".to_owned(),

@@ -14,11 +14,11 @@ use hyper_util::rt::TokioExecutor;
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
-use super::connector::{CONNECT, Connector};
-use super::response::{ApiResponse, RawResponse};
-use super::simulator::Simulator;
-use super::{Error, environment};
-use crate::base::config::{api_url, split_scheme};
+use crate::address::{api_url, split_scheme};
+use crate::connector::{CONNECT, Connector};
+use crate::response::{ApiResponse, RawResponse};
+use crate::simulator::Simulator;
+use crate::{Error, environment};
 
 /// How long an unresponsive or unready node is tried last.
 const AVOID: Duration = Duration::from_secs(60);
@@ -27,7 +27,7 @@ const SIMULATED_TIMEOUT: Duration = Duration::from_secs(1);
 /// The maximum number of JSON values in a size-limited response. A parsed value can take a hundred times its encoded size.
 const MAX_VALUES: usize = 100_000;
 
-pub(super) enum SendError {
+pub(crate) enum SendError {
     /// A network failure or a timeout.
     Failed(String),
     /// The response exceeds this limit.
@@ -41,12 +41,12 @@ impl<T: Into<String>> From<T> for SendError {
 }
 
 #[derive(Debug)]
-pub(super) struct Endpoint {
+pub(crate) struct Endpoint {
     address: String,
     /// Resends a request only if a pooled connection closed before any of it was written.
     pool: Client<Connector, Full<Bytes>>,
     /// The maximum size of a response, in bytes.
-    pub(super) limit: Option<usize>,
+    pub(crate) limit: Option<usize>,
     /// The time at which the node was found unresponsive; `None` if it has responded since.
     silent_at: Mutex<Option<Instant>>,
     /// The time at which the node was found unready. Responses don't clear it, because a cut-off node still answers some requests.
@@ -58,7 +58,7 @@ pub(super) struct Endpoint {
 }
 
 impl Endpoint {
-    pub(super) fn new(address: String) -> Self {
+    pub(crate) fn new(address: String) -> Self {
         let pool = Client::builder(TokioExecutor::new()).build(Connector::new());
         Self {
             address,
@@ -71,31 +71,31 @@ impl Endpoint {
         }
     }
 
-    pub(super) fn mark_silent(&self) {
+    pub(crate) fn mark_silent(&self) {
         *self.silent_at.lock() = Some(environment::instant());
     }
 
-    pub(super) fn was_silent(&self) -> bool {
+    pub(crate) fn was_silent(&self) -> bool {
         let silent_at = *self.silent_at.lock();
         silent_at.is_some_and(|at| environment::instant() - at < AVOID)
     }
 
-    pub(super) fn mark_unready(&self) {
+    pub(crate) fn mark_unready(&self) {
         *self.unready_at.lock() = Some(environment::instant());
     }
 
     /// When the node was last found silent or unready, if that was recently. Nodes are tried in the order of this value.
-    pub(super) fn avoided_since(&self) -> Option<Instant> {
+    pub(crate) fn avoided_since(&self) -> Option<Instant> {
         let at = (*self.silent_at.lock()).max(*self.unready_at.lock());
         at.filter(|at| environment::instant() - *at < AVOID)
     }
 
-    pub(super) fn address(&self) -> &str {
+    pub(crate) fn address(&self) -> &str {
         &self.address
     }
 
     /// The wait that a 429 of this node asks for. Proxies and older nodes send only the header, which a response doesn't keep.
-    pub(super) fn retry_after(&self, response: &ApiResponse) -> Duration {
+    pub(crate) fn retry_after(&self, response: &ApiResponse) -> Duration {
         let seconds = response.body["error"]["retry_after"]
             .as_u64()
             .and_then(|seconds| seconds.try_into().ok());
@@ -108,7 +108,7 @@ impl Endpoint {
 
     /// Sends a request through the simulator, which allows no concurrent health checks. If the caller has an alternative, a short
     /// timeout replaces them, and doubles with each miss up to `patience`.
-    pub(super) fn send_simulated(
+    pub(crate) fn send_simulated(
         &self,
         simulator: &Simulator,
         request: &Request<Bytes>,
@@ -131,7 +131,7 @@ impl Endpoint {
     }
 
     /// Sends a request and reads the whole response. Fails if nothing arrives for `patience`.
-    pub(super) async fn send(
+    pub(crate) async fn send(
         &self,
         mut request: Request<Full<Bytes>>,
         patience: Duration,

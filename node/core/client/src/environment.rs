@@ -1,14 +1,13 @@
 //! A client's clock and randomness: the system's, or the simulator's if the process is one of a scenario's programs.
 
 use std::sync::LazyLock;
-use std::time::Duration;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use ledger::{Nonce, Timestamp};
 use tokio::time::Instant;
 
-use super::Error;
-use super::simulator::Simulator;
-use crate::base::seams::{Clock as _, Entropy as _, SystemClock, SystemEntropy};
+use crate::Error;
+use crate::simulator::Simulator;
 
 /// The node addresses of the simulation in which this process takes part, if it does.
 #[must_use]
@@ -19,13 +18,15 @@ pub fn simulated_nodes() -> Option<&'static [String]> {
 /// Returns a nonce that no other call has. In the simulator it derives from the seed.
 ///
 /// # Errors
-/// The simulator doesn't respond.
+/// The simulator doesn't respond, or the system's random source fails.
 pub fn new_nonce() -> Result<Nonce, Error> {
     if let Some(simulator) = Simulator::detect() {
         return simulator.nonce();
     }
     let mut nonce = Nonce::default();
-    SystemEntropy.fill(&mut nonce);
+    getrandom::fill(&mut nonce).map_err(|error| {
+        Error::Impossible(format!("the operating system provides no randomness: {error}"))
+    })?;
     Ok(nonce)
 }
 
@@ -33,7 +34,11 @@ pub fn new_nonce() -> Result<Nonce, Error> {
 pub(crate) fn now() -> Result<Timestamp, Error> {
     match Simulator::detect() {
         Some(simulator) => Ok(Timestamp::ZERO.plus(simulator.time()?.now)),
-        None => Ok(SystemClock.now()),
+        None => {
+            #[expect(clippy::disallowed_methods, reason = "the simulator's clock is used above")]
+            let elapsed = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+            Ok(Timestamp::ZERO.plus(elapsed.as_millis().try_into().unwrap_or(u64::MAX)))
+        }
     }
 }
 
@@ -49,7 +54,7 @@ pub(crate) fn instant() -> Instant {
     }
 }
 
-pub(super) async fn sleep(duration: Duration) -> Result<(), Error> {
+pub(crate) async fn sleep(duration: Duration) -> Result<(), Error> {
     match Simulator::detect() {
         Some(simulator) => simulator.sleep(duration)?,
         None => tokio::time::sleep(duration).await,

@@ -33,14 +33,23 @@
 //! In a program that the simulator started, a client takes its time, timeouts and nonces from the simulator, and sends one request at
 //! a time.
 
+#[doc(hidden)]
+pub mod address;
+mod attempt;
+mod compat;
 mod connector;
-pub(crate) mod credentials;
+mod credentials;
 mod endpoint;
-pub(crate) mod environment;
+mod environment;
 mod error;
+#[doc(hidden)]
+pub mod https;
+pub mod key_file;
 mod liveness;
+pub mod reader_token;
 mod request;
 mod response;
+mod signing;
 mod simulator;
 pub mod stream;
 #[cfg(test)]
@@ -51,20 +60,20 @@ use std::time::Duration;
 use http_body_util::Full;
 use tokio::time::timeout;
 
-pub use connector::{connect, trust_ca_file};
+pub use connector::trust_ca_file;
+#[doc(hidden)]
+pub use connector::{Socket, connect};
 #[doc(hidden)]
 pub use environment::{new_nonce, simulated_nodes};
 pub use error::Error;
 pub use request::ApiRequest;
 pub use response::{ApiResponse, RawResponse, missing_in_words};
 
-use credentials::{CallState, Credentials};
+use attempt::CallState;
+use credentials::Credentials;
 use endpoint::{Endpoint, SendError};
 pub(crate) use response::is_outcome_unknown;
 use simulator::Simulator;
-
-#[doc(hidden)]
-pub use crate::compat::client_names::*;
 
 /// How long to wait for the next bytes of a response. Longer than the node's own deadline, so that its 504 arrives.
 const ATTEMPT: Duration = Duration::from_secs(15);
@@ -117,7 +126,8 @@ impl Client {
     /// Sends this reader token with every request. It doesn't sign writes.
     #[must_use]
     pub fn with_token(self, token: impl Into<String>) -> Self {
-        self.with_credentials(Credentials::Token(token.into()))
+        let credentials = Credentials::Token(token.into());
+        Self { credentials, ..self }
     }
 
     /// Limits responses from untrusted nodes: one with more than `bytes` bytes or 100 000 JSON values is [`Error::Impossible`].
@@ -127,14 +137,6 @@ impl Client {
             node.limit = Some(bytes);
         }
         self
-    }
-
-    pub(crate) fn with_credentials(self, credentials: Credentials) -> Self {
-        Self { credentials, ..self }
-    }
-
-    pub(crate) fn credentials(&self) -> &Credentials {
-        &self.credentials
     }
 
     /// The number of known nodes.
@@ -313,12 +315,13 @@ impl Client {
         match &self.credentials {
             Credentials::None => self.transmit(node, request, None).await,
             Credentials::Token(token) => self.transmit(node, request, Some(token)).await,
-            Credentials::Key(signer) => signer.attempt(self, node, request, state).await,
+            Credentials::Key(signer) => Box::pin(signer.attempt(self, node, request, state)).await,
         }
     }
 
     /// Sends a request as it is.
-    pub(crate) async fn transmit(
+    #[doc(hidden)]
+    pub async fn transmit(
         &self,
         node: usize,
         request: &ApiRequest,

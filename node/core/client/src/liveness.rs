@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::{ApiRequest, ApiResponse, Client, Error};
+use crate::{ApiRequest, ApiResponse, Client, Error};
 
 /// How often a node is checked while a request waits for it.
 const CHECK_EVERY: Duration = Duration::from_millis(250);
@@ -22,7 +22,7 @@ const ROUND_TRIPS: u32 = 6;
 impl Client {
     /// Returns the reason once the node is silent or unready while another one is ready. Each earlier `give_up` in a call extends
     /// the wait, in case only a distant node can serve it.
-    pub(super) async fn until_unavailable(&self, node: usize, give_ups: u32) -> &'static str {
+    pub(crate) async fn until_unavailable(&self, node: usize, give_ups: u32) -> &'static str {
         if self.len() == 1 {
             return std::future::pending().await;
         }

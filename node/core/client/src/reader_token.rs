@@ -5,10 +5,9 @@
 use ed25519_dalek::{Signer as _, SigningKey};
 use ledger::crypto::jws::{base64url, base64url_decode};
 use ledger::{ClusterId, PublicKey, Signature, Timestamp};
+use proofs::keys::{key_x, parse_key_x, public};
 use serde::{Deserialize, Serialize};
 use serde_json::Number;
-
-use super::identity::{key_x, parse_key_x, public};
 
 /// How far a token's expiry may be ahead of the ledger's time, in milliseconds.
 pub const LONGEST_MS: u64 = 24 * 60 * 60 * 1000;
@@ -107,7 +106,8 @@ pub fn issue(key: &SigningKey, cluster: ClusterId, expires: Timestamp) -> String
 }
 
 /// [`issue`] for a key that is held elsewhere.
-pub(crate) fn issue_with(
+#[doc(hidden)]
+pub fn issue_with(
     key: &PublicKey,
     cluster: ClusterId,
     expires: Timestamp,

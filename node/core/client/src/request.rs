@@ -4,7 +4,7 @@ use hyper::body::Bytes;
 use hyper::{Method, Request};
 use serde_json::Value;
 
-use super::Error;
+use crate::Error;
 
 /// An API request, which can be sent to any node.
 #[derive(Debug, Clone)]
@@ -67,7 +67,7 @@ impl ApiRequest {
         }
     }
 
-    pub(super) fn to_http(&self, host: &str) -> Result<Request<Bytes>, Error> {
+    pub(crate) fn to_http(&self, host: &str) -> Result<Request<Bytes>, Error> {
         let mut path = match self.action.split_once('.') {
             _ if self.action.starts_with('/') => self.action.clone(),
             Some((service, action)) => format!("/api/{service}/{action}"),

@@ -1,10 +1,10 @@
 //! A node's response, raw or parsed as JSON.
 
 use hyper::body::Bytes;
+use protocol::id_text::quoted_id;
 use serde_json::Value;
 
-use super::Error;
-use crate::base::id_text::quoted_id;
+use crate::Error;
 
 /// A response with its body unparsed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,7 +45,8 @@ pub struct ApiResponse {
 
 impl ApiResponse {
     /// Parses a raw response from the node at the given address.
-    pub(crate) fn of(reply: RawResponse, node: &str) -> Self {
+    #[doc(hidden)]
+    pub fn of(reply: RawResponse, node: &str) -> Self {
         Self {
             status: reply.status,
             body: parse(reply.is_ok(), &reply.body),
@@ -61,11 +62,11 @@ impl ApiResponse {
     }
 
     /// Whether this is a temporary refusal that every node would make.
-    pub(super) fn is_cluster_limit(&self) -> bool {
+    pub(crate) fn is_cluster_limit(&self) -> bool {
         matches!(self.code(), "rate_limited" | "budget_busy" | "low_resources")
     }
 
-    pub(super) fn is_proxy_error(&self) -> bool {
+    pub(crate) fn is_proxy_error(&self) -> bool {
         !self.is_ok() && self.now.is_none() && matches!(self.code(), "" | "not_json")
     }
 

@@ -9,19 +9,18 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use ed25519_dalek::SigningKey;
-use futures::future::BoxFuture;
 use ledger::base::canonical::Canonical as _;
 use ledger::log::envelope::LIFETIME_MS;
 use ledger::{Action, ClusterId, Digest, Genesis, Nonce, PublicKey, Timestamp};
 use parking_lot::Mutex;
+use proofs::keys::{public, sign_envelope};
+use protocol::signable::{SentId, Signable, Write};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use crate::api::signable::{SentId, Signable, Write};
-use crate::client::credentials::{Attempt, CallState, Credentials, Signer};
-use crate::client::{ApiRequest, Client, Error, RawResponse, environment};
-use crate::keys::identity::{public, sign_envelope};
-use crate::keys::reader_token;
+use crate::attempt::{Attempt, CallState};
+use crate::reader_token;
+use crate::{ApiRequest, Client, Error, RawResponse, environment};
 
 /// An envelope's lifetime, in milliseconds. It tolerates equal clock skew ahead of and behind the ledger's time.
 const ENVELOPE_MS: u64 = LIFETIME_MS / 2;
@@ -30,59 +29,11 @@ const TOKEN_STEP_MS: u64 = 5 * 60 * 1000;
 /// After so long without a response, the ledger's time is fetched again.
 const STALE: Duration = Duration::from_secs(30);
 
-impl Client {
-    /// Signs every write with this key, and sends a reader token with every request. A node of another cluster than that of
-    /// `genesis` is refused; without a genesis, the first node that responds says which cluster it is.
-    ///
-    /// Writes must be named `service.action`, not by a path.
-    #[must_use]
-    pub fn with_key(self, key: SigningKey, genesis: Option<&Genesis>) -> Self {
-        let known = Known {
-            cluster: genesis.map(|genesis| (genesis.cluster(), genesis.epoch_ms)),
-            ..Known::default()
-        };
-        let known = Mutex::new(known);
-        self.with_credentials(Credentials::Key(Box::new(KeySigner { key, known })))
-    }
-
-    /// The public key of the client's signing key, if it has one.
-    #[must_use]
-    pub fn signer(&self) -> Option<PublicKey> {
-        match self.credentials() {
-            Credentials::Key(signer) => Some(signer.public()),
-            _ => None,
-        }
-    }
-
-    /// A reader token for other programs, such as a browser, valid for this long from the ledger's time.
-    ///
-    /// # Errors
-    /// If the client has no key, or no node of its cluster responds.
-    pub async fn token(&self, lifetime: Duration) -> Result<String, Error> {
-        let Credentials::Key(signer) = self.credentials() else {
-            return Err(Error::Impossible("a token needs a key to sign it".to_owned()));
-        };
-        let lifetime_ms = u64::try_from(lifetime.as_millis()).unwrap_or(u64::MAX);
-        signer.token(self, lifetime_ms).await
-    }
-
-    /// Signs and submits an action, with the retries of [`Client::call`].
-    ///
-    /// # Errors
-    /// As [`Client::call`]; [`Error::Impossible`] if the client has no key.
-    pub async fn submit(&self, action: &Action) -> Result<crate::client::ApiResponse, Error> {
-        if self.signer().is_none() {
-            return Err(Error::Impossible("an action needs a key to sign it".to_owned()));
-        }
-        let request = ApiRequest::bytes(BUILT_ACTION, "", action.to_bytes().into());
-        self.call(0, &request).await
-    }
-}
-
 /// The name of a request whose body is an action's canonical bytes. It is never sent.
-const BUILT_ACTION: &str = "signed action";
+pub(crate) const BUILT_ACTION: &str = "signed action";
 
-struct KeySigner {
+/// Signs writes and reader tokens.
+pub(crate) struct KeySigner {
     key: SigningKey,
     known: Mutex<Known>,
 }
@@ -113,58 +64,62 @@ struct Exchange<'a> {
     context: Context,
 }
 
-impl Signer for KeySigner {
-    fn public(&self) -> PublicKey {
+impl KeySigner {
+    pub(crate) fn new(key: SigningKey, genesis: Option<&Genesis>) -> Self {
+        let known = Mutex::new(Known {
+            cluster: genesis.map(|genesis| (genesis.cluster(), genesis.epoch_ms)),
+            ..Known::default()
+        });
+        Self { key, known }
+    }
+
+    pub(crate) fn public(&self) -> PublicKey {
         public(&self.key)
     }
 
-    fn attempt<'a>(
-        &'a self,
-        client: &'a Client,
+    /// Makes one attempt of a call at one node.
+    pub(crate) async fn attempt(
+        &self,
+        client: &Client,
         node: usize,
-        request: &'a ApiRequest,
-        state: &'a mut CallState,
-    ) -> BoxFuture<'a, Attempt> {
-        Box::pin(async move {
-            let write = Write::find(&request.action);
-            let is_built = request.action == BUILT_ACTION;
-            let context = match self.context(client, node).await? {
-                Ok(context) => context,
-                // A node that has no genesis yet can still report its status.
-                Err(Ok(_)) if write.is_none() && !is_built => {
-                    return client.transmit(node, request, None).await;
-                }
-                Err(failed) => return Ok(failed),
-            };
-            let mut exchange = Exchange {
-                signer: self,
-                client,
-                node,
-                context,
-            };
-            match write {
-                Some(write) => exchange.write(write, request, state).await,
-                None if is_built => exchange.submit_built(request, state).await,
-                None => exchange.send(request).await,
+        request: &ApiRequest,
+        state: &mut CallState,
+    ) -> Attempt {
+        let write = Write::find(&request.action);
+        let is_built = request.action == BUILT_ACTION;
+        let context = match self.context(client, node).await? {
+            Ok(context) => context,
+            // A node that has no genesis yet can still report its status.
+            Err(Ok(_)) if write.is_none() && !is_built => {
+                return client.transmit(node, request, None).await;
             }
-        })
+            Err(failed) => return Ok(failed),
+        };
+        let mut exchange = Exchange {
+            signer: self,
+            client,
+            node,
+            context,
+        };
+        match write {
+            Some(write) => exchange.write(write, request, state).await,
+            None if is_built => exchange.submit_built(request, state).await,
+            None => exchange.send(request).await,
+        }
     }
 
-    fn token<'a>(&'a self, client: &'a Client, lifetime_ms: u64) -> BoxFuture<'a, Result<String, Error>> {
-        Box::pin(async move {
-            let request = ApiRequest::new("cluster.genesis", &json!({}));
-            client.call(0, &request).await?.ok(&request.action)?;
-            let known = self.known.lock();
-            let ((cluster, _), (now, _)) = known
-                .cluster
-                .zip(known.time)
-                .ok_or_else(|| Error::NoAnswer("no node reported the ledger's time".to_owned()))?;
-            Ok(reader_token::issue(&self.key, cluster, now.plus(lifetime_ms)))
-        })
+    /// Issues a reader token that is valid for `lifetime_ms`.
+    pub(crate) async fn token(&self, client: &Client, lifetime_ms: u64) -> Result<String, Error> {
+        let request = ApiRequest::new("cluster.genesis", &json!({}));
+        client.call(0, &request).await?.ok(&request.action)?;
+        let known = self.known.lock();
+        let ((cluster, _), (now, _)) = known
+            .cluster
+            .zip(known.time)
+            .ok_or_else(|| Error::NoAnswer("no node reported the ledger's time".to_owned()))?;
+        Ok(reader_token::issue(&self.key, cluster, now.plus(lifetime_ms)))
     }
-}
 
-impl KeySigner {
     /// Checks the node's cluster and fetches the time, where these aren't known. The inner error is the attempt's result.
     async fn context(
         &self,
@@ -354,7 +309,7 @@ impl Exchange<'_> {
             // The call may abandon this attempt while it waits.
             let was_uncertain = std::mem::replace(&mut state.uncertain, true);
             let reply = self.send(&request).await?;
-            let is_known = |reply: &RawResponse| !crate::client::is_outcome_unknown(reply.status, reply.now);
+            let is_known = |reply: &RawResponse| !crate::is_outcome_unknown(reply.status, reply.now);
             state.uncertain = was_uncertain || !reply.as_ref().is_ok_and(is_known);
             let refusal = reply
                 .as_ref()

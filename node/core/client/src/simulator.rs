@@ -14,10 +14,10 @@ use ledger::Nonce;
 use parking_lot::Mutex;
 use serde::Deserialize;
 
-use super::{Error, RawResponse};
+use crate::{Error, RawResponse};
 
 /// The simulator that started this process.
-pub(super) struct Simulator {
+pub(crate) struct Simulator {
     /// The address of its clock.
     address: String,
     nodes: Vec<String>,
@@ -27,16 +27,16 @@ pub(super) struct Simulator {
 
 /// The virtual time.
 #[derive(Deserialize)]
-pub(super) struct Time {
+pub(crate) struct Time {
     /// Milliseconds since the Unix epoch.
-    pub(super) now: u64,
+    pub(crate) now: u64,
     /// Milliseconds since the run began.
-    pub(super) elapsed_ms: u64,
+    pub(crate) elapsed_ms: u64,
 }
 
 impl Simulator {
     /// Returns the simulator that the environment names, if any.
-    pub(super) fn detect() -> Option<&'static Simulator> {
+    pub(crate) fn detect() -> Option<&'static Simulator> {
         static DETECTED: LazyLock<Option<Simulator>> = LazyLock::new(|| {
             let variable = |name| std::env::var(name).ok().filter(|value| !value.is_empty());
             Some(Simulator {
@@ -48,20 +48,20 @@ impl Simulator {
         DETECTED.as_ref()
     }
 
-    pub(super) fn nodes(&self) -> &[String] {
+    pub(crate) fn nodes(&self) -> &[String] {
         &self.nodes
     }
 
-    pub(super) fn time(&self) -> Result<Time, Error> {
+    pub(crate) fn time(&self) -> Result<Time, Error> {
         serde_json::from_slice(&self.ask("GET /sim/now")?).map_err(|error| self.unreachable(error))
     }
 
-    pub(super) fn sleep(&self, duration: Duration) -> Result<(), Error> {
+    pub(crate) fn sleep(&self, duration: Duration) -> Result<(), Error> {
         self.ask(&format!("POST /sim/sleep?ms={}", duration.as_millis()))
             .map(drop)
     }
 
-    pub(super) fn nonce(&self) -> Result<Nonce, Error> {
+    pub(crate) fn nonce(&self) -> Result<Nonce, Error> {
         let mut nonce = Nonce::default();
         hex::decode_to_slice(self.ask("GET /sim/nonce")?, &mut nonce)
             .map_err(|error| self.unreachable(error))?;
@@ -69,7 +69,7 @@ impl Simulator {
     }
 
     /// Sends a request to a simulated node. Returns `None` if the connection fails, or `timeout` passes in virtual time.
-    pub(super) fn send(
+    pub(crate) fn send(
         &self,
         node: &str,
         request: &Request<Bytes>,

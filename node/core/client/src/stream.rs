@@ -1,4 +1,4 @@
-//! A client of the binary stream ([`crate::base::stream_protocol`]).
+//! A client of the binary stream ([`protocol::stream`]).
 //!
 //! Concurrent requests share one connection and are written in batches. There is no reconnect: if the connection breaks, or the
 //! node closes it after 90 idle seconds, the outcome is unknown, and the caller retries on a new one with the same nonce.
@@ -12,12 +12,12 @@ use bytes::{Bytes, BytesMut};
 use ledger::base::canonical::Canonical;
 use ledger::{Action, Envelope, Nonce, Settlement};
 use parking_lot::Mutex;
+use protocol::stream::{PATH, PROTOCOL, StreamRequest, StreamResponse};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadHalf, WriteHalf};
 use tokio::sync::{mpsc, oneshot};
 
-use super::connector;
-use crate::base::config::split_scheme;
-use crate::base::stream_protocol::{self, PATH, PROTOCOL, StreamRequest, StreamResponse};
+use crate::address::split_scheme;
+use crate::connector;
 
 /// The capacity of the send queue; callers wait when it is full.
 const QUEUE: usize = 4_096;
@@ -182,7 +182,7 @@ async fn write<S: AsyncWrite>(
 /// Reads responses until the node closes the connection.
 async fn read<S: AsyncRead>(mut reading: ReadHalf<S>, mut inbox: BytesMut, open: &Open) -> io::Result<()> {
     loop {
-        while let Some(frame) = stream_protocol::take(&mut inbox, MAX_RESPONSE).map_err(io::Error::other)? {
+        while let Some(frame) = protocol::stream::take(&mut inbox, MAX_RESPONSE).map_err(io::Error::other)? {
             let number = frame.number;
             let reply = StreamResponse::read(frame)?;
             let answer = open.lock().as_mut().and_then(|open| open.remove(&number));

@@ -6,7 +6,7 @@ use serde_json::json;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
 
-use super::{ApiRequest, Client, Error};
+use crate::{ApiRequest, Client, Error};
 
 /// A node that answers each connection's one request with the next of `answers`, and reports the requests.
 async fn scripted(answers: Vec<&'static str>) -> (String, tokio::sync::mpsc::UnboundedReceiver<String>) {
@@ -296,7 +296,7 @@ async fn a_proxy_with_only_tls_1_2_is_reached() {
     std::fs::write(&file, made.cert.pem()).expect("written");
     super::trust_ca_file(file.path()).expect("trusted");
     let key = made.signing_key.serialize_der().try_into().expect("a key");
-    let config = rustls::ServerConfig::builder_with_provider(crate::base::https::provider())
+    let config = rustls::ServerConfig::builder_with_provider(crate::https::provider())
         .with_protocol_versions(&[&rustls::version::TLS12])
         .and_then(|builder| {
             builder

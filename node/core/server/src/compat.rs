@@ -2,9 +2,6 @@
 
 #![allow(missing_docs, reason = "hidden aliases")]
 
-use crate::base::stream_protocol::{StreamRequest, StreamResponse};
-use crate::client::stream::StreamClient;
-use crate::client::{ApiRequest, ApiResponse, Client, Error};
 use crate::fault_injection::ParentChannel;
 use crate::gateway::Gateway;
 
@@ -50,7 +47,7 @@ pub(crate) mod fault_injection_names {
 }
 
 pub(crate) mod client_names {
-    pub use crate::client::{ApiRequest as Ask, ApiResponse as Answer, RawResponse as Reply};
+    pub use gridseal_client::{ApiRequest as Ask, ApiResponse as Answer, RawResponse as Reply};
 }
 
 impl Gateway {
@@ -62,29 +59,5 @@ impl Gateway {
     #[doc(hidden)]
     pub fn room_taken(&self) -> usize {
         self.archive_shares_taken()
-    }
-}
-
-impl Client {
-    #[doc(hidden)]
-    pub fn telling(self, progress: impl Fn(&str) + Send + Sync + 'static) -> Self {
-        self.with_progress(progress)
-    }
-
-    #[doc(hidden)]
-    pub async fn ask(&self, node: usize, request: &ApiRequest) -> Result<Result<ApiResponse, String>, Error> {
-        self.request(node, request).await
-    }
-
-    #[doc(hidden)]
-    pub async fn ask_all(&self, request: &ApiRequest) -> Result<Vec<Result<ApiResponse, String>>, Error> {
-        self.request_all(request).await
-    }
-}
-
-impl StreamClient {
-    #[doc(hidden)]
-    pub async fn ask(&self, request: StreamRequest) -> std::io::Result<StreamResponse> {
-        self.request(request).await
     }
 }

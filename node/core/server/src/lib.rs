@@ -24,7 +24,6 @@ pub mod keys;
 mod limits;
 pub mod metrics;
 pub mod runtime;
-mod signing;
 pub mod start;
 pub(crate) mod state_machine;
 

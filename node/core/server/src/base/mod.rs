@@ -1,10 +1,10 @@
 //! Configuration, the interfaces to the environment, the stream protocol and console output.
 
 pub mod config;
-pub(crate) mod https;
 pub mod output;
 pub mod seams;
 
+pub(crate) use gridseal_client::https;
 pub use protocol::stream as stream_protocol;
 
 pub(crate) use protocol::id_text;

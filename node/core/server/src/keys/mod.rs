@@ -4,6 +4,6 @@ pub mod https;
 pub mod identity;
 pub(crate) mod last_signed;
 pub(crate) mod peer_keys;
-pub mod reader_token;
 
+pub use gridseal_client::reader_token;
 pub use proofs::{jwks, jwt};

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+pub use gridseal_client::address::{api_url, split_scheme};
 use ledger::{NodeId, PublicKey};
 use serde::Deserialize;
 
@@ -52,23 +53,5 @@ impl Tls {
             *path = file.parent().unwrap_or(file).join(&*path);
         }
         self
-    }
-}
-
-/// Splits an API address, `host:port` or `https://host:port`, into whether it uses HTTPS and `host:port`.
-#[must_use]
-pub fn split_scheme(address: &str) -> (bool, &str) {
-    match address.strip_prefix("https://") {
-        Some(authority) => (true, authority),
-        None => (false, address),
-    }
-}
-
-/// The URL of an API address.
-#[must_use]
-pub fn api_url(address: &str) -> String {
-    match split_scheme(address) {
-        (true, _) => address.to_owned(),
-        (false, authority) => format!("http://{authority}"),
     }
 }

@@ -113,7 +113,10 @@ impl Card {
     pub fn parse_with_rules(text: &str) -> Result<(Card, u32), String> {
         let text = text.trim_start_matches('\u{feff}');
         // A parser's message could quote the secret.
-        if text.trim_start().starts_with(super::key_file::KEY_MAGIC) {
+        if text
+            .trim_start()
+            .starts_with(gridseal_client::key_file::KEY_MAGIC)
+        {
             return Err("this is a secret key, not a card; keep it on its machine, and send what `gridseal keys card` prints".to_owned());
         }
         let json: CardJson = serde_json::from_str(text)

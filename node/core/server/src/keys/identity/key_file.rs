@@ -2,16 +2,14 @@
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
-use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use ed25519_dalek::SigningKey;
-use ledger::crypto::jws::{base64url, base64url_decode};
+use gridseal_client::key_file::{self, KEY_MAGIC, KeyFileError};
+use ledger::crypto::jws::base64url;
 
 use super::IdentityError;
-
-/// The first word of a key file, which prevents mistaking another file for one.
-pub(super) const KEY_MAGIC: &str = "gridseal-ed25519-secret-v1";
 
 /// Fills a buffer with secure random data.
 pub type Fill<'a> = &'a mut dyn FnMut(&mut [u8]) -> io::Result<()>;
@@ -67,24 +65,10 @@ pub fn renew_key(path: &Path, fill: Fill<'_>) -> Result<SigningKey, IdentityErro
 /// # Errors
 /// The file can't be read, is group- or world-readable, or isn't a key file.
 pub fn read_key(path: &Path) -> Result<SigningKey, IdentityError> {
-    let metadata = fs::metadata(path).map_err(|error| IdentityError::file(path, error))?;
-    let mode = metadata.permissions().mode() & 0o777;
-    if mode & 0o077 != 0 {
-        return Err(IdentityError::Exposed {
-            path: path.to_owned(),
-            mode,
-        });
-    }
-    let text = fs::read_to_string(path).map_err(|error| IdentityError::file(path, error))?;
-    let seed = text
-        .trim_end()
-        .strip_prefix(KEY_MAGIC)
-        .and_then(|rest| base64url_decode(rest.trim_start()))
-        .and_then(|bytes| <[u8; 32]>::try_from(bytes).ok());
-    match seed {
-        Some(seed) => Ok(SigningKey::from_bytes(&seed)),
-        None => Err(IdentityError::file(path, "not a key file of `gridseal keys`")),
-    }
+    key_file::read(path).map_err(|error| match error {
+        KeyFileError::Exposed { path, mode } => IdentityError::Exposed { path, mode },
+        KeyFileError::Unreadable { path, what } => IdentityError::File { path, what },
+    })
 }
 
 /// Fills `bytes` with randomness from the operating system, for key generation.

@@ -1,0 +1,18 @@
+//! The client of a cluster's API, re-exported from [`gridseal_client`]. A program that runs no node can depend on that crate alone.
+
+pub use gridseal_client::{
+    ApiRequest, ApiResponse, Client, Error, RawResponse, missing_in_words, stream, trust_ca_file,
+};
+#[doc(hidden)]
+pub use gridseal_client::{new_nonce, simulated_nodes};
+
+#[doc(hidden)]
+pub use crate::compat::client_names::*;
+
+/// Connects to `host:port` or `https://host:port`.
+///
+/// # Errors
+/// The network's error; `InvalidData` if the certificate is refused or the port doesn't serve HTTPS.
+pub async fn connect(address: &str) -> std::io::Result<raft::BoxStream> {
+    Ok(Box::new(gridseal_client::connect(address).await?))
+}
