@@ -177,10 +177,8 @@ fn without_a_cluster_that_is_said_at_once_and_a_read_never_took_effect() {
 
     let ask = |action: &str| cluster.cli(&["call", action, "assetId=a", "epoch=1", "--patience", "0"]);
     let (code, _, error) = ask("balancing.seal");
-    assert!(
-        code == 3 && error.contains("may have taken effect"),
-        "{code} {error}"
-    );
+    // No node accepted a connection, so the write was never sent.
+    assert!(code == 3 && !error.contains("effect"), "{code} {error}");
     let (code, _, error) = ask("balancing.journal");
     assert!(code == 3 && !error.contains("effect"), "{code} {error}");
 }

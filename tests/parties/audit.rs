@@ -137,7 +137,7 @@ fn mock_node(body: &Value) -> String {
     let address = listener.local_addr().expect("an address").to_string();
     let body = body.to_string();
     let response = format!(
-        "HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{body}",
+        "HTTP/1.1 200 OK\r\ngridseal-now: 1\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{body}",
         body.len()
     );
     std::thread::spawn(move || {

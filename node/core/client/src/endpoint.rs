@@ -15,8 +15,8 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
 use crate::address::{api_url, split_scheme};
+use crate::attempt::Reply;
 use crate::connector::{CONNECT, Connector};
-use crate::response::{ApiResponse, RawResponse};
 use crate::simulator::Simulator;
 use crate::{Error, environment};
 
@@ -28,7 +28,9 @@ const SIMULATED_TIMEOUT: Duration = Duration::from_secs(1);
 const MAX_VALUES: usize = 100_000;
 
 pub(crate) enum SendError {
-    /// A network failure or a timeout.
+    /// No connection could be opened, so nothing was sent.
+    NotConnected(String),
+    /// Any other network failure, or a timeout.
     Failed(String),
     /// The response exceeds this limit.
     TooLarge(String),
@@ -53,8 +55,6 @@ pub(crate) struct Endpoint {
     unready_at: Mutex<Option<Instant>>,
     /// The number of consecutive simulated requests without a response.
     unanswered: AtomicU32,
-    /// The `Retry-After` of the last 429, in seconds.
-    retry_after: AtomicU32,
 }
 
 impl Endpoint {
@@ -67,7 +67,6 @@ impl Endpoint {
             silent_at: Mutex::new(None),
             unready_at: Mutex::new(None),
             unanswered: AtomicU32::new(0),
-            retry_after: AtomicU32::new(0),
         }
     }
 
@@ -94,18 +93,6 @@ impl Endpoint {
         &self.address
     }
 
-    /// The wait that a 429 of this node asks for. Proxies and older nodes send only the header, which a response doesn't keep.
-    pub(crate) fn retry_after(&self, response: &ApiResponse) -> Duration {
-        let seconds = response.body["error"]["retry_after"]
-            .as_u64()
-            .and_then(|seconds| seconds.try_into().ok());
-        Duration::from_secs(
-            seconds
-                .unwrap_or_else(|| self.retry_after.load(Ordering::Relaxed))
-                .into(),
-        )
-    }
-
     /// Sends a request through the simulator, which allows no concurrent health checks. If the caller has an alternative, a short
     /// timeout replaces them, and doubles with each miss up to `patience`.
     pub(crate) fn send_simulated(
@@ -114,7 +101,7 @@ impl Endpoint {
         request: &Request<Bytes>,
         patience: Duration,
         has_alternative: bool,
-    ) -> Result<Result<RawResponse, String>, Error> {
+    ) -> Result<Result<Reply, SendError>, Error> {
         let factor = 2u32.saturating_pow(self.unanswered.load(Ordering::Relaxed));
         let timeout = match has_alternative {
             true => patience.min(SIMULATED_TIMEOUT * factor),
@@ -123,7 +110,7 @@ impl Endpoint {
         let Some(response) = simulator.send(&self.address, request, timeout)? else {
             self.unanswered.fetch_add(1, Ordering::Relaxed);
             self.mark_silent();
-            return Ok(Err(format!("{}: it doesn't respond", self.address)));
+            return Ok(Err("it doesn't respond".into()));
         };
         self.unanswered.store(0, Ordering::Relaxed);
         *self.silent_at.lock() = None;
@@ -135,7 +122,7 @@ impl Endpoint {
         &self,
         mut request: Request<Full<Bytes>>,
         patience: Duration,
-    ) -> Result<RawResponse, SendError> {
+    ) -> Result<Reply, SendError> {
         let silent = |_| format!("no answer within {} s", patience.as_secs());
         // Without a port the pool would connect to port 80.
         let uri = format!("{}{}", api_url(&self.address), request.uri()).parse::<Uri>();
@@ -148,19 +135,14 @@ impl Endpoint {
             request.headers_mut().insert("host", host);
         }
         let response = timeout(patience, self.pool.request(request)).await;
-        let response = response.map_err(silent)?.map_err(|error| describe(&error))?;
+        let response = response
+            .map_err(silent)?
+            .map_err(|error| match error.is_connect() {
+                true => SendError::NotConnected(describe(&error)),
+                false => SendError::Failed(describe(&error)),
+            })?;
         *self.silent_at.lock() = None;
-        let status = response.status().as_u16();
-        if status == 429 {
-            let header = response.headers().get(hyper::header::RETRY_AFTER);
-            let seconds = header.and_then(|seconds| seconds.to_str().ok()?.parse().ok());
-            self.retry_after.store(seconds.unwrap_or(0), Ordering::Relaxed);
-        }
-        let now = response
-            .headers()
-            .get("gridseal-now")
-            .and_then(|now| now.to_str().ok()?.parse().ok());
-        let (mut coming, mut body) = (response.into_body(), BytesMut::new());
+        let ((head, mut coming), mut body) = (response.into_parts(), BytesMut::new());
         while let Some(frame) = timeout(patience, coming.frame()).await.map_err(silent)? {
             if let Ok(data) = frame.map_err(|error| chain(&error))?.into_data() {
                 if let Some(limit) = self.limit.filter(|limit| body.len() + data.len() > *limit) {
@@ -173,8 +155,8 @@ impl Endpoint {
         if self.limit.is_some() && values.nth(MAX_VALUES).is_some() {
             return Err(SendError::TooLarge(format!("{MAX_VALUES} JSON values")));
         }
-        let body = body.freeze();
-        Ok(RawResponse { status, body, now })
+        let header = |name: &str| head.headers.get(name)?.to_str().ok();
+        Ok(Reply::new(head.status.as_u16(), header, body.freeze()))
     }
 }
 

@@ -6,10 +6,10 @@ pub enum Error {
     /// The cluster refused the request, with this message.
     #[error("{0}")]
     Refused(String),
-    /// The request can't be built or sent as given.
+    /// The request can't be built or sent as given, or the response to a read can't be used.
     #[error("{0}")]
     Impossible(String),
-    /// No node responded. A write may still have taken effect.
+    /// No node gave a definite answer. A write may still have taken effect.
     #[error("{0}")]
     NoAnswer(String),
 }

@@ -49,6 +49,7 @@ mod liveness;
 pub mod reader_token;
 mod request;
 mod response;
+mod retry;
 mod signing;
 mod simulator;
 pub mod stream;
@@ -58,7 +59,6 @@ mod tests;
 use std::time::Duration;
 
 use http_body_util::Full;
-use tokio::time::timeout;
 
 pub use connector::trust_ca_file;
 #[doc(hidden)]
@@ -69,20 +69,13 @@ pub use error::Error;
 pub use request::ApiRequest;
 pub use response::{ApiResponse, RawResponse, missing_in_words};
 
-use attempt::CallState;
+use attempt::{Attempt, CallState, Effect};
 use credentials::Credentials;
 use endpoint::{Endpoint, SendError};
-pub(crate) use response::is_outcome_unknown;
 use simulator::Simulator;
 
 /// How long to wait for the next bytes of a response. Longer than the node's own deadline, so that its 504 arrives.
 const ATTEMPT: Duration = Duration::from_secs(15);
-/// The pause after every node was tried without an answer.
-const PAUSE: Duration = Duration::from_millis(50);
-/// The longest time that a call waits for a key's limits. It must end before the call's signature expires.
-const LONGEST_WAIT: Duration = Duration::from_secs(300);
-/// A call that takes longer reports its progress.
-const LONG: Duration = Duration::from_secs(5);
 
 /// A client of one cluster. Calls may run concurrently; each uses its own connection from a pool.
 #[derive(Debug)]
@@ -160,128 +153,15 @@ impl Client {
     /// Asks the node at position `first` (modulo their number), then the others in turn, until one answers.
     ///
     /// # Errors
-    /// [`Error::NoAnswer`] on timeout, with the last attempt's error; [`Error::Impossible`] if the request is invalid.
+    /// [`Error::NoAnswer`] on timeout, with the last attempt's error, and whenever a write may have taken effect without a node
+    /// saying so; [`Error::Impossible`] if the request is invalid.
     pub async fn call(&self, first: usize, request: &ApiRequest) -> Result<ApiResponse, Error> {
-        let started = environment::instant();
-        let (mut tried, mut state) = (0usize, CallState::default());
-        let mut order: Vec<usize> = (0..self.len()).map(|step| (first + step) % self.len()).collect();
-        order.sort_by_cached_key(|node| self.nodes[*node].avoided_since());
-        let (mut give_ups, mut is_unknown) = (0, false);
-        let (mut pause, mut was_unanswered) = (PAUSE, false);
-        loop {
-            let node = order[tried % order.len()];
-            let result = tokio::select! {
-                biased;
-                result = self.request_with_progress(node, request, &mut state) => result?,
-                why = Box::pin(self.until_unavailable(node, give_ups)) => {
-                    (give_ups, is_unknown) = (give_ups + 1, true);
-                    Err(format!("{}: {why}", self.address(node)))
-                }
-            };
-            let last = match result {
-                Ok(answer) if answer.is_cluster_limit() => {
-                    if self
-                        .wait_for_limit(node, &answer, environment::instant() - started)
-                        .await?
-                    {
-                        continue;
-                    }
-                    if !is_unknown && !was_unanswered {
-                        return Ok(answer);
-                    }
-                    let why = answer.body["error"]["message"].as_str().unwrap_or_default();
-                    return Err(Error::NoAnswer(format!(
-                        "{}: {why}; an earlier attempt got no answer, and may have taken effect",
-                        request.action
-                    )));
-                }
-                Ok(answer) => {
-                    let is_lost = is_outcome_unknown(answer.status, answer.now);
-                    is_unknown |= is_lost;
-                    // A proxy's refusal says nothing about an earlier attempt.
-                    let is_open = is_lost || (is_unknown && answer.is_proxy_error());
-                    if !is_open && !matches!(answer.status, 429 | 503) {
-                        return Ok(answer);
-                    }
-                    if answer.status == 429 {
-                        pause = pause.max(self.nodes[node].retry_after(&answer));
-                    }
-                    format!("{} answered {} {}", answer.node, answer.status, answer.code())
-                }
-                Err(silence) => {
-                    was_unanswered = true;
-                    silence
-                }
-            };
-            tried += 1;
-            let elapsed = environment::instant() - started;
-            if let Some(Progress(progress)) = &self.progress
-                && elapsed > LONG
-            {
-                progress(&format!("{}: {last}", request.action));
-            }
-            if elapsed >= self.patience {
-                // A signed envelope has its nonce in place of a key.
-                let writes = request.key.is_some() || state.uncertain || request.action == "envelope.submit";
-                let outcome = if writes { "; it may have taken effect" } else { "" };
-                return Err(Error::NoAnswer(format!(
-                    "{}: no answer: {last}{outcome}",
-                    request.action
-                )));
-            }
-            if tried.is_multiple_of(self.nodes.len()) {
-                environment::sleep(pause.min(self.patience - elapsed).max(PAUSE)).await?;
-                pause = PAUSE;
-            }
-        }
+        let (node, response) = self.call_raw(first, request).await?;
+        Ok(ApiResponse::of(response, self.address(node)))
     }
 
-    /// Waits as long as a refusal asks for. Returns `false` at once if it names no time, or one that the call doesn't have.
-    async fn wait_for_limit(
-        &self,
-        node: usize,
-        answer: &ApiResponse,
-        elapsed: Duration,
-    ) -> Result<bool, Error> {
-        let wait = self.nodes[node].retry_after(answer).max(PAUSE);
-        if answer.status != 429 || elapsed + wait > self.patience.min(LONGEST_WAIT) {
-            return Ok(false);
-        }
-        if let Some(Progress(progress)) = &self.progress
-            && elapsed + wait > LONG
-        {
-            progress(&format!("{} answered 429 {}", answer.node, answer.code()));
-        }
-        environment::sleep(wait).await.map(|()| true)
-    }
-
-    /// Like [`Client::request`], and reports a slow node.
-    async fn request_with_progress(
-        &self,
-        node: usize,
-        request: &ApiRequest,
-        state: &mut CallState,
-    ) -> Result<Result<ApiResponse, String>, Error> {
-        let mut asked = std::pin::pin!(async {
-            let reply = self.attempt(node, request, state).await?;
-            Ok(reply.map(|reply| ApiResponse::of(reply, self.address(node))))
-        });
-        let Some(Progress(progress)) = &self.progress else {
-            return asked.await;
-        };
-        loop {
-            if let Ok(answer) = timeout(LONG, &mut asked).await {
-                return answer;
-            }
-            progress(&format!(
-                "{}: {} has not answered yet",
-                request.action,
-                self.address(node)
-            ));
-        }
-    }
-
-    /// Sends a request to one node, once. The inner error describes a network failure or timeout: a write may have taken effect.
+    /// Sends a request to one node, once. The inner error describes a network failure, a timeout or a success that isn't a node's:
+    /// a write may have taken effect.
     ///
     /// # Errors
     /// [`Error::Impossible`] only.
@@ -303,23 +183,11 @@ impl Client {
         node: usize,
         request: &ApiRequest,
     ) -> Result<Result<RawResponse, String>, Error> {
-        self.attempt(node, request, &mut CallState::default()).await
+        let reply = self.attempt(node, request, &mut CallState::default()).await?;
+        Ok(reply.map(|reply| reply.response))
     }
 
-    async fn attempt(
-        &self,
-        node: usize,
-        request: &ApiRequest,
-        state: &mut CallState,
-    ) -> Result<Result<RawResponse, String>, Error> {
-        match &self.credentials {
-            Credentials::None => self.transmit(node, request, None).await,
-            Credentials::Token(token) => self.transmit(node, request, Some(token)).await,
-            Credentials::Key(signer) => Box::pin(signer.attempt(self, node, request, state)).await,
-        }
-    }
-
-    /// Sends a request as it is.
+    /// Like [`Client::send`], with the given token in place of the client's credentials.
     #[doc(hidden)]
     pub async fn transmit(
         &self,
@@ -327,19 +195,56 @@ impl Client {
         request: &ApiRequest,
         token: Option<&str>,
     ) -> Result<Result<RawResponse, String>, Error> {
+        let reply = self.exchange(node, request, token, None).await?;
+        Ok(reply.map(|reply| reply.response))
+    }
+
+    async fn attempt(&self, node: usize, request: &ApiRequest, state: &mut CallState) -> Attempt {
+        let token = match &self.credentials {
+            Credentials::None => None,
+            Credentials::Token(token) => Some(token.as_str()),
+            Credentials::Key(signer) => return Box::pin(signer.attempt(self, node, request, state)).await,
+        };
+        self.exchange(node, request, token, state.effect.as_mut()).await
+    }
+
+    /// Sends a request as it is. For a write, it records in `effect` whether the request may have been applied.
+    async fn exchange(
+        &self,
+        node: usize,
+        request: &ApiRequest,
+        token: Option<&str>,
+        mut effect: Option<&mut Effect>,
+    ) -> Attempt {
         let endpoint = &self.nodes[node % self.nodes.len()];
         let mut http = request.to_http(endpoint.address())?;
         if let Some(token) = token {
             http.headers_mut()
                 .insert(hyper::header::AUTHORIZATION, credentials::bearer(token)?);
         }
-        if let Some(simulator) = Simulator::detect() {
-            let has_alternative = self.len() > 1;
-            return endpoint.send_simulated(simulator, &http, ATTEMPT, has_alternative);
+        let (simulator, is_write) = (Simulator::detect(), effect.is_some());
+        if let Some(simulator) = simulator {
+            simulator.check_node(endpoint.address())?;
         }
-        match endpoint.send(http.map(Full::new), ATTEMPT).await {
-            Ok(reply) => Ok(Ok(reply)),
-            Err(SendError::Failed(why)) => Ok(Err(format!("{}: {why}", endpoint.address()))),
+        if let Some(effect) = &mut effect {
+            effect.begin(&mut http, simulator.is_some());
+        }
+        let sent = match simulator {
+            Some(simulator) => endpoint.send_simulated(simulator, &http, ATTEMPT, self.len() > 1)?,
+            None => endpoint.send(http.map(Full::new), ATTEMPT).await,
+        };
+        let had_no_effect = match &sent {
+            Ok(reply) => !reply.response.is_ok() && !reply.response.is_outcome_unknown(),
+            Err(error) => matches!(error, SendError::NotConnected(_)),
+        };
+        if let Some(effect) = effect.filter(|_| had_no_effect) {
+            effect.rule_out_latest();
+        }
+        match sent {
+            Ok(reply) => Ok(reply.checked(endpoint.address(), is_write)),
+            Err(SendError::NotConnected(why) | SendError::Failed(why)) => {
+                Ok(Err(format!("{}: {why}", endpoint.address())))
+            }
             Err(SendError::TooLarge(limit)) => Err(Error::Impossible(format!(
                 "{}: its response to {} exceeds the limit of {limit}; use another node",
                 endpoint.address(),
@@ -353,7 +258,7 @@ impl Client {
     pub async fn leader(&self) -> Option<usize> {
         let status = ApiRequest::new("cluster.status", &serde_json::json!({}));
         let answers = self.request_all(&status).await.ok()?;
-        // A node knows itself by its id; which address that is, only it can say.
+        // The client knows addresses but no node ids, so it looks for the node that names itself as the leader.
         let leaders = answers.into_iter().enumerate().filter_map(|(node, answer)| {
             let status = answer.ok()?.body;
             (status["node"] == status["leader"].as_u64()?).then(|| (status["term"].as_u64(), node))

@@ -55,7 +55,7 @@ impl Client {
         }
     }
 
-    /// Whether the node says so itself. One that refuses new connections, even behind a proxy, may still finish its requests.
+    /// Whether the node reports being unready. One that refuses new connections, even behind a proxy, may still finish its requests.
     async fn is_unready(&self, node: usize) -> bool {
         let reply = self.transmit(node, &ApiRequest::get("/readyz"), None).await;
         matches!(reply, Ok(Ok(reply)) if reply.status == 503 && reply.now.is_some())
@@ -66,7 +66,7 @@ impl Client {
         let others = (0..self.len()).filter(|other| *other != node);
         let mut waits: FuturesUnordered<_> = others
             .map(|other| async move {
-                // A nearby node has answered by then, and the others aren't asked at all.
+                // A healthy nearby node answers its own check within this delay, which saves checking the others.
                 sleep(SUSPECT).await;
                 while !matches!(self.transmit(other, check, None).await, Ok(Ok(reply)) if reply.is_ok()) {
                     sleep(CHECK_EVERY).await;

@@ -2,6 +2,7 @@
 
 use hyper::body::Bytes;
 use hyper::{Method, Request};
+use protocol::signable::Write;
 use serde_json::Value;
 
 use crate::Error;
@@ -65,6 +66,24 @@ impl ApiRequest {
             key: None,
             local: false,
         }
+    }
+
+    /// Whether this is a write that a node or the client's key has yet to sign.
+    pub(crate) fn is_unsigned_write(&self) -> bool {
+        Write::find(&self.name()).is_some()
+    }
+
+    /// Whether the request may change anything. A key marks a write even if this build doesn't know the action.
+    pub(crate) fn is_write(&self) -> bool {
+        self.key.is_some()
+            || self.is_unsigned_write()
+            || matches!(&*self.name(), "envelope.submit" | "cluster.order")
+    }
+
+    /// `service.action`, also if the request names it by its path.
+    fn name(&self) -> String {
+        let path = self.action.split('?').next().unwrap_or_default();
+        path.trim_start_matches("/api/").replace('/', ".")
     }
 
     pub(crate) fn to_http(&self, host: &str) -> Result<Request<Bytes>, Error> {

@@ -13,7 +13,7 @@ pub struct RawResponse {
     pub status: u16,
     /// The response body; empty if there was none.
     pub body: Bytes,
-    /// The ledger's time in milliseconds, on which a client bases its `not_after`.
+    /// The ledger's time in milliseconds, on which a client bases its `not_after`. A proxy's responses lack it.
     pub now: Option<u64>,
 }
 
@@ -23,11 +23,17 @@ impl RawResponse {
     pub fn is_ok(&self) -> bool {
         (200..300).contains(&self.status)
     }
+
+    /// Whether this is an error after which a write may still take effect: a node's 504, or a proxy's 408 or 5xx.
+    #[must_use]
+    pub fn is_outcome_unknown(&self) -> bool {
+        is_outcome_unknown(self.status, self.now)
+    }
 }
 
-/// Whether a write may have taken effect despite this status. A proxy's errors lack the ledger's time, `now`.
-pub(crate) fn is_outcome_unknown(status: u16, now: Option<u64>) -> bool {
-    matches!(status, 502 | 504) || (now.is_none() && matches!(status, 408 | 500 | 503 | 520..))
+/// Only a node's responses have the ledger's time, `now`.
+fn is_outcome_unknown(status: u16, now: Option<u64>) -> bool {
+    matches!((status, now), (500 | 502 | 504, _) | (408 | 500.., None))
 }
 
 /// A response with its body parsed as JSON.
@@ -39,7 +45,7 @@ pub struct ApiResponse {
     pub body: Value,
     /// The `host:port` of the responding node.
     pub node: String,
-    /// The ledger's time in milliseconds, on which a client bases its `not_after`.
+    /// The ledger's time in milliseconds, on which a client bases its `not_after`. A proxy's responses lack it.
     pub now: Option<u64>,
 }
 
@@ -61,13 +67,10 @@ impl ApiResponse {
         (200..300).contains(&self.status)
     }
 
-    /// Whether this is a temporary refusal that every node would make.
-    pub(crate) fn is_cluster_limit(&self) -> bool {
-        matches!(self.code(), "rate_limited" | "budget_busy" | "low_resources")
-    }
-
-    pub(crate) fn is_proxy_error(&self) -> bool {
-        !self.is_ok() && self.now.is_none() && matches!(self.code(), "" | "not_json")
+    /// The refusal's message, or "" if there is none.
+    #[must_use]
+    pub fn message(&self) -> &str {
+        self.body["error"]["message"].as_str().unwrap_or_default()
     }
 
     /// The refusal's code, or "" if there is none.
@@ -101,20 +104,31 @@ impl ApiResponse {
         }
     }
 
-    /// Returns the body of a 2xx response, or else an error that describes the refusal.
+    /// Returns the body of a 2xx response, or else an error that describes the refusal. It is [`Error::NoAnswer`] if the status
+    /// leaves the outcome open.
     pub fn ok(self, what: &str) -> Result<Value, Error> {
         if self.is_ok() {
             return Ok(self.body);
         }
-        let message = self.body["error"]["message"]
-            .as_str()
-            .unwrap_or("no reason given");
-        Err(Error::Refused(format!(
+        Err(self.failure(what))
+    }
+
+    /// The error for a response that isn't 2xx.
+    pub(crate) fn failure(&self, what: &str) -> Error {
+        let message = match self.message() {
+            "" => "no reason given",
+            message => message,
+        };
+        let text = format!(
             "{what}: {} {}: {message} ({})",
             self.status,
             self.code(),
             self.node
-        )))
+        );
+        match is_outcome_unknown(self.status, self.now) {
+            true => Error::NoAnswer(text),
+            false => Error::Refused(text),
+        }
     }
 }
 

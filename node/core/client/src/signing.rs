@@ -18,7 +18,7 @@ use protocol::signable::{SentId, Signable, Write};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use crate::attempt::{Attempt, CallState};
+use crate::attempt::{Attempt, CallState, Effect, Reply};
 use crate::reader_token;
 use crate::{ApiRequest, Client, Error, RawResponse, environment};
 
@@ -91,7 +91,7 @@ impl KeySigner {
             Ok(context) => context,
             // A node that has no genesis yet can still report its status.
             Err(Ok(_)) if write.is_none() && !is_built => {
-                return client.transmit(node, request, None).await;
+                return client.exchange(node, request, None, state.effect.as_mut()).await;
             }
             Err(failed) => return Ok(failed),
         };
@@ -104,7 +104,7 @@ impl KeySigner {
         match write {
             Some(write) => exchange.write(write, request, state).await,
             None if is_built => exchange.submit_built(request, state).await,
-            None => exchange.send(request).await,
+            None => exchange.send(request, state.effect.as_mut()).await,
         }
     }
 
@@ -125,7 +125,7 @@ impl KeySigner {
         &self,
         client: &Client,
         node: usize,
-    ) -> Result<Result<Context, Result<RawResponse, String>>, Error> {
+    ) -> Result<Result<Context, Result<Reply, String>>, Error> {
         let address = client.address(node);
         {
             let known = self.known.lock();
@@ -141,8 +141,8 @@ impl KeySigner {
             }
         }
         let request = ApiRequest::new("cluster.genesis", &json!({}));
-        let response = match client.transmit(node, &request, None).await? {
-            Ok(response) if response.is_ok() => response,
+        let response = match client.exchange(node, &request, None, None).await? {
+            Ok(Reply { response, .. }) if response.is_ok() => response,
             failed => return Ok(Err(failed)),
         };
         let genesis = parsed(&response);
@@ -190,18 +190,23 @@ impl Exchange<'_> {
     }
 
     /// Sends a request with a token, and once more if the node's time calls for another token.
-    async fn send(&mut self, request: &ApiRequest) -> Attempt {
+    async fn send(&mut self, request: &ApiRequest, mut effect: Option<&mut Effect>) -> Attempt {
         let token = self.token();
-        let reply = self.send_with(request, &token).await?;
-        if reply.as_ref().is_ok_and(|response| response.status == 401) && self.token() != token {
-            return self.send_with(request, &self.token()).await;
+        let reply = self.send_with(request, &token, effect.as_deref_mut()).await?;
+        if reply.as_ref().is_ok_and(|reply| reply.response.status == 401) && self.token() != token {
+            return self.send_with(request, &self.token(), effect).await;
         }
         Ok(reply)
     }
 
-    async fn send_with(&mut self, request: &ApiRequest, token: &str) -> Attempt {
-        let reply = self.client.transmit(self.node, request, Some(token)).await?;
-        if let Ok(RawResponse { now: Some(now), .. }) = reply {
+    async fn send_with(&mut self, request: &ApiRequest, token: &str, effect: Option<&mut Effect>) -> Attempt {
+        let reply = self
+            .client
+            .exchange(self.node, request, Some(token), effect)
+            .await?;
+        if let Ok(reply) = &reply
+            && let Some(now) = reply.response.now
+        {
             self.context.now = self.signer.observe(now);
         }
         Ok(reply)
@@ -225,20 +230,24 @@ impl Exchange<'_> {
                 .parse(request.content_type, body, &key, epoch_ms, keep)
                 .map_err(|invalid| {
                     let (status, body) = invalid.response(now);
-                    let now = Some(now.get());
-                    RawResponse { status, body, now }
+                    Reply::local(status, body, now)
                 })
         };
         let mut keep = BTreeSet::new();
         let mut signable = parse(&keep);
-        // An id from before ids were normalized must not turn into a second asset.
+        // If the ledger has an id in its unnormalized form, from an older release, normalizing it would create a second asset.
         for sent @ (action, parameter, id) in signable.iter().flat_map(|signable| &signable.normalized) {
             match self
-                .send(&ApiRequest::new(action, &json!({ *parameter: id })))
+                .send(&ApiRequest::new(action, &json!({ *parameter: id })), None)
                 .await?
             {
-                Ok(found) if found.status == 429 || found.status >= 500 => return Ok(Ok(found)),
-                Ok(found) => keep.extend((parsed(&found)[*parameter] == *id).then(|| sent.clone())),
+                // These responses don't say whether the id exists.
+                Ok(found)
+                    if found.response.now.is_none() || matches!(found.response.status, 408 | 429 | 500..) =>
+                {
+                    return Ok(Ok(found));
+                }
+                Ok(found) => keep.extend((parsed(&found.response)[*parameter] == *id).then(|| sent.clone())),
                 silence => return Ok(silence),
             }
         }
@@ -269,7 +278,7 @@ impl Exchange<'_> {
                 break;
             };
             let sealed = match self.submit(*nonce, action, signable.query, state).await? {
-                Ok(response) if response.is_ok() => parsed(&response),
+                Ok(Reply { response, .. }) if response.is_ok() => parsed(&response),
                 failed if results.is_empty() => return Ok(failed),
                 _ => break,
             };
@@ -279,11 +288,8 @@ impl Exchange<'_> {
                 break;
             }
         }
-        Ok(Ok(RawResponse {
-            status: 200,
-            body: Value::from(results).to_string().into(),
-            now: Some(self.context.now.get()),
-        }))
+        let body = Value::from(results).to_string().into();
+        Ok(Ok(Reply::local(200, body, self.context.now)))
     }
 
     async fn submit(
@@ -306,27 +312,20 @@ impl Exchange<'_> {
             );
             let path = format!("/api/envelope/submit{query}");
             let request = ApiRequest::bytes(&path, "application/octet-stream", envelope.to_bytes().into());
-            // The call may abandon this attempt while it waits.
-            let was_uncertain = std::mem::replace(&mut state.uncertain, true);
-            let reply = self.send(&request).await?;
-            let is_known = |reply: &RawResponse| !crate::is_outcome_unknown(reply.status, reply.now);
-            state.uncertain = was_uncertain || !reply.as_ref().is_ok_and(is_known);
+            let reply = self
+                .send(&request, Some(state.effect.get_or_insert_default()))
+                .await?;
             let refusal = reply
                 .as_ref()
                 .ok()
-                .filter(|response| !response.is_ok())
+                .map(|reply| &reply.response)
+                .filter(|response| !response.is_ok() && response.now.is_some())
                 .map(parsed);
             match refusal
                 .as_ref()
                 .and_then(|refusal| refusal["error"]["code"].as_str())
             {
-                Some("expired") if state.uncertain => {
-                    return Err(Error::NoAnswer(
-                        "the signature expired while no node answered; the write may have taken effect"
-                            .to_owned(),
-                    ));
-                }
-                Some(code @ ("expired" | "not_after_too_far")) => {
+                Some(code @ ("expired" | "not_after_too_far")) if !state.may_have_taken_effect() => {
                     return Err(Error::Refused(format!(
                         "{code}: this machine's clock and the ledger's time differ by more than seven minutes; check both with `gridseal status`"
                     )));

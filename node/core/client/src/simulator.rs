@@ -14,6 +14,7 @@ use ledger::Nonce;
 use parking_lot::Mutex;
 use serde::Deserialize;
 
+use crate::attempt::Reply;
 use crate::{Error, RawResponse};
 
 /// The simulator that started this process.
@@ -68,18 +69,23 @@ impl Simulator {
         Ok(nonce)
     }
 
+    /// Refuses an address outside the simulation.
+    pub(crate) fn check_node(&self, node: &str) -> Result<(), Error> {
+        if !self.nodes.iter().any(|known| known == node) {
+            return Err(Error::Impossible(format!(
+                "{node} is not a node of the simulation; name no nodes, or those of $GRIDSEAL_NODES"
+            )));
+        }
+        Ok(())
+    }
+
     /// Sends a request to a simulated node. Returns `None` if the connection fails, or `timeout` passes in virtual time.
     pub(crate) fn send(
         &self,
         node: &str,
         request: &Request<Bytes>,
         timeout: Duration,
-    ) -> Result<Option<RawResponse>, Error> {
-        if !self.nodes.iter().any(|known| known == node) {
-            return Err(Error::Impossible(format!(
-                "{node} is not a node of the simulation; name no nodes, or those of $GRIDSEAL_NODES"
-            )));
-        }
+    ) -> Result<Option<Reply>, Error> {
         let mut headers = format!("gridseal-sim-timeout: {}\r\n", timeout.as_millis()).into_bytes();
         for (name, value) in request.headers() {
             headers.extend([name.as_ref(), b": ".as_slice(), value.as_bytes(), b"\r\n"].concat());
@@ -91,7 +97,10 @@ impl Simulator {
     /// Sends a request to the simulator itself, and returns the response's body.
     fn ask(&self, line: &str) -> Result<Bytes, Error> {
         let response = self.exchange(&self.address, line, b"", b"")?;
-        let body = response.filter(RawResponse::is_ok).map(|response| response.body);
+        let body = response
+            .map(|reply| reply.response)
+            .filter(RawResponse::is_ok)
+            .map(|response| response.body);
         body.ok_or_else(|| self.unreachable(format_args!("{line} failed")))
     }
 
@@ -101,7 +110,7 @@ impl Simulator {
         line: &str,
         headers: &[u8],
         body: &[u8],
-    ) -> Result<Option<RawResponse>, Error> {
+    ) -> Result<Option<Reply>, Error> {
         let start = format!("{line} HTTP/1.0\r\ncontent-length: {}\r\n", body.len());
         let _turn = self.turn.lock();
         let transfer = || -> io::Result<Vec<u8>> {
@@ -123,13 +132,13 @@ impl Simulator {
 }
 
 /// Parses an HTTP/1.0 response, whose body ends with the connection.
-fn parse(received: Bytes) -> Option<RawResponse> {
+fn parse(received: Bytes) -> Option<Reply> {
     let head_length = received.windows(4).position(|window| window == b"\r\n\r\n")?;
     let head = String::from_utf8_lossy(&received[..head_length]);
-    let now = head.lines().find_map(|line| line.strip_prefix("gridseal-now: "));
-    Some(RawResponse {
-        status: head.split(' ').nth(1)?.parse().ok()?,
-        now: now.and_then(|now| now.parse().ok()),
-        body: received.slice(head_length + 4..),
-    })
+    let header = |name: &str| {
+        head.lines()
+            .find_map(|line| line.strip_prefix(name)?.strip_prefix(": "))
+    };
+    let status = head.split(' ').nth(1)?.parse().ok()?;
+    Some(Reply::new(status, header, received.slice(head_length + 4..)))
 }

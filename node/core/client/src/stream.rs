@@ -68,7 +68,7 @@ impl StreamClient {
             if let Err(error) = ended {
                 tracing::debug!(%error, "stream closed");
             }
-            // All that wait learn that nobody will answer.
+            // Dropping the senders fails all requests that still await a response.
             open.lock().take();
         });
         Ok(StreamClient { requests })
@@ -147,7 +147,14 @@ async fn switched(io: &mut (impl AsyncRead + Unpin)) -> io::Result<BytesMut> {
     }
     let text = String::from_utf8_lossy(&head);
     let status = text.lines().next().unwrap_or_default();
-    Err(io::Error::other(format!("stream upgrade refused: {status}")))
+    let mut headers = text.lines().filter_map(|line| line.split_once(':'));
+    let location = headers.find(|(name, _)| name.eq_ignore_ascii_case("location"));
+    let redirect = location.map_or(String::new(), |(_, target)| {
+        format!("; it redirects to {}", target.trim())
+    });
+    Err(io::Error::other(format!(
+        "stream upgrade refused: {status}{redirect}"
+    )))
 }
 
 /// Writes requests, batching all that are queued.
@@ -158,7 +165,7 @@ async fn write<S: AsyncWrite>(
 ) {
     let (mut asked, mut out, mut number) = (Vec::new(), BytesMut::new(), 0u64);
     while queue.recv_many(&mut asked, QUEUE).await > 0 {
-        // Whoever asked first has woken this task, which would run before the others on its thread have asked.
+        // The first request woke this task. Yield, so that other tasks on this thread can add theirs to the batch.
         tokio::task::yield_now().await;
         asked.extend(std::iter::from_fn(|| queue.try_recv().ok()).take(QUEUE));
         {
@@ -175,7 +182,7 @@ async fn write<S: AsyncWrite>(
         }
         out.clear();
     }
-    // Nobody can ask any more. The node answers what is open and closes.
+    // All handles were dropped. The node answers the outstanding requests and then closes the connection.
     let _ = writing.shutdown().await;
 }
 
@@ -187,7 +194,7 @@ async fn read<S: AsyncRead>(mut reading: ReadHalf<S>, mut inbox: BytesMut, open:
             let reply = StreamResponse::read(frame)?;
             let answer = open.lock().as_mut().and_then(|open| open.remove(&number));
             match answer {
-                // Whoever asked may have given up.
+                // The caller may have stopped waiting.
                 Some(answer) => drop(answer.send(reply)),
                 None => {
                     return Err(io::Error::other(format!(

@@ -31,7 +31,7 @@
 //! `done` names the statements `index.first` to `index.(first + count − 1)`, one per settlement, in order; a total yields as many
 //! as its adjustment needs, often none. For other actions `first` and `count` are 0. The result of an `autoseal` is not reported;
 //! use `balancing.isSealed`. `failed` has HTTP's status and code (see `/api/openapi.json`). `now` is the ledger's time in
-//! milliseconds. With status 429, the message ends with `; retry after N s`.
+//! milliseconds. With status 429, the message ends with `; retry after N s`. This suffix is part of the format and never changes.
 //!
 //! A response is sent after the entry is applied on the receiving node. If the connection ends, unanswered requests have an
 //! unknown outcome, as after a 504. A malformed frame is answered under its number (0 if it has none) and closes the connection;

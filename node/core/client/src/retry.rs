@@ -1,0 +1,207 @@
+//! Failover and retries, and what a call may conclude from its attempts.
+
+use std::borrow::Cow;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use tokio::time::timeout;
+
+use crate::attempt::{Attempt, CallState, Effect, Reply};
+use crate::{ApiRequest, ApiResponse, Client, Error, Progress, RawResponse, environment};
+
+/// The shortest pause after every node was tried without an answer.
+const PAUSE: Duration = Duration::from_millis(50);
+/// The longest time that a call waits for a key's limits. It must end before the call's signature expires.
+const LONGEST_WAIT: Duration = Duration::from_secs(300);
+/// A call that takes longer reports its progress.
+const LONG: Duration = Duration::from_secs(5);
+
+/// The response that ends a call, and the position of the node that sent it.
+type Answered = Result<(usize, RawResponse), Error>;
+
+/// How a call continues after an attempt.
+enum Next {
+    Return(RawResponse),
+    /// Try the other nodes, and this one again after `wait`.
+    FailOver {
+        why: String,
+        wait: Duration,
+    },
+    /// Wait for a limit that applies on all nodes, and try the same node again.
+    Wait {
+        why: String,
+        wait: Duration,
+    },
+}
+
+impl Client {
+    /// [`Client::call`] without parsing the body. The future is boxed, so that callers don't each compile and embed it.
+    pub(crate) fn call_raw<'a>(&'a self, first: usize, request: &'a ApiRequest) -> BoxFuture<'a, Answered> {
+        Box::pin(async move {
+            if self.is_empty() {
+                return Err(Error::Impossible("the client has no node to call".to_owned()));
+            }
+            let mut request = Cow::Borrowed(request);
+            // Without a key or a signature, a retry would apply the write again.
+            if request.key.is_none() && self.signer().is_none() && request.is_unsigned_write() {
+                request.to_mut().key = Some(hex::encode(environment::new_nonce()?));
+            }
+            let mut state = CallState {
+                effect: request.is_write().then(Effect::default),
+                ..CallState::default()
+            };
+            match self.retry(first, &request, &mut state).await {
+                Err(error) if state.may_have_taken_effect() => {
+                    Err(Error::NoAnswer(format!("{error}; it may have taken effect")))
+                }
+                result => result,
+            }
+        })
+    }
+
+    async fn retry(&self, first: usize, request: &ApiRequest, state: &mut CallState) -> Answered {
+        let started = environment::instant();
+        // Each node's position, and the time into the call before which it doesn't want to be asked again.
+        let mut nodes =
+            Vec::from_iter((0..self.len()).map(|step| ((first + step) % self.len(), Duration::ZERO)));
+        nodes.sort_by_cached_key(|(node, _)| self.nodes[*node].avoided_since());
+        let (mut give_ups, mut elapsed) = (0, Duration::ZERO);
+        loop {
+            for (node, not_before) in &mut nodes {
+                while *not_before <= elapsed {
+                    let result = tokio::select! {
+                        biased;
+                        result = self.attempt_with_progress(*node, request, state) => result?,
+                        why = Box::pin(self.until_unavailable(*node, give_ups)) => {
+                            give_ups += 1;
+                            Err(format!("{}: {why}", self.address(*node)))
+                        }
+                    };
+                    elapsed = environment::instant() - started;
+                    let next = match result {
+                        Ok(reply) => self.judge(*node, request, reply, state, elapsed)?,
+                        Err(why) => Next::FailOver {
+                            why,
+                            wait: Duration::ZERO,
+                        },
+                    };
+                    match next {
+                        Next::Return(response) => return Ok((*node, response)),
+                        Next::Wait { why, wait } => {
+                            self.report_if_long(elapsed + wait, &why);
+                            environment::sleep(wait).await?;
+                        }
+                        Next::FailOver { why, wait } => {
+                            self.report_if_long(elapsed + wait, &format!("{}: {why}", request.action));
+                            if elapsed >= self.patience {
+                                return Err(Error::NoAnswer(format!("{}: no answer: {why}", request.action)));
+                            }
+                            *not_before = (elapsed + wait).min(self.patience);
+                            break;
+                        }
+                    }
+                }
+            }
+            let earliest = nodes.iter().map(|(_, not_before)| *not_before).min();
+            let pause = earliest.unwrap_or_default().saturating_sub(elapsed).max(PAUSE);
+            environment::sleep(pause).await?;
+            elapsed += pause;
+        }
+    }
+
+    /// Decides whether a response ends the call. A refusal is returned only if no attempt can have taken effect.
+    fn judge(
+        &self,
+        node: usize,
+        request: &ApiRequest,
+        reply: Reply,
+        state: &CallState,
+        elapsed: Duration,
+    ) -> Result<Next, Error> {
+        let Reply {
+            response,
+            retry_after,
+        } = reply;
+        if response.is_ok() {
+            return Ok(Next::Return(response));
+        }
+        let answer = ApiResponse::of(response.clone(), self.address(node));
+        let (is_from_node, is_in_doubt) = (answer.now.is_some(), state.may_have_taken_effect());
+        let mut why = format!("{} answered {} {}", answer.node, answer.status, answer.code());
+        if answer.code() == "redirect" {
+            why = format!("{why}: {}", answer.message());
+        }
+        let is_busy = matches!(answer.status, 429 | 503);
+        let wait = if is_busy { retry_after } else { Duration::ZERO };
+
+        if is_from_node && matches!(answer.code(), "rate_limited" | "budget_busy") {
+            let wait = wait.max(PAUSE);
+            if elapsed + wait <= self.patience.min(LONGEST_WAIT) {
+                return Ok(Next::Wait { why, wait });
+            }
+        } else if is_busy
+            || answer.status == 408
+            || response.is_outcome_unknown()
+            || (is_in_doubt && !is_from_node)
+        {
+            return Ok(Next::FailOver { why, wait });
+        }
+        if is_in_doubt && precedes_deduplication(&answer) {
+            return Err(Error::NoAnswer(format!(
+                "{}: {why}: {}; an earlier attempt got no answer",
+                request.action,
+                answer.message()
+            )));
+        }
+        Ok(Next::Return(response))
+    }
+
+    fn report_if_long(&self, duration: Duration, what: &str) {
+        if let Some(Progress(progress)) = &self.progress
+            && duration > LONG
+        {
+            progress(what);
+        }
+    }
+
+    /// Makes one attempt, and reports a slow node.
+    async fn attempt_with_progress(
+        &self,
+        node: usize,
+        request: &ApiRequest,
+        state: &mut CallState,
+    ) -> Attempt {
+        let mut attempt = std::pin::pin!(self.attempt(node, request, state));
+        let Some(Progress(progress)) = &self.progress else {
+            return attempt.await;
+        };
+        loop {
+            if let Ok(result) = timeout(LONG, &mut attempt).await {
+                return result;
+            }
+            progress(&format!(
+                "{}: {} has not answered yet",
+                request.action,
+                self.address(node)
+            ));
+        }
+    }
+}
+
+/// Whether a node makes this refusal before it looks for an earlier attempt of the write, for a reason that depends on the node or the
+/// time. Any other refusal of a retry is also the outcome of the first attempt.
+fn precedes_deduplication(refusal: &ApiResponse) -> bool {
+    const CODES: [&str; 10] = [
+        "expired",
+        "foreign_page",
+        "member_too_old",
+        "no_genesis",
+        "not_after_too_far",
+        "signer_revoked",
+        "unknown_action",
+        "unknown_parameter",
+        "unknown_signer",
+        "unsigned_refused",
+    ];
+    matches!(refusal.status, 401 | 413 | 429 | 507) || CODES.contains(&refusal.code())
+}
