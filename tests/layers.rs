@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 /// A folder with more source files than this should be split.
 const MAX_FILES: usize = 22;
@@ -22,6 +23,32 @@ fn no_folder_has_an_import_cycle_or_too_many_files() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let problems = problems(root);
     assert!(problems.is_empty(), "\n{}", problems.join("\n"));
+}
+
+#[test]
+fn clients_and_verifiers_do_not_depend_on_the_servers_libraries() {
+    const SERVER_ONLY: &[&str] = &["openraft", "actix", "axum", "parquet", "plotly"];
+    const NETWORKING: &[&str] = &["tokio", "hyper", "rustls"];
+    for (package, banned) in [
+        ("gridseal-proofs", [SERVER_ONLY, NETWORKING].concat()),
+        ("gridseal-protocol", SERVER_ONLY.to_vec()),
+        ("gridseal-client", SERVER_ONLY.to_vec()),
+    ] {
+        // By default, the tree includes build dependencies and the package's own dev-dependencies.
+        let output = Command::new(env!("CARGO"))
+            .args(["tree", "--locked", "--prefix=none", "--package", package])
+            .current_dir(env!("CARGO_MANIFEST_DIR"))
+            .output()
+            .expect("cargo runs");
+        let tree = String::from_utf8_lossy(&output.stdout);
+        assert!(tree.contains("gridseal-ledger"), "{output:?}");
+        for line in tree.lines() {
+            assert!(
+                !banned.iter().any(|name| line.starts_with(name)),
+                "{package} depends on {line}"
+            );
+        }
+    }
 }
 
 #[test]

@@ -1,28 +1,46 @@
-//! A client of a cluster's HTTP API, with connection pooling and failover between nodes.
+//! A client of a GridSeal cluster's HTTP API, with typed calls, signing, failover and safe retries.
 //!
-//! ```no_run
-//! # use gridseal_server as gridseal;
-//! # async fn example() -> Result<(), gridseal::client::Error> {
+//! ```
 //! use std::time::Duration;
-//! use gridseal::client::{ApiRequest, Client};
-//! use serde_json::json;
 //!
-//! let nodes = ["127.0.0.1:3000", "127.0.0.1:3001", "127.0.0.1:3002"].map(str::to_owned);
-//! let client = Client::new(nodes, Duration::from_secs(30));
-//! let reading = json!({"meterId": "roof", "epoch": 1337, "consumption": 500, "label": "virtual_1"});
-//! let request = ApiRequest::once("balancing.addSettlement", &reading, "roof-1337");
-//! let booked = client.call(0, &request).await?.ok(&request.action)?;
-//! println!("{}", booked["statement"]);
+//! use gridseal_client::Client;
+//! use gridseal_client::protocol::request::{asset, balancing};
+//!
+//! # use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+//! # #[tokio::main(flavor = "current_thread")]
+//! # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+//! # let mock = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
+//! # let address = mock.local_addr()?.to_string();
+//! # tokio::spawn(async move {
+//! #     for body in [r#"{"index":7}"#, "false"] {
+//! #         let (mut stream, _) = mock.accept().await?;
+//! #         while stream.read_u8().await? != b'}' {}
+//! #         stream.write_all(format!("HTTP/1.0 200 OK\r\ngridseal-now: 1\r\n\r\n{body}").as_bytes()).await?;
+//! #     }
+//! #     std::io::Result::Ok(())
+//! # });
+//! // List every node, as `host:port` or `https://host:port`.
+//! let client = Client::new([address], Duration::from_secs(30));
+//!
+//! let written = client.write(0, &asset::Upsert::new("roof"), "create-roof").await?;
+//! println!("applied as log entry {}", written.index);
+//!
+//! let is_sealed = client.fetch(0, &balancing::IsSealed::new("roof", 1337)).await?;
+//! assert!(!is_sealed);
 //! # Ok(())
 //! # }
 //! ```
 //!
-//! A write made with [`ApiRequest::once`] carries the same `Idempotency-Key` to every node, so a retry never applies it twice.
-//! [`Client::call`] retries only network failures, timeouts, 429, 503, 504 and a proxy's errors, such as 502; a refusal is returned
-//! at once. It leaves a silent or unready node within a second, and asks it last for the next minute. [`Client::send`]
-//! makes one attempt and doesn't parse the body. [`stream::StreamClient`] pipelines requests without HTTP's overhead.
+//! [`Client::call`] does the same with plain JSON. [`Client::send`] makes one attempt and doesn't parse the body.
+//! [`stream::StreamClient`] pipelines requests without HTTP's overhead.
 //!
-//! After a 429, a call waits for `Retry-After`. If a key's limit would outlast the client's patience, the 429 is returned at once.
+//! A write carries the same `Idempotency-Key` to every node, so a retry never applies it twice. A call retries network failures,
+//! timeouts, 408, 429, 503, 504 and a proxy's 5xx. It abandons a silent or unready node within a second, and tries it last for the next
+//! minute. After a 429 or 503 it waits for `Retry-After` before it asks that node again. If a key's limit would outlast the client's
+//! patience, the 429 is returned at once.
+//!
+//! A call succeeds only if a node said so, which the header `GridSeal-Now` shows. It returns a refusal only if no attempt can have
+//! taken effect. Otherwise it fails with [`Error::NoAnswer`], and the write can be repeated with the same key.
 //!
 //! A client made [`with_key`](Client::with_key) signs every write itself and sends a reader token with every request. A write may
 //! then be *pending*, waiting for others' signatures: [`ApiResponse::done`] treats that as an error, and [`ApiResponse::ok`] doesn't.
@@ -55,6 +73,7 @@ mod simulator;
 pub mod stream;
 #[cfg(test)]
 mod tests;
+mod typed;
 
 use std::time::Duration;
 
@@ -66,6 +85,7 @@ pub use connector::{Socket, connect};
 #[doc(hidden)]
 pub use environment::{new_nonce, simulated_nodes};
 pub use error::Error;
+pub use protocol;
 pub use request::ApiRequest;
 pub use response::{ApiResponse, RawResponse, missing_in_words};
 

@@ -44,10 +44,14 @@ impl ApiRequest {
     /// Creates a write that takes effect once, however often it is retried.
     #[must_use]
     pub fn once(action: &str, body: &Value, key: impl Into<String>) -> Self {
-        Self {
-            key: Some(key.into()),
-            ..Self::new(action, body)
-        }
+        Self::new(action, body).with_key(key)
+    }
+
+    /// Sets the idempotency key.
+    #[must_use]
+    pub fn with_key(self, key: impl Into<String>) -> Self {
+        let key = Some(key.into());
+        Self { key, ..self }
     }
 
     /// Requests a read from the node's local state, which may be stale.
@@ -75,9 +79,7 @@ impl ApiRequest {
 
     /// Whether the request may change anything. A key marks a write even if this build doesn't know the action.
     pub(crate) fn is_write(&self) -> bool {
-        self.key.is_some()
-            || self.is_unsigned_write()
-            || matches!(&*self.name(), "envelope.submit" | "cluster.order")
+        self.key.is_some() || is_write(&self.name())
     }
 
     /// `service.action`, also if the request names it by its path.
@@ -117,4 +119,9 @@ impl ApiRequest {
             .body(self.body.clone().unwrap_or_default())
             .map_err(|error| Error::Impossible(format!("{}: invalid request: {error}", self.action)))
     }
+}
+
+/// Whether `service.action` is known to change anything.
+pub(crate) fn is_write(name: &str) -> bool {
+    Write::find(name).is_some() || matches!(name, "envelope.submit" | "cluster.order")
 }

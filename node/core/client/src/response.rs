@@ -67,6 +67,12 @@ impl ApiResponse {
         (200..300).contains(&self.status)
     }
 
+    /// Whether a node says that the requested item doesn't exist. A proxy's 404 doesn't count, nor that of a node without the action.
+    #[must_use]
+    pub fn is_not_found(&self) -> bool {
+        self.status == 404 && self.now.is_some() && self.code() != "unknown_action"
+    }
+
     /// The refusal's message, or "" if there is none.
     #[must_use]
     pub fn message(&self) -> &str {
@@ -110,11 +116,6 @@ impl ApiResponse {
         if self.is_ok() {
             return Ok(self.body);
         }
-        Err(self.failure(what))
-    }
-
-    /// The error for a response that isn't 2xx.
-    pub(crate) fn failure(&self, what: &str) -> Error {
         let message = match self.message() {
             "" => "no reason given",
             message => message,
@@ -126,8 +127,8 @@ impl ApiResponse {
             self.node
         );
         match is_outcome_unknown(self.status, self.now) {
-            true => Error::NoAnswer(text),
-            false => Error::Refused(text),
+            true => Err(Error::NoAnswer(text)),
+            false => Err(Error::Refused(text)),
         }
     }
 }

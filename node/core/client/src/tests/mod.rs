@@ -2,6 +2,7 @@
 
 mod outcomes;
 mod transport;
+mod typed;
 
 use std::sync::Arc;
 use std::time::Duration;
