@@ -24,7 +24,7 @@ macro_rules! errln {
 
 /// The implementation of [`errln!`](crate::errln!).
 pub fn eprint_line(args: Arguments<'_>) {
-    // Nobody is left to be told.
+    // If writing to standard error fails, there is nowhere to report it.
     let _ = writeln!(io::stderr().lock(), "{args}");
 }
 

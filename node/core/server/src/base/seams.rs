@@ -57,7 +57,7 @@ impl Clock for SystemClock {
             reason = "this is the edge that the lint protects"
         )]
         let since_epoch = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
-        // A clock set before 1970 reads 0: the ledger's time never runs backwards, so it merely stands.
+        // A clock set before 1970 reads 0. That only pauses the ledger's time, which never runs backwards.
         let ms = since_epoch.map_or(0, |elapsed| {
             u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX)
         });

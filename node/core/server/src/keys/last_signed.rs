@@ -65,7 +65,7 @@ impl SignedRange {
             header: header.digest(),
         };
         match before {
-            // A start computes once more what the log has behind the newest snapshot.
+            // After a restart, the node recomputes the blocks since the newest snapshot, which the range already covers.
             Some(own) if header.index <= own.last => own,
             Some(own) if header.previous == own.header => SignedRange {
                 first: own.first,
@@ -131,7 +131,7 @@ impl LastSigned {
                 record.put(signed).await?;
                 Ok(record)
             }
-            // The very first write may have been torn: it was not synced, so nothing left this node.
+            // The very first write may have been torn: it was not synced, so no signature was sent.
             None if file.size().await? > SLOT => Err(io::Error::new(
                 io::ErrorKind::InvalidData,
                 format!("{FILE}: both slots are corrupt, so the last signed block is unknown"),
@@ -225,10 +225,10 @@ mod tests {
     }
 
     #[test]
-    fn what_older_builds_wrote_is_understood() {
+    fn the_record_format_of_older_builds_is_read() {
         let mut old = [&b"GSSIGNED"[..], &[0; 7], &[5], &[0; 7], &[9], &[9; 32]].concat();
         old.extend(crc32c::crc32c(&old).to_be_bytes());
-        // A slot has more room than it took.
+        // Pad the old, shorter record to the current length.
         old.extend([0; 8]);
         let signed = Signed {
             first: 9,
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_newest_intact_slot_counts() {
+    async fn the_newest_intact_slot_is_used() {
         let dir = tempfile::tempdir().expect("a directory");
         let disk: Arc<dyn Disk> = Arc::new(raft::FileDisk::new(dir.path()));
         let mut record = LastSigned::open(Arc::clone(&disk)).await.expect("a fresh record");
@@ -257,7 +257,7 @@ mod tests {
             Some(signed(3))
         );
 
-        // Each start writes the newest once more, so the first slot holds sequence 5 and the second 4. With the first one torn nothing
+        // Each start rewrites the newest record, so the first slot holds sequence 5 and the second 4. With the first one torn nothing
         // is lost.
         let path = dir.path().join(FILE);
         let mut bytes = std::fs::read(&path).expect("the file");
@@ -271,7 +271,7 @@ mod tests {
             Some(signed(3))
         );
 
-        // Both damaged: what was signed isn't known, and that is said.
+        // With both slots damaged, the last signed header is unknown, and opening must fail.
         bytes[4096 + 20] ^= 1;
         std::fs::write(&path, &bytes).expect("a write");
         let error = LastSigned::open(Arc::clone(&disk))
@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_vouches_for_what_it_computed_without_a_gap() {
+    fn the_signed_range_covers_only_consecutive_blocks() {
         let first = header(10, Digest([7; 32]));
         let second = header(14, first.digest());
         let own = [&first, &second]
@@ -319,7 +319,7 @@ mod tests {
             own,
             "after a start it vouches for as much"
         );
-        // A snapshot brought all up to 90; the next block does not follow the last one that was computed here.
+        // After installing a snapshot up to index 90, the next block doesn't follow the last one that this node computed.
         let beyond = header(95, Digest([8; 32]));
         let own = SignedRange::and(Some(own), &beyond);
         assert_eq!(
@@ -327,7 +327,7 @@ mod tests {
             [false, false, true]
         );
         assert_eq!(own.last(), 95);
-        // What is computed again after a start changes nothing.
+        // Recomputing a block after a restart leaves the range unchanged.
         assert_eq!(SignedRange::and(Some(own), &second), own);
     }
 }

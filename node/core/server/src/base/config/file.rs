@@ -245,7 +245,7 @@ impl Located<'_> {
             "segment_bytes",
             Rule::between(log.segment_bytes, 64 << 10, 1 << 30),
         )?;
-        // No more than the largest entry: nodes take that whatever their own file says, also while it is being changed.
+        // A batch may not exceed the maximum entry size, which every node accepts even if their cluster files differ.
         let batch_bytes = u64::try_from(log.batch_bytes).unwrap_or(u64::MAX);
         check("batch_bytes", Rule::between(batch_bytes, 4 << 10, 8 << 20))
     }
@@ -435,7 +435,7 @@ mod tests {
     }
 
     #[test]
-    fn tables_are_checked_on_the_line_of_their_key() {
+    fn an_error_in_a_table_names_the_line_of_its_key() {
         let cases = [
             (
                 "[timing]\n# election_max_ms is fine\nheartbeat_ms = 1",

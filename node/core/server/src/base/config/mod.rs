@@ -126,7 +126,8 @@ pub struct Sealing {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Actors {
-    /// The number of balancing actors per node; 0 means one per core, at most four.
+    /// The number of actors per node that check seals: the balancing actor plus its hashing actors.
+    /// 0 means one per core, at most four.
     pub balancing: usize,
 }
 
@@ -338,7 +339,7 @@ mod tests {
     const ONE: &str = "[[node]]\nid = 1\napi = \"127.0.0.1:3000\"\npeer = \"127.0.0.1:4000\"\n";
 
     #[test]
-    fn late_values_have_room_up_to_the_most_that_may_be_or_what_a_default_cluster_keeps() {
+    fn the_limit_for_late_values_is_the_maximum_but_at_least_the_default_retention() {
         let full = |archive: Archiving, seals, statements| {
             archive.is_full_of_late(MemoryUsage { seals, statements })
         };
@@ -357,7 +358,7 @@ mod tests {
     }
 
     #[test]
-    fn the_ledger_is_told_what_the_file_says_of_the_archive() {
+    fn archive_settings_convert_to_the_ledgers_eviction_policy() {
         let archive = Archiving {
             after_epochs: 1,
             keep_seals: 2,
@@ -383,7 +384,7 @@ mod tests {
         assert_eq!(shipped.nodes[2].bind_peer, "127.0.0.1:4002");
         assert_eq!(shipped.epoch_ms, 900_000);
         assert!(shipped.development);
-        // What the file shows as defaults are the defaults.
+        // The defaults that the shipped file documents must equal the built-in ones.
         let bare = Cluster::parse("c.toml", ONE).expect("one node is enough");
         assert_eq!(bare.timing, shipped.timing);
         assert_eq!(bare.log, shipped.log);

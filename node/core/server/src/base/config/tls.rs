@@ -1,4 +1,4 @@
-//! The cluster file's settings for encryption, and API addresses with a scheme.
+//! The cluster file's settings for encryption.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -314,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn no_party_counts_twice() {
+    fn duplicate_founders_are_refused() {
         assert!(founders(&[("a", 1), ("a", 2)]).is_err_and(|why| why.contains("same name")));
         assert!(founders(&[("a", 1), ("b", 1)]).is_err_and(|why| why.contains("same key")));
     }

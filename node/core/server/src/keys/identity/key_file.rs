@@ -40,7 +40,7 @@ pub fn ensure_key(path: &Path, fill: Fill<'_>) -> Result<SigningKey, IdentityErr
 pub fn renew_key(path: &Path, fill: Fill<'_>) -> Result<SigningKey, IdentityError> {
     read_key(path)?;
     let next = path.with_extension("next");
-    // One that a crash left behind was never shown to anyone.
+    // A `.next` key that a crash left behind was never registered, so it can be deleted.
     if next.exists() {
         fs::remove_file(&next).map_err(|error| IdentityError::file(&next, error))?;
     }
@@ -50,10 +50,10 @@ pub fn renew_key(path: &Path, fill: Fill<'_>) -> Result<SigningKey, IdentityErro
         if old.exists() {
             fs::remove_file(&old)?;
         }
-        // At no moment is there no key, and the new one is here for good before anyone registers it.
+        // Linking and then renaming keeps a key at `path` at all times. The new key is durable before it is registered.
         fs::hard_link(path, &old)?;
         fs::rename(&next, path)?;
-        // A second attempt must not keep the unregistered key as the old one.
+        // If the sync fails, restore the old key. Otherwise a retry would overwrite its backup with the unregistered one.
         sync_parent(path).inspect_err(|_| drop(fs::rename(&old, path)))
     };
     replace().map_err(|error| IdentityError::file(path, error))?;
@@ -103,7 +103,7 @@ pub(super) fn write_new(path: &Path, content: &[u8], mode: u32) -> Result<(), Id
         let directory = path.parent().unwrap_or(Path::new("."));
         create_private_dir(directory)?;
         let draft = path.with_extension("draft");
-        // A draft that a crash left behind was never used by anyone.
+        // A temporary file that a crash left behind was never used, so it can be deleted.
         if let Err(error) = fs::remove_file(&draft)
             && error.kind() != io::ErrorKind::NotFound
         {
@@ -119,7 +119,7 @@ pub(super) fn write_new(path: &Path, content: &[u8], mode: u32) -> Result<(), Id
         // A link, unlike a rename, fails if the name is taken.
         fs::hard_link(&draft, path)?;
         fs::remove_file(&draft)?;
-        // A second attempt would take an existing file for durable.
+        // If the sync fails, remove the file, because a retry would assume that an existing file is durable.
         sync_parent(path).inspect_err(|_| drop(fs::remove_file(path)))
     };
     write().map_err(|error| IdentityError::file(path, error))

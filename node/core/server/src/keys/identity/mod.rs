@@ -122,7 +122,7 @@ impl Identity {
 
         let path = node_key_path(data, node);
         let node_key = read_key(&path)?;
-        // A key that the genesis doesn't name may have replaced the one that it does; the log knows. Another node's can't have.
+        // The key may have been renewed since the genesis, which only the log shows. So only another founder's key is refused here.
         let held = public(&node_key);
         let of = |id: u64| genesis.nodes.iter().find(|(founder, _)| *founder == id);
         let anothers = genesis.nodes.iter().any(|(id, key)| *id != node && *key == held);
@@ -143,7 +143,7 @@ impl Identity {
         }
         let path = peers_key_path(data);
         let peers_secret = match genesis.is_joint() {
-            // Its peers share no secret: TLS identifies them by their node keys.
+            // The nodes of a jointly founded cluster share no secret: TLS identifies them by their node keys.
             true => raft::Secret(genesis.cluster().0),
             false if path.exists() => raft::Secret(read_key(&path)?.to_bytes()),
             false => return Err(IdentityError::NoPeersKey(path)),
@@ -362,7 +362,7 @@ fn agree(cluster: &Cluster, genesis: &Genesis, path: &Path) -> Result<(), Identi
     let here: Vec<u64> = cluster.founders().collect();
     let mut there: Vec<u64> = genesis.nodes.iter().map(|(id, _)| *id).collect();
     there.sort_unstable();
-    // A founder that was removed may be deleted from the file, but no node may change sides.
+    // A founder that was removed may be deleted from the file, but the file and the genesis must agree on which nodes are founders.
     let mut listed = cluster.nodes.iter();
     if listed.any(|node| node.genesis != there.contains(&node.id)) {
         return disagree(
@@ -421,7 +421,7 @@ mod tests {
     }
 
     #[test]
-    fn what_init_made_is_what_every_node_loads() {
+    fn every_node_loads_the_identity_that_init_created() {
         let (dir, genesis) = made();
         for id in [1, 2] {
             let identity = Identity::load(dir.path(), id, &two_nodes()).expect("it loads");
@@ -438,14 +438,14 @@ mod tests {
     }
 
     #[test]
-    fn init_never_overwrites_and_finishes_what_a_crash_left() {
+    fn init_never_overwrites_and_resumes_after_a_crash() {
         let (dir, genesis) = made();
         let again = init(dir.path(), &two_nodes(), at(9), &mut |_| {
             Err(io::Error::other("not asked"))
         });
         assert_eq!(again.expect("nothing to do").cluster(), genesis.cluster());
 
-        // As if the machine had stopped before genesis.json: the keys stay, a draft is dropped.
+        // Simulate a crash before genesis.json was written: the keys must be kept, and a temporary file discarded.
         fs::remove_file(genesis_path(dir.path())).expect("remove");
         fs::write(dir.path().join("genesis.draft"), "half").expect("write");
         let finished = init(dir.path(), &two_nodes(), at(9), &mut counting()).expect("init finishes");
@@ -527,7 +527,7 @@ mod tests {
                 "{error}"
             );
         }
-        // A node that joined later is no founder, and may stand in the file.
+        // A node that joined later may be listed in the cluster file, although the genesis doesn't name it.
         let joined = cluster(&format!("{base}{second}{third}genesis = false\n"));
         Identity::load(dir.path(), 1, &joined).expect("it agrees");
         Identity::load(dir.path(), 1, &cluster(base)).expect("a founder may have been removed");
@@ -553,7 +553,7 @@ mod tests {
     }
 
     #[test]
-    fn a_renewed_key_is_the_nodes_and_the_old_one_is_kept() {
+    fn a_node_loads_its_renewed_key_and_the_old_one_is_kept() {
         let (dir, _) = made();
         let path = node_key_path(dir.path(), 1);
         let old = read_key(&path).expect("a key");
