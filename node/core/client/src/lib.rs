@@ -276,12 +276,14 @@ impl Client {
     /// The position of the leader as reported by the nodes; `None` while none knows a leader. Sending writes there saves a
     /// forwarding hop.
     pub async fn leader(&self) -> Option<usize> {
-        let status = ApiRequest::new("cluster.status", &serde_json::json!({}));
-        let answers = self.request_all(&status).await.ok()?;
+        let answers = self
+            .fetch_all(&protocol::request::cluster::Status::new())
+            .await
+            .ok()?;
         // The client knows addresses but no node ids, so it looks for the node that names itself as the leader.
         let leaders = answers.into_iter().enumerate().filter_map(|(node, answer)| {
-            let status = answer.ok()?.body;
-            (status["node"] == status["leader"].as_u64()?).then(|| (status["term"].as_u64(), node))
+            let status = answer.ok()?;
+            status.leads().then_some((status.term, node))
         });
         leaders.max().map(|(_, node)| node)
     }
