@@ -5,13 +5,16 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
+use protocol::request;
+use protocol::response::node::cluster::Agreed;
+use serde_json::json;
 
 use super::Failure;
 use super::support::client;
+use super::support::poll::Poll;
 use server::client::{ApiRequest, Client};
-use server::fault_injection::{Delays, FaultCommand, FaultKind, FaultState};
+use server::fault_injection::wire::{FaultReport, Injection};
+use server::fault_injection::{FaultKind, FaultState};
 use server::outln;
 
 /// How long all nodes together may take to answer, and a mended node to catch up.
@@ -49,23 +52,24 @@ impl Break {
         let client = Client::new(nodes, PATIENCE);
         let ask = match (self.what, self.node) {
             (Some(harm), Some(node)) => {
-                let other = self.other;
-                let mut body = json!(FaultCommand { node, harm, other });
-                if let Some(ms) = self.ms {
-                    body["ms"] = ms.into();
-                }
-                ApiRequest::new("/api/break", &body)
+                let (other, ms) = (self.other, self.ms);
+                ApiRequest::new(
+                    "/api/break",
+                    &json!(Injection {
+                        node,
+                        harm,
+                        other,
+                        ms
+                    }),
+                )
             }
             _ => ApiRequest::get("/api/break"),
         };
-        // A node that is to be killed can't answer any more; the next one says the same.
-        let answer = client.call(0, &ask).await?.ok("break")?;
-        let delays: Delays = serde_json::from_value(answer["delays"].clone()).unwrap_or_default();
-        let broken: FaultState = serde_json::from_value(answer).map_err(|error| {
-            Failure::Broken(format!(
-                "break: undecodable response, probably from another build: {error}"
-            ))
-        })?;
+        // If the request kills the node that received it, the client repeats it on the next node, which is harmless.
+        let FaultReport {
+            nodes, links, delays, ..
+        } = client.call(0, &ask).await?.parse("break")?;
+        let broken = FaultState { nodes, links };
         if self.json {
             let mut all = json!(broken);
             if !delays.is_empty() {
@@ -88,17 +92,15 @@ impl Break {
 /// names those that are behind.
 async fn print_agreement(client: &Client, mended: Option<u64>) -> Result<(), Failure> {
     let newest = newest_blocks(client).await?.into_values().max().unwrap_or(0);
-    let deadline = Instant::now() + PATIENCE;
+    let poll = Poll::new(POLL_INTERVAL, PATIENCE);
     let survey = loop {
-        let request = ApiRequest::new("cluster.nodes", &json!({}));
-        let survey = client.call(0, &request).await?.ok("cluster.nodes")?;
-        let is_done = |node| newest == 0 || is_compared(&survey["agreed"], node, newest);
-        if mended.is_none_or(is_done) || Instant::now() >= deadline {
+        let survey = client.fetch(0, &request::cluster::Nodes::new()).await?;
+        let is_done = |node| newest == 0 || is_compared(survey.agreed.as_ref(), node, newest);
+        if mended.is_none_or(is_done) || !poll.again().await {
             break survey;
         }
-        sleep(POLL_INTERVAL).await;
     };
-    outln!("{}", survey["agreement"].as_str().unwrap_or_default());
+    outln!("{}", survey.agreement);
     for (node, block) in newest_blocks(client).await? {
         if block < newest {
             outln!("Node {node} is behind: it doesn't have block {newest} yet.");
@@ -109,23 +111,17 @@ async fn print_agreement(client: &Client, mended: Option<u64>) -> Result<(), Fai
 
 /// The newest block of each node that responds, or 0. It asks them directly, because `cluster.nodes` is cached.
 async fn newest_blocks(client: &Client) -> Result<BTreeMap<u64, u64>, Failure> {
-    let request = ApiRequest::new("cluster.status", &json!({})).local();
-    let statuses = client.request_all(&request).await?.into_iter().flatten();
-    let blocks = statuses.filter_map(|status| {
-        let block = status.body["newest_block"]["index"].as_u64().unwrap_or(0);
-        Some((status.body["node"].as_u64()?, block))
-    });
+    let statuses = client.fetch_local_all(&request::cluster::Status::new()).await?;
+    let blocks = statuses
+        .into_iter()
+        .flatten()
+        .map(|status| (status.node, status.newest_block.map_or(0, |block| block.index)));
     Ok(blocks.collect())
 }
 
 /// Whether the comparison in `agreed` covers this node and this block.
-fn is_compared(agreed: &Value, node: u64, block: u64) -> bool {
-    let lists = |field: &str| {
-        agreed[field]
-            .as_array()
-            .is_some_and(|ids| ids.contains(&json!(node)))
-    };
-    agreed["block"].as_u64() >= Some(block) && (lists("nodes") || lists("differ"))
+fn is_compared(agreed: Option<&Agreed>, node: u64, block: u64) -> bool {
+    agreed.is_some_and(|agreed| agreed.block >= block && agreed.includes(node))
 }
 
 /// One line for each injected fault.
@@ -159,7 +155,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_says_what_each_node_and_link_suffers() {
+    fn each_faulty_node_and_blocked_link_gets_one_line() {
         let broken = FaultState {
             nodes: [(2, [FaultKind::Cut, FaultKind::Slow].into())].into(),
             links: [(1, 2), (2, 1), (3, 1)].into(),

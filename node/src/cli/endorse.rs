@@ -2,35 +2,23 @@
 //!
 //! The signature would make a forged set trusted even if the ledger refused it, so no single node decides what is signed.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
-use ledger::PublicKey;
-use ledger::log::voters::Voter;
-use serde::Deserialize;
+use protocol::request;
+use protocol::response::node::cluster::Unlinked;
 use serde_json::json;
 
 use super::Failure;
 use super::support::{admin, client};
-use server::client::{ApiRequest, Client};
+use server::client::Client;
 use server::keys::identity::key_x;
 use server::outln;
 
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-struct Unlinked {
-    voters: Vec<Vec<Voter>>,
-    admins: BTreeSet<PublicKey>,
-}
-
 /// What more than half of the nodes report.
 async fn unlinked(client: &Client) -> Result<Unlinked, Failure> {
-    let ask = ApiRequest::new("cluster.unlinked", &json!({}));
     let (mut reports, mut last_error) = (Vec::new(), String::new());
-    for answer in client.request_all(&ask).await? {
-        let body = answer.and_then(|answer| answer.ok(&ask.action).map_err(|error| error.to_string()));
-        match body
-            .and_then(|body| serde_json::from_value::<Unlinked>(body).map_err(|error| error.to_string()))
-        {
+    for response in client.fetch_all(&request::cluster::Unlinked::new()).await? {
+        match response {
             Ok(report) => reports.push(report),
             Err(why) => last_error = format!(" ({why})"),
         }

@@ -7,10 +7,12 @@ use std::time::Duration;
 use clap::Args;
 use ledger::crypto::jws::base64url_decode;
 use ledger::{Digest, Genesis};
-use serde_json::{Value, json};
+use protocol::request;
+use protocol::response::books::audit::{Block, LogChunk};
+use serde_json::json;
 
 use super::support::input_limit::InputLimit;
-use super::support::local_nodes::at;
+use super::support::local_nodes::{at, readable};
 use super::support::{client, disk_source};
 use super::{ClusterPaths, Failure};
 use server::audit::replay::{AuditError, Replay, Report};
@@ -53,7 +55,7 @@ pub(super) struct Audit {
 /// A replay, and the size of what it has read.
 struct Run {
     replay: Replay,
-    chunks: usize,
+    chunks: u64,
     bytes: usize,
     /// The index after the last replayed entry.
     next: u64,
@@ -151,51 +153,37 @@ impl Audit {
             .credentials
             .client(nodes, PATIENCE)?
             .with_response_limit(MAX_RESPONSE_BYTES);
-        let statuses = client
-            .request_all(&ApiRequest::new("cluster.status", &json!({})))
-            .await?;
-        let certified = |block: &Value| {
-            let both = json!([block["index"], block["digest"]]);
-            serde_json::from_value::<(u64, Digest)>(both)
-                .ok()
-                .filter(|_| block["certified"] == true)
-        };
-        let mut claimed: Vec<_> = statuses
-            .iter()
-            .flatten()
-            .filter_map(|status| certified(&status.body["newest_block"]))
+        let statuses = client.fetch_all(&request::cluster::Status::new()).await?;
+        let certified = |block: &Block| block.certified.then_some((block.index, block.digest.0));
+        let mut claimed: Vec<_> = readable(statuses)
+            .filter_map(|status| certified(&status.newest_block?))
             .collect();
         loop {
-            let ask = ApiRequest::new("audit.log", &json!({ "chunk": run.chunks }));
+            let ask = ApiRequest::of(&request::audit::Log::new(run.chunks));
             let body = client.call(0, &ask).await?.ok(&ask.action)?;
+            // A malformed chunk fails the audit, like a damaged one.
             let malformed = || Failure::Refused("a node's response to audit.log is malformed".to_owned());
-            run.take(
-                &body["content"]
-                    .as_str()
-                    .and_then(base64url_decode)
-                    .ok_or_else(malformed)?,
-            )?;
+            let chunk: LogChunk = serde_json::from_value(body).map_err(|_| malformed())?;
+            run.take(&base64url_decode(&chunk.content).ok_or_else(malformed)?)?;
             // Without a market a node has nothing to withhold, so its log must reach the others' newest blocks.
-            // The node's own index isn't believed: it could make the audit seem to cover more.
-            let is_withheld = body["withheld_from"].is_u64() && run.replay.has_markets();
+            // Report where the replay ended, not the index that the node claims, which could overstate what was audited.
+            let is_withheld = chunk.withheld_from.is_some() && run.replay.has_markets();
             run.withheld_from = is_withheld.then_some(run.next);
             if run.withheld_from.is_some() {
-                // The nodes' newest blocks are out of reach, so compare their versions of the newest replayed one.
+                // The replay ends before the nodes' newest blocks, so compare their versions of the newest replayed one.
                 let Some(newest) = run.replay.certified() else {
                     return Ok(Vec::new());
                 };
-                let request = ApiRequest::new("cluster.blocks", &json!({ "from": newest, "limit": 1 }));
-                let responses = client.request_all(&request).await?;
+                let request = request::cluster::Blocks::new().from(newest).limit(1);
+                let responses = readable(client.fetch_all(&request).await?);
                 return Ok(responses
-                    .iter()
-                    .flatten()
-                    .filter_map(|blocks| certified(&blocks.body[0]))
+                    .filter_map(|blocks| certified(blocks.first()?))
                     .collect());
             }
-            if body["last"] != false {
-                let newest: Option<(u64, Digest)> =
-                    serde_json::from_value(body["certified"].clone()).map_err(|_| malformed())?;
-                claimed.extend(newest);
+            if chunk.last {
+                if let Some((index, digest)) = chunk.certified {
+                    claimed.push((index, Digest::parse(&digest).ok_or_else(malformed)?));
+                }
                 return Ok(claimed);
             }
         }
@@ -219,7 +207,7 @@ async fn read_disk(from: &Path, genesis: &Genesis, run: &mut Run) -> Result<Opti
     Ok(certified)
 }
 
-/// A file without a name, which goes away with the process.
+/// Creates an unlinked temporary file, whose space is freed when the process ends.
 fn scratch_file() -> Result<File, Failure> {
     use std::os::unix::fs::OpenOptionsExt as _;
     let path = std::env::temp_dir().join(format!("gridseal-audit-{}", client::random_key()?));

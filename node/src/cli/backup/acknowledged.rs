@@ -8,14 +8,15 @@ use std::time::Duration;
 use futures::future::select_ok;
 use ledger::log::generation::Lineage;
 use ledger::{Genesis, NodeId};
+use protocol::request;
+use protocol::response::node::status::Status;
 use raft::FileDisk;
 use raft::offline::{self, Image};
-use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use crate::cli::support::local_nodes;
 use server::base::config::Cluster;
-use server::client::{ApiRequest, Client};
+use server::client::Client;
 use server::cluster::recovery;
 
 /// How long a majority may take to answer, which allows for an election.
@@ -37,7 +38,7 @@ impl Acknowledged {
         data: &Path,
         genesis: &Genesis,
         lineage: &Lineage,
-        running: &BTreeMap<NodeId, Value>,
+        running: &BTreeMap<NodeId, Status>,
     ) -> Result<Acknowledged, String> {
         if running.is_empty() {
             let end = end_of_all_logs(cluster, data, genesis, lineage).await;
@@ -45,8 +46,11 @@ impl Acknowledged {
                 .map(Acknowledged::Stored)
                 .ok_or_else(|| format!("no node of {} answers", cluster.source));
         }
-        let is_ours = |status: &Value| {
-            status["cluster"] == json!(genesis.cluster()) && status["generation"]["id"] == json!(lineage.id())
+        let is_ours = |status: &Status| {
+            status.cluster.0 == genesis.cluster()
+                && status
+                    .generation
+                    .is_some_and(|generation| generation.id.0 == lineage.id())
         };
         let asked = cluster
             .nodes
@@ -59,17 +63,14 @@ impl Acknowledged {
                 lineage.number()
             ));
         };
-        // One party's node can't lower the index below what the others reported.
+        // Take the highest index of all ready nodes, so that one dishonest node can't understate it.
         let working = running
             .values()
-            .filter(|status| is_ours(status) && local_nodes::is_working(status));
-        let indices = working
-            .map(|status| &status["committed"])
-            .chain([&confirmed["committed"], &confirmed["applied"]]);
-        let index = indices.filter_map(Value::as_u64).max();
-        index
-            .map(Acknowledged::Committed)
-            .ok_or_else(|| "the nodes report no commit index".to_owned())
+            .filter(|status| is_ours(status) && status.is_ready());
+        let index = working
+            .map(|status| status.committed)
+            .fold(confirmed.committed.max(confirmed.applied), u64::max);
+        Ok(Acknowledged::Committed(index))
     }
 
     /// Describes what a copy lacks, if anything.
@@ -89,14 +90,10 @@ impl Acknowledged {
 }
 
 /// A node's status after a linearizable read. A status alone proves nothing: a node that was just cut off still looks healthy.
-async fn status_after_read(api: &str) -> Option<Value> {
+async fn status_after_read(api: &str) -> Option<Status> {
     let client = Client::new([api.to_owned()], PATIENCE);
-    let ask = async |action: &str| {
-        let answer = client.call(0, &ApiRequest::new(action, &json!({}))).await;
-        answer.ok()?.ok(action).ok()
-    };
-    ask("cluster.voters").await?;
-    ask("cluster.status").await
+    client.fetch(0, &request::cluster::Voters::new()).await.ok()?;
+    client.fetch(0, &request::cluster::Status::new()).await.ok()
 }
 
 /// The newest entry of any node, if all of them belong on this machine and have an intact disk in `data`.
@@ -106,7 +103,7 @@ async fn end_of_all_logs(
     genesis: &Genesis,
     lineage: &Lineage,
 ) -> Option<(u64, u64)> {
-    // Otherwise these disks may be old copies of nodes that run elsewhere.
+    // Unless all peer addresses are loopback, these disks may be old copies of nodes that run elsewhere.
     if cluster.nodes.len() > 1
         && !cluster
             .nodes

@@ -11,15 +11,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
-use ledger::{Genesis, NodeId};
+use ledger::NodeId;
+use protocol::response::node::status::Status;
 use raft::FileDisk;
 use raft::offline::{self, Image};
-use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
+use serde_json::json;
 
 use self::acknowledged::Acknowledged;
 use self::staging::Staging;
+use super::support::disk_source::Manifest;
 use super::support::local_nodes::{self, at};
+use super::support::poll::Poll;
 use super::support::program_name::{as_called, quoted};
 use super::support::{client, cluster_file, disk_source};
 use super::{ClusterPaths, Failure};
@@ -30,7 +32,7 @@ use server::{errln, outln};
 
 /// How long the node may take to have on its disk what the cluster had committed when the backup began.
 const CATCH_UP: Duration = Duration::from_secs(10);
-/// Between two copies of a disk that is behind. A node writes its commit mark within this time.
+/// The pause between two copies of a disk that is behind. A node persists its commit index within this time.
 const PAUSE: Duration = Duration::from_millis(150);
 
 /// Write a consistent copy of a node's ledger into a new directory. Run it on the node's machine; the node can keep running.
@@ -78,17 +80,26 @@ impl Backup {
         if let Some(missing) = &missing {
             self.accept_stale(&format!("node {node} is behind: {missing}"))?;
         }
-        if image.committed().is_none() {
+        let Some(index) = image.committed() else {
             return Err(at(&disk)("holds no ledger: the cluster has not started yet"));
-        }
+        };
         let may_be_stale = goal.is_none() || missing.is_some();
         if may_be_stale && let Some(warning) = disk_source::loss_warning(&disk).await? {
             errln!("{warning}");
         }
-        let manifest = manifest(&genesis, lineage.number(), &image, may_be_stale);
+        let manifest = Manifest {
+            format: "gridseal-backup-v1".to_owned(),
+            cluster: genesis.cluster(),
+            generation: lineage.number(),
+            node: image.owner().node,
+            index,
+            last_index: image.last().map(|(_, index)| index),
+            may_be_stale,
+            created: SystemClock.now().get(),
+        };
         self.finish(staging, &manifest).map_err(at(&self.to))?;
         if self.json {
-            return client::print(&manifest, false);
+            return client::print(&json!(manifest), false);
         }
         let to = self.to.display().to_string();
         let restore = as_called(&format!("gridseal recover --from {}", quoted(&to)));
@@ -96,7 +107,7 @@ impl Backup {
             "Backup of node {node}, up to log entry {}, is in {to}.\n\
              It has no secret keys; to restore it you also need admin.key and the other key files of {}.\n\
              To restore it: {restore}",
-            manifest["index"],
+            manifest.index,
             self.place.data.display(),
         );
         Ok(())
@@ -116,7 +127,7 @@ impl Backup {
     /// The node to copy, and its disk.
     async fn choose(
         &self,
-        running: &BTreeMap<NodeId, Value>,
+        running: &BTreeMap<NodeId, Status>,
         group: [u8; 32],
     ) -> Result<(NodeId, PathBuf), Failure> {
         let mut best = None;
@@ -130,16 +141,12 @@ impl Backup {
                 _ if owner.is_none_or(|owner| owner.group != group) => {
                     Err("has no data of this cluster and generation".to_owned())
                 }
-                Some(status) if status["alarms"] != json!([]) => {
-                    Err(format!("has raised an alarm: {}", status["alarms"]))
+                Some(status) if !status.alarms.is_empty() => {
+                    Err(format!("has raised an alarm: {}", json!(status.alarms)))
                 }
-                Some(status) => Ok((
-                    local_nodes::is_working(status),
-                    None,
-                    status["committed"].as_u64(),
-                )),
+                Some(status) => Ok((status.is_ready(), None, Some(status.committed))),
                 None => match Image::open(files).await {
-                    // Where the logs end is comparable only if all nodes are stopped.
+                    // A running node doesn't report its last log entry, so rank by that only if all nodes are stopped.
                     Ok(image) => Ok((
                         false,
                         image.last().filter(|_| running.is_empty()),
@@ -162,14 +169,14 @@ impl Backup {
         })
     }
 
-    /// Adds the genesis and the manifest, and gives the backup its name.
-    fn finish(&self, staging: Staging<'_>, manifest: &Value) -> io::Result<()> {
+    /// Adds the genesis and the manifest, and moves the backup to its target.
+    fn finish(&self, staging: Staging<'_>, manifest: &Manifest) -> io::Result<()> {
         let (genesis, manifest_path) = (
             identity::genesis_path(&staging.path),
             identity::backup_manifest_path(&staging.path),
         );
         fs::copy(identity::genesis_path(&self.place.data), &genesis)?;
-        fs::write(&manifest_path, format!("{manifest:#}\n"))?;
+        fs::write(&manifest_path, format!("{:#}\n", json!(manifest)))?;
         for path in [&genesis, &manifest_path] {
             File::open(path)?.sync_all()?;
         }
@@ -179,29 +186,17 @@ impl Backup {
 
 /// Copies the disk until the copy has all that was acknowledged, or the node has had its time to catch up.
 async fn copy(disk: &Path, to: &Path, goal: Option<Acknowledged>) -> Result<Image, Failure> {
-    let mut deadline = None;
+    let mut poll = None;
     loop {
         let copied = offline::copy(Arc::new(FileDisk::read_only(disk)), Arc::new(FileDisk::new(to))).await;
         let image =
             copied.map_err(|error| Failure::Usage(format!("can't copy {}: {error}", disk.display())))?;
         let may_catch_up =
             matches!(goal, Some(goal @ Acknowledged::Committed(_)) if goal.missing_from(&image).is_some());
-        if !may_catch_up || Instant::now() >= *deadline.get_or_insert(Instant::now() + CATCH_UP) {
+        // The time limit starts after the first copy, which may be slow.
+        let poll = poll.get_or_insert_with(|| Poll::new(PAUSE, CATCH_UP));
+        if !may_catch_up || !poll.again().await {
             return Ok(image);
         }
-        sleep(PAUSE).await;
     }
-}
-
-fn manifest(genesis: &Genesis, generation: u32, image: &Image, may_be_stale: bool) -> Value {
-    json!({
-        "format": "gridseal-backup-v1",
-        "cluster": genesis.cluster(),
-        "generation": generation,
-        "node": image.owner().node,
-        "index": image.committed(),
-        "last_index": image.last().map(|(_, index)| index),
-        "may_be_stale": may_be_stale,
-        "created": SystemClock.now(),
-    })
 }

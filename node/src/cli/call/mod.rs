@@ -8,6 +8,8 @@ use std::time::Duration;
 
 use clap::Args;
 use hyper::body::Bytes;
+use protocol::response::books::metering::CounterReading;
+use protocol::response::books::write::Written;
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
 
@@ -18,7 +20,7 @@ use super::{Failure, text};
 use server::api;
 use server::client::{ApiRequest, ApiResponse};
 
-/// Seconds to go on trying.
+/// The default number of seconds to keep retrying.
 const PATIENCE: u64 = 20;
 
 /// Call an action of the API and print the JSON response.
@@ -119,23 +121,26 @@ fn notes(action: &str, answer: &ApiResponse) -> Vec<String> {
             .iter()
             .map(|waiting| as_called(&format!("{action}: {waiting}"))),
     );
-    let is_dated = answer.body["valid_from"].is_u64();
+    let is_dated = || {
+        answer
+            .decode::<Written>()
+            .is_ok_and(|written| written.valid_from.is_some())
+    };
     notes.extend(match action {
-        "asset.upsert" if pending.is_some() && is_dated => {
+        "asset.upsert" if pending.is_some() && is_dated() => {
             Some("If a meter was installed or has moved, its metering party's approval is enough.".to_owned())
         }
-        "access.revoke" if is_dated => {
+        "access.revoke" if is_dated() => {
             Some("The role is revoked already. Only the removal of its assets from the group waits.".to_owned())
         }
-        "metering.updateReading" if answer.body["processed"] == false => Some(format!(
-            "warning: the reading was ignored and nothing was booked, because it is lower than the last one ({} Wh) or not newer. \
-             If the meter was exchanged, declare that with metering.exchange",
-            answer.body["reading"]
+        "metering.updateReading" if let Ok(CounterReading { processed: false, reading, .. }) = answer.decode() => Some(format!(
+            "warning: the reading was ignored and nothing was booked, because it is lower than the last one ({reading} Wh) or not newer. \
+             If the meter was exchanged, declare that with metering.exchange"
         )),
         _ => None,
     });
-    let error = &answer.body["error"];
-    if let (Some(field), Some(got)) = (error["field"].as_str(), error["got"].as_str())
+    if let Some(error) = answer.refusal()
+        && let (Some(field), Some(got)) = (error.field, error.got)
         && got.starts_with("\"[")
     {
         notes.push(format!(
@@ -178,7 +183,7 @@ fn body(action: &str, parameters: &[String]) -> Result<(Bytes, &'static str), Fa
 const JSON: &str = "application/json";
 const NDJSON: &str = "application/x-ndjson";
 
-/// What a file is: by its ending, else by what is in it.
+/// Determines a file's media type from its extension, or else from its content.
 fn kind(file: &str, content: &[u8]) -> Result<&'static str, Failure> {
     let ending = Path::new(file).extension().unwrap_or_default();
     match ending.to_ascii_lowercase().to_str() {
@@ -236,8 +241,8 @@ fn set(action: &str, body: &mut Map<String, Value>, parameter: &str) -> Result<(
     wrong("expected a name before the =")
 }
 
-/// Numbers, booleans and null as such; anything else is a string, also what only resembles a number (`007`), and digits beyond
-/// 64 bits: they are some meter's name, which a float would cut short.
+/// Parses a JSON number, boolean or null, and treats anything else, such as `007`, as a string. An integer beyond 64 bits also stays a
+/// string, because it is probably a meter id, and would lose digits as a float.
 fn detect(text: &str) -> Value {
     match serde_json::from_str(text) {
         Ok(Value::Number(number)) if number.is_f64() && !text.contains(['.', 'e', 'E']) => {
@@ -284,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_name_the_parameter() {
+    fn malformed_parameters_are_usage_errors() {
         for bad in [
             &["epoch"][..],
             &["=1"],
@@ -298,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn files_are_what_they_are_called_or_else_what_is_in_them() {
+    fn the_media_type_follows_the_extension_or_else_the_content() {
         for (file, content, found) in [
             ("a.json", "1,2", Some(JSON)),
             ("a.NDJSON", "{}", Some(NDJSON)),

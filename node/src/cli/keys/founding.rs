@@ -17,7 +17,7 @@ use server::keys::identity::card::{Card, Founders};
 use server::keys::identity::{self, key_x, os_entropy};
 use server::{errln, outln};
 
-/// No card is nearly this long.
+/// The maximum number of bytes read from a card's file. Valid cards are much shorter.
 const MOST_BYTES: u64 = 16 << 10;
 
 #[derive(Debug, Args)]
@@ -57,7 +57,7 @@ pub(super) struct MakeGenesis {
     pub(super) place: ClusterPaths,
 }
 
-/// Where the node's key waits until the genesis gives the node its id.
+/// Where the node's key is stored until the genesis gives the node its id.
 fn unnumbered_key_path(data: &Path) -> PathBuf {
     data.join("node.key")
 }
@@ -79,7 +79,7 @@ impl MakeCard {
             )
             .map_err(Failure::Usage)
         };
-        // Nothing is written for a card that the others would refuse.
+        // Validate a trial card with dummy keys first, so that invalid arguments leave no key files behind.
         let [node, admin] = [1, 2].map(|seed| ed25519_dalek::SigningKey::from_bytes(&[seed; 32]));
         let trial = Card::parse(&issue([&node, &admin])?).map_err(Failure::Usage)?;
         if trial.api == trial.peer {
@@ -160,7 +160,7 @@ impl MakeGenesis {
             fs::rename(path, &numbered).map_err(at(path))?;
             fs::File::open(identity::node_dir(data, *id))
                 .and_then(|dir| dir.sync_all())
-                // A second attempt must rename it again: repeating a failed sync proves nothing.
+                // Undo the rename, so that a retry repeats it. After a failed fsync, a second one may succeed without writing anything.
                 .inspect_err(|_| drop(fs::rename(&numbered, path)))
                 .map_err(at(data))?;
         }
@@ -182,7 +182,7 @@ fn read_card(path: &Path) -> Result<(Card, u32), Failure> {
     Card::parse_with_rules(&text).map_err(at(path))
 }
 
-/// The node keys in a data directory: a new one, or one that an earlier attempt has numbered.
+/// The node keys in a data directory: a new one, or one that an earlier attempt has moved to `node-<id>/`.
 fn node_keys(data: &Path) -> impl Iterator<Item = PathBuf> {
     let numbered = fs::read_dir(data)
         .into_iter()

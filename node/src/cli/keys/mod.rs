@@ -10,13 +10,14 @@ use ed25519_dalek::SigningKey;
 use ledger::PublicKey;
 use ledger::crypto::jws::thumbprint;
 use ledger::query::certificate::Proof;
+use protocol::request;
 use serde_json::json;
 
 use super::rules::FirstRules;
 use super::support::{client, cluster_file};
 use super::{ClusterPaths, Failure, table, verify};
 use server::base::seams::{Clock as _, SystemClock};
-use server::client::{ApiRequest, Client};
+use server::client::Client;
 use server::keys::identity::{self, key_x, os_entropy};
 use server::keys::jwks::{self, jwk};
 use server::{errln, outln};
@@ -133,14 +134,14 @@ impl Keys {
             Action::Init(init) => vec![init.place.data.clone()],
             Action::Card(card) => vec![card.data.clone()],
             Action::Genesis(genesis) => vec![genesis.place.data.clone(), genesis.cluster_file()],
-            // A key outside a data directory stays with the user who made it.
+            // A key outside a data directory remains owned by the user who created it, not by the node's user.
             Action::New(NewKey { file: Some(file), .. }) => {
                 let is_in_data = file
                     .ancestors()
                     .skip(1)
                     .take(2)
                     .any(|directory| identity::genesis_path(directory).exists());
-                // A joining party makes this one before it has the genesis.
+                // A joining party creates data/admin.key before its data directory has a genesis.
                 let is_in_data = is_in_data || file.ends_with("data/admin.key");
                 Vec::from_iter(is_in_data.then(|| file.clone()))
             }
@@ -184,17 +185,16 @@ impl Keys {
 
 impl Voters {
     async fn run(self) -> Result<(), Failure> {
-        let mut body = json!({});
+        let mut request = request::cluster::Voters::new();
         if let Some(file) = &self.proof {
             let proof: Proof = verify::read_proof(&verify::read(file)?)?;
             let signed = proof.chain.last().unwrap_or(&proof.header);
-            body["block"] = json!(signed.index);
+            request.block = Some(signed.index);
         }
         let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
         client::check_listening(&nodes).await?;
-        let ask = ApiRequest::new("cluster.voters", &body);
-        let answer = Client::new(nodes, PATIENCE).call(0, &ask).await?;
-        client::print(&answer.ok(&ask.action)?, false)?;
+        let keys = Client::new(nodes, PATIENCE).fetch(0, &request).await?;
+        client::print(&json!(keys), false)?;
         errln!("A verifier must get this list from a trusted source, not from the sender of the proof.");
         Ok(())
     }
@@ -241,13 +241,13 @@ impl New {
 impl Show {
     fn run(self) -> Result<(), Failure> {
         let genesis = identity::load_genesis(&self.data)?;
-        let nodes = jwks::set(genesis.nodes.iter().copied());
         if self.jwks {
-            return client::print(&nodes, false);
+            return client::print(&jwks::set(genesis.nodes.iter().copied()), false);
         }
         let others = |keys: &[PublicKey]| keys.iter().map(|key| jwk(None, key)).collect::<Vec<_>>();
         if self.json {
-            let all = json!({"cluster": genesis.cluster().to_string(), "nodes": nodes["keys"],
+            let nodes = Vec::from_iter(genesis.nodes.iter().map(|(id, key)| jwk(Some(*id), key)));
+            let all = json!({"cluster": genesis.cluster().to_string(), "nodes": nodes,
                 "admins": others(&genesis.admins), "gateways": others(&genesis.gateways)});
             return client::print(&all, false);
         }

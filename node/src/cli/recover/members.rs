@@ -18,9 +18,9 @@ pub(super) enum KeyOrigin {
     File,
     /// The node runs on this machine and its key file is lost, so a key is made.
     New,
-    /// `--key`.
+    /// The key was passed with `--key`.
     Given,
-    /// The ledger; the node's machine is expected to have that key still.
+    /// The key is registered in the ledger, and the node's machine is expected to still have it.
     Registered,
 }
 

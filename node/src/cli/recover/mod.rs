@@ -112,7 +112,8 @@ impl Recover {
             .transpose()?;
 
         let running = local_nodes::running(&cluster, &genesis).await?;
-        if let Some((node, _)) = running.iter().find(|(_, status)| local_nodes::is_working(status)) {
+        // Test readiness, because a node that has just started names its last leader even without a majority.
+        if let Some((node, _)) = running.iter().find(|(_, status)| status.is_ready()) {
             return Err(Failure::Refused(format!(
                 "the cluster is working: node {node} has a leader. To replace a lost node, use `gridseal member`. To go back to \
                  an earlier state, stop all nodes first"
@@ -175,7 +176,7 @@ impl Recover {
             .map_err(at(&path))
             .inspect_err(|_| drop(fs::remove_dir_all(&draft)))?;
 
-        // Once generation.json is written, no old disk starts any more, however far the moving gets.
+        // Write generation.json first: from then on no node starts from old data, even if the moves below are interrupted.
         if !identity::genesis_path(data).exists() {
             fs::copy(&genesis_file, identity::genesis_path(data)).map_err(at(data))?;
         }

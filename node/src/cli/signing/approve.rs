@@ -2,7 +2,8 @@
 
 use clap::Args;
 use ledger::{Action, Digest};
-use serde_json::{Value, json};
+use protocol::request;
+use protocol::response::books::write::{Pending, Written};
 
 use super::context::Calendar;
 use super::shown::{self, Proposal};
@@ -10,9 +11,9 @@ use super::{Connection, explain, say};
 use crate::cli::support::program_name::as_called;
 use crate::cli::{Failure, text};
 use server::api::{details, summary};
-use server::client::{ApiRequest, Client};
+use server::client::Client;
 
-/// So many values are listed without `--values`.
+/// The maximum number of values that are listed without `--values`.
 const FEW_VALUES: usize = 20;
 
 /// Confirm a proposed contract, or add your signature to a pending action.
@@ -44,11 +45,10 @@ impl Approve {
 
     async fn approve(&self) -> Result<(), Failure> {
         let client = self.connection.open(!self.dry_run).await?;
-        let is_digest = self.what.len() == 64 && self.what.bytes().all(|digit| digit.is_ascii_hexdigit());
-        // A digest never falls back to a contract, whose id anybody could choose to look like it.
-        let action = match is_digest && self.terms.is_none() {
-            true => self.show_action(&client).await?,
-            false => self.show_proposal(&client).await?,
+        // Never look up a digest as a contract id: anybody could name a contract after a pending action's digest.
+        let action = match Digest::parse(&self.what).filter(|_| self.terms.is_none()) {
+            Some(digest) => self.show_action(&client, digest).await?,
+            None => self.show_proposal(&client).await?,
         };
         if self.dry_run {
             say("Not signed (--dry-run).");
@@ -56,7 +56,9 @@ impl Approve {
         }
         let answer = client.submit(&action).await?;
         if matches!(action, Action::Cosign { .. })
-            && answer.body["missing"] == json!({"parties": [], "admins": 0})
+            && let Ok(Pending { missing, .. }) = answer.decode()
+            && missing.parties.is_empty()
+            && missing.admins == 0
         {
             say("Signed by all. The values are booked when the metering party sends them again.");
             return Ok(());
@@ -65,8 +67,10 @@ impl Approve {
             say(&as_called(&format!("It is {waiting}.")));
             return Ok(());
         }
-        let done = answer.ok("approve")?;
-        match done["valid_from"].as_u64() {
+        // The response's type depends on the action. Those with a first epoch all have the fields of `Written`.
+        let written = answer.decode::<Written>().ok();
+        answer.ok("approve")?;
+        match written.and_then(|written| written.valid_from) {
             Some(epoch) => say(&format!("Signed, and in effect from epoch {epoch} on.")),
             None if matches!(action, Action::Cosign { .. } | Action::AllowValues { .. }) => {
                 say("Signed, and in effect: the metering party can now run its import again.");
@@ -76,33 +80,31 @@ impl Approve {
         Ok(())
     }
 
-    async fn show_action(&self, client: &Client) -> Result<Action, Failure> {
-        let waiting = read(client, "access.pending", json!({"digest": self.what})).await?;
-        if waiting["actions"][0].is_null() {
+    async fn show_action(&self, client: &Client, digest: Digest) -> Result<Action, Failure> {
+        let waiting = client
+            .fetch(0, &request::access::Pending::new().digest(digest))
+            .await?;
+        let Some(item) = waiting.actions.first() else {
             return Err(Failure::Refused(format!(
                 "no action {} is pending for this key: it has taken effect, expired or was withdrawn; `gridseal pending` lists what waits",
                 self.what
             )));
-        }
-        let (item, calendar) = (&waiting["actions"][0], Calendar::of(client).await?);
-        let mut digest = Digest::ZERO;
-        if item["withheld"] == true && hex::decode_to_slice(&self.what, &mut digest.0).is_ok() {
-            explain(
-                &format!("The node says: {}", item["summary"].as_str().unwrap_or_default()),
-                item,
-                calendar,
-            );
+        };
+        let calendar = Calendar::of(client).await?;
+        let notes = calendar.action_notes(item);
+        if item.withheld {
+            explain(&format!("The node says: {}", item.summary), &notes, calendar);
             return Ok(Action::Cosign { action: digest });
         }
-        let action = shown::action(item, &self.what)?;
-        explain(&summary(&action), item, calendar);
+        let action = shown::action(item.action.as_deref().unwrap_or_default(), digest)?;
+        explain(&summary(&action), &notes, calendar);
         let details = details(&action);
-        if self.values || details.len() <= FEW_VALUES || !action.has_values() || item["values"].is_null() {
+        if self.values || details.len() <= FEW_VALUES || !action.has_values() || item.values.is_none() {
             details.iter().for_each(|line| say(&format!("  {line}")));
         }
         // Admins and counterparties who consent may be unable to read the contract.
         if let Action::ConfirmContract { contract, terms } = &action
-            && let Ok(shown) = read(client, "contract.get", json!({"contractId": contract.as_str()})).await
+            && let Ok(shown) = client.fetch(0, &request::contract::Get::new(contract)).await
             && let Some(proposal) = Proposal::read(&shown)
                 .ok()
                 .filter(|proposal| proposal.digest == *terms)
@@ -113,18 +115,23 @@ impl Approve {
     }
 
     async fn show_proposal(&self, client: &Client) -> Result<Action, Failure> {
-        let shown = read(client, "contract.get", json!({"contractId": self.what})).await?;
+        let shown = client.fetch(0, &request::contract::Get::new(&self.what)).await?;
         let refused = |why: &str| {
             Err(Failure::Refused(format!(
                 "contract `{}` {why}; nothing was signed",
                 self.what
             )))
         };
-        if shown["terms"].is_null() {
+        if shown.offer.is_none() {
             return refused("was not made with contract.propose, so it needs no other side's confirmation");
         }
         let proposal = Proposal::read(&shown)?;
-        explain(&proposal.in_words(), &shown, Calendar::of(client).await?);
+        let calendar = Calendar::of(client).await?;
+        explain(
+            &proposal.in_words(),
+            &calendar.offer_notes(&proposal.offer),
+            calendar,
+        );
         say(&format!("  Terms: {}", proposal.digest));
         let digest = proposal.digest.to_string();
         match &self.terms {
@@ -134,21 +141,14 @@ impl Approve {
             None if proposal.terms.id.as_str() != self.what => {
                 refused("is shown under another id; name it exactly, or pass --terms")
             }
-            _ if shown["lapsed"] == true => {
+            _ if proposal.offer.lapsed => {
                 refused("has lapsed, so the other side must propose it again under a new id")
             }
-            _ if shown["confirmed"] == true => refused("is confirmed already"),
+            _ if proposal.offer.confirmed => refused("is confirmed already"),
             _ => Ok(Action::ConfirmContract {
                 contract: proposal.terms.id,
                 terms: proposal.digest,
             }),
         }
     }
-}
-
-async fn read(client: &Client, action: &str, parameters: Value) -> Result<Value, Failure> {
-    Ok(client
-        .call(0, &ApiRequest::new(action, &parameters))
-        .await?
-        .ok(action)?)
 }

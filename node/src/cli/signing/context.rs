@@ -1,15 +1,17 @@
 //! What a person needs besides the signed terms to decide: dates, what a proposal discloses, and the sums of old values.
 //!
-//! All of it is the node's word. No digest covers it.
+//! No digest covers this information, so it is only as trustworthy as the node.
 
 use std::collections::BTreeSet;
 
-use serde_json::{Value, json};
+use protocol::request;
+use protocol::response::books::contract::Offer;
+use protocol::response::node::pending::{PendingValues, WaitingAction};
 
 use crate::cli::Failure;
 use crate::cli::table::thousands;
 use server::api::quoted_id;
-use server::client::{ApiRequest, Client};
+use server::client::Client;
 
 /// Turns a cluster's epochs into dates.
 #[derive(Clone, Copy)]
@@ -19,10 +21,9 @@ pub(super) struct Calendar {
 
 impl Calendar {
     pub(super) async fn of(client: &Client) -> Result<Calendar, Failure> {
-        let ask = ApiRequest::new("cluster.genesis", &json!({}));
-        let genesis = client.call(0, &ask).await?.ok(&ask.action)?;
+        let genesis = client.fetch(0, &request::cluster::Genesis::new()).await?;
         Ok(Calendar {
-            epoch_ms: genesis["epoch_ms"].as_u64().unwrap_or_default(),
+            epoch_ms: genesis.epoch_ms,
         })
     }
 
@@ -36,8 +37,9 @@ impl Calendar {
         }
     }
 
-    /// The dates of the epochs that a sentence names outside its quoted ids.
-    fn dates(self, sentence: &str) -> Option<String> {
+    /// The dates of the epochs that a sentence names outside its quoted ids. This works on the displayed text, because the node's
+    /// summary is all there is of a withheld or large action. It has no influence on what is signed.
+    pub(super) fn dates(self, sentence: &str) -> Option<String> {
         let mentions = sentence
             .split('`')
             .step_by(2)
@@ -53,41 +55,33 @@ impl Calendar {
         (!dates.is_empty()).then(|| dates.join(" "))
     }
 
-    /// The lines that follow the sentence about an item of `access.pending` or `contract.get`.
-    pub(super) fn explain(self, sentence: &str, shown: &Value) -> Vec<String> {
-        let mut lines = Vec::from_iter(self.dates(sentence));
-        lines.extend(shown["about"].as_str().map(str::to_owned));
-        if let Some(epoch) = shown["deferredUntil"].as_u64() {
+    /// The notes on a pending action: the contract that it changes, its deferral and the sums of its values.
+    pub(super) fn action_notes(self, shown: &WaitingAction) -> Vec<String> {
+        let mut lines = Vec::from_iter(shown.about.clone());
+        if let Some(epoch) = shown.deferred_until {
             lines.push(format!(
                 "It can change what a confirmed contract delivers. It applies from the next epoch once all have signed, and otherwise from {}.",
                 self.start(epoch)
             ));
         }
-        lines.extend(self.disclosed(&shown["disclosure"]));
-        lines.extend(
-            shown["values"]
-                .as_array()
-                .into_iter()
-                .flatten()
-                .map(|meter| self.sums(meter)),
-        );
-        lines.iter().map(|line| format!("  {line}")).collect()
+        lines.extend(shown.values.iter().flatten().map(|meter| self.sums(meter)));
+        lines
     }
 
-    fn disclosed(self, disclosure: &Value) -> Vec<String> {
-        if disclosure.is_null() {
+    /// The notes on a proposal: the proposer's existing commitments.
+    pub(super) fn offer_notes(self, offer: &Offer) -> Vec<String> {
+        let Some(disclosure) = &offer.disclosure else {
             return Vec::new();
-        }
-        let mut lines = vec![match &disclosure["ahead"] {
-            ahead if *ahead == 0 => "None of the proposer's contracts ranks ahead of it.".to_owned(),
+        };
+        let mut lines = vec![match disclosure.ahead.0 {
+            0 => "None of the proposer's contracts ranks ahead of it.".to_owned(),
             ahead => format!(
                 "Up to {ahead} Wh per epoch of the proposer's contracts rank ahead of it or level with it."
             ),
         }];
-        let firm = &disclosure["firmSupply"];
-        lines.extend((*firm != 0).then(|| format!("The seller's supply includes firm purchases of {firm} Wh per epoch, which no meter needs to back.")));
-        let change = disclosure["rulesChange"].as_u64();
-        lines.extend(change.map(|epoch| {
+        let firm = disclosure.firm_supply.0;
+        lines.extend((firm != 0).then(|| format!("The seller's supply includes firm purchases of {firm} Wh per epoch, which no meter needs to back.")));
+        lines.extend(disclosure.rules_change.map(|epoch| {
             format!(
                 "A balancing rule on the proposer's side changes at {}.",
                 self.start(epoch)
@@ -96,19 +90,19 @@ impl Calendar {
         lines
     }
 
-    fn sums(self, meter: &Value) -> String {
-        let number = |value: &Value| value.as_u64().unwrap_or_default();
-        let [drawn, fed_in] = ["drawn", "fedIn"].map(|flow| {
-            let [old, new] = ["old", "new"].map(|age| thousands(number(&meter[age][flow]).into()));
+    fn sums(self, meter: &PendingValues) -> String {
+        let (old, new) = (meter.old, meter.new);
+        let [drawn, fed_in] = [[old.drawn, new.drawn], [old.fed_in, new.fed_in]].map(|sums| {
+            let [old, new] = sums.map(|sum| thousands(sum.into()));
             format!("old {old} Wh, new {new} Wh")
         });
         format!(
             "{}, {} values from {} to {}. Drawn: {drawn}. Fed in: {fed_in}.{}",
-            quoted_id(meter["meterId"].as_str().unwrap_or_default()),
-            number(&meter["count"]),
-            self.start(number(&meter["first"])),
-            self.start(number(&meter["last"]).saturating_add(1)),
-            if meter["declared"] == true {
+            quoted_id(&meter.meter_id),
+            meter.count,
+            self.start(meter.first),
+            self.start(meter.last.saturating_add(1)),
+            if meter.declared {
                 " The old sums are the metering party's."
             } else {
                 ""

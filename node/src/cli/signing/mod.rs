@@ -20,7 +20,7 @@ pub(super) use pending::Pending;
 
 const PATIENCE: Duration = Duration::from_secs(20);
 
-// No comment of its own: the help would begin with it.
+// This has no doc comment, because clap would put it at the top of each command's help.
 #[derive(Debug, Args)]
 struct Connection {
     #[command(flatten)]
@@ -47,18 +47,17 @@ impl Connection {
     }
 }
 
-/// Prints a line that has other parties' text in it.
+/// Prints a line with its control characters escaped, because it contains other parties' text.
 fn say(line: &str) {
     outln!("{}", text::printable(line));
 }
 
-/// Prints a sentence, and what the node adds about its subject.
-fn explain(sentence: &str, shown: &serde_json::Value, calendar: context::Calendar) {
+/// Prints a sentence, and its notes indented below it.
+fn explain(sentence: &str, notes: &[String], calendar: context::Calendar) {
     say(sentence);
-    calendar
-        .explain(sentence, shown)
-        .iter()
-        .for_each(|line| say(line));
+    for line in calendar.dates(sentence).iter().chain(notes) {
+        say(&format!("  {line}"));
+    }
 }
 
 /// Print a reader token, with which a browser or another program reads what your key may read.

@@ -1,7 +1,10 @@
 //! `gridseal pending`: what waits for a key's signature.
 
 use clap::Args;
-use serde_json::{Value, json};
+use protocol::request;
+use protocol::response::books::contract::Contract;
+use protocol::response::node::pending::{Waiting, WaitingAction, WaitingSeal};
+use serde_json::json;
 
 use super::context::Calendar;
 use super::shown::{self, Proposal};
@@ -13,7 +16,7 @@ use server::api::{quoted_id, summary};
 use server::client::{ApiRequest, missing_in_words};
 use server::keys::identity::key_x;
 
-/// Items of each kind that are listed.
+/// The maximum number of items of each kind that are listed.
 const LISTED: usize = 1000;
 
 /// List what waits for your confirmation or approval, each with the command that signs it.
@@ -37,26 +40,31 @@ impl Pending {
     async fn list(&self) -> Result<(), Failure> {
         let client = self.connection.open(false).await?;
         let key = client.signer().map(|key| key_x(&key));
-        let body = json!({"key": key, "signed": self.signed, "limit": LISTED});
-        let ask = ApiRequest::new("access.pending", &body);
-        let waiting = client.call(0, &ask).await?.ok(&ask.action)?;
+        let mut query = request::access::Pending::new().signed(self.signed).limit(LISTED);
+        query.key.clone_from(&key);
+        let ask = ApiRequest::of(&query);
+        let response = client.call(0, &ask).await?;
         if self.json {
-            return client::print(&waiting, false);
+            return client::print(&response.ok(&ask.action)?, false);
         }
+        let Waiting {
+            actions,
+            proposals,
+            approvals,
+            next,
+        } = response.parse(&ask.action)?;
         let calendar = Calendar::of(&client).await?;
-        let [actions, proposals, approvals] = ["actions", "proposals", "approvals"]
-            .map(|list| waiting[list].as_array().map_or(&[][..], Vec::as_slice));
         proposals
             .iter()
             .try_for_each(|proposal| self.show_proposal(proposal, calendar))?;
         actions
             .iter()
             .try_for_each(|action| self.show_action(action, calendar))?;
-        for approval in approvals {
-            let (asset, epoch) = (
-                string(&approval["assetId"]),
-                approval["epoch"].as_u64().unwrap_or_default(),
-            );
+        for WaitingSeal {
+            asset_id: asset,
+            epoch,
+        } in &approvals
+        {
             say(&format!(
                 "The seal of {} in epoch {epoch} waits for an auditor's approval.",
                 quoted_id(asset)
@@ -71,7 +79,7 @@ impl Pending {
                 (false, None) => "Nothing waits.",
             });
         }
-        if !waiting["next"].is_null() {
+        if next.is_some() {
             say(&format!(
                 "There is more: only the first {LISTED} of each kind are listed."
             ));
@@ -79,15 +87,19 @@ impl Pending {
         Ok(())
     }
 
-    fn show_proposal(&self, shown: &Value, calendar: Calendar) -> Result<(), Failure> {
+    fn show_proposal(&self, shown: &Contract, calendar: Calendar) -> Result<(), Failure> {
         let proposal = Proposal::read(shown)?;
         let id = proposal.terms.id.as_str();
-        explain(&proposal.in_words(), shown, calendar);
-        match shown["lapsed"] == true {
+        explain(
+            &proposal.in_words(),
+            &calendar.offer_notes(&proposal.offer),
+            calendar,
+        );
+        match proposal.offer.lapsed {
             true => say("  It has lapsed. Propose it again under a new id."),
             false => say(&format!(
                 "  It waits for the operator of {}.",
-                quoted_id(string(&shown["offeredTo"]))
+                quoted_id(&proposal.offer.offered_to)
             )),
         }
         let cancel = format!("call contract.cancel {}", quoted(&format!("contractId={id}")));
@@ -106,33 +118,24 @@ impl Pending {
         Ok(())
     }
 
-    fn show_action(&self, shown: &Value, calendar: Calendar) -> Result<(), Failure> {
-        let digest = string(&shown["digest"]);
-        let sentence = match shown["action"].is_null() {
-            true if shown["withheld"] == true => format!("The node says: {}", string(&shown["summary"])),
-            true => format!("A large action; the node says: {}", string(&shown["summary"])),
-            false => summary(&shown::action(shown, digest)?),
+    fn show_action(&self, shown: &WaitingAction, calendar: Calendar) -> Result<(), Failure> {
+        let digest = shown.digest.0;
+        let sentence = match &shown.action {
+            None if shown.withheld => format!("The node says: {}", shown.summary),
+            None => format!("A large action; the node says: {}", shown.summary),
+            Some(encoded) => summary(&shown::action(encoded, digest)?),
         };
-        explain(&sentence, shown, calendar);
-        let signers: Vec<&str> = shown["signers"]
-            .as_array()
-            .into_iter()
-            .flatten()
-            .map(string)
-            .collect();
-        let expires = jiff::Timestamp::from_millisecond(shown["expires"].as_i64().unwrap_or_default());
+        explain(&sentence, &calendar.action_notes(shown), calendar);
+        let expires = jiff::Timestamp::from_millisecond(shown.expires.cast_signed());
         say(&format!(
             "  Signed by {}. It waits for {}, until {}.",
-            signers.join(", "),
-            missing_in_words(&shown["missing"]),
+            shown.signers.join(", "),
+            missing_in_words(&json!(shown.missing)),
             expires.unwrap_or_default().strftime("%Y-%m-%d %H:%M UTC")
         ));
         match self.signed {
-            true => self.show_command(
-                "withdraw",
-                &format!("call access.withdraw digest={}", quoted(digest)),
-            ),
-            false => self.show_command("approve", &format!("approve {}", quoted(digest))),
+            true => self.show_command("withdraw", &format!("call access.withdraw digest={digest}")),
+            false => self.show_command("approve", &format!("approve {digest}")),
         }
         Ok(())
     }
@@ -164,8 +167,4 @@ impl Pending {
             .map(|(name, value)| format!(" --{name} {}", quoted(&value)))
             .collect()
     }
-}
-
-fn string(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
 }

@@ -4,7 +4,7 @@ use ledger::base::canonical::Canonical as _;
 use ledger::crypto::jws::base64url_decode;
 use ledger::model::contract::{Delivery, Direction, Terms, WHOLE_SHARE};
 use ledger::{Action, Digest, Epoch, MicroCurrency, Wh};
-use serde_json::Value;
+use protocol::response::books::contract::{Contract, ContractFields, Offer};
 
 use crate::cli::Failure;
 use server::api::{quoted_id, terms_in_words};
@@ -13,24 +13,25 @@ use server::api::{quoted_id, terms_in_words};
 #[derive(Debug)]
 pub(super) struct Proposal {
     pub(super) terms: Terms,
-    notice: u64,
-    /// The proposer chose it, though the merit order is the owner's. The digest doesn't cover it.
+    /// The digest covers only its notice period.
+    pub(super) offer: Offer,
+    /// The rank that the proposer chose in the owner's merit order. The digest doesn't cover it.
     priority: i64,
     pub(super) digest: Digest,
 }
 
 impl Proposal {
     /// Reads a contract of `contract.get` or `access.pending`.
-    pub(super) fn read(shown: &Value) -> Result<Proposal, Failure> {
-        let read = terms(shown).zip(shown["notice"].as_u64());
-        let proposal = read.map(|(terms, notice)| Proposal {
-            digest: terms.digest(notice),
+    pub(super) fn read(shown: &Contract) -> Result<Proposal, Failure> {
+        let read = terms(&shown.fields).zip(shown.offer.clone());
+        let proposal = read.map(|(terms, offer)| Proposal {
+            digest: terms.digest(offer.notice),
             terms,
-            notice,
-            priority: shown["priority"].as_i64().unwrap_or(1),
+            offer,
+            priority: shown.fields.priority,
         });
-        let matching = proposal.filter(|proposal| shown["terms"] == proposal.digest.to_string());
-        matching.ok_or_else(|| mismatch(&format!("the terms of contract {}", shown["contractId"])))
+        let matching = proposal.filter(|proposal| proposal.offer.terms.0 == proposal.digest);
+        matching.ok_or_else(|| mismatch(&format!("the terms of contract {:?}", shown.fields.id)))
     }
 
     pub(super) fn in_words(&self) -> String {
@@ -38,57 +39,51 @@ impl Proposal {
             "Contract {}: {}, with a notice of {} epochs. It has priority {} in the merit order of {}.",
             quoted_id(&self.terms.id),
             terms_in_words(&self.terms),
-            self.notice,
+            self.offer.notice,
             self.priority,
             quoted_id(&self.terms.asset)
         )
     }
 }
 
-fn terms(shown: &Value) -> Option<Terms> {
-    /// The outer `None` is a malformed value.
-    fn optional<T>(value: &Value, read: impl Fn(&Value) -> Option<T>) -> Option<Option<T>> {
-        match value {
-            Value::Null => Some(None),
-            value => read(value).map(Some),
-        }
-    }
-    let energy = |value: &Value| Wh::new(value.as_i64()?).ok();
-    let epoch = |value: &Value| Epoch::new(value.as_u64()?).ok();
-    let share = |value: &Value| {
-        let millionths = (value.as_f64()? * f64::from(WHOLE_SHARE)).round();
-        format!("{millionths}").parse::<u32>().ok()
+/// Converts a contract's fields back to the ledger's terms; `None` if one of them is invalid.
+fn terms(shown: &ContractFields) -> Option<Terms> {
+    let millionths = |share: f64| {
+        (share * f64::from(WHOLE_SHARE))
+            .round()
+            .to_string()
+            .parse::<u32>()
     };
     Some(Terms {
-        id: shown["contractId"].as_str()?.parse().ok()?,
-        asset: shown["assetId"].as_str()?.parse().ok()?,
-        partner: shown["partnerId"].as_str()?.parse().ok()?,
-        direction: Direction::parse(shown["direction"].as_str()?)?,
-        delivery: match Delivery::parse(shown["delivery"].as_str()?)? {
+        id: shown.id.parse().ok()?,
+        asset: shown.asset.parse().ok()?,
+        partner: shown.partner.parse().ok()?,
+        direction: Direction::parse(&shown.direction)?,
+        delivery: match Delivery::parse(&shown.delivery)? {
             Delivery::Shared { .. } => Delivery::Shared {
-                share: optional(&shown["share"], share)?,
+                share: shown.share.flatten().map(millionths).transpose().ok()?,
             },
             other => other,
         },
-        energy: energy(&shown["energy"])?,
-        load_min: energy(&shown["load_min"])?,
-        load_max: optional(&shown["load_max"], energy)?,
-        energy_total: optional(&shown["energy_total"], energy)?,
-        valid_from: optional(&shown["valid_from"], epoch)?,
-        valid_until: optional(&shown["valid_until"], epoch)?,
-        price: MicroCurrency::new(shown["price"].as_i64()?).ok()?,
+        energy: Wh::new(shown.energy).ok()?,
+        load_min: Wh::new(shown.load_min).ok()?,
+        load_max: shown.load_max.map(Wh::new).transpose().ok()?,
+        energy_total: shown.energy_total.map(Wh::new).transpose().ok()?,
+        valid_from: shown.valid_from.map(Epoch::new).transpose().ok()?,
+        valid_until: shown.valid_until.map(Epoch::new).transpose().ok()?,
+        price: MicroCurrency::new(shown.price).ok()?,
     })
 }
 
-/// Decodes an action of `access.pending`, which must have this digest.
-pub(super) fn action(shown: &Value, digest: &str) -> Result<Action, Failure> {
-    let bytes = shown["action"].as_str().and_then(base64url_decode);
+/// Decodes the base64url bytes of a pending action, which must have this digest.
+pub(super) fn action(encoded: &str, digest: Digest) -> Result<Action, Failure> {
+    let bytes = base64url_decode(encoded);
     let action = Action::from_bytes(&bytes.unwrap_or_default()).map_err(|error| {
         Failure::Refused(format!(
             "the pending action {digest} can't be decoded ({error}); nothing was signed. It may need a newer gridseal"
         ))
     })?;
-    match action.digest().to_string().eq_ignore_ascii_case(digest) {
+    match action.digest() == digest {
         true => Ok(action),
         false => Err(mismatch(&format!("the bytes of the pending action {digest}"))),
     }
@@ -104,7 +99,7 @@ fn mismatch(what: &str) -> Failure {
 mod tests {
     use super::*;
     use ledger::crypto::jws::base64url;
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     fn vector(name: &str) -> Value {
         let all = include_str!("../../../../tests/vectors/signing/actions.json");
@@ -113,13 +108,20 @@ mod tests {
         vectors.find(|vector| vector["name"] == name).expect(name).clone()
     }
 
+    /// Adds the fields that no digest covers, and reads the result as a node's response.
+    fn read_proposal(signed: &Value) -> Option<Proposal> {
+        let mut response = json!({"status": "proposed", "priority": 1, "balanced": 0, "offeredTo": "factory", "confirmed": false});
+        response.as_object_mut()?.extend(signed.as_object()?.clone());
+        Proposal::read(&serde_json::from_value(response).ok()?).ok()
+    }
+
     #[test]
     fn terms_with_any_altered_or_missing_field_are_refused() {
         let vector = vector("ProposeContract");
         let mut shown = vector["params"].clone();
         shown["terms"] = vector["terms_digest"].clone();
         assert_eq!(
-            Proposal::read(&shown).expect("it matches").digest.to_string(),
+            read_proposal(&shown).expect("it matches").digest.to_string(),
             shown["terms"]
         );
         for field in shown
@@ -140,7 +142,7 @@ mod tests {
             ] {
                 let mut altered = shown.clone();
                 altered[field] = other;
-                assert!(Proposal::read(&altered).is_err(), "{altered}");
+                assert!(read_proposal(&altered).is_none(), "{altered}");
             }
         }
     }
@@ -148,9 +150,12 @@ mod tests {
     #[test]
     fn an_action_with_any_altered_byte_is_refused() {
         let vector = vector("Grant");
-        let digest = vector["digest"].as_str().expect("a digest");
+        let digest = vector["digest"]
+            .as_str()
+            .and_then(Digest::parse)
+            .expect("a digest");
         let bytes = hex::decode(vector["action"].as_str().expect("bytes")).expect("hexadecimal");
-        let read = |bytes: &[u8]| action(&json!({"action": base64url(bytes)}), digest);
+        let read = |bytes: &[u8]| action(&base64url(bytes), digest);
         assert!(read(&bytes).is_ok());
         for place in 0..bytes.len() {
             let mut altered = bytes.clone();

@@ -4,16 +4,34 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ledger::{Genesis, NodeId};
+use ledger::{ClusterId, Genesis, NodeId};
+use protocol::response::node::status::Status;
 use raft::FileDisk;
 use raft::offline::Image;
-use serde_json::Value;
+use serde::{Deserialize, Serialize};
 
 use super::local_nodes::{self, at};
 use crate::cli::Failure;
 use server::cluster::recovery::Source;
 use server::errln;
 use server::keys::identity;
+
+/// The file that describes a backup.
+#[derive(Serialize, Deserialize)]
+pub(in crate::cli) struct Manifest {
+    pub(in crate::cli) format: String,
+    pub(in crate::cli) cluster: ClusterId,
+    pub(in crate::cli) generation: u32,
+    pub(in crate::cli) node: NodeId,
+    /// The commit index.
+    pub(in crate::cli) index: u64,
+    /// The index of the last log entry, which may be uncommitted.
+    pub(in crate::cli) last_index: Option<u64>,
+    #[serde(default)]
+    pub(in crate::cli) may_be_stale: bool,
+    /// The time of the backup, in Unix milliseconds.
+    pub(in crate::cli) created: u64,
+}
 
 /// Orders disks from old to new: generation, term and index of the last entry, and the commit index.
 type Progress = (u32, Option<(u64, u64)>, Option<u64>);
@@ -66,26 +84,26 @@ pub(in crate::cli) async fn loss_warning(disk: &Path) -> Result<Option<String>, 
     }))
 }
 
-/// A log that has lost its end looks like one that was being written during a crash. A backup's manifest tells the difference.
+/// Checks a backup against its manifest. Without it, a truncated log would pass for one that was being written during a crash.
 fn check_complete(backup: &Path, image: &Image) -> Result<(), Failure> {
     let path = identity::backup_manifest_path(backup);
     if !path.exists() {
         return Ok(());
     }
     let text = std::fs::read(&path).map_err(at(&path))?;
-    let manifest: Value = serde_json::from_slice(&text).map_err(at(&path))?;
-    if manifest["may_be_stale"] == true {
+    let manifest: Manifest = serde_json::from_slice(&text).map_err(at(&path))?;
+    if manifest.may_be_stale {
         errln!(
             "Warning: {} was written with --allow-stale, and may lack writes that were acknowledged before it.",
             backup.display()
         );
     }
     let found = (image.committed(), image.last().map(|(_, index)| index));
-    match (manifest["index"].as_u64(), manifest["last_index"].as_u64()) == found {
+    match (Some(manifest.index), manifest.last_index) == found {
         true => Ok(()),
         false => Err(at(backup)(format!(
             "the backup is incomplete: it was written up to log entry {}, and can be read up to {}",
-            manifest["index"],
+            manifest.index,
             found.0.unwrap_or(0)
         ))),
     }
@@ -94,7 +112,7 @@ fn check_complete(backup: &Path, image: &Image) -> Result<(), Failure> {
 /// Describes the disks here, and the running nodes elsewhere, that have more than the source, whose last entry is `last`.
 pub(in crate::cli) async fn newer_elsewhere(
     disks: &BTreeMap<NodeId, PathBuf>,
-    running: &BTreeMap<NodeId, Value>,
+    running: &BTreeMap<NodeId, Status>,
     genesis: &Genesis,
     source: &Source,
     last: Option<(u64, u64)>,
@@ -113,8 +131,8 @@ pub(in crate::cli) async fn newer_elsewhere(
         }
     }
     for (node, status) in running {
-        let committed = &status["committed"];
-        newer.push(match committed.as_u64() > Some(cut) {
+        let committed = status.committed;
+        newer.push(match committed > cut {
             true => format!("Node {node} is still running, and is newer: it has entry {committed}. To keep that, recover from its data."),
             false => format!("Node {node} is still running; stop it."),
         });

@@ -5,11 +5,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use ledger::{Genesis, NodeId};
-use serde_json::{Value, json};
+use protocol::request;
+use protocol::response::node::status::Status;
 
-use crate::cli::Failure;
+use crate::cli::{Failure, text};
 use server::base::config::Cluster;
-use server::client::{ApiRequest, Client};
+use server::client::{Client, Error};
 
 /// The existing directories `DATA/node-<id>/disk`.
 pub(in crate::cli) fn disks(data: &Path) -> BTreeMap<NodeId, PathBuf> {
@@ -25,23 +26,22 @@ pub(in crate::cli) fn disks(data: &Path) -> BTreeMap<NodeId, PathBuf> {
 pub(in crate::cli) async fn running(
     cluster: &Cluster,
     genesis: &Genesis,
-) -> Result<BTreeMap<NodeId, Value>, Failure> {
+) -> Result<BTreeMap<NodeId, Status>, Failure> {
     let apis: Vec<String> = cluster.nodes.iter().map(|node| node.api.clone()).collect();
     let client = Client::new(apis, Duration::from_secs(2));
-    let answers = client
-        .request_all(&ApiRequest::new("cluster.status", &json!({})).local())
-        .await?;
-    let statuses = answers.into_iter().flatten().map(|answer| answer.body);
-    let ours = statuses.filter(|status| status["cluster"] == json!(genesis.cluster()));
-    Ok(ours
-        .filter_map(|status| Some((status["node"].as_u64()?, status)))
-        .collect())
+    let statuses = readable(client.fetch_local_all(&request::cluster::Status::new()).await?);
+    let ours = statuses.filter(|status| status.cluster.0 == genesis.cluster());
+    Ok(ours.map(|status| (status.node, status)).collect())
 }
 
-/// Whether a node that gave this status is part of a working majority.
-pub(in crate::cli) fn is_working(status: &Value) -> bool {
-    // A node that has just started remembers its last leader, but is not ready.
-    status["missing"] == json!([])
+/// The successful responses of several nodes. It warns of a malformed one, so that its node isn't mistaken for one that is down.
+pub(in crate::cli) fn readable<T>(responses: Vec<Result<T, Error>>) -> impl Iterator<Item = T> {
+    for response in &responses {
+        if let Err(error @ Error::Impossible(_)) = response {
+            text::note(&format!("warning: a node's response was ignored: {error}"));
+        }
+    }
+    responses.into_iter().flatten()
 }
 
 /// A failure that names the file or directory.

@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::cli::{Failure, text};
 use server::bill::{Bill, Format, Proof};
 
-/// What `balancing.bill` returns by default.
+/// A saved response of `balancing.bill`. Unlike `BillWithProof`, it keeps the bill as it was claimed, so that any change is detected.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Response {

@@ -1,31 +1,17 @@
 //! Verifies a response of `market.clearing`.
 
-use ledger::AssetId;
 use ledger::query::certificate::{ClearingProof, verify_clearing};
+use protocol::response::books::market::Summary;
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 
 use super::{InGeneration, TrustedKeys, broken, conflicts, verify_leaf};
 use crate::cli::{Failure, text};
 
+/// Selects the field `proof`. Parsing an untrusted file as `ProvedClearing` would buffer all its unknown fields, at many times their size.
 #[derive(Deserialize)]
 struct Response<T> {
     proof: T,
-}
-
-/// The figures beside the proof. No signature covers them, so they are compared with it.
-#[derive(Deserialize, PartialEq)]
-struct Summary {
-    #[serde(rename = "marketId")]
-    market: AssetId,
-    epoch: u64,
-    price: Option<i64>,
-    volume: i64,
-    surplus: i64,
-    members: u32,
-    gate_at: u64,
-    cleared_at: u64,
-    block: u64,
 }
 
 fn parse<T: DeserializeOwned>(json: &str) -> Result<T, Failure> {
@@ -51,8 +37,10 @@ pub(super) fn check(json: &str, trusted: &TrustedKeys) -> Result<String, Failure
         verify_clearing(&proof, keys)
     })?;
     let clearing = &proof.clearing;
+    // No signature covers the figures beside the proof, so compare them with it.
+    let claimed: Summary = parse(json)?;
     let proved = Summary {
-        market: clearing.market.clone(),
+        market: clearing.market.to_string(),
         epoch: clearing.epoch.get(),
         price: clearing.price,
         volume: clearing.volume,
@@ -61,8 +49,9 @@ pub(super) fn check(json: &str, trusted: &TrustedKeys) -> Result<String, Failure
         gate_at: clearing.gate_at.get(),
         cleared_at: clearing.cleared_at.get(),
         block: proof.header.index,
+        certified: claimed.certified,
     };
-    if parse::<Summary>(json)? != proved {
+    if claimed != proved {
         return Err(broken(
             &"the figures beside `proof` differ from the certified ones in it",
         ));
@@ -100,6 +89,5 @@ pub(super) fn check(json: &str, trusted: &TrustedKeys) -> Result<String, Failure
 
 /// Formats millionths with six decimals.
 fn amount(millionths: i64) -> String {
-    let (sign, size) = (if millionths < 0 { "-" } else { "" }, millionths.unsigned_abs());
-    format!("{sign}{}.{:06}", size / 1_000_000, size % 1_000_000)
+    billing::money::decimal(millionths.into(), 6)
 }

@@ -6,7 +6,7 @@ use ledger::NodeId;
 use ledger::query::certificate::Proof;
 use ledger::query::consistency::{Conflict, Subject};
 
-/// Conflicts that are described; the rest are counted.
+/// The maximum number of conflicts that are described; the rest are counted.
 const SHOWN: usize = 10;
 
 /// Describes the conflicts between these proofs, each given as its place and its text.

@@ -66,7 +66,7 @@ pub(super) fn check(
                 "--strict: the run was made although values were missing",
             ));
         }
-        // They are most of a proof, and no document shows them.
+        // Drop the quarter-hour values to save memory. They are most of a proof, and no page or table shows them.
         proof.quarter_hours = Default::default();
         if verified
             .insert(proof.invoice.number.clone(), (proof, None))

@@ -277,22 +277,23 @@ impl TrustedKeys {
     }
 }
 
-/// What balancing.proof answered.
+/// Parses a response of `balancing.proof`.
 ///
 /// # Errors
-/// `Usage` if it is no JSON, as an empty or another file; `Refused` if it is JSON and no proof.
+/// `Usage` if the text is not JSON; `Refused` if it is JSON but not a proof.
 pub(super) fn read_proof(text: &str) -> Result<Proof, Failure> {
     serde_json::from_str(text).map_err(|error| {
         let message = format!("not a proof as returned by balancing.proof: {error}");
         match error.is_data() {
             true => Failure::Refused(message),
-            // No JSON at all: the wrong file, or an empty one.
+            // A syntax error suggests that the user named the wrong file, or an empty one.
             false => Failure::Usage(message),
         }
     })
 }
 
-/// Splits a text into its JSON values, each with the number of its first line. Whatever is no object or array is the last item.
+/// Splits a text into its JSON values, each with the number of its first line. From the first text that is not an
+/// object or array, the rest becomes one last item.
 fn split(text: &str) -> Vec<(usize, &str)> {
     let (mut items, mut line, mut rest) = (Vec::new(), 1, text);
     loop {
@@ -312,7 +313,7 @@ fn split(text: &str) -> Vec<(usize, &str)> {
     }
 }
 
-/// What many proofs prove, in words. Each comes with its place, such as "line 3".
+/// Verifies several proofs and describes the result. Each comes with its location, such as "line 3".
 ///
 /// # Errors
 /// Those of [`check`], with the place of the first proof that fails; `Refused` if the proofs conflict.
@@ -342,7 +343,7 @@ fn check_all(proofs: &[(String, &str)], trusted: &TrustedKeys) -> Result<String,
     ))
 }
 
-/// What the proof proves, in words.
+/// Verifies one proof and describes the result.
 ///
 /// # Errors
 /// `Refused`, saying which part fails.
@@ -350,7 +351,8 @@ pub(super) fn check(proof: &str, trusted: &TrustedKeys) -> Result<String, Failur
     verify_one(proof, trusted).map(|(proof, verdict, lineage)| words(&proof, &verdict, &lineage))
 }
 
-/// The member that the proofs of a recovered cluster have in addition.
+/// The additional field in the proofs of a recovered cluster. It is read in a second pass, because parsing an untrusted file as
+/// `SealProof` would buffer all its unknown fields, at many times their size.
 #[derive(Deserialize)]
 struct InGeneration {
     generation: Option<GenerationProof>,

@@ -44,7 +44,7 @@ pub(super) fn check(
         return check_uncertified(&results, folder, inputs, trusted.is_some()).map(|words| (words, false));
     };
     let seals = read_seals(&folder.join(CERTIFICATES), cluster, trusted)?;
-    // First, because a changed manifest also makes the report look changed.
+    // Check the manifest's sealed digest first, because a changed manifest would otherwise be reported as a changed report.
     results.check_entry(&seals).map_err(Failure::Refused)?;
     let files = results.check_files().map_err(Failure::Refused)?;
     let bills = results.check_seals(&seals).map_err(Failure::Refused)?;
