@@ -3,19 +3,35 @@
 //! The signature would make a forged set trusted even if the ledger refused it, so no single node decides what is signed.
 
 use std::path::Path;
+use std::time::Duration;
 
 use protocol::request;
 use protocol::response::node::cluster::Unlinked;
 use serde_json::json;
 
 use super::Failure;
+use super::support::poll::Poll;
 use super::support::{admin, client};
 use server::client::Client;
 use server::keys::identity::key_x;
 use server::outln;
 
-/// What more than half of the nodes report.
+/// How long the nodes may disagree or be silent, as they can right after an election.
+const PATIENCE: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Waits until more than half of the nodes report the same sets.
 async fn unlinked(client: &Client) -> Result<Unlinked, Failure> {
+    let poll = Poll::new(POLL_INTERVAL, PATIENCE);
+    loop {
+        let report = majority_report(client).await;
+        if !matches!(report, Err(Failure::Unavailable(_))) || !poll.again().await {
+            return report;
+        }
+    }
+}
+
+async fn majority_report(client: &Client) -> Result<Unlinked, Failure> {
     let (mut reports, mut last_error) = (Vec::new(), String::new());
     for response in client.fetch_all(&request::cluster::Unlinked::new()).await? {
         match response {
