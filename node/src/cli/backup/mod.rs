@@ -99,7 +99,7 @@ impl Backup {
         };
         self.finish(staging, &manifest).map_err(at(&self.to))?;
         if self.json {
-            return client::print(&json!(manifest), false);
+            return client::print(&manifest, false);
         }
         let to = self.to.display().to_string();
         let restore = as_called(&format!("gridseal recover --from {}", quoted(&to)));

@@ -194,7 +194,7 @@ impl Voters {
         let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
         client::check_listening(&nodes).await?;
         let keys = Client::new(nodes, PATIENCE).fetch(0, &request).await?;
-        client::print(&json!(keys), false)?;
+        client::print(&keys, false)?;
         errln!("A verifier must get this list from a trusted source, not from the sender of the proof.");
         Ok(())
     }

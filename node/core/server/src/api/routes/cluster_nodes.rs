@@ -46,7 +46,7 @@ impl ClusterNodes {
 
     /// Each node's status as plain JSON, so that the fields of another build are relayed unchanged.
     async fn statuses(&self, own: &Status) -> Vec<Result<Value, String>> {
-        let status = client::ApiRequest::new("cluster.status", &json!({})).local();
+        let status = client::ApiRequest::of(&request::cluster::Status::new()).local();
         let requests = self.ids.iter().enumerate().map(|(place, id)| {
             let status = &status;
             async move {
@@ -66,8 +66,7 @@ impl ClusterNodes {
         newest: &[(usize, Block)],
         token: Option<&str>,
     ) -> Vec<(NodeId, Option<Hex>)> {
-        let request =
-            client::ApiRequest::new("cluster.blocks", &json!({ "from": index, "limit": 1 })).local();
+        let request = client::ApiRequest::of(&request::cluster::Blocks::new().from(index).limit(1)).local();
         let requests = newest.iter().map(|(place, block)| {
             let request = &request;
             async move {

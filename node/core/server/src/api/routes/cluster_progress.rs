@@ -5,7 +5,6 @@ use ledger::{Epoch, Ledger};
 use protocol::request;
 use protocol::response::node::cluster::CertifiedEpoch;
 use serde::Deserialize as _;
-use serde_json::json;
 
 use crate::api::guard;
 use crate::api::http::spec::ReadScope;
@@ -42,11 +41,9 @@ async fn certified_epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> 
     if is_own_only {
         return Ok(ApiResponse::json(vec![own()]));
     }
-    let mut body = json!({"own": true});
-    if let Some(before) = before {
-        body["before"] = before.get().into();
-    }
-    let ask = &client::ApiRequest::new("cluster.certifiedEpochs", &body).local();
+    let mut query = request::cluster::CertifiedEpochs::new().own(true);
+    query.before = before.map(Epoch::get);
+    let ask = &client::ApiRequest::of(&query).local();
     let nodes = &request.cluster_nodes;
     let token = &guard::node_token(&*request.backend);
     let answers = nodes.ids.iter().enumerate().map(|(place, &node)| async move {
