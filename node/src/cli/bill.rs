@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use serde_json::{Value, json};
+use protocol::request::balancing;
 use tokio::time::{Instant, sleep_until};
 use unicode_normalization::UnicodeNormalization as _;
 
@@ -15,7 +15,7 @@ use server::base::output;
 use server::bill::{Bill, Format, Proof, Since};
 use server::client::{ApiRequest, Client};
 
-/// How long the nodes are tried.
+/// How long a request is retried.
 const PATIENCE: Duration = Duration::from_secs(30);
 /// The shortest pause between two requests of --wait.
 const POLL: Duration = Duration::from_secs(1);
@@ -87,7 +87,7 @@ impl Command {
             .map_err(|error| Failure::Broken(format!("standard output: {error}")))
     }
 
-    /// Fetches the bill until it is final, or as near to that as the options demand.
+    /// Fetches the bill until it is final, or until the options say to stop waiting.
     async fn await_bill(&self, client: &Client, earlier: Option<&Proof>) -> Result<(Proof, Bill), Failure> {
         let deadline = Instant::now() + Duration::from_secs(self.timeout.into());
         let (mut unchecked, mut has_waited) = (u64::MAX, false);
@@ -110,7 +110,7 @@ impl Command {
                         self.timeout
                     ));
                 }
-                // The nodes need their time for sealing.
+                // Building a bill slows sealing down, so pause for twice as long as it took.
                 sleep_until(deadline.min(Instant::now() + POLL.max(2 * started.elapsed()))).await;
             } else if self.wait || self.strict {
                 return Err(Failure::Refused(format!(
@@ -126,7 +126,7 @@ impl Command {
     }
 
     async fn fetch_bill(&self, client: &Client, earlier: Option<&Proof>) -> Result<(Proof, Bill), Failure> {
-        let mut proof = fetch(client, self.period.bill_params(&self.asset)).await?;
+        let mut proof = fetch(client, self.period.bill_request(&self.asset)).await?;
         self.check_is_asked_for(&proof)?;
         if let Some(earlier) = earlier {
             let mut baseline = earlier.baseline(&proof.period).clone();
@@ -163,15 +163,14 @@ fn read_earlier(file: &Path) -> Result<Proof, Failure> {
     Ok(proof)
 }
 
-async fn fetch(client: &Client, mut params: Value) -> Result<Proof, Failure> {
-    params["format"] = "proof".into();
-    let answer = client
-        .call(0, &ApiRequest::new("balancing.bill", &params))
-        .await?;
-    if let (422, Some(message)) = (answer.status, answer.body["error"]["message"].as_str()) {
-        return Err(Failure::Usage(message.to_owned()));
+async fn fetch(client: &Client, request: balancing::Bill) -> Result<Proof, Failure> {
+    let request = ApiRequest::of(&request.format("proof"));
+    let response = client.call(0, &request).await?;
+    if let (422, Some(refusal)) = (response.status, response.refusal()) {
+        return Err(Failure::Usage(refusal.message));
     }
-    serde_json::from_value(answer.ok("balancing.bill")?)
+    // A malformed proof is a failed verification, and gets that exit code.
+    serde_json::from_value(response.ok(&request.action)?)
         .map_err(|error| Failure::Refused(format!("the node returned no proof of a bill: {error}")))
 }
 
@@ -187,8 +186,11 @@ async fn since(client: &Client, proof: &Proof, earlier: Proof) -> Result<Since, 
     let current = if (old.first, old.last) == (new.first, new.last) {
         None
     } else if old.last < new.first || new.last < old.first {
-        let asked = json!({"assetId": earlier.asset, "from": old.first, "to": old.last, "zone": old.zone});
-        Some(fetch(client, asked).await?)
+        let request = balancing::Bill::new(&earlier.asset)
+            .from(old.first)
+            .to(old.last)
+            .zone(&old.zone);
+        Some(fetch(client, request).await?)
     } else {
         return Err(Failure::Usage(format!(
             "--since: that bill has epochs {} to {}, and this one {} to {}; expected the same period, or one that doesn't overlap",
@@ -214,7 +216,7 @@ fn save(name: &Path, proof: &Proof, bill: &Bill, force: bool) -> Result<(), Fail
     let failed = |ending: &str, why: &dyn std::fmt::Display| {
         Failure::Usage(format!("{}: {why}", path(ending).display()))
     };
-    // Other voters may have signed the proof of the same bill, and either proof serves.
+    // Two proofs of the same bill may have signatures of different voters; they count as equal.
     let is_same_bill = |old: &str| Proof::parse(old).is_ok_and(|old| Bill::of(&old).as_ref() == Ok(bill));
     for (ending, content) in &files {
         let is_same =

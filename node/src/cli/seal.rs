@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use clap::Args;
-use serde_json::json;
+use protocol::request::cluster;
+use protocol::response::node::status::Status;
 
 use super::progress::Progress;
 use super::support::period::PeriodOptions;
@@ -12,7 +13,7 @@ use super::{Failure, text};
 use server::client::{ApiRequest, Client};
 use server::outln;
 
-/// How long the nodes are tried.
+/// How long a request is retried.
 const PATIENCE: Duration = Duration::from_secs(60);
 /// The most epochs that a node takes from one request.
 const BATCH: usize = 64;
@@ -51,11 +52,12 @@ impl Command {
             };
             let results = results.inspect_err(|_| progress.finish())?;
             for result in &results {
-                changed += usize::from(result["seals"] != 0);
-                if sealing::has_held(result) {
+                changed += usize::from(result.seals != 0);
+                if !result.held.is_empty() {
                     held += 1;
-                    first_held
-                        .get_or_insert_with(|| format!("epoch {}: {}", result["epoch"], result["held"]));
+                    first_held.get_or_insert_with(|| {
+                        format!("epoch {}: {}", result.epoch, sealing::list_held(&result.held))
+                    });
                 }
             }
             progress.add(results.len() as u64);
@@ -71,18 +73,21 @@ impl Command {
         })
     }
 
-    /// The period's epochs, except those in which a firm contract would be billed ahead of time.
+    /// The period's epochs that have ended. Sealing a later one would bill its firm contracts ahead of time.
     async fn ended_epochs(&self, client: &Client) -> Result<Vec<u64>, Failure> {
-        let read = async |action: &str| client.call(0, &ApiRequest::new(action, &json!({}))).await;
-        let genesis = read("cluster.genesis").await?.ok("cluster.genesis")?;
-        let status = read("cluster.status").await?;
-        let (Some(epoch_ms @ 1..), Some(now)) = (genesis["epoch_ms"].as_u64(), status.now) else {
+        let genesis = client.fetch(0, &cluster::Genesis::new()).await?;
+        let response = client.call(0, &ApiRequest::of(&cluster::Status::new())).await?;
+        let (epoch_ms @ 1.., Some(now)) = (genesis.epoch_ms, response.now) else {
             return Err(Failure::Broken(
                 "the node reported no epoch length or no time".to_owned(),
             ));
         };
-        // An idle ledger's time lags behind the nodes' clocks.
-        let current = (now + status.body["time"]["lag_ms"].as_u64().unwrap_or(0)) / epoch_ms;
+        // An idle ledger's time lags behind the nodes' clocks. If the status is refused, the ledger's time is a safe lower bound.
+        let lag_ms = match response.status {
+            200 => response.decode::<Status>()?.time.and_then(|time| time.lag_ms),
+            _ => None,
+        };
+        let current = (now + lag_ms.map_or(0, |lag| lag.max(0).unsigned_abs())) / epoch_ms;
         let period = self.period.period(epoch_ms)?;
         let (first, end) = (period.first.get(), period.last.get() + 1);
         if first >= current {

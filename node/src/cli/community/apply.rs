@@ -8,8 +8,8 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 use ledger::base::canonical::Canonical as _;
 use ledger::crypto::jws::base64url;
 use ledger::model::contract::{Change, Delivery};
-use ledger::{Action, AssetUpsert, NewContract};
-use serde_json::{Value, json};
+use ledger::{Action, AssetUpsert, Epoch, NewContract};
+use protocol::request::{asset, community, contract};
 
 use super::changes;
 use super::plan::{Comparison, command, say};
@@ -19,9 +19,9 @@ use crate::cli::support::client::random_key;
 use crate::cli::{Failure, text};
 use server::client::ApiRequest;
 
-/// Requests in flight.
+/// The maximum number of concurrent requests.
 const AT_ONCE: usize = 16;
-/// More actions than this show their progress.
+/// A plan with more actions than this shows a progress bar.
 const MANY: usize = 200;
 
 /// Make the cluster match the file: members, meters, agreements, sharing and prices.
@@ -115,9 +115,8 @@ async fn execute(session: &Session, plan: &Plan) -> Result<(), Failure> {
 
 /// Sends an action. If it is pending, returns what it waits for.
 async fn send(session: &Session, action: &Action) -> Result<Option<String>, Failure> {
-    let (route, body) =
-        parameters(action).ok_or_else(|| Failure::Broken(format!("no route for {action:?}")))?;
-    let request = ApiRequest::once(route, &body, random_key()?);
+    let request = request_for(action).ok_or_else(|| Failure::Broken(format!("no route for {action:?}")))?;
+    let request = request.with_key(random_key()?);
     let response = session
         .client
         .call(0, &request)
@@ -132,38 +131,49 @@ async fn send(session: &Session, action: &Action) -> Result<Option<String>, Fail
         return Err(conflict(session));
     }
     let pending = response.pending();
-    response.ok(route)?;
+    response.ok(&request.action)?;
     Ok(pending)
 }
 
 /// A development cluster takes no envelope without a key, so actions are sent as requests. A client with a key signs them.
-fn parameters(action: &Action) -> Option<(&'static str, Value)> {
-    let asset = |item: &AssetUpsert| json!({"assetId": item.asset, "balancerule": item.rule, "valid_from": item.valid_from});
-    let contract = |NewContract { terms, priority, .. }: &NewContract| {
-        let mut item = json!({
-            "contractId": terms.id, "assetId": terms.asset, "partnerId": terms.partner, "direction": terms.direction.as_str(),
-            "delivery": terms.delivery, "energy": terms.energy, "valid_from": terms.valid_from, "priority": priority,
-        });
-        if let Delivery::Shared { share: Some(share) } = terms.delivery {
-            item["share"] = json!(f64::from(share) / 1e6);
-        }
-        item
-    };
+fn request_for(action: &Action) -> Option<ApiRequest> {
     Some(match action {
-        Action::UpsertAssets { assets } => ("asset.upsertMany", assets.iter().map(asset).collect()),
-        Action::AddContracts { contracts } => ("contract.addMany", contracts.iter().map(contract).collect()),
+        Action::UpsertAssets { assets } => {
+            ApiRequest::of(&asset::UpsertMany(assets.iter().map(upsert).collect()))
+        }
+        Action::AddContracts { contracts } => {
+            ApiRequest::of(&contract::AddMany(contracts.iter().map(add).collect()))
+        }
         Action::ChangeContractFrom {
             contract,
             change: Change::Cancel,
             valid_from,
-        } => (
-            "contract.cancel",
-            json!({"contractId": contract, "valid_from": valid_from}),
-        ),
-        Action::Record { asset, record } => (
-            "community.record",
-            json!({"community": asset, "record": base64url(&record.to_bytes())}),
-        ),
+        } => ApiRequest::of(&contract::Cancel::new(contract).valid_from(valid_from.get())),
+        Action::Record { asset, record } => {
+            ApiRequest::of(&community::Record::new(asset, base64url(&record.to_bytes())))
+        }
         _ => return None,
     })
+}
+
+fn upsert(item: &AssetUpsert) -> asset::Upsert {
+    let mut request = asset::Upsert::new(&item.asset);
+    request.balancerule = item.rule.clone().map(|rule| asset::Rule {
+        from: rule.from.map(String::from),
+        to: rule.to.map(String::from),
+    });
+    request.valid_from = item.valid_from.map(Epoch::get);
+    request
+}
+
+fn add(NewContract { terms, priority, .. }: &NewContract) -> contract::Add {
+    let mut request = contract::Add::new(&terms.asset, &terms.partner, terms.direction, terms.energy.get())
+        .contract_id(&terms.id)
+        .delivery(terms.delivery.as_str())
+        .priority(contract::Priority::Number(*priority));
+    request.valid_from = terms.valid_from.map(Epoch::get);
+    if let Delivery::Shared { share: Some(share) } = terms.delivery {
+        request.share = Some(f64::from(share) / 1e6);
+    }
+    request
 }

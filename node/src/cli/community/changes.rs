@@ -6,10 +6,25 @@ use billing::layout::PriceChange;
 use billing::{ALWAYS, Agreement, Delivery, Member, Span, Terms};
 use study::Operation;
 
-use super::wording::{PERCENT, amount, dates, joined, price_unit, schedule};
+use super::wording::{PERCENT, amount, dates, joined, overlaps, price_unit, schedule};
 
 /// The names and values of a block's properties. An empty value is absent.
 type Properties = Vec<(&'static str, String)>;
+
+/// Identifies a block across two versions of the terms.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Heading {
+    text: String,
+    /// What to add to the line that reports the block's removal.
+    removal_note: &'static str,
+}
+
+const MEMBER_REMOVED: &str = ", also for the past; to end a membership, keep the member and set `until`";
+const AGREEMENT_REMOVED: &str = ", also for the past; to end an agreement, keep it and set `valid_until`";
+
+fn heading(text: String, removal_note: &'static str) -> Heading {
+    Heading { text, removal_note }
+}
 
 fn yes(is_set: bool) -> String {
     if is_set { "yes" } else { "" }.to_owned()
@@ -31,7 +46,11 @@ fn member(terms: &Terms, member: &Member, period: &Span) -> Properties {
             " ",
         )
     });
-    let shares = member.shares.iter().map(|part| {
+    let shares = member
+        .shares
+        .iter()
+        .filter(|part| overlaps(&part.span, &member.span));
+    let shares = shares.map(|part| {
         let key = part
             .share
             .map_or("dynamic".to_owned(), |share| amount(share.into(), PERCENT));
@@ -49,10 +68,7 @@ fn member(terms: &Terms, member: &Member, period: &Span) -> Properties {
         ("dates", dates(terms, &member.span, period)),
         ("meters", joined(meters, ", ")),
         ("tariff", (member.tariff + 1).to_string()),
-        (
-            "share",
-            joined(shares.filter(|share| !share.ends_with("never")), ", "),
-        ),
+        ("share", joined(shares, ", ")),
     ]
 }
 
@@ -89,7 +105,7 @@ fn agreement(terms: &Terms, agreement: &Agreement, period: &Span) -> Properties 
 }
 
 /// The blocks of the terms with their headings. Members' names come from the file, since the ledger has none.
-fn blocks(terms: &Terms, operation: &Operation) -> Vec<(String, Properties)> {
+fn blocks(terms: &Terms, operation: &Operation) -> Vec<(Heading, Properties)> {
     let ends = terms.members.iter().map(|member| member.span.end);
     let period = terms.start..ends.max().unwrap_or(u64::MAX);
     let general = vec![
@@ -97,7 +113,7 @@ fn blocks(terms: &Terms, operation: &Operation) -> Vec<(String, Properties)> {
         ("currency", terms.currency.clone()),
         ("invoice_prefix", terms.invoice_prefix.clone()),
     ];
-    let mut blocks = vec![(format!("community {}", operation.id), general)];
+    let mut blocks = vec![(heading(format!("community {}", operation.id), ""), general)];
     for (tariff, number) in terms.tariffs.iter().zip(1..) {
         let prices = [
             ("buy", &tariff.buy, price_unit(terms)),
@@ -114,26 +130,29 @@ fn blocks(terms: &Terms, operation: &Operation) -> Vec<(String, Properties)> {
             ("vat_seller", &tariff.vat_seller, PERCENT),
         ];
         let prices = prices.map(|(name, prices, unit)| (name, schedule(terms, prices, unit)));
-        blocks.push((format!("tariff {number}"), prices.into()));
+        blocks.push((heading(format!("tariff {number}"), ""), prices.into()));
     }
     let ids = operation.terms.members.iter().map(|member| &member.id);
     let names: BTreeMap<&String, &String> = ids
         .zip(operation.members.iter().map(|party| &party.name))
         .collect();
     for one in &terms.members {
-        let heading = match names.get(&one.id) {
+        let text = match names.get(&one.id) {
             Some(name) if **name != one.id => format!("member {} ({name})", one.id),
             _ => format!("member {}", one.id),
         };
-        blocks.push((heading, member(terms, one, &period)));
+        blocks.push((heading(text, MEMBER_REMOVED), member(terms, one, &period)));
     }
     for one in &terms.agreements {
-        blocks.push((format!("ppa {}", one.id), agreement(terms, one, &period)));
+        blocks.push((
+            heading(format!("ppa {}", one.id), AGREEMENT_REMOVED),
+            agreement(terms, one, &period),
+        ));
     }
     if let Some(sharing) = &terms.sharing {
         let price = schedule(terms, &sharing.price, price_unit(terms));
         blocks.push((
-            "sharing".to_owned(),
+            heading("sharing".to_owned(), ""),
             vec![("price", price), ("vat", yes(sharing.has_vat))],
         ));
     }
@@ -142,10 +161,11 @@ fn blocks(terms: &Terms, operation: &Operation) -> Vec<(String, Properties)> {
 
 pub(super) fn of_terms(recorded: Option<&Terms>, operation: &Operation) -> Vec<String> {
     let old = recorded.map(|terms| blocks(terms, operation)).unwrap_or_default();
-    let mut removed: BTreeMap<&String, usize> = old.iter().map(|(heading, _)| heading).zip(0..).collect();
+    let mut removed: BTreeMap<&Heading, usize> = old.iter().map(|(heading, _)| heading).zip(0..).collect();
     let (mut lines, mut order) = (Vec::new(), Vec::new());
     for (heading, properties) in blocks(&operation.terms, operation) {
-        let Some(index) = removed.remove(&heading) else {
+        let (index, heading) = (removed.remove(&heading), heading.text);
+        let Some(index) = index else {
             let given = properties.iter().filter(|(_, value)| !value.is_empty());
             lines.push(format!(
                 "+ {heading}: {}",
@@ -169,15 +189,11 @@ pub(super) fn of_terms(recorded: Option<&Terms>, operation: &Operation) -> Vec<S
             lines.push(format!("~ {heading}: {name} {now} (was {before})"));
         }
     }
-    lines.extend(removed.keys().map(|heading| match heading.split(' ').next() {
-        Some("member") => {
-            format!("- {heading}, also for the past; to end a membership, keep the member and set `until`")
-        }
-        Some("ppa") => {
-            format!("- {heading}, also for the past; to end an agreement, keep it and set `valid_until`")
-        }
-        _ => format!("- {heading}"),
-    }));
+    lines.extend(
+        removed
+            .keys()
+            .map(|heading| format!("- {}{}", heading.text, heading.removal_note)),
+    );
     if !order.is_sorted() {
         lines.push("~ the order of the members or agreements, which decides who is served first".to_owned());
     }

@@ -1,4 +1,4 @@
-//! `gridseal community import`: its arguments. The work is done beside the plain import.
+//! `gridseal community import`: its arguments. The implementation is in `cli::import::community`.
 
 use std::path::{Path, PathBuf};
 

@@ -5,10 +5,9 @@ use std::path::PathBuf;
 use billing::layout::{Observed, Plan};
 use billing::{SeriesSet, Stored as _};
 use clap::Args;
-use ledger::PublicKey;
 use ledger::crypto::jws::base64url_decode;
-use serde::Deserialize;
-use serde_json::json;
+use protocol::request::community::Layout;
+use protocol::response::books::community::CommunityLayout;
 
 use super::changes;
 use super::shared::{FILE, Session, Target};
@@ -69,24 +68,16 @@ fn grant(session: &Session) -> String {
     )
 }
 
-/// Who may sign, from `community.layout`.
-#[derive(Deserialize)]
-struct Signers {
-    operators: Vec<PublicKey>,
-    admins: usize,
-    development: bool,
-}
-
 /// The difference between the file and the cluster.
 pub(super) struct Comparison {
     pub(super) plan: Plan,
     observed: Observed,
-    signers: Signers,
+    layout: CommunityLayout,
 }
 
 impl Comparison {
     pub(super) async fn of(session: &Session, series: &SeriesSet) -> Result<Comparison, Failure> {
-        let request = ApiRequest::new("community.layout", &json!({"community": session.ids.community()}));
+        let request = ApiRequest::of(&Layout::new(session.ids.community()));
         let response = session.client.call(0, &request).await?;
         if matches!(response.code(), "missing_role" | "reader_unknown") {
             return Err(Failure::Refused(format!(
@@ -95,8 +86,8 @@ impl Comparison {
                 grant(session)
             )));
         }
-        let body = response.ok(&request.action)?;
-        if body["billing_version"].as_u64().unwrap_or(1) < session.operation.terms.billing_version().into() {
+        let layout: CommunityLayout = response.parse(&request.action)?;
+        if layout.billing_version < session.operation.terms.billing_version() {
             return Err(Failure::Refused(format!(
                 "{} has `direction`, `vat_community`, `vat_seller` or `invoice_prefix`; upgrade all nodes to this release first",
                 session.file.display()
@@ -104,14 +95,11 @@ impl Comparison {
         }
         let unexpected = || Failure::Broken(format!("{}: unexpected response", request.action));
         let refused = |why: billing::Error| Failure::Refused(why.to_string());
-        let bytes = body["state"]
-            .as_str()
-            .and_then(base64url_decode)
-            .ok_or_else(unexpected)?;
+        let bytes = base64url_decode(&layout.state).ok_or_else(unexpected)?;
         let observed = Observed::from_bytes(&bytes).map_err(refused)?;
         Ok(Comparison {
             plan: Plan::new(&session.ids, &session.operation.terms, series, &observed).map_err(refused)?,
-            signers: Signers::deserialize(&body).map_err(|_| unexpected())?,
+            layout,
             observed,
         })
     }
@@ -123,7 +111,8 @@ impl Comparison {
                  member number, and `meters`; or run `apply` with --allow-names", some_of(&names)))
     }
 
-    /// Refuses to take meters from members, and so to refund their energy, only because `meters = []` has changed its meaning.
+    /// `meters = []` once meant one meter named after the member, and now means none. Refuses a plan that would remove such a
+    /// meter, because the member would be refunded all its energy.
     pub(super) fn keep_default_meters(&self, session: &Session) -> Result<(), Failure> {
         let names = session.operation.dropped_default_meters(self.observed.terms());
         if names.is_empty() {
@@ -178,11 +167,12 @@ impl Comparison {
     }
 
     fn print_signers(&self, session: &Session) {
-        let Signers {
+        let CommunityLayout {
             operators,
             admins,
             development,
-        } = &self.signers;
+            ..
+        } = &self.layout;
         let operator = format!("an operator of `{}`", session.ids.scope());
         let author = match session.client.signer() {
             None if *development => return say("Nobody must sign: this is a development cluster."),

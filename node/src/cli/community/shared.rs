@@ -5,19 +5,19 @@ use std::time::Duration;
 
 use billing::layout::Ids;
 use clap::Args;
-use serde_json::json;
+use protocol::request::cluster;
 use study::Operation;
 
 use crate::cli::support::client::Connection;
 use crate::cli::{Failure, rules, totals};
 use server::api::normalized_id;
-use server::client::{ApiRequest, Client};
+use server::client::Client;
 
 /// The default community file.
 pub(super) const FILE: &str = "community.toml";
 const PATIENCE: Duration = Duration::from_secs(60);
 
-// No comment of its own: the help would begin with it.
+// This has no doc comment, because clap would use it as the command's help.
 #[derive(Debug, Args)]
 pub(super) struct Target {
     /// The variant of the file to operate; by default `variant` in its `[operation]`, or else none.
@@ -41,13 +41,12 @@ impl Target {
         let ids = ids(&operation)?;
         let client = self.connection.connect(PATIENCE).await?;
         totals::check_quarter_hours(&client).await?;
-        let request = ApiRequest::new("cluster.status", &json!({}));
-        let known = &client.call(0, &request).await?.ok(&request.action)?["rules"];
-        let in_force = known["in_force"].as_u64().unwrap_or(1);
+        let status = client.fetch(0, &cluster::Status::new()).await?;
+        let in_force = status.rules_in_force();
         if in_force < 3 {
-            let remedy = match known["newest"].as_u64() < Some(3) {
-                true => " Upgrade its nodes to this release, then run: gridseal rules adopt 3".to_owned(),
-                false => rules::hint(known),
+            let remedy = match &status.rules {
+                Some(known) if known.newest >= 3 => rules::hint(known),
+                _ => " Upgrade its nodes to this release, then run: gridseal rules adopt 3".to_owned(),
             };
             return Err(Failure::Refused(format!(
                 "a community needs rules 3, but this cluster uses rules {in_force}.{remedy}"
@@ -62,7 +61,7 @@ impl Target {
     }
 }
 
-/// Refuses ids that the ledger wouldn't take as they are.
+/// Refuses ids that the ledger would reject or normalise.
 fn ids(operation: &Operation) -> Result<Ids, study::Error> {
     let ids = Ids::new(&operation.id).map_err(|why| operation.error(&operation.id, why.to_string()))?;
     let terms = &operation.terms;

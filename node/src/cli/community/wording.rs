@@ -39,9 +39,13 @@ pub(super) fn joined(parts: impl IntoIterator<Item = String>, separator: &str) -
     parts.join(separator)
 }
 
-/// The first and the last day of a span, as far as they narrow `within`.
+pub(super) fn overlaps(one: &Span, other: &Span) -> bool {
+    one.start.max(other.start) < one.end.min(other.end)
+}
+
+/// Describes the first and the last day of a span, leaving out a bound that `within` already implies.
 pub(super) fn dates(terms: &Terms, span: &Span, within: &Span) -> String {
-    if span.start.max(within.start) >= span.end.min(within.end) {
+    if !overlaps(span, within) {
         return "never".to_owned();
     }
     let edge = |word: &str, epoch: u64, inside: u64| match terms.calendar.time(epoch) {
@@ -53,7 +57,7 @@ pub(super) fn dates(terms: &Terms, span: &Span, within: &Span) -> String {
     joined(from.into_iter().chain(until), " ")
 }
 
-/// The runs of set bits among the lowest `count`, each by its first and last; nothing if all are set.
+/// Describes each range of consecutive set bits among the lowest `count`, as in `mon-fri`. The text is empty if all are set.
 fn runs(bits: u128, count: usize, name: impl Fn(usize, usize) -> String) -> String {
     let set: Vec<usize> = (0..count).filter(|bit| (bits >> bit) & 1 == 1).collect();
     let runs = set.chunk_by(|a, b| a + 1 == *b).filter(|run| run.len() < count);

@@ -106,15 +106,14 @@ fn compare(file: &Path, out: &Path, strict: bool) -> Result<Study, Failure> {
     Ok(study)
 }
 
-/// A line for each way of trading.
+/// Renders a table with one row for each variant.
 fn compared(study: &Study, assessment: &Assessment) -> String {
     let currency = text::printable(&study.variants[0].0.community.currency);
     let decimals = billing::currency::decimals(&currency) as usize;
     let money = |millionths: i64| format!("{:.decimals$}", millionths as f64 / 1e6);
     let percent =
         |part: Option<f64>| part.map_or_else(|| "–".to_owned(), |part| format!("{:.1}", part * 100.0));
-    let kwh = |watt_hours: i64| table::thousands(i128::from((watt_hours + 500) / 1_000));
-    // The last column only where it differs from the saving.
+    // The column "saved by trading" is shown only if it can differ from "saved".
     let columns = if assessment.tariffs_differ() { 8 } else { 7 };
     let row = |(place, (variant, outcome)): (usize, &(study::Variant, study::Outcome))| {
         let (all, figures) = (sum(&outcome.accounts), assessment.total(place));
@@ -122,8 +121,8 @@ fn compared(study: &Study, assessment: &Assessment) -> String {
             text::printable(&variant.name).into_owned(),
             money(all.bill),
             money(figures.saving),
-            kwh(all.bought),
-            kwh(all.from_grid),
+            table::whole_kwh(all.bought),
+            table::whole_kwh(all.from_grid),
             percent(figures.self_sufficiency()),
             percent(figures.self_consumption()),
             money(figures.saving_by_trading),
@@ -150,7 +149,7 @@ fn compared(study: &Study, assessment: &Assessment) -> String {
     )
 }
 
-/// Writes the example's files; those that are there stay as they are.
+/// Writes the example's files, and fails if one of them exists.
 fn example(folder: &Path) -> Result<(), Failure> {
     let failed = |path: &Path, error: &std::io::Error| Failure::Usage(format!("{}: {error}", path.display()));
     let paths = study::EXAMPLE.map(|(name, _)| folder.join(name));

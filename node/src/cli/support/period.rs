@@ -1,7 +1,7 @@
 //! The options that name a period, for `bill` and `seal`.
 
 use clap::Args;
-use serde_json::{Value, json};
+use protocol::request::balancing::Bill;
 
 use crate::cli::Failure;
 use server::bill::Period;
@@ -31,8 +31,10 @@ impl PeriodOptions {
             .map_err(|error| Failure::Usage(format!("--{error}")))
     }
 
-    /// The parameters of `balancing.bill` for an asset.
-    pub(in crate::cli) fn bill_params(&self, asset: &str) -> Value {
-        json!({"assetId": asset, "month": self.month, "from": self.from, "to": self.to, "zone": self.zone})
+    /// The request for an asset's bill of this period.
+    pub(in crate::cli) fn bill_request(&self, asset: &str) -> Bill {
+        let mut request = Bill::new(asset).zone(&self.zone);
+        (request.month, request.from, request.to) = (self.month.clone(), self.from.clone(), self.to.clone());
+        request
     }
 }

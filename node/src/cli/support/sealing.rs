@@ -1,11 +1,13 @@
 //! Seals many epochs with few requests.
 
-use serde_json::{Value, json};
+use protocol::request::balancing::{SealEpoch, SealEpochs};
+use protocol::response::books::seal::{EpochResult, Held};
+use serde_json::json;
 
 use crate::cli::Failure;
 use server::client::{ApiRequest, Client};
 
-/// Seals ascending epochs, and returns those in which there was anything to seal. `key` makes retries act once.
+/// Seals ascending epochs, and returns those in which there was anything to seal. `key` is the idempotency key.
 ///
 /// # Errors
 /// `Refused` if an epoch can't be sealed completely.
@@ -18,48 +20,55 @@ pub(in crate::cli) async fn seal_epochs(
     let mut sealed = Vec::new();
     while !epochs.is_empty() {
         let done = seal_some(client, node, epochs, key).await?;
-        for (result, epoch) in done.iter().zip(epochs) {
-            if has_held(result) {
-                return Err(Failure::Refused(format!(
-                    "epoch {epoch} could not be sealed completely: {}",
-                    result["held"]
-                )));
-            }
-            sealed.extend((result["seals"] != 0).then_some(*epoch));
+        for result in &done {
+            require_complete(result)?;
+            sealed.extend((result.seals != 0).then_some(result.epoch));
         }
         epochs = &epochs[done.len()..];
     }
     Ok(sealed)
 }
 
-/// Whether an epoch's result has assets that could not be sealed.
-pub(in crate::cli) fn has_held(result: &Value) -> bool {
-    result["held"].as_array().is_none_or(|held| !held.is_empty())
+/// Fails if the epoch has assets that could not be sealed.
+pub(in crate::cli) fn require_complete(result: &EpochResult) -> Result<(), Failure> {
+    if result.held.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::Refused(format!(
+        "epoch {} could not be sealed completely: {}",
+        result.epoch,
+        list_held(&result.held)
+    )))
 }
 
-/// Seals the first of these epochs, of which there must be one, and as many more as one request does. Returns their results.
+/// Formats the assets that could not be sealed, for a message.
+pub(in crate::cli) fn list_held(held: &[Held]) -> String {
+    json!(held).to_string()
+}
+
+/// Seals as many of these epochs as the node takes in one request, and returns their results. `epochs` must not be empty.
 pub(in crate::cli) async fn seal_some(
     client: &Client,
     node: usize,
     epochs: &[u64],
     key: &str,
-) -> Result<Vec<Value>, Failure> {
-    let ask = ApiRequest::once("balancing.sealEpochs", &json!({"epochs": epochs}), key);
-    let answer = client.call(node, &ask).await?;
-    let results = match answer.code() {
+) -> Result<Vec<EpochResult>, Failure> {
+    let request = ApiRequest::of(&SealEpochs::new(epochs.to_vec())).with_key(key);
+    let response = client.call(node, &request).await?;
+    let results: Vec<EpochResult> = match response.code() {
         // An older node lacks that action.
-        "unknown_action" => json!([seal_one(client, node, epochs[0], None, key).await?]),
-        _ => answer.ok(&ask.action)?,
+        "unknown_action" => vec![seal_one(client, node, epochs[0], None, key).await?],
+        _ => response.parse_done(&request.action)?,
     };
-    let done = results.as_array().map_or(&[][..], Vec::as_slice);
-    let is_expected = |(result, epoch): (&Value, &u64)| result["epoch"] == *epoch;
-    if !(1..=epochs.len()).contains(&done.len()) || !done.iter().zip(epochs).all(is_expected) {
+    let covered: Vec<u64> = results.iter().map(|result| result.epoch).collect();
+    if covered.is_empty() || !epochs.starts_with(&covered) {
         return Err(Failure::Broken(format!(
-            "{}: unexpected answer: {results}",
-            ask.action
+            "{}: unexpected answer: {}",
+            request.action,
+            json!(results)
         )));
     }
-    Ok(done.to_vec())
+    Ok(results)
 }
 
 /// Seals one epoch, or its part `under` an asset, and returns the result in the form of `balancing.sealEpochs`.
@@ -69,13 +78,14 @@ pub(in crate::cli) async fn seal_one(
     epoch: u64,
     under: Option<&str>,
     key: &str,
-) -> Result<Value, Failure> {
-    let mut body = json!({"epoch": epoch, "brief": true});
-    if let Some(asset) = under {
-        body["under"] = asset.into();
-    }
-    let ask = ApiRequest::once("balancing.sealEpoch", &body, format!("{key}-{epoch}"));
-    let answer = client.call(node, &ask).await?.ok(&ask.action)?;
-    let seals = answer["seals"].as_array().map_or(0, Vec::len);
-    Ok(json!({"epoch": epoch, "seals": seals, "held": answer["held"]}))
+) -> Result<EpochResult, Failure> {
+    let mut request = SealEpoch::new(epoch).brief(true);
+    request.under = under.map(str::to_owned);
+    let sealed = client.write(node, &request, format!("{key}-{epoch}")).await?;
+    Ok(EpochResult {
+        epoch,
+        index: sealed.index,
+        seals: sealed.seals.len(),
+        held: sealed.held,
+    })
 }

@@ -9,12 +9,12 @@ use crate::cli::Failure;
 use crate::cli::support::client::random_key;
 use crate::cli::support::local_nodes::at;
 
-/// Begins the name of each page of a draft.
+/// The prefix of a draft invoice's file name.
 pub(super) const DRAFT: &str = "draft-";
-/// Ends the name of each proof.
+/// The suffix of a proof's file name.
 pub(super) const PROOF: &str = ".proof.json";
 
-/// A file name without its ending. The number makes it unique, and the member's id is reduced to letters and digits.
+/// A file name without its extension. The number makes it unique, and the member's id is reduced to letters and digits.
 pub(super) fn stem(invoice: &Invoice) -> String {
     let name = format!("{}-{}", invoice.number, invoice.member);
     let safe = |c: char| if c.is_alphanumeric() || c == '-' { c } else { '_' };
@@ -45,7 +45,7 @@ impl Staging {
             return Ok(());
         }
         let (new, old) = (names(&self.0)?, names(target)?);
-        // A later proof of the same invoice may have more endorsements.
+        // Proofs may always be replaced: a later proof of the same invoice may have more endorsements.
         for name in new.iter().filter(|name| !may_replace && !name.ends_with(PROOF)) {
             let path = target.join(name);
             if path.exists() && fs::read(&path).ok() != fs::read(self.0.join(name)).ok() {

@@ -25,7 +25,7 @@ fn lines(party: &Party) -> Vec<String> {
 
 impl<'a> Letterheads<'a> {
     /// `issued_ms` is the Unix time at which the run was recorded.
-    pub(super) fn new(operation: &'a Operation, issued_ms: Option<i64>) -> Self {
+    pub(super) fn new(operation: &'a Operation, issued_ms: Option<u64>) -> Self {
         let mut common = Letterhead::default();
         common.issuer = lines(&operation.issuer);
         common
@@ -39,7 +39,7 @@ impl<'a> Letterheads<'a> {
                 .map(str::to_owned),
         );
         if let Some(ms) = issued_ms {
-            let epoch = (ms / 1000 / meters::EPOCH_SECONDS).unsigned_abs();
+            let epoch = ms / 1000 / meters::EPOCH_SECONDS.unsigned_abs();
             common.date = operation
                 .terms
                 .calendar

@@ -12,6 +12,8 @@ use std::time::Duration;
 
 use billing::{Invoice, Month};
 use clap::Args;
+use protocol::request::cluster;
+use protocol::response::books::run::{BillingRun, MeterDays};
 use serde_json::json;
 
 use super::apply;
@@ -21,9 +23,8 @@ use crate::cli::support::client;
 use crate::cli::{Failure, table, text};
 use folder::Staging;
 use letterheads::Letterheads;
-use run::{MeterDays, Requests, Run};
+use run::{Requests, describe_days};
 use server::bill::invoice::{self, Letterhead, kwh};
-use server::client::ApiRequest;
 use server::keys::identity;
 use server::outln;
 
@@ -93,9 +94,12 @@ impl Command {
         }
         // A folder that can't be written must fail before anything is recorded.
         let staging = Staging::within(&self.out)?;
-        let options = json!({"final": self.is_final, "allow_missing": self.allow_missing});
+        let request = requests
+            .run_request()
+            .is_final(self.is_final)
+            .allow_missing(self.allow_missing);
         let mut run = requests
-            .run(&options, Duration::from_secs(self.timeout.into()))
+            .run(&request, Duration::from_secs(self.timeout.into()))
             .await?;
         let (mut previous, mut warnings) = (BTreeMap::new(), Vec::new());
         let (operation, before) = (&session.operation, self.month.previous());
@@ -143,7 +147,7 @@ impl Command {
         ))
     }
 
-    async fn record(&self, requests: &Requests<'_>, run: &Run) -> Result<(), Failure> {
+    async fn record(&self, requests: &Requests<'_>, run: &BillingRun) -> Result<(), Failure> {
         let refuse = |why: &str| {
             Err(Failure::Refused(format!(
                 "{}: {} was not billed: {why}",
@@ -176,7 +180,7 @@ impl Command {
     fn report(
         &self,
         session: &Session,
-        run: &Run,
+        run: &BillingRun,
         folder: &Path,
         previous: &BTreeMap<String, Invoice>,
         warnings: &[String],
@@ -192,7 +196,7 @@ impl Command {
                 list(meters).iter().for_each(|line| text::note(line));
             }
         }
-        let Run {
+        let BillingRun {
             number,
             invoices,
             account,
@@ -282,7 +286,7 @@ fn list(meters: &[MeterDays]) -> Vec<String> {
             "  meter {} of {}: {}{}",
             gap.meter,
             gap.member,
-            gap.when(),
+            describe_days(gap),
             direction.unwrap_or_default()
         )
     };
@@ -304,7 +308,7 @@ fn write_tables(
     staging.write(invoice::LINES, &invoice::lines_csv(invoices, is_draft))
 }
 
-fn write_draft(session: &Session, run: &Run, staging: &Staging) -> Result<(), Failure> {
+fn write_draft(session: &Session, run: &BillingRun, staging: &Staging) -> Result<(), Failure> {
     let (letterheads, mut rows) = (Letterheads::new(&session.operation, None), Vec::new());
     for invoice in &run.invoices {
         let letterhead = letterheads.of(invoice);
@@ -319,12 +323,11 @@ fn write_draft(session: &Session, run: &Run, staging: &Staging) -> Result<(), Fa
 async fn write_recorded(
     session: &Session,
     requests: &mut Requests<'_>,
-    run: &Run,
+    run: &BillingRun,
     staging: &Staging,
 ) -> Result<(), Failure> {
-    let request = ApiRequest::new("cluster.genesis", &json!({}));
-    let genesis = session.client.call(0, &request).await?.ok(&request.action)?;
-    let genesis = identity::parse_genesis(&genesis.to_string())
+    let genesis = session.client.fetch(0, &cluster::Genesis::new()).await?;
+    let genesis = identity::parse_genesis(&json!(genesis).to_string())
         .map_err(|why| Failure::Broken(format!("the node's genesis: {why}")))?;
     let issued = requests.recorded().await?.map(|run| run.recorded_at);
     let (letterheads, mut rows) = (Letterheads::new(&session.operation, issued), Vec::new());

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use billing::{Direction, Entry, Invoice, Item, Meter, Month};
+use protocol::response::books::run::BillingRun;
 use study::Operation;
 use study::operation::Party;
 
-use super::run::Run;
+use super::run::describe_days;
 use crate::cli::community::wording::some_of;
 use server::bill::invoice::kwh;
 
@@ -28,8 +29,8 @@ fn metered(Invoice { energy, details, .. }: &Invoice) -> [i64; 2] {
     ]
 }
 
-/// Signs of values that are absent, or assigned wrongly.
-pub(super) fn of_values(operation: &Operation, month: Month, run: &Run) -> Vec<String> {
+/// Warns of meter values that seem to be missing or assigned to the wrong member.
+pub(super) fn of_values(operation: &Operation, month: Month, run: &BillingRun) -> Vec<String> {
     let (terms, mut all) = (operation.terms.in_month(month), Vec::new());
     if !terms.members.is_empty() && run.invoices.iter().all(|invoice| metered(invoice)[1] == 0) {
         all.push(format!(
@@ -41,7 +42,7 @@ pub(super) fn of_values(operation: &Operation, month: Month, run: &Run) -> Vec<S
         &run.completeness.no_feed_in,
         "Check their files, and their `direction`",
     ));
-    // A zero has no direction, so a feed-in register of zeros passes for the missing consumption.
+    // A zero has no direction, so zeros from a feed-in register can make a meter look complete although its consumption is missing.
     let only_draws = |meter: &Meter| meter.direction == Some(Direction::Drawn);
     let consumers: BTreeSet<_> = (terms.members.iter())
         .filter(|member| member.meters.iter().any(only_draws))
@@ -66,7 +67,7 @@ pub(super) fn of_values(operation: &Operation, month: Month, run: &Run) -> Vec<S
     }
     let unassigned = run.completeness.unassigned.iter();
     let unassigned: Vec<_> = unassigned
-        .map(|days| format!("meter {} on {}", days.meter, days.when()))
+        .map(|days| format!("meter {} on {}", days.meter, describe_days(days)))
         .collect();
     all.extend(warning(
         "these values belong to no member, and are billed to nobody",
@@ -76,7 +77,7 @@ pub(super) fn of_values(operation: &Operation, month: Month, run: &Run) -> Vec<S
     all
 }
 
-/// What the documents lack for their VAT, and what they reveal.
+/// Warns of invoices that lack details required for VAT, or whose amounts reveal another tenant's consumption.
 pub(super) fn of_documents(operation: &Operation, invoices: &[Invoice]) -> Vec<String> {
     let ids = operation.terms.members.iter().map(|member| &member.id);
     let parties: BTreeMap<_, _> = ids.zip(&operation.members).collect();

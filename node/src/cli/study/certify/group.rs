@@ -1,30 +1,35 @@
 //! Books a group's assets, contracts and values in the cluster.
+//!
+//! The study supplies the parameters of each write as JSON, which its replays also export.
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
+use protocol::Call;
+use protocol::request::{asset, balancing, contract};
+use protocol::response::books::contract::Contract;
+use serde::Serialize;
 use serde_json::{Value, json};
 use study::{Group, ManifestEntry};
 
-use super::super::super::support::client;
+use super::super::super::support::{client, sealing};
 use super::super::super::{Failure, totals};
 use server::client::{ApiRequest, Client};
 
-/// Firm deliveries that are sent at once.
+/// The maximum number of firm contracts that are sent concurrently.
 const AT_ONCE: usize = 16;
-const ASSET: [&str; 3] = ["asset.get", "asset.upsert", "assetId"];
-const CONTRACT: [&str; 3] = ["contract.get", "contract.add", "contractId"];
 
 /// Creates the assets and standing contracts that are missing, and returns the ages of the agreements.
 pub(super) async fn open(client: &Client, group: &Group<'_>) -> Result<Vec<u64>, Failure> {
     for asset in group.assets() {
-        ensure(client, ASSET, asset).await?;
+        ensure_asset(client, &asset).await?;
     }
     let mut ages = Vec::new();
     for agreement in group.agreements() {
-        let there = ensure(client, CONTRACT, agreement).await?;
-        ages.push(there["age"].as_u64().unwrap_or_default());
+        let existing = ensure_contract(client, &agreement).await?;
+        // Older nodes don't report the age.
+        ages.push(existing.age.unwrap_or_default().into());
     }
     for contract in group.shared_contracts() {
-        ensure(client, CONTRACT, contract).await?;
+        ensure_contract(client, &contract).await?;
     }
     Ok(ages)
 }
@@ -34,14 +39,14 @@ pub(super) async fn book(client: &Client, group: &Group<'_>, epoch: u64) -> Resu
     let deliveries = stream::iter(group.firm_deliveries(epoch)).map(|contract| deliver(client, contract));
     deliveries.buffer_unordered(AT_ONCE).try_collect::<()>().await?;
     for rows in group.totals(epoch).chunks(totals::BATCH) {
-        totals::set(client, rows.to_vec()).await?;
+        write::<balancing::SetSettlements>(client, &rows.into()).await?;
     }
-    totals::seal(client, epoch, Some(group.id())).await.map(drop)
+    seal(client, epoch, group.id()).await
 }
 
 /// Adds a firm contract. One that exists is from an earlier run; the seal will show whether its energy is right.
 async fn deliver(client: &Client, contract: Value) -> Result<(), Failure> {
-    let ask = ApiRequest::once("contract.add", &contract, client::random_key()?);
+    let ask = ApiRequest::once(contract::Add::NAME, &contract, client::random_key()?);
     let answer = client.call(0, &ask).await?;
     if answer.code() != "contract_exists" {
         answer.done(&ask.action)?;
@@ -52,32 +57,57 @@ async fn deliver(client: &Client, contract: Value) -> Result<(), Failure> {
 /// Seals the asset whose id contains the manifest's digest.
 pub(super) async fn enter(client: &Client, entry: &ManifestEntry) -> Result<(), Failure> {
     let ([asset, total], (id, epoch)) = (entry.bookings(), entry.seal());
-    ensure(client, ASSET, asset).await?;
-    totals::set(client, vec![total]).await?;
-    totals::seal(client, epoch, Some(&id)).await.map(drop)
+    ensure_asset(client, &asset).await?;
+    write::<balancing::SetSettlements>(client, &json!([total])).await?;
+    seal(client, epoch, &id).await
 }
 
-/// What has this id in the cluster: made if nothing has it, and refused if it isn't what is wanted.
-async fn ensure(client: &Client, [get, make, id]: [&str; 3], wanted: Value) -> Result<Value, Failure> {
-    let look = ApiRequest::new(get, &json!({ id: wanted[id] }));
-    let mut there = client.call(0, &look).await?;
-    // Where reads are private, a missing contract can't be told from somebody else's.
-    if matches!(there.status, 403 | 404) {
-        let ask = ApiRequest::once(make, &wanted, client::random_key()?);
-        client.call(0, &ask).await?.done(&ask.action)?;
-        there = client.call(0, &look).await?;
-    }
-    let there = there.ok(get)?;
-    let other = wanted
-        .as_object()
-        .into_iter()
-        .flatten()
-        .find(|(name, value)| there[*name] != **value);
-    match other {
-        None => Ok(there),
+async fn seal(client: &Client, epoch: u64, under: &str) -> Result<(), Failure> {
+    let result = sealing::seal_one(client, 0, epoch, Some(under), &client::random_key()?).await?;
+    sealing::require_complete(&result)
+}
+
+async fn write<W: Call>(client: &Client, params: &Value) -> Result<W::Response, Failure> {
+    let request = ApiRequest::once(W::NAME, params, client::random_key()?);
+    Ok(client.call(0, &request).await?.parse_done(W::NAME)?)
+}
+
+async fn ensure_asset(client: &Client, params: &Value) -> Result<(), Failure> {
+    let id = params[protocol::request::common::ASSET.name]
+        .as_str()
+        .unwrap_or_default();
+    ensure::<asset::Upsert, _>(client, id, &asset::Get::new(id), params)
+        .await
+        .map(drop)
+}
+
+async fn ensure_contract(client: &Client, params: &Value) -> Result<Contract, Failure> {
+    let id = params[contract::NEW_ID.name].as_str().unwrap_or_default();
+    ensure::<contract::Add, _>(client, id, &contract::Get::new(id), params).await
+}
+
+/// Reads a record, after creating it with `W` if it is missing. Fails if it differs from any of `params`.
+async fn ensure<W: Call, R: Call<Response: Serialize>>(
+    client: &Client,
+    id: &str,
+    read: &R,
+    params: &Value,
+) -> Result<R::Response, Failure> {
+    let response = client.call(0, &ApiRequest::of(read)).await?;
+    // Where reads are private, a missing contract gets the same 403 as somebody else's.
+    let record: R::Response = if response.is_not_found() || response.status == 403 {
+        write::<W>(client, params).await?;
+        client.fetch(0, read).await?
+    } else {
+        response.parse(R::NAME)?
+    };
+    let (actual, mut expected) = (json!(record), params.as_object().into_iter().flatten());
+    match expected.find(|(name, value)| actual[*name] != **value) {
+        None => Ok(record),
         Some((name, value)) => Err(Failure::Refused(format!(
             "{} already exists in this cluster with other values: its {name} is {}, not {value}. Another `name` in the community's file gives other ids",
-            wanted[id], there[name]
+            json!(id),
+            actual[name]
         ))),
     }
 }

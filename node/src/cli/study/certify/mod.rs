@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use jiff::civil::Date;
 use ledger::state::rules_version::NEWEST;
-use serde_json::json;
+use protocol::request::cluster;
 use study::{Certification, Study};
 
 use super::super::progress::Progress;
@@ -24,12 +24,12 @@ use super::super::table::thousands;
 use super::super::verify::results::CERTIFICATES;
 use super::super::{Failure, rules, totals};
 use proofs::Compared;
-use server::client::{ApiRequest, Client};
+use server::client::Client;
 use server::keys::identity;
 use server::outln;
 
-/// The rules that know totals and shared contracts.
-const RULES: u64 = 2;
+/// The first rules version that supports totals and shared contracts.
+const RULES: u32 = 2;
 
 #[derive(Debug, Args)]
 pub(super) struct Certify {
@@ -50,7 +50,7 @@ pub(super) struct Certify {
 }
 
 impl Certify {
-    /// Does what was asked for, if anything was.
+    /// Certifies the study if `--certify` was given.
     pub(super) async fn run(&self, study: &Study, out: &Path) -> Result<(), Failure> {
         let Some(cluster) = &self.certify else {
             return Ok(());
@@ -72,7 +72,7 @@ impl Certify {
         }
         // The certificates of an earlier run stay until the new ones are complete.
         let partial = out.join(CERTIFICATES).with_extension("partial");
-        let time = said(study, &epochs);
+        let time = describe_period(study, &epochs);
         let certified = certify(&client, &plan, (epochs, &time), out, &partial).await;
         let (compared, digest) = certified.inspect_err(|_| drop(std::fs::remove_file(&partial)))?;
         outln!(
@@ -154,13 +154,13 @@ async fn certify(
     Ok((compared, digest))
 }
 
-/// `12 June 2016 00:00 to 13 June 2016 00:00`
-fn said(study: &Study, epochs: &Range<u64>) -> String {
+/// Formats a period, as in `12 June 2016 00:00 to 13 June 2016 00:00`.
+fn describe_period(study: &Study, epochs: &Range<u64>) -> String {
     format!("{} to {}", study.moment(epochs.start), study.moment(epochs.end))
 }
 
-/// The cluster that a file or an address names, if it can do this, and its rules.
-async fn connect(named: &str, credentials: &client::Credentials) -> Result<(Client, u64), Failure> {
+/// Connects to the cluster that a file or an address names, and returns its rules version. Fails if that is too old.
+async fn connect(named: &str, credentials: &client::Credentials) -> Result<(Client, u32), Failure> {
     let file = Path::new(named);
     let nodes = if named.contains(':') && !file.exists() {
         client::addresses(&[named.to_owned()], None)
@@ -168,23 +168,18 @@ async fn connect(named: &str, credentials: &client::Credentials) -> Result<(Clie
         client::addresses(&[], Some(file))
     };
     let client = totals::connect(nodes?, credentials).await?;
-    let status = client
-        .call(0, &ApiRequest::new("cluster.status", &json!({})))
-        .await?;
-    let status = status.ok("cluster.status")?;
-    let known = &status["rules"];
-    let in_force = known["in_force"].as_u64().unwrap_or(1);
+    let status = client.fetch(0, &cluster::Status::new()).await?;
+    let in_force = status.rules_in_force();
     if in_force < RULES {
         return Err(Failure::Refused(format!(
-            "this cluster uses rules {}, which don't support shared energy.{}",
-            known["in_force"],
-            rules::hint(known)
+            "this cluster uses rules {in_force}, which don't support shared energy.{}",
+            status.rules.as_ref().map(rules::hint).unwrap_or_default()
         )));
     }
     Ok((client, in_force))
 }
 
-/// The command that checks the results, by the genesis that is here or beside the cluster's file, if it is the cluster's.
+/// The command that verifies the results. It names this cluster's genesis file if `data` has it, here or beside the cluster file.
 fn check(cluster: &str, out: &Path, compared: &Compared) -> String {
     let places = [
         Path::new("data").to_owned(),

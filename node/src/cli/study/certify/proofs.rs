@@ -3,28 +3,28 @@
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use ledger::query::certificate::{self, Proof, VerifyError};
 use ledger::{ClusterId, NodeId, PublicKey};
-use serde_json::json;
+use protocol::request::balancing;
 use study::{Group, Seals};
 
 use super::super::super::Failure;
 use super::super::super::verify::results::figures;
-use server::client::{ApiRequest, Client};
+use server::client::Client;
 
-/// Requests at once.
+/// The maximum number of concurrent requests.
 const AT_ONCE: usize = 8;
-/// Differences that are named.
+/// The maximum number of differences that a message lists.
 const NAMED: usize = 10;
-/// How often a certificate is asked for that has too few signatures yet; each time the node waits for them.
+/// How often to fetch a proof again while it has too few signatures. The node waits for them in each request.
 const TRIES: usize = 10;
 
-/// What came of comparing.
+/// The result of the comparison so far.
 #[derive(Default)]
 pub(super) struct Compared {
     pub(super) count: u64,
     pub(super) different: u64,
-    /// The first of them, in words.
+    /// Descriptions of the first few differences.
     pub(super) differences: Vec<String>,
-    /// Whose certificates they are.
+    /// The cluster that signed the seals.
     pub(super) cluster: Option<ClusterId>,
 }
 
@@ -53,26 +53,25 @@ impl Compared {
     }
 }
 
-/// The proof of an asset's newest seal, as it came and as it is understood; it holds.
+/// Fetches and verifies the proof of an asset's newest seal. Returns it both as a line of JSON and parsed.
 pub(super) async fn proof(client: &Client, asset: &str, epoch: u64) -> Result<(String, Proof), Failure> {
-    let ask = ApiRequest::new("balancing.proof", &json!({"assetId": asset, "epoch": epoch}));
+    let request = balancing::Proof::new(asset, epoch);
     let mut tries = 0;
     loop {
-        let answer = client.call(0, &ask).await?;
-        let answer = answer.ok(&ask.action)?;
-        let line = answer.to_string();
-        let broken = |error: &dyn std::fmt::Display| {
-            Failure::Broken(format!("the proof of {asset}, epoch {epoch}: {error}"))
-        };
-        let proof: Proof = serde_json::from_value(answer).map_err(|error| broken(&error))?;
-        // By the keys that it names itself: whether those are the right ones is for others to say.
+        let response = client.fetch(0, &request).await?;
+        let (line, proof) = (serde_json::json!(response).to_string(), response.proof);
+        // This uses the keys in the proof itself. `gridseal verify` checks them against the genesis.
         let named = proof.voters.0.first().into_iter().flatten();
         let keys: Vec<(NodeId, PublicKey)> =
             named.filter_map(|voter| Some((voter.node, voter.key?))).collect();
         match certificate::verify(&proof, &keys) {
             Ok(_) => return Ok((line, proof)),
             Err(VerifyError::Quorum { .. }) if tries < TRIES => tries += 1,
-            Err(error) => return Err(broken(&error)),
+            Err(error) => {
+                return Err(Failure::Broken(format!(
+                    "the proof of {asset}, epoch {epoch}: {error}"
+                )));
+            }
         }
     }
 }
