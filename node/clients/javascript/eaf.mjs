@@ -7,7 +7,10 @@ const PROBE_MS = 500;
 /** Temporary refusals that every node would make. */
 const CLUSTER_LIMITS = ["rate_limited", "budget_busy", "low_resources"];
 /** Refusals, by status or code, that a node makes without looking up the idempotency key. They say nothing about an earlier attempt. */
-const INCONCLUSIVE = [401, 413, 429, 507, "expired", "not_after_too_far", "unsigned_refused", "unknown_action", "unknown_parameter", "member_too_old"];
+const INCONCLUSIVE = [
+  401, 413, 429, 507, "expired", "not_after_too_far", "unsigned_refused", "unknown_signer", "no_genesis", "foreign_page",
+  "unknown_action", "unknown_parameter", "member_too_old",
+];
 /** The error codes of a connection that timed out or whose certificate was rejected, before anything was sent. */
 const HANDSHAKE_ERRORS = /^UND_ERR_CONNECT_TIMEOUT$|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$|(^|_)CERT(_|$)/;
 const ENVIRONMENT = /** @type {{process?: {env: Record<string, string | undefined>}}} */ (globalThis).process?.env ?? {};
