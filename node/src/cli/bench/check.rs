@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use serde::Deserialize;
-use serde_json::json;
+use protocol::request::balancing;
+use protocol::response::books::statement::Journal;
 use tokio::time::Instant;
 
 use super::super::Failure;
@@ -26,21 +26,6 @@ pub(super) struct Checked {
     pub(super) compared: u64,
     /// Settlements that were acknowledged.
     pub(super) of: u64,
-}
-
-#[derive(Debug, Deserialize)]
-struct Journal {
-    statements: Vec<Statement>,
-}
-
-#[derive(Debug, Deserialize)]
-struct Statement {
-    kind: String,
-    label: String,
-    energy: i64,
-    co2eq: i64,
-    meter: Option<String>,
-    from: String,
 }
 
 /// Compares the ledger with what was sent.
@@ -124,16 +109,13 @@ async fn journal(
     side: &Side,
     expected: &Expected,
 ) -> Result<u64, Failure> {
-    let ask = ApiRequest::new(
-        "balancing.journal",
-        &json!({"assetId": side.asset, "epoch": epoch}),
-    );
+    let ask = ApiRequest::of(&balancing::Journal::new(&side.asset, epoch));
     let reply = client.send(turn, &ask).await?.map_err(Failure::Unavailable)?;
     let statements = match reply.status {
         // An asset that nothing was ever booked to.
         404 => Vec::new(),
         200 => {
-            let journal: Journal = serde_json::from_slice(&reply.body).map_err(|error| {
+            let journal: Journal = reply.decode().map_err(|error| {
                 Failure::Broken(format!("balancing.journal returned an invalid journal: {error}"))
             })?;
             journal.statements
@@ -144,7 +126,10 @@ async fn journal(
         }
     };
     let mut found = vec![0u8; side.meters.len()];
-    for statement in statements.iter().filter(|statement| statement.kind == "metered") {
+    for statement in statements
+        .iter()
+        .filter(|statement| &*statement.kind == "metered")
+    {
         let meter = statement
             .meter
             .as_deref()
@@ -152,10 +137,10 @@ async fn journal(
             .filter(|meter| side.meters.contains(meter));
         let right = meter.is_some_and(|meter| {
             let reading = population.reading(epoch, meter);
-            let delivers = statement.from == population.meter(meter);
+            let delivers = &*statement.from == population.meter(meter);
             statement.energy == reading.wh.abs()
                 && statement.co2eq == reading.grams
-                && statement.label == LABEL
+                && &*statement.label == LABEL
                 && (reading.wh == 0 || delivers == population.delivers(meter))
         });
         match meter {

@@ -9,13 +9,16 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use local_cluster::{NodeAddresses, NodeProcess, NodeSpec, cluster_file};
+use protocol::request::cluster;
+use protocol::response::node::status::Status;
 use raft::DiskWork;
-use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
+use serde_json::json;
+use tokio::time::Instant;
 
 use super::super::Failure;
 use super::super::children::rotate_log;
 use super::super::up::{ready, recipes};
+use crate::cli::support::poll::Poll;
 use server::base::config::Cluster as File;
 use server::base::seams::{Clock as _, SystemClock};
 use server::client::{ApiRequest, Client};
@@ -302,26 +305,22 @@ impl Cluster {
     }
 
     /// Reads one node's local status.
-    pub(super) async fn status(&self, node: usize) -> Result<Value, Failure> {
-        let ask = ApiRequest::new("cluster.status", &json!({})).local();
-        let answer = self
+    pub(super) async fn status(&self, node: usize) -> Result<Status, Failure> {
+        Ok(self
             .client
-            .request(node, &ask)
-            .await?
-            .map_err(Failure::Unavailable)?;
-        Ok(answer.ok("cluster.status")?)
+            .fetch_local_from(node, &cluster::Status::new())
+            .await?)
     }
 
     /// The position of the leader, once there is one.
     pub(super) async fn leader(&self) -> Result<usize, Failure> {
-        let begun = Instant::now();
+        let poll = Poll::new(PAUSE, TIMEOUT);
         loop {
-            match self.client.leader().await {
-                Some(leader) => return Ok(leader),
-                None if begun.elapsed() > TIMEOUT => {
-                    return Err(Failure::Unavailable("no leader was elected".to_owned()));
-                }
-                None => sleep(PAUSE).await,
+            if let Some(leader) = self.client.leader().await {
+                return Ok(leader);
+            }
+            if !poll.again().await {
+                return Err(Failure::Unavailable("no leader was elected".to_owned()));
             }
         }
     }
@@ -331,33 +330,31 @@ impl Cluster {
     /// # Errors
     /// `Broken` if their digests differ, or if a node raised an alarm.
     pub(super) async fn agreed(&self) -> Result<String, Failure> {
-        let begun = Instant::now();
+        let poll = Poll::new(PAUSE, TIMEOUT);
         loop {
             let mut all = Vec::new();
             for node in 0..self.client.len() {
                 all.push(self.status(node).await?);
             }
-            if let Some(alarmed) = all.iter().find(|status| {
-                status["alarms"]
-                    .as_array()
-                    .is_none_or(|alarms| !alarms.is_empty())
-            }) {
-                return Err(Failure::Broken(format!("a node raised an alarm: {alarmed}")));
+            if let Some(alarmed) = all.iter().find(|status| !status.alarms.is_empty()) {
+                return Err(Failure::Broken(format!(
+                    "a node raised an alarm: {}",
+                    json!(alarmed)
+                )));
             }
             let first = &all[0];
-            if all.iter().all(|status| status["applied"] == first["applied"]) {
-                if all.iter().any(|status| status["state"] != first["state"]) {
+            if all.iter().all(|status| status.applied == first.applied) {
+                if all.iter().any(|status| status.state != first.state) {
                     return Err(Failure::Broken(format!("the nodes' states differ: {all:?}")));
                 }
-                return Ok(first["state"].as_str().unwrap_or_default().to_owned());
+                return Ok(first.state.to_string());
             }
-            if begun.elapsed() > TIMEOUT {
+            if !poll.again().await {
                 return Err(Failure::Broken(format!(
                     "the nodes haven't applied the same entries after {} s: {all:?}",
                     TIMEOUT.as_secs()
                 )));
             }
-            sleep(PAUSE).await;
         }
     }
 }

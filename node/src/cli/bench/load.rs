@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use ledger::Settlement;
 use parking_lot::Mutex;
+use protocol::response::books::write::Accepted;
 use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
@@ -20,6 +21,7 @@ use super::cluster::Cluster;
 use super::payload::{self, Encoder, Encoding};
 use super::population::{FIRST_EPOCH, Population, Slice};
 use super::throttle::Throttle;
+use crate::cli::support::poll::Poll;
 use server::base::stream_protocol;
 use server::client::stream::StreamClient;
 use server::client::{ApiRequest, Client, RawResponse};
@@ -291,13 +293,12 @@ impl Shared {
 
     /// Makes sure that there is a connection, before anything is sent whose outcome matters.
     async fn connect(&self, me: usize) -> Result<(), Failure> {
-        let begun = Instant::now();
+        let poll = Poll::new(PUSHED_BACK, CONNECT);
         let hello = ApiRequest::get("/healthz");
         while let Err(silence) = self.client.send(self.node(me), &hello).await? {
-            if begun.elapsed() > CONNECT {
+            if !poll.again().await {
                 return Err(Failure::Unavailable(silence));
             }
-            sleep(PUSHED_BACK).await;
         }
         Ok(())
     }
@@ -320,6 +321,7 @@ impl Shared {
         loop {
             match self.client.send(self.node(me), ask).await? {
                 Ok(reply) if reply.is_ok() => return accepted(&reply, slice),
+                Ok(reply) if reply.is_outcome_unknown() => return Ok(Outcome::Unknown),
                 Ok(reply) if matches!(reply.status, 429 | 503) => {
                     *pushed_back += 1;
                     if self.stop.load(Ordering::Relaxed) {
@@ -329,7 +331,6 @@ impl Shared {
                     self.look_for_leader().await;
                     sleep(PUSHED_BACK).await;
                 }
-                Ok(reply) if reply.status == 504 => return Ok(Outcome::Unknown),
                 Ok(reply) => {
                     let said = String::from_utf8_lossy(&reply.body).into_owned();
                     return Err(Failure::Refused(format!(
@@ -407,14 +408,8 @@ impl Shared {
 
 /// Checks that a batch's response counts all its settlements. The response to a single settlement has no count.
 fn accepted(reply: &RawResponse, slice: &Slice) -> Result<Outcome, Failure> {
-    #[derive(serde::Deserialize)]
-    struct Accepted {
-        accepted: Option<usize>,
-    }
-    let accepted = serde_json::from_slice::<Accepted>(&reply.body)
-        .ok()
-        .and_then(|body| body.accepted);
-    if slice.len == 1 || accepted == Some(slice.len) {
+    let is_complete = |body: Accepted| body.accepted as usize == slice.len;
+    if slice.len == 1 || reply.decode().is_ok_and(is_complete) {
         return Ok(Outcome::Acknowledged);
     }
     Err(Failure::Broken(format!(

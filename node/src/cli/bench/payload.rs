@@ -4,7 +4,8 @@ use hyper::body::Bytes;
 use ledger::base::canonical::Canonical as _;
 use ledger::model::roster::{RosterId, Row};
 use ledger::{Epoch, GramsCo2, RosterBatch, Settlement, Wh};
-use serde_json::json;
+use protocol::Call as _;
+use protocol::request::balancing::{AddRoster, AddSettlement, AddSettlements};
 
 use super::population::{Population, Slice};
 use server::client::{ApiRequest, Client, Error};
@@ -26,7 +27,7 @@ impl Encoder for Single {
     fn encode(&self, population: &Population, slice: &Slice) -> ApiRequest {
         let mut body = Vec::with_capacity(128);
         object(&mut body, population, slice.epoch, slice.first);
-        ApiRequest::bytes("balancing.addSettlement", "application/json", Bytes::from(body))
+        ApiRequest::bytes(AddSettlement::NAME, "application/json", Bytes::from(body))
     }
 }
 
@@ -41,11 +42,7 @@ impl Encoder for Lines {
             object(&mut body, population, slice.epoch, meter);
             body.push(b'\n');
         }
-        ApiRequest::bytes(
-            "balancing.addSettlements",
-            "application/x-ndjson",
-            Bytes::from(body),
-        )
+        ApiRequest::bytes(AddSettlements::NAME, "application/x-ndjson", Bytes::from(body))
     }
 }
 
@@ -70,16 +67,11 @@ impl Packed {
         let mut rosters = Vec::new();
         for first in (0..population.len()).step_by(size) {
             let meters = first..population.len().min(first + size);
-            let ids: Vec<&str> = meters.map(|meter| population.meter(meter)).collect();
-            let ask = ApiRequest::once(
-                "balancing.addRoster",
-                &json!({"meters": ids}),
-                format!("roster-{first}"),
-            );
-            let roster = client.call(0, &ask).await?.ok(&ask.action)?;
-            let roster = serde_json::from_value(roster["roster"].clone())
-                .map_err(|error| Error::Refused(format!("{}: {error}: {roster}", ask.action)))?;
-            rosters.push(roster);
+            let ids = meters.map(|meter| population.meter(meter).to_owned()).collect();
+            let added = client
+                .write(0, &AddRoster::new(ids), format!("roster-{first}"))
+                .await?;
+            rosters.push(added.roster.0);
         }
         Ok(Self { rosters, size })
     }
@@ -108,7 +100,7 @@ impl Encoder for Packed {
             rows: slice.meters().map(row).collect(),
         };
         ApiRequest::bytes(
-            "balancing.addSettlements",
+            AddSettlements::NAME,
             "application/vnd.gridseal.batch",
             Bytes::from(batch.to_bytes()),
         )
@@ -162,7 +154,7 @@ pub(super) async fn encoder(
     })
 }
 
-/// A settlement as a JSON object. Ids are plain, so that nothing needs escaping.
+/// Writes an [`AddSettlement`] without allocating, because the load generator shares the nodes' cores. The ids need no escaping.
 fn object(out: &mut Vec<u8>, population: &Population, epoch: u64, meter: usize) {
     use std::io::Write as _;
     let reading = population.reading(epoch, meter);
@@ -179,7 +171,7 @@ fn object(out: &mut Vec<u8>, population: &Population, epoch: u64, meter: usize) 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::Value;
+    use serde_json::{Value, json};
 
     #[test]
     fn json_bodies_contain_the_generated_readings() {
@@ -199,9 +191,9 @@ mod tests {
         assert_eq!(lines.len(), 3);
         for (line, meter) in lines.iter().zip(10..) {
             let reading = population.reading(9, meter);
-            let expected = json!({"meterId": population.meter(meter), "epoch": 9, "consumption": reading.wh,
-                "label": LABEL, "co2eq": reading.grams});
-            assert_eq!(*line, expected);
+            let expected =
+                AddSettlement::new(population.meter(meter), 9, reading.wh, LABEL).co2eq(reading.grams);
+            assert_eq!(*line, json!(expected));
         }
         let single = Single.encode(&population, &Slice { len: 1, ..slice });
         let single: Value = serde_json::from_slice(&single.body.expect("a body")).expect("JSON");

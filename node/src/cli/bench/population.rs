@@ -6,9 +6,10 @@
 use std::ops::Range;
 
 use ledger::ROOT;
+use protocol::request::asset::{Rule, Upsert};
+use protocol::request::contract;
 use rand_xoshiro::SplitMix64;
 use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
-use serde_json::{Value, json};
 
 use super::super::demo::Week;
 
@@ -179,28 +180,31 @@ impl Population {
     }
 
     /// The parameters of the assets with their rules, and those of the contracts.
-    pub(super) fn prepare(&self) -> [Vec<Value>; 2] {
+    pub(super) fn prepare(&self) -> (Vec<Upsert>, Vec<contract::Add>) {
         if !self.grid {
-            return [Vec::new(), Vec::new()];
+            return (Vec::new(), Vec::new());
         }
-        let rule = |asset: &str, rule: Value| json!({"assetId": asset, "balancerule": rule});
         let mut rules = Vec::new();
         for (street, meters) in self.streets() {
             let (id, town) = (street_id(street), town_id(street / TOWN));
-            rules.push(rule(&id, json!({"from": town, "to": town})));
+            rules.push(Upsert::new(&id).balancerule(Rule::both(&town)));
             rules.extend(meters.map(|meter| {
-                let side = if self.delivers(meter) { "to" } else { "from" };
-                rule(self.meter(meter), json!({side: id}))
+                let rule = if self.delivers(meter) {
+                    Rule::delivers_to(&id)
+                } else {
+                    Rule::draws_from(&id)
+                };
+                Upsert::new(self.meter(meter)).balancerule(rule)
             }));
         }
         let contracts = (0..self.contracts)
             .filter_map(|meter| self.contract(meter))
             .collect();
-        [rules, contracts]
+        (rules, contracts)
     }
 
     /// The contract of a meter with its neighbour of the same street. In the year only plants have one.
-    fn contract(&self, meter: usize) -> Option<Value> {
+    fn contract(&self, meter: usize) -> Option<contract::Add> {
         let street = meter / STREET * STREET;
         let many = STREET.min(self.len() - street);
         let partner = street + (meter - street + 1) % many;
@@ -211,8 +215,9 @@ impl Population {
         };
         (partner != meter).then(|| {
             let id = format!("contract-{meter:07}");
-            json!({"contractId": id, "assetId": self.meter(meter), "partnerId": self.meter(partner),
-                "direction": direction, "energy": 1_000, "price": 95_000})
+            contract::Add::new(self.meter(meter), self.meter(partner), direction, 1_000)
+                .contract_id(id)
+                .price(95_000)
         })
     }
 }
@@ -282,11 +287,11 @@ mod tests {
 
     #[test]
     fn contracts_need_a_neighbour_and_in_the_year_a_plant() {
-        let [rules, contracts] = Population::grid(201, 201).prepare();
+        let (rules, contracts) = Population::grid(201, 201).prepare();
         assert_eq!(rules.len(), 201 + 3);
         // The last street has a single meter, which has no neighbour.
         assert_eq!(contracts.len(), 200);
-        let [_, sellers] = Population::year(170).prepare();
+        let (_, sellers) = Population::year(170).prepare();
         assert_eq!(sellers.len(), 25);
     }
 }

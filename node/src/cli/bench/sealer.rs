@@ -3,17 +3,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde::Deserialize;
+use protocol::request::balancing::SealEpoch;
+use protocol::response::books::seal::EpochSealed;
 use serde::de::IgnoredAny;
-use serde_json::json;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::super::Failure;
 use super::cluster::metric_value;
 use super::latency::Latencies;
 use super::report::Seals;
+use crate::cli::support::poll::Poll;
 use server::client::{ApiRequest, Client};
 
 /// The pause between two polls for a certificate.
@@ -29,14 +30,6 @@ pub(super) struct Sealer {
     pub(super) sealed: watch::Receiver<u64>,
     work: JoinHandle<Result<Seals, Failure>>,
     stop: watch::Sender<bool>,
-}
-
-/// The part of a `sealEpoch` response that is checked.
-#[derive(Deserialize)]
-struct EpochSealed {
-    block: Option<u64>,
-    held: Vec<IgnoredAny>,
-    seals: Vec<IgnoredAny>,
 }
 
 impl Sealer {
@@ -92,17 +85,15 @@ impl Sealer {
     }
 }
 
-async fn seal(client: &Client, epoch: u64, under: Option<&str>) -> Result<EpochSealed, Failure> {
-    let mut body = json!({"epoch": epoch, "brief": true});
-    if let Some(under) = under {
-        body["under"] = json!(under);
-    }
+async fn seal(client: &Client, epoch: u64, under: Option<&str>) -> Result<EpochSealed<IgnoredAny>, Failure> {
+    let mut body = SealEpoch::new(epoch).brief(true);
+    body.under = under.map(str::to_owned);
     let key = format!("seal-{epoch}{}", under.unwrap_or_default());
-    let request = ApiRequest::once("balancing.sealEpoch", &body, key);
-    // Building a JSON tree of 100 000 seals would take the driver a noticeable share of the CPU.
+    let request = ApiRequest::of(&body).with_key(key);
+    // The seals are only counted: decoding 100 000 of them would take a noticeable share of the CPU.
     let parsed = match client.send(0, &request).await? {
-        Ok(raw) if raw.is_ok() => serde_json::from_slice::<EpochSealed>(&raw.body),
-        _ => serde_json::from_value(client.call(0, &request).await?.ok(&request.action)?),
+        Ok(raw) if raw.is_ok() => raw.decode::<EpochSealed<IgnoredAny>>(),
+        _ => Ok(client.call(0, &request).await?.parse(&request.action)?),
     };
     match parsed {
         Ok(response) if response.held.is_empty() => Ok(response),
@@ -128,7 +119,7 @@ async fn time_certificates(
 
 /// Waits until every node reports a block as certified.
 pub(super) async fn certified_everywhere(client: &Client, block: u64) -> Result<(), Failure> {
-    let (deadline, request) = (Instant::now() + TIMEOUT, ApiRequest::get("/metrics"));
+    let (poll, request) = (Poll::new(POLL, TIMEOUT), ApiRequest::get("/metrics"));
     for node in 0..client.len() {
         loop {
             let metrics = client.send(node, &request).await?.map_err(Failure::Unavailable)?;
@@ -136,14 +127,13 @@ pub(super) async fn certified_everywhere(client: &Client, block: u64) -> Result<
             if metric_value(&text, "gridseal_certified_index ") >= Some(block) {
                 break;
             }
-            if Instant::now() > deadline {
+            if !poll.again().await {
                 return Err(Failure::Broken(format!(
                     "block {block} isn't certified on {} after {} s",
                     client.address(node),
                     TIMEOUT.as_secs()
                 )));
             }
-            sleep(POLL).await;
         }
     }
     Ok(())

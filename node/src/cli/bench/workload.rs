@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use futures::future::try_join_all;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
+use protocol::Call;
+use protocol::request::{asset, contract};
 use raft::DiskWork;
-use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::super::Failure;
@@ -209,29 +210,31 @@ fn measured(workload: &Workload, (from, to): (Usage, Usage), sent: &LoadResult, 
 
 /// Sets up rules, then contracts: in batches, or with single calls on nodes that have no batches.
 pub(super) async fn prepare(client: &Client, population: &Population) -> Result<(), Failure> {
-    let actions = [
-        ("asset.upsertMany", "asset.upsert"),
-        ("contract.addMany", "contract.add"),
-    ];
-    for ((many, single), items) in actions.into_iter().zip(population.prepare()) {
-        for (number, batch) in items.chunks(SETUP_BATCH).enumerate() {
-            let ask = ApiRequest::once(many, &json!(batch), format!("{many}-{number}"));
-            let answer = client.call(number, &ask).await?;
-            if matches!(answer.code(), "unknown_action" | "member_too_old") {
-                send_singly(client, single, &items[number * SETUP_BATCH..]).await?;
-                break;
-            }
-            answer.ok(many)?;
+    let (assets, contracts) = population.prepare();
+    send_batched(client, &assets, asset::UpsertMany).await?;
+    send_batched(client, &contracts, contract::AddMany).await
+}
+
+async fn send_batched<Item: Call + Clone, Batch: Call>(
+    client: &Client,
+    items: &[Item],
+    batch: fn(Vec<Item>) -> Batch,
+) -> Result<(), Failure> {
+    for (number, chunk) in items.chunks(SETUP_BATCH).enumerate() {
+        let ask = ApiRequest::of(&batch(chunk.to_vec())).with_key(format!("{}-{number}", Batch::NAME));
+        let answer = client.call(number, &ask).await?;
+        if matches!(answer.code(), "unknown_action" | "member_too_old") {
+            return send_singly(client, &items[number * SETUP_BATCH..]).await;
         }
+        answer.ok(Batch::NAME)?;
     }
     Ok(())
 }
 
-async fn send_singly(client: &Client, action: &str, items: &[Value]) -> Result<(), Failure> {
+async fn send_singly<Item: Call>(client: &Client, items: &[Item]) -> Result<(), Failure> {
     stream::iter(items.iter().enumerate())
         .map(|(turn, item)| async move {
-            let ask = ApiRequest::once(action, item, format!("{action}-{turn}"));
-            client.call(turn, &ask).await?.ok(action)?;
+            client.write(turn, item, format!("{}-{turn}", Item::NAME)).await?;
             Ok(())
         })
         .buffer_unordered(AT_ONCE)
@@ -242,5 +245,5 @@ async fn send_singly(client: &Client, action: &str, items: &[Value]) -> Result<(
 /// The leader's Raft term, which each election increases.
 async fn term(cluster: &Cluster) -> Result<u64, Failure> {
     let leader = cluster.leader().await?;
-    Ok(cluster.status(leader).await?["term"].as_u64().unwrap_or(0))
+    Ok(cluster.status(leader).await?.term)
 }

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
+use protocol::request::cluster::Blocks;
+use protocol::response::books::audit::Block;
 
 use super::super::Failure;
 use super::super::support::wait_notice::WaitNotice;
-use server::client::{ApiRequest, Client};
+use crate::cli::support::poll::Poll;
+use server::client::Client;
 
 /// How long certificates and slower nodes are waited for.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -23,8 +24,8 @@ pub(super) struct Chain {
     /// How many of the blocks are certified.
     pub(super) certified: usize,
     /// The fewest signatures under a certified block.
-    pub(super) least: u64,
-    pub(super) most: u64,
+    pub(super) least: usize,
+    pub(super) most: usize,
 }
 
 /// Waits until every node has the newest block certified, then compares all blocks of all nodes.
@@ -32,7 +33,7 @@ pub(super) struct Chain {
 /// # Errors
 /// `Broken` if two nodes have different blocks; `Unavailable` if certificates don't come.
 pub(super) async fn compare(client: &Client) -> Result<Chain, Failure> {
-    let started = Instant::now();
+    let poll = Poll::new(PAUSE, PATIENCE);
     let waiting = WaitNotice::new();
     loop {
         let mut chains = Vec::new();
@@ -40,15 +41,16 @@ pub(super) async fn compare(client: &Client) -> Result<Chain, Failure> {
             chains.push(read(client, node).await?);
         }
         let longest = chains.iter().map(Vec::len).max().unwrap_or(0);
-        let complete = |chain: &Vec<Value>| chain.len() == longest && chain.last().is_none_or(certified);
+        let complete =
+            |chain: &Vec<Block>| chain.len() == longest && chain.last().is_none_or(|block| block.certified);
         if chains.iter().all(complete) {
             return equal(client, &chains);
         }
         let far: Vec<_> = chains
             .iter()
-            .map(|chain| chain.iter().filter(|block| certified(block)).count())
+            .map(|chain| chain.iter().filter(|block| block.certified).count())
             .collect();
-        if started.elapsed() > PATIENCE {
+        if !poll.again().await {
             return Err(Failure::Unavailable(format!(
                 "of {longest} blocks only {far:?} are certified on the nodes after {} s; `gridseal status` shows more",
                 PATIENCE.as_secs()
@@ -57,50 +59,35 @@ pub(super) async fn compare(client: &Client) -> Result<Chain, Failure> {
         waiting.on(&format!(
             "certificates: the nodes have {far:?} of {longest} blocks certified"
         ));
-        sleep(PAUSE).await;
     }
-}
-
-fn certified(block: &Value) -> bool {
-    block["certified"] == true
 }
 
 /// Reads all blocks from one node's local state.
-async fn read(client: &Client, node: usize) -> Result<Vec<Value>, Failure> {
-    let mut chain: Vec<Value> = Vec::new();
+async fn read(client: &Client, node: usize) -> Result<Vec<Block>, Failure> {
+    let mut chain: Vec<Block> = Vec::new();
     loop {
-        let from = chain
-            .last()
-            .and_then(|block| block["index"].as_u64())
-            .map_or(0, |index| index + 1);
-        let ask = ApiRequest::new("cluster.blocks", &json!({"from": from, "limit": 1_000})).local();
-        let page = match client.request(node, &ask).await? {
-            Ok(answer) => answer.ok(&ask.action)?,
-            Err(silence) => return Err(Failure::Unavailable(silence)),
-        };
-        match page {
-            Value::Array(page) if page.is_empty() => return Ok(chain),
-            Value::Array(page) => chain.extend(page),
-            other => {
-                return Err(Failure::Broken(format!(
-                    "invalid response to cluster.blocks: {other}"
-                )));
-            }
+        let from = chain.last().map_or(0, |block| block.index + 1);
+        let page = client
+            .fetch_local_from(node, &Blocks::new().from(from).limit(1_000))
+            .await?;
+        if page.is_empty() {
+            return Ok(chain);
         }
+        chain.extend(page);
     }
 }
 
-fn equal(client: &Client, chains: &[Vec<Value>]) -> Result<Chain, Failure> {
+fn equal(client: &Client, chains: &[Vec<Block>]) -> Result<Chain, Failure> {
     let Some(first) = chains.first() else {
         return Err(Failure::Usage("there are no nodes".to_owned()));
     };
     for (node, chain) in chains.iter().enumerate().skip(1) {
         for (ours, theirs) in first.iter().zip(chain) {
-            if ours["digest"] != theirs["digest"] || ours["index"] != theirs["index"] {
+            if ours.digest != theirs.digest || ours.index != theirs.index {
                 let (here, there) = (client.address(0), client.address(node));
                 return Err(Failure::Broken(format!(
                     "{here} and {there} have different blocks: {} with {}, {} with {}",
-                    ours["index"], ours["digest"], theirs["index"], theirs["digest"]
+                    ours.index, ours.digest, theirs.index, theirs.digest
                 )));
             }
         }
@@ -108,13 +95,13 @@ fn equal(client: &Client, chains: &[Vec<Value>]) -> Result<Chain, Failure> {
     let signatures = || {
         first
             .iter()
-            .filter(|block| certified(block))
-            .filter_map(|block| block["signatures"].as_u64())
+            .filter(|block| block.certified)
+            .map(|block| block.signatures)
     };
     Ok(Chain {
         blocks: first.len(),
-        seals: first.iter().filter_map(|block| block["count"].as_u64()).sum(),
-        certified: first.iter().filter(|block| certified(block)).count(),
+        seals: first.iter().map(|block| u64::from(block.count)).sum(),
+        certified: first.iter().filter(|block| block.certified).count(),
         least: signatures().min().unwrap_or(0),
         most: signatures().max().unwrap_or(0),
     })
@@ -123,15 +110,26 @@ fn equal(client: &Client, chains: &[Vec<Value>]) -> Result<Chain, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use protocol::response::Hex;
 
-    fn block(index: u64, digest: &str, signatures: u64) -> Value {
-        json!({"index": index, "digest": digest, "count": 3, "signatures": signatures, "certified": signatures > 1})
+    fn block(index: u64, byte: u8, signatures: usize) -> Block {
+        let digest = Hex(ledger::Digest([byte; 32]));
+        Block {
+            index,
+            count: 3,
+            root: digest,
+            previous: digest,
+            state: digest,
+            digest,
+            signatures,
+            certified: signatures > 1,
+        }
     }
 
     #[test]
     fn equal_chains_are_summarised_and_a_differing_block_is_reported() {
         let client = Client::new(["a:1".to_owned(), "b:2".to_owned()], Duration::ZERO);
-        let chain = vec![block(5, "aa", 3), block(9, "bb", 2), block(11, "cc", 0)];
+        let chain = vec![block(5, 0xaa, 3), block(9, 0xbb, 2), block(11, 0xcc, 0)];
         let same = equal(&client, &[chain.clone(), chain.clone()]).expect("they are equal");
         assert_eq!(
             same,
@@ -144,12 +142,12 @@ mod tests {
             }
         );
         let mut other = chain.clone();
-        other[1] = block(9, "xx", 2);
+        other[1] = block(9, 0xdd, 2);
         let failure = equal(&client, &[chain, other])
             .expect_err("they differ")
             .to_string();
         assert!(
-            failure.contains("a:1 and b:2") && failure.contains("xx"),
+            failure.contains("a:1 and b:2") && failure.contains("dddd"),
             "{failure}"
         );
     }

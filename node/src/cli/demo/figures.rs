@@ -6,15 +6,18 @@
 
 use std::collections::BTreeSet;
 
+use billing::money::decimal;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
-use serde_json::{Value, json};
+use protocol::request::{balancing, contract};
+use protocol::response::Sum;
+use protocol::response::books::balance::AnyBalance;
 
 use super::super::Failure;
-use super::super::table::thousands;
+use super::super::table::{thousands, whole_kwh};
 use super::history;
 use super::street::{GRID, GROUP};
 use super::week::{Kind, Meter, Week};
-use server::client::{ApiRequest, Client};
+use server::client::Client;
 
 /// Reads under way at once.
 const AT_ONCE: usize = 16;
@@ -95,22 +98,15 @@ pub(super) async fn read(client: &Client, week: &Week) -> Result<Figures, Failur
     }
     figures.contracts = delivering.len();
 
-    let ask = ApiRequest::new("contract.list", &json!({"limit": 10_000}));
-    let contracts = client.call(0, &ask).await?.ok(&ask.action)?;
-    let balanced: Vec<i64> = contracts
-        .as_array()
-        .into_iter()
-        .flatten()
-        .filter(|contract| {
-            contract["contractId"]
-                .as_str()
-                .is_some_and(|id| id.starts_with("ppa-"))
-        })
-        .filter_map(|contract| contract["balanced"].as_i64())
-        .collect();
+    let contracts = client.fetch(0, &contract::List::new().limit(10_000)).await?;
+    let balanced = contracts
+        .iter()
+        .filter(|contract| contract.fields.id.starts_with("ppa-"))
+        .map(|contract| exact(contract.fields.balanced))
+        .sum::<Result<i64, _>>()?;
     if let Some(elsewhere) = traded_elsewhere(client, week).await? {
         let total = figures.traded + elsewhere;
-        expect("the contracts' delivered totals", balanced.iter().sum(), total)?;
+        expect("the contracts' delivered totals", balanced, total)?;
     }
 
     let local = (
@@ -127,7 +123,7 @@ async fn traded_elsewhere(client: &Client, week: &Week) -> Result<Option<i64>, F
     let all = history::epochs(client, 0, 0..u64::MAX).await?;
     let others: Vec<u64> = all
         .iter()
-        .filter_map(|entry| entry["epoch"].as_u64())
+        .map(|entry| entry.epoch)
         .filter(|epoch| week.epochs.binary_search_by_key(epoch, |row| row.0).is_err())
         .collect();
     if others.len() > MOST_OTHER_EPOCHS {
@@ -157,47 +153,40 @@ async fn metered(client: &Client, turn: usize, meter: &Meter, week: &Week) -> Re
     };
     let (mut wh, mut co2, mut before) = (0, 0, last + 1);
     while before > *first {
-        let body = json!({"assetId": meter.id, "n": PAGE, "before": before});
-        let ask = ApiRequest::new("balancing.latestBalances", &body);
-        let page = client.call(turn, &ask).await?.ok(&ask.action)?;
-        let epoch = |balance: &Value| balance["epoch"].as_u64().unwrap_or(0);
-        let balances = page.as_array().map(Vec::as_slice).unwrap_or_default();
-        for balance in balances.iter().filter(|balance| epoch(balance) >= *first) {
-            let (into, out) = (figure(balance, "in"), figure(balance, "out"));
+        let request = balancing::LatestBalances::new(&meter.id).n(PAGE).before(before);
+        let page = client.fetch(turn, &request).await?;
+        let balances = page.iter().map(AnyBalance::totals);
+        for balance in balances.filter(|balance| balance.epoch >= *first) {
+            let (into, out) = (exact(balance.r#in)?, exact(balance.out)?);
             match meter.kind {
                 Kind::Load => wh += into - out,
                 Kind::Pv => {
                     wh += out - into;
-                    co2 += figure(balance, "out_co2eq");
+                    co2 += exact(balance.out_co2eq)?;
                 }
             }
         }
-        before = balances.last().map_or(0, epoch);
+        before = page.last().map_or(0, |balance| balance.totals().epoch);
     }
     Ok((wh, co2))
 }
 
 async fn crossing(client: &Client, turn: usize, epoch: u64) -> Result<Crossing, Failure> {
-    let ask = ApiRequest::new("balancing.journal", &json!({"assetId": GROUP, "epoch": epoch}));
-    let journal = client.call(turn, &ask).await?.ok(&ask.action)?;
-    let statements = journal["statements"].as_array().cloned().unwrap_or_default();
-    Ok(statements.iter().fold(Crossing::default(), |mut sum, statement| {
-        let (from, to, energy) = match statement["back"] == true {
-            false => ("from", "to", figure(statement, "energy")),
-            true => ("to", "from", -figure(statement, "energy")),
+    let journal = client.fetch(turn, &balancing::Journal::new(GROUP, epoch)).await?;
+    let statements = journal.statements.iter();
+    Ok(statements.fold(Crossing::default(), |mut sum, statement| {
+        let (from, to, energy) = match statement.back {
+            false => (&*statement.from, &*statement.to, statement.energy),
+            true => (&*statement.to, &*statement.from, -statement.energy),
         };
-        match (
-            statement["kind"].as_str(),
-            statement[from].as_str(),
-            statement[to].as_str(),
-        ) {
-            (Some("residual"), Some(GRID), Some(GROUP)) => sum.from_grid += energy,
-            (Some("residual"), Some(GROUP), Some(GRID)) => sum.to_grid += energy,
+        match (&*statement.kind, from, to) {
+            ("residual", GRID, GROUP) => sum.from_grid += energy,
+            ("residual", GROUP, GRID) => sum.to_grid += energy,
             // Each sale has a counter statement, in which the group supplies the seller with the energy sold.
-            (Some("counter"), Some(GROUP), _) => {
+            ("counter", GROUP, _) => {
                 sum.traded += energy;
                 sum.contracts
-                    .extend(statement["contractId"].as_str().map(str::to_owned));
+                    .extend(statement.contract_id.as_deref().map(str::to_owned));
             }
             _ => {}
         }
@@ -205,14 +194,15 @@ async fn crossing(client: &Client, turn: usize, epoch: u64) -> Result<Crossing, 
     }))
 }
 
-fn figure(value: &Value, field: &str) -> i64 {
-    value[field].as_i64().unwrap_or(0)
+fn exact(sum: Sum) -> Result<i64, Failure> {
+    sum.exact()
+        .ok_or_else(|| Failure::Broken(format!("a total of {sum} is too large for the demonstration")))
 }
 
 impl Figures {
     /// Formats the figures for the terminal.
     pub(super) fn lines(&self) -> Vec<String> {
-        let kwh = |wh: i64| format!("{:>8} kWh", thousands(i128::from((wh + 500) / 1_000)));
+        let kwh = |wh: i64| format!("{:>8} kWh", whole_kwh(wh));
         let local = self.production - self.to_grid;
         vec![
             format!("consumption        {}", kwh(self.consumption)),
@@ -248,7 +238,7 @@ fn percent(part: i64, whole: i64) -> String {
         return "-".to_owned();
     }
     let tenths = (i128::from(part) * 2_000 / i128::from(whole) + 1) / 2;
-    format!("{}.{}", tenths / 10, tenths % 10)
+    decimal(tenths, 1)
 }
 
 #[cfg(test)]

@@ -5,8 +5,7 @@
 //! remember the key. Requests go to all nodes in turn, concurrently where their order doesn't affect the books.
 
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
-use hyper::body::Bytes;
-use serde_json::{Value, json};
+use protocol::request::{asset, balancing};
 
 use super::super::Failure;
 use super::super::progress::Progress;
@@ -31,28 +30,19 @@ pub(super) struct Done {
 
 /// Books assets and contracts, unless they are there.
 pub(super) async fn prepare(client: &Client, week: &Week, street: &Street) -> Result<(), Failure> {
-    let group = client
-        .call(0, &ApiRequest::new("asset.get", &json!({"assetId": GROUP})))
-        .await?;
-    if group.is_ok() && group.body["assetId"] == GROUP {
+    if client.find(0, &asset::Get::new(GROUP)).await?.is_some() {
         return Ok(());
     }
-    let named = |action: &str, body: &Value, field: &str| {
-        ApiRequest::once(
-            action,
-            body,
-            format!("demo-{}", body[field].as_str().unwrap_or_default()),
-        )
-    };
+    let key = |id: &str| format!("demo-{id}");
     let assets: Vec<ApiRequest> = street
         .assets(week)
         .iter()
-        .map(|body| named("asset.upsert", body, "assetId"))
+        .map(|upsert| ApiRequest::of(upsert).with_key(key(&upsert.asset_id)))
         .collect();
     let contracts: Vec<ApiRequest> = street
         .contracts
         .iter()
-        .map(|body| named("contract.add", body, "contractId"))
+        .map(|add| ApiRequest::of(add).with_key(key(add.contract_id.as_deref().unwrap_or_default())))
         .collect();
     // Contracts are added sequentially, because their order breaks ties in the allocation.
     for (batch, at_once) in [(assets, AT_ONCE), (contracts, 1)] {
@@ -69,8 +59,10 @@ pub(super) async fn prepare(client: &Client, week: &Week, street: &Street) -> Re
             .try_collect::<()>()
             .await?;
     }
-    let last = ApiRequest::once("asset.upsert", &street.last(), format!("demo-{GROUP}-last"));
-    Ok(client.call(0, &last).await?.ok(&last.action).map(drop)?)
+    client
+        .write(0, &street.last(), format!("demo-{GROUP}-last"))
+        .await?;
+    Ok(())
 }
 
 /// Settles and seals every epoch of the week that is not sealed yet.
@@ -102,8 +94,10 @@ async fn window(
     let readings = (rows.len() * week.meters.len()) as u64;
     let mut open = Vec::new();
     for (epoch, _) in rows {
-        let ask = ApiRequest::new("balancing.isSealed", &json!({"assetId": GRID, "epoch": epoch}));
-        if client.call(turn, &ask).await?.ok(&ask.action)? != Value::Bool(true) {
+        if !client
+            .fetch(turn, &balancing::IsSealed::new(GRID, *epoch))
+            .await?
+        {
             open.push(*epoch);
         }
     }
@@ -130,35 +124,28 @@ async fn booked(
     let (Some((epoch, _)), Some(meter)) = (rows.first(), week.meters.first()) else {
         return Ok(true);
     };
-    let ask = ApiRequest::new("balancing.journal", &json!({"assetId": meter.id, "epoch": epoch}));
-    let journal = client.call(turn, &ask).await?;
-    // Before anything names the meter, it is unknown: nothing can be booked then.
-    if journal.status == 404 {
-        return Ok(false);
-    }
-    let journal = journal.ok(&ask.action)?;
-    Ok(journal["statements"]
-        .as_array()
-        .is_some_and(|statements| !statements.is_empty()))
+    let journal = client
+        .find(turn, &balancing::Journal::new(&meter.id, *epoch))
+        .await?;
+    Ok(journal.is_some_and(|journal| !journal.statements.is_empty()))
 }
 
 async fn settle(client: &Client, turn: usize, week: &Week, rows: &[(u64, Vec<i64>)]) -> Result<(), Failure> {
-    let batch: Vec<Value> = rows
+    let batch: Vec<_> = rows
         .iter()
         .flat_map(|(epoch, readings)| street::settlements(week, *epoch, readings))
         .collect();
     let many = batch.len();
     let key = format!("demo-settle-{}", rows.first().map_or(0, |row| row.0));
-    let ask = ApiRequest {
-        body: Some(Bytes::from(Value::Array(batch).to_string())),
-        ..ApiRequest::once("balancing.addSettlements", &Value::Null, key)
-    };
-    let answer = client.call(turn, &ask).await?.ok(&ask.action)?;
-    if answer["accepted"] == many {
+    let accepted = client
+        .write(turn, &balancing::AddSettlements(batch), key)
+        .await?
+        .accepted;
+    if accepted as usize == many {
         Ok(())
     } else {
         Err(Failure::Broken(format!(
-            "{many} settlements were sent, but the response is {answer}"
+            "{many} settlements were sent, but {accepted} were accepted"
         )))
     }
 }

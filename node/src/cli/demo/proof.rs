@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use serde_json::{Value, json};
+use protocol::request::balancing::Proof;
 
 use super::super::{Failure, verify};
 use super::street::Street;
@@ -36,7 +36,7 @@ pub(super) async fn run(
         street
             .contracts
             .iter()
-            .filter(|contract| contract["assetId"] == house)
+            .filter(|contract| contract.asset_id == house)
             .count()
     };
     let seller = street
@@ -46,8 +46,9 @@ pub(super) async fn run(
         .max_by_key(|house| sells(house))
         .ok_or_else(|| Failure::Broken("no household owns a plant".to_owned()))?;
 
-    let ask = ApiRequest::new("balancing.proof", &json!({"assetId": seller, "epoch": noon}));
-    let proof: Value = client.call(1, &ask).await?.ok(&ask.action)?;
+    let ask = ApiRequest::of(&Proof::new(seller, noon));
+    // The proof is saved and verified as the node sent it.
+    let proof = client.call(1, &ask).await?.ok(&ask.action)?;
     let file = data.join("proof.json");
     std::fs::write(&file, format!("{proof:#}\n"))
         .map_err(|error| Failure::Broken(format!("{}: {error}", file.display())))?;

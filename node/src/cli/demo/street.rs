@@ -12,7 +12,10 @@
 //! CO2: a plant's energy carries 40 g per kWh (roughly the life-cycle figure for photovoltaics). Consumption meters carry none, and
 //! the ledger has no figure for energy from the grid.
 
-use serde_json::{Value, json};
+use protocol::request::asset::{Rule, Upsert};
+use protocol::request::balancing::AddSettlement;
+use protocol::request::contract::{self, Priority};
+use protocol::response::books::asset::Asset;
 
 use super::random::Seeded;
 use super::week::{Kind, Week};
@@ -25,6 +28,8 @@ pub(super) const GRID: &str = "grid";
 /// The epochs after the week that live trading can fill.
 pub(super) const LIVE_EPOCHS: u16 = 1_344;
 
+/// The key of the group's metadata that names the data set.
+const SOURCE: &str = "source";
 /// The seed for the plants' owners and the contracts.
 const SEED: u64 = 101;
 /// g of CO2 equivalent per kWh of photovoltaics.
@@ -38,7 +43,7 @@ pub(super) struct Street {
     /// For each plant, in the data's order, the household that owns it.
     pub(super) owners: Vec<usize>,
     /// Bodies for `contract.add`.
-    pub(super) contracts: Vec<Value>,
+    pub(super) contracts: Vec<contract::Add>,
 }
 
 impl Street {
@@ -87,41 +92,51 @@ impl Street {
     }
 
     /// Bodies for `asset.upsert`, in no particular order: every meter, household and group.
-    pub(super) fn assets(&self, week: &Week) -> Vec<Value> {
+    pub(super) fn assets(&self, week: &Week) -> Vec<Upsert> {
         let mut assets = vec![
-            json!({"assetId": GRID, "type": "grid"}),
-            json!({"assetId": GROUP, "balancerule": {"from": GRID, "to": GRID}}),
+            Upsert::new(GRID).kind("grid"),
+            Upsert::new(GROUP).balancerule(Rule::both(GRID)),
         ];
-        let both = |id: &String| json!({"assetId": id, "type": "household", "balancerule": {"from": GROUP, "to": GROUP}});
+        let both = |id: &String| Upsert::new(id).kind("household").balancerule(Rule::both(GROUP));
         assets.extend(self.households.iter().map(both));
         let (mut loads, mut plants) = (self.households.iter(), self.owners.iter());
         for meter in &week.meters {
             let asset = match meter.kind {
-                Kind::Load => loads.next().map(|house| ("load", json!({"from": house}))),
+                Kind::Load => loads.next().map(|house| ("load", Rule::draws_from(house))),
                 Kind::Pv => plants
                     .next()
-                    .map(|&owner| ("pv", json!({"to": self.households[owner]}))),
+                    .map(|&owner| ("pv", Rule::delivers_to(&self.households[owner]))),
             };
             if let Some((kind, rule)) = asset {
-                assets.push(json!({"assetId": meter.id, "type": kind, "balancerule": rule}));
+                assets.push(Upsert::new(&meter.id).kind(kind).balancerule(rule));
             }
         }
         assets
     }
 
     /// The group's metadata. It is written last, so its presence marks the setup as complete.
-    pub(super) fn last(&self) -> Value {
-        json!({"assetId": GROUP, "type": "balance",
-            "source": "SimBench LV3.101, 2016 week 23 (ODbL); contracts and pairing generated"})
+    pub(super) fn last(&self) -> Upsert {
+        let source = "SimBench LV3.101, 2016 week 23 (ODbL); contracts and pairing generated";
+        let mut group = Upsert::new(GROUP).kind("balance");
+        group.metadata.insert(SOURCE.to_owned(), source.into());
+        group
     }
 }
 
+/// Whether the group has the metadata that [`Street::last`] writes.
+pub(super) fn is_set_up(group: &Asset) -> bool {
+    let source = group.metadata.get(SOURCE).and_then(|source| source.as_str());
+    source.is_some_and(|source| source.starts_with("SimBench"))
+}
+
 /// The bodies of `balancing.addSettlements` for one epoch.
-pub(super) fn settlements(week: &Week, epoch: u64, readings: &[i64]) -> Vec<Value> {
-    let settle = |(meter, &wh): (&super::week::Meter, &i64)| match meter.kind {
-        Kind::Load => json!({"meterId": meter.id, "epoch": epoch, "consumption": wh, "label": "virtual_1"}),
-        Kind::Pv => json!({"meterId": meter.id, "epoch": epoch, "consumption": wh, "label": "virtual_1",
-            "co2eq": (wh * PV_GRAMS_PER_KWH + 500) / 1_000}),
+pub(super) fn settlements(week: &Week, epoch: u64, readings: &[i64]) -> Vec<AddSettlement> {
+    let settle = |(meter, &wh): (&super::week::Meter, &i64)| {
+        let settlement = AddSettlement::new(&meter.id, epoch, wh, "virtual_1");
+        match meter.kind {
+            Kind::Load => settlement,
+            Kind::Pv => settlement.co2eq((wh * PV_GRAMS_PER_KWH + 500) / 1_000),
+        }
     };
     week.meters.iter().zip(readings).map(settle).collect()
 }
@@ -134,7 +149,7 @@ fn contract(
     seller: &str,
     buyer: &str,
     span: (u64, u64),
-) -> Value {
+) -> contract::Add {
     let delivery = match seeded.between(0, 9) {
         0..=1 => "firm",
         2..=5 => "as_available",
@@ -147,54 +162,53 @@ fn contract(
     };
     // 8 to 18 cents a kWh, in millionths of the currency.
     let price = 1_000 * seeded.between(80, 180);
-    let mut contract = json!({"contractId": id, "assetId": seller, "partnerId": buyer, "direction": "to",
-        "energy": energy, "delivery": delivery, "priority": place + 1, "price": price, "status": "active"});
+    let mut contract = contract::Add::new(seller, buyer, "to", energy.cast_signed())
+        .contract_id(id)
+        .delivery(delivery)
+        .priority(Priority::Number((place as u64 + 1).cast_signed()))
+        .price(price.cast_signed())
+        .status("active");
     if delivery != "firm" && seeded.between(0, 3) == 0 {
-        contract["load_min"] = json!(seeded.between(3, energy / 4));
+        contract.load_min = Some(seeded.between(3, energy / 4).cast_signed());
     }
     // The default would be later once automatic sealing has reached another of the seller's contracts.
-    contract["valid_from"] = json!(0);
+    contract.valid_from = Some(0);
     if seeded.between(0, 7) == 0 {
         // Some begin in the middle of the week.
-        contract["valid_from"] = json!(span.0 + (span.1 - span.0) / 2);
+        contract.valid_from = Some(span.0 + (span.1 - span.0) / 2);
     }
     // A firm contract delivers without values, so it ends with the week. The others can serve live trading.
     let after_week = if delivery == "firm" { 0 } else { LIVE_EPOCHS };
-    contract["valid_until"] = json!(span.1 + u64::from(after_week));
+    contract.valid_until = Some(span.1 + u64::from(after_week));
     contract
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use serde_json::json;
     use std::collections::BTreeSet;
 
     #[test]
     fn the_generated_street_is_deterministic_and_consistent() {
         let week = Week::shipped();
         let (street, again) = (Street::generate(&week), Street::generate(&week));
-        assert_eq!(street.contracts, again.contracts);
+        assert_eq!(json!(street.contracts), json!(again.contracts));
         let assets = street.assets(&week);
-        let ids: BTreeSet<&str> = assets
-            .iter()
-            .filter_map(|asset| asset["assetId"].as_str())
-            .collect();
+        let ids: BTreeSet<&str> = assets.iter().map(|asset| asset.asset_id.as_str()).collect();
         assert_eq!(ids.len(), 145 + 145 + 25 + 2, "no asset twice, none missing");
         let owners: BTreeSet<usize> = street.owners.iter().copied().collect();
         assert_eq!(owners.len(), 25, "no household owns two plants");
 
         let mut per_seller = std::collections::BTreeMap::<&str, BTreeSet<&str>>::new();
         for contract in &street.contracts {
-            let (seller, buyer) = (contract["assetId"].as_str(), contract["partnerId"].as_str());
-            let (seller, buyer) = (seller.expect("a seller"), buyer.expect("a buyer"));
+            let (seller, buyer) = (contract.asset_id.as_str(), contract.partner_id.as_str());
             assert!(ids.contains(seller) && ids.contains(buyer) && seller != buyer);
             assert!(
                 per_seller.entry(seller).or_default().insert(buyer),
                 "a neighbour buys once from one owner"
             );
-            assert!(
-                contract["load_min"].as_u64().unwrap_or(0) <= contract["energy"].as_u64().expect("a cap")
-            );
+            assert!(contract.load_min.unwrap_or(0) <= contract.energy);
         }
         assert_eq!(per_seller.len(), 25);
         assert!(per_seller.values().all(|buyers| (2..=6).contains(&buyers.len())));
@@ -202,7 +216,7 @@ mod tests {
             let many = street
                 .contracts
                 .iter()
-                .filter(|contract| contract["delivery"] == delivery)
+                .filter(|contract| contract.delivery.as_deref() == Some(delivery))
                 .count();
             assert!(many >= 10, "{delivery}: {many}");
         }
@@ -214,18 +228,14 @@ mod tests {
         let (epoch, readings) = &week.epochs[50];
         let bodies = settlements(&week, *epoch, readings);
         assert_eq!(bodies.len(), 170);
-        let sum: i64 = bodies
-            .iter()
-            .filter_map(|body| body["consumption"].as_i64())
-            .sum();
+        let sum: i64 = bodies.iter().map(|body| body.consumption).sum();
         assert_eq!(sum, readings.iter().sum::<i64>());
-        let co2 = |body: &Value| body.get("co2eq").and_then(Value::as_i64);
-        assert!(bodies[..145].iter().all(|body| co2(body).is_none()));
+        assert!(bodies[..145].iter().all(|body| body.co2eq.is_none()));
         assert!(
             bodies[145..]
                 .iter()
                 .zip(&readings[145..])
-                .all(|(body, wh)| co2(body) == Some((wh * 40 + 500) / 1000))
+                .all(|(body, wh)| body.co2eq == Some((wh * 40 + 500) / 1000))
         );
     }
 }

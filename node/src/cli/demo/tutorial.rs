@@ -2,10 +2,13 @@
 //!
 //! These are the calls that any EAF client would make. Running them again changes nothing.
 
-use serde_json::{Value, json};
+use protocol::request::asset::{Rule, Upsert};
+use protocol::request::balancing::{AddSettlement, IsSealed, Journal, Seal};
+use protocol::request::contract;
+use protocol::response::books::statement::Booking;
 
 use super::super::Failure;
-use server::client::{ApiRequest, Client};
+use server::client::Client;
 
 /// The lesson's epoch.
 pub(super) const EPOCH: u64 = 1337;
@@ -14,77 +17,50 @@ pub(super) const ASSETS: [&str; 4] = ["production1", "seller1", "bigbalancer", "
 
 /// Runs the lesson, or what is missing of it, and returns its statements in booking order, one line each.
 pub(super) async fn run(client: &Client) -> Result<Vec<String>, Failure> {
-    let upserts = [
-        json!({"assetId": "production1", "type": "balance", "balancerule": {"to": "seller1"}}),
-        json!({"assetId": "seller1", "type": "balance", "balancerule": {"from": "bigbalancer", "to": "bigbalancer"}}),
-    ];
-    for upsert in &upserts {
-        let key = format!(
-            "demo-lesson-asset-{}",
-            upsert["assetId"].as_str().unwrap_or_default()
-        );
-        call(client, &ApiRequest::once("asset.upsert", upsert, key)).await?;
+    for (asset, rule) in [
+        ("production1", Rule::delivers_to("seller1")),
+        ("seller1", Rule::both("bigbalancer")),
+    ] {
+        let upsert = Upsert::new(asset).kind("balance").balancerule(rule);
+        client
+            .write(0, &upsert, format!("demo-lesson-asset-{asset}"))
+            .await?;
     }
 
-    let contracts = call(
-        client,
-        &ApiRequest::new("contract.list", &json!({"assetId": "seller1"})),
-    )
-    .await?;
-    if contracts.as_array().is_some_and(Vec::is_empty) {
-        let contract = json!({"assetId": "seller1", "partnerId": "buyer1", "direction": "to", "energy": 200,
-            "load_min": 0, "load_max": 20_000, "balanced": 0, "status": "active"});
-        call(
-            client,
-            &ApiRequest::once("contract.add", &contract, "demo-lesson-contract"),
-        )
+    let contracts = client
+        .fetch(0, &contract::List::new().asset_id("seller1"))
         .await?;
+    if contracts.is_empty() {
+        let contract = contract::Add::new("seller1", "buyer1", "to", 200)
+            .load_min(0)
+            .load_max(20_000)
+            .balanced(0)
+            .status("active");
+        client.write(0, &contract, "demo-lesson-contract").await?;
     }
 
     if statements(client, "production1").await?.is_empty() {
-        let settlement =
-            json!({"meterId": "production1", "epoch": EPOCH, "consumption": 500, "label": "virtual_1"});
-        call(
-            client,
-            &ApiRequest::once("balancing.addSettlement", &settlement, "demo-lesson-settlement"),
-        )
-        .await?;
+        let settlement = AddSettlement::new("production1", EPOCH, 500, "virtual_1");
+        client.write(0, &settlement, "demo-lesson-settlement").await?;
     }
     for asset in ["production1", "seller1"] {
-        let body = json!({"assetId": asset, "epoch": EPOCH});
-        if call(client, &ApiRequest::new("balancing.isSealed", &body)).await? != Value::Bool(true) {
-            call(
-                client,
-                &ApiRequest::once("balancing.seal", &body, format!("demo-lesson-seal-{asset}")),
-            )
-            .await?;
+        if !client.fetch(0, &IsSealed::new(asset, EPOCH)).await? {
+            client
+                .write(0, &Seal::new(asset, EPOCH), format!("demo-lesson-seal-{asset}"))
+                .await?;
         }
     }
     Ok(statements(client, "seller1").await?.iter().map(line).collect())
 }
 
-async fn call(client: &Client, ask: &ApiRequest) -> Result<Value, Failure> {
-    Ok(client.call(0, ask).await?.ok(&ask.action)?)
+async fn statements(client: &Client, asset: &str) -> Result<Vec<Booking>, Failure> {
+    Ok(client.fetch(0, &Journal::new(asset, EPOCH)).await?.statements)
 }
 
-async fn statements(client: &Client, asset: &str) -> Result<Vec<Value>, Failure> {
-    let body = json!({"assetId": asset, "epoch": EPOCH});
-    let journal = call(client, &ApiRequest::new("balancing.journal", &body)).await?;
-    journal["statements"].as_array().cloned().ok_or_else(|| {
-        Failure::Broken(format!(
-            "balancing.journal of {asset} returned no statements: {journal}"
-        ))
-    })
-}
-
-fn line(statement: &Value) -> String {
-    let text = |field: &str| statement[field].as_str().unwrap_or("?").to_owned();
+fn line(statement: &Booking) -> String {
     format!(
-        "{:<11} → {:<11} {:>4} Wh  {}",
-        text("from"),
-        text("to"),
-        statement["energy"],
-        text("kind")
+        "{:<11} → {:<11} {} Wh  {}",
+        statement.from, statement.to, statement.energy, statement.kind
     )
 }
 
@@ -94,8 +70,9 @@ mod tests {
 
     #[test]
     fn a_statement_is_one_line() {
-        let statement =
-            json!({"from": "seller1", "to": "buyer1", "energy": 200, "kind": "contract", "label": ".ppa"});
+        let statement = serde_json::json!({"from": "seller1", "to": "buyer1", "energy": 200, "kind": "contract",
+            "label": ".ppa", "id": "5.0", "epoch": EPOCH, "co2eq": 0});
+        let statement = serde_json::from_value(statement).expect("a statement");
         assert_eq!(line(&statement), "seller1     → buyer1      200 Wh  contract");
     }
 }

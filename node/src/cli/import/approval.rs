@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use ledger::model::allowance::Allowance;
 use ledger::{Action, Epoch};
-use serde_json::json;
+use protocol::request::access::Withdraw;
+use protocol::response::Hex;
 
 use super::super::Failure;
 use super::super::support::client::random_key;
@@ -16,7 +17,7 @@ use server::client::{ApiRequest, Client};
 
 /// A batch that waits for consent.
 pub(super) struct Waiting {
-    pub(super) digest: String,
+    pub(super) digest: Hex,
     pub(super) values: usize,
 }
 
@@ -58,7 +59,7 @@ impl Remainder {
         let state = answer.pending().unwrap_or_else(|| "granted".to_owned());
         answer.ok("the request to book old values")?;
         // If this is refused, the batch was approved in the meantime.
-        let withdrawal = ApiRequest::once("access.withdraw", &json!({"digest": batch.digest}), random_key()?);
+        let withdrawal = ApiRequest::of(&Withdraw::new(batch.digest)).with_key(random_key()?);
         client.call(0, &withdrawal).await?;
         Ok(Some(format!(
             "{} values were not booked, because some are older than the correction window. One request for all of them is {state}. \

@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use meters::Clock;
-use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
+use protocol::request::balancing::Epochs;
+use protocol::response::books::epoch::EpochSummary;
 
 use super::super::Failure;
 use super::super::progress::Progress;
 use super::lookup::PAGE;
-use server::client::{ApiRequest, Client};
+use crate::cli::support::poll::Poll;
+use server::client::Client;
 
 const PAUSE: Duration = Duration::from_millis(250);
 /// How long to wait while the cluster certifies none of them.
@@ -19,9 +20,9 @@ const PATIENCE: Duration = Duration::from_secs(120);
 pub(super) async fn wait(client: &Client, mut epochs: BTreeSet<u64>, clock: &Clock) -> Result<(), Failure> {
     remove_certified(client, &mut epochs).await?;
     let progress = Progress::new("quarter-hours certified", epochs.len() as u64);
-    let mut advanced = Instant::now();
+    let mut poll = Poll::new(PAUSE, PATIENCE);
     while let Some(first) = epochs.first() {
-        if advanced.elapsed() > PATIENCE {
+        if !poll.again().await {
             return Err(Failure::Unavailable(format!(
                 "the values are booked, but {} quarter-hours from {} on are not certified. `gridseal status` shows held assets and \
                  missing nodes; run this import again to go on waiting",
@@ -29,12 +30,11 @@ pub(super) async fn wait(client: &Client, mut epochs: BTreeSet<u64>, clock: &Clo
                 clock.moment(*first)
             )));
         }
-        sleep(PAUSE).await;
         let before = epochs.len();
         remove_certified(client, &mut epochs).await?;
         if epochs.len() < before {
             progress.add((before - epochs.len()) as u64);
-            advanced = Instant::now();
+            poll = Poll::new(PAUSE, PATIENCE);
         }
     }
     progress.finish();
@@ -44,23 +44,19 @@ pub(super) async fn wait(client: &Client, mut epochs: BTreeSet<u64>, clock: &Clo
 async fn remove_certified(client: &Client, epochs: &mut BTreeSet<u64>) -> Result<(), Failure> {
     let mut end = u64::MAX;
     while let Some(last) = epochs.range(..end).next_back() {
-        let ask = ApiRequest::new("balancing.epochs", &json!({"before": last + 1, "limit": PAGE}));
-        let page = client.call(0, &ask).await?.ok(&ask.action)?;
-        let certified = page
-            .as_array()
-            .into_iter()
-            .flatten()
-            .filter(|listed| is_certified(listed));
-        for epoch in certified.filter_map(|listed| listed["epoch"].as_u64()) {
-            epochs.remove(&epoch);
+        let page = client
+            .fetch(0, &Epochs::new().before(last + 1).limit(PAGE))
+            .await?;
+        for listed in page.iter().filter(|listed| is_certified(listed)) {
+            epochs.remove(&listed.epoch);
         }
-        end = page[PAGE - 1]["epoch"].as_u64().unwrap_or(0);
+        end = page.get(PAGE - 1).map_or(0, |listed| listed.epoch);
     }
     Ok(())
 }
 
 /// `certified` alone is about the seals that exist, and is also set while late values wait for theirs.
-fn is_certified(listed: &Value) -> bool {
-    listed["certified"] == true
-        && (listed["archived"] == true || listed["open"] == 0 || listed["allSealed"] == true)
+fn is_certified(listed: &EpochSummary) -> bool {
+    let is_none_open = listed.counts.as_ref().is_some_and(|counts| counts.open == 0);
+    listed.certified && (listed.archived || is_none_open || listed.all_sealed == Some(true))
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use billing::layout::Ids;
 use clap::Args;
 use meters::{Clock, EPOCH_SECONDS, Layout};
-use serde_json::json;
+use protocol::request::cluster::Genesis;
 use study::Operation;
 
 use super::super::table::thousands;
@@ -290,9 +290,7 @@ fn sealed_before(sealer: Sealer, now: u64) -> Result<u64, Failure> {
 
 /// The current epoch according to the ledger's time.
 async fn current_epoch(client: &Client) -> Result<u64, Failure> {
-    let answer = client
-        .call(0, &ApiRequest::new("cluster.genesis", &json!({})))
-        .await?;
+    let answer = client.call(0, &ApiRequest::of(&Genesis::new())).await?;
     let now = answer
         .now
         .ok_or_else(|| Failure::Broken("the node's answer lacks the ledger's time".to_owned()))?;

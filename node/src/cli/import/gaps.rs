@@ -6,9 +6,9 @@ use std::ops::Range;
 use billing::Terms;
 use billing::layout::Ids;
 use jiff::civil::Date;
-use serde_json::json;
+use protocol::request::community::Completeness;
 
-use server::client::{ApiRequest, Client};
+use server::client::Client;
 
 /// By meter: the whole days that lack values, in the months of a period. `None` if the node doesn't tell this key.
 pub(super) async fn in_ledger(
@@ -20,19 +20,15 @@ pub(super) async fn in_ledger(
     let (calendar, mut gaps) = (&terms.calendar, BTreeMap::<String, Vec<Range<u64>>>::new());
     let mut month = calendar.month(period.start.max(terms.start));
     while terms.epochs(month).start < period.end {
-        let request = ApiRequest::new(
-            "community.completeness",
-            &json!({"community": ids.community(), "month": month}),
-        );
+        let request = Completeness::new(ids.community(), month);
         // The node holds each request until it is done, or for two seconds.
-        let body = client.call(0, &request).await.ok()?.ok(&request.action).ok()?;
-        if body["done"] == false {
+        let Some(checked) = client.fetch(0, &request).await.ok()?.result else {
             continue;
-        }
-        for meter in body["completeness"]["missing"].as_array()? {
-            let spans = gaps.entry(meter["meter"].as_str()?.to_owned()).or_default();
-            for day in meter["days"].as_array()? {
-                let day: Date = day["day"].as_str()?.parse().ok()?;
+        };
+        for meter in checked.completeness.missing {
+            let spans = gaps.entry(meter.meter).or_default();
+            for day in meter.days {
+                let day: Date = day.day.parse().ok()?;
                 spans.push(calendar.begins(day)..calendar.begins(day.tomorrow().ok()?));
             }
         }

@@ -8,10 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
+use ledger::AssetId;
 use ledger::model::estimate::{Estimates, is_mark};
-use serde::Deserialize;
-use serde::de::DeserializeOwned;
-use serde_json::{Value, json};
+use protocol::Call;
+use protocol::request::asset;
+use protocol::request::balancing::{Course, Epochs, Journal};
+use protocol::response::books::epoch::EpochSummary;
+use protocol::response::books::statement::Booking;
 
 use super::super::{Failure, text};
 use super::window::{Entry, Window, tidy};
@@ -54,6 +57,37 @@ pub(super) struct Stored {
 }
 
 impl Stored {
+    /// Adds a statement to its label's total. A reversal swaps sender and receiver, so the direction gives the sign.
+    fn add(&mut self, statement: &Booking) {
+        let sign = if statement.meter.as_ref() == Some(&statement.to) {
+            1
+        } else {
+            -1
+        };
+        let (drawn, co2) = (sign * statement.energy, sign * statement.co2eq);
+        self.estimates.add(&statement.label, drawn);
+        if is_mark(&statement.label, drawn) {
+            self.has_marks = true;
+            return;
+        }
+        match self
+            .totals
+            .iter_mut()
+            .find(|total| total.label == *statement.label)
+        {
+            Some(total) => {
+                total.earlier.push(total.drawn);
+                (total.drawn, total.co2) = (total.drawn + drawn, total.co2 + co2);
+            }
+            None => self.totals.push(Total {
+                label: str::to_owned(&statement.label),
+                drawn,
+                co2,
+                earlier: Vec::new(),
+            }),
+        }
+    }
+
     /// Whether this value is or was booked, apart from rounding. If the label is new, any other will do.
     pub(super) fn has_seen(&self, label: &str, drawn: i64) -> bool {
         let is_new = self.totals.iter().all(|total| total.label != label);
@@ -62,28 +96,6 @@ impl Stored {
             .flat_map(|total| total.earlier.iter().chain([&total.drawn]))
             .any(|seen| seen.abs_diff(drawn) <= 1)
     }
-}
-
-#[derive(Deserialize)]
-struct Journal {
-    statements: Vec<Statement>,
-}
-
-#[derive(Deserialize)]
-struct Statement {
-    kind: String,
-    meter: Option<String>,
-    to: String,
-    label: String,
-    energy: i64,
-    co2eq: i64,
-}
-
-#[derive(Deserialize)]
-struct Listed {
-    epoch: u64,
-    #[serde(default, rename = "upToDate")]
-    up_to_date: bool,
 }
 
 /// Reads the ledger for one window.
@@ -161,13 +173,11 @@ impl<'a> Lookup<'a> {
         }
         let read = |meter: usize| async move {
             let id = &*self.window.meters[meter];
-            let journal: Option<Journal> = self
-                .ask("balancing.journal", json!({"assetId": id, "epoch": epoch}))
-                .await?;
+            let journal = self.ask(&Journal::new(id, epoch)).await?;
             let mut totals = Stored::default();
             for statement in journal.into_iter().flat_map(|journal| journal.statements) {
-                if statement.metered_by().is_some_and(|meter| meter == id) {
-                    statement.add_to(&mut totals);
+                if metered_by(&statement).is_some_and(|meter| meter == id) {
+                    totals.add(&statement);
                 }
             }
             Ok::<_, Failure>((meter, totals))
@@ -192,18 +202,17 @@ impl<'a> Lookup<'a> {
         let (mut totals, mut read) = (BTreeMap::<usize, Stored>::new(), BTreeSet::new());
         for (upstream, count) in below.into_iter().filter(|(_, count)| *count > 1) {
             let limit = count * STATEMENTS_A_REQUEST;
-            let body = json!({"assetId": upstream, "epoch": epoch, "limit": limit});
-            let journal: Option<Journal> = self.ask("balancing.journal", body).await?;
+            let journal = self.ask(&Journal::new(upstream, epoch).limit(limit)).await?;
             let Some(journal) = journal.filter(|journal| journal.statements.len() < limit) else {
                 continue;
             };
             read.insert(upstream);
             for statement in journal.statements {
-                let meter = statement.metered_by().filter(|meter| meter != upstream);
+                let meter = metered_by(&statement).filter(|meter| meter != upstream);
                 if let Some(meter) = meter.and_then(|meter| self.places.get(&*meter))
                     && meters.binary_search(meter).is_ok()
                 {
-                    statement.add_to(totals.entry(*meter).or_default());
+                    totals.entry(*meter).or_default().add(&statement);
                 }
             }
         }
@@ -232,16 +241,12 @@ impl<'a> Lookup<'a> {
     async fn find_used_epochs(&mut self) -> Result<(), Failure> {
         let mut entries = &self.window.entries[..];
         while let Some(last) = entries.last() {
-            let ask = ApiRequest::new(
-                "balancing.epochs",
-                &json!({"before": last.epoch + 1, "limit": PAGE}),
-            );
+            let ask = ApiRequest::of(&Epochs::new().before(last.epoch + 1).limit(PAGE));
             let answer = self.client.call(0, &ask).await?;
             self.recent.clone_from(&answer.node);
-            let page: Vec<Listed> =
-                serde_json::from_value(answer.ok(&ask.action)?).map_err(|error| broken(&ask, &error))?;
+            let page: Vec<EpochSummary> = answer.parse(&ask.action)?;
             self.used.extend(page.iter().map(|listed| listed.epoch));
-            let up_to_date = page.iter().filter(|listed| listed.up_to_date);
+            let up_to_date = page.iter().filter(|listed| listed.up_to_date == Some(true));
             self.up_to_date.extend(up_to_date.map(|listed| listed.epoch));
             let oldest = page.get(PAGE - 1).map_or(0, |listed| listed.epoch);
             entries = &entries[..entries.partition_point(|entry| entry.epoch < oldest)];
@@ -255,14 +260,16 @@ impl<'a> Lookup<'a> {
         span: Option<&RangeInclusive<u64>>,
     ) -> Result<Option<u64>, Failure> {
         let Some(span) = span else { return Ok(None) };
-        let body = json!({"assetId": &*self.window.meters[meter], "before": span.end() + 1, "limit": 1});
-        let course: Option<Vec<Listed>> = self.ask("balancing.course", body).await?;
+        let request = Course::new(&self.window.meters[meter])
+            .before(span.end() + 1)
+            .limit(1);
+        let course = self.ask(&request).await?;
         Ok(course.and_then(|course| Some(course.first()?.epoch)))
     }
 
     /// Whether the key may read every journal, which is so if it may read the root's. The role `metering` reads only its meters.
     async fn may_read_upstreams(&self) -> Result<bool, Failure> {
-        let ask = ApiRequest::new("asset.get", &json!({"assetId": ROOT}));
+        let ask = ApiRequest::of(&asset::Get::new(ROOT));
         Ok(self.client.call(0, &ask).await?.code() != "missing_role")
     }
 
@@ -273,64 +280,43 @@ impl<'a> Lookup<'a> {
     ) -> Result<BTreeSet<String>, Failure> {
         let mut upstreams = BTreeSet::new();
         for epoch in span.into_iter().flat_map(|span| [span.start(), span.end()]) {
-            let body = json!({"assetId": &*self.window.meters[meter], "epoch": epoch});
-            let asset: Value = self.ask("asset.get", body).await?.unwrap_or_default();
-            let [from, to] = ["from", "to"].map(|side| asset["balancerule"][side].as_str());
+            let request = asset::Get::new(&self.window.meters[meter]).epoch(*epoch);
+            let rule = self
+                .ask(&request)
+                .await?
+                .map(|asset| asset.balancerule)
+                .unwrap_or_default();
+            let [from, to] = [&rule.from, &rule.to].map(|side| side.as_ref().map(AssetId::as_str));
             upstreams.extend([from.or(to), to.or(from)].map(|side| side.unwrap_or(ROOT).to_owned()));
         }
         Ok(upstreams)
     }
 
     /// `None` if the asset is unknown.
-    async fn ask<T: DeserializeOwned>(&self, action: &str, body: Value) -> Result<Option<T>, Failure> {
+    async fn ask<R: Call>(&self, request: &R) -> Result<Option<R::Response>, Failure> {
         // Try a local read first, which needs no round trip to the other nodes, and decode it directly from the bytes.
-        let ask = ApiRequest::new(action, &body);
+        let ask = ApiRequest::of(request);
         let node = (0..self.client.len()).find(|node| self.client.address(*node) == self.recent);
         if let Ok(reply) = self.client.send(node.unwrap_or(0), &ask.clone().local()).await?
             && reply.is_ok()
         {
-            return serde_json::from_slice(&reply.body).map_err(|error| broken(&ask, &error));
+            return Ok(Some(reply.decode()?));
         }
         let answer = self.client.call(0, &ask).await?;
         if answer.code() == "unknown_asset" {
             return Ok(None);
         }
-        serde_json::from_value(answer.ok(action)?).map_err(|error| broken(&ask, &error))
+        Ok(Some(answer.parse(R::NAME)?))
     }
 }
 
-impl Statement {
-    /// The meter that measured it, in the form of the window's ids.
-    fn metered_by(&self) -> Option<Cow<'_, str>> {
-        self.meter.as_deref().filter(|_| self.kind == "metered").map(tidy)
-    }
-
-    /// Adds a statement to its label's total. A reversal swaps sender and receiver, so the direction gives the sign.
-    fn add_to(self, stored: &mut Stored) {
-        let sign = if self.meter.as_ref() == Some(&self.to) {
-            1
-        } else {
-            -1
-        };
-        let (drawn, co2) = (sign * self.energy, sign * self.co2eq);
-        stored.estimates.add(&self.label, drawn);
-        if is_mark(&self.label, drawn) {
-            stored.has_marks = true;
-            return;
-        }
-        match stored.totals.iter_mut().find(|total| total.label == self.label) {
-            Some(total) => {
-                total.earlier.push(total.drawn);
-                (total.drawn, total.co2) = (total.drawn + drawn, total.co2 + co2);
-            }
-            None => stored.totals.push(Total {
-                label: self.label,
-                drawn,
-                co2,
-                earlier: Vec::new(),
-            }),
-        }
-    }
+/// The meter that measured a statement, in the form of the window's ids.
+fn metered_by(statement: &Booking) -> Option<Cow<'_, str>> {
+    statement
+        .meter
+        .as_deref()
+        .filter(|_| &*statement.kind == "metered")
+        .map(tidy)
 }
 
 /// The meters that nobody has set up. Each takes a request.
@@ -339,10 +325,8 @@ pub(super) async fn new_meters<'m>(
     meters: impl Iterator<Item = &'m str>,
 ) -> Result<Vec<&'m str>, Failure> {
     let check = |meter| async move {
-        let answer = client
-            .call(0, &ApiRequest::new("asset.get", &json!({"assetId": meter})))
-            .await?;
-        let is_new = answer.code() == "unknown_asset" || (answer.is_ok() && answer.body["assetId"].is_null());
+        let answer = client.call(0, &ApiRequest::of(&asset::Get::new(meter))).await?;
+        let is_new = answer.code() == "unknown_asset";
         Ok::<_, Failure>(is_new.then_some(meter))
     };
     let found: Vec<Option<&str>> = stream::iter(meters)
@@ -369,8 +353,4 @@ pub(super) async fn note_new_meters(
         ));
     }
     Ok(())
-}
-
-fn broken(ask: &ApiRequest, error: &serde_json::Error) -> Failure {
-    Failure::Broken(format!("{}: unexpected answer: {error}", ask.action))
 }

@@ -3,9 +3,8 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep};
-
 use super::super::Failure;
+use crate::cli::support::poll::Poll;
 use server::client::{ApiRequest, Client};
 
 /// The number of sealed but unarchived values above which the import pauses, to limit the nodes' memory.
@@ -40,20 +39,19 @@ impl Pace {
             return Ok(());
         }
         self.since_look = 0;
-        let mut grown = Instant::now();
+        let mut poll = Poll::new(PAUSE, PATIENCE);
         loop {
             let archived = archived(client).await?;
             if self.look(archived) {
-                grown = Instant::now();
+                poll = Poll::new(PAUSE, PATIENCE);
             }
             if self.values <= self.most.max(MOST) {
                 return Ok(());
             }
-            if grown.elapsed() >= PATIENCE {
+            if !poll.again().await {
                 self.most = self.values * 2;
                 return Ok(());
             }
-            sleep(PAUSE).await;
         }
     }
 

@@ -1,6 +1,7 @@
 //! Decides, before anything is booked, whether the import can seal whole epochs with the client's key.
 
-use serde_json::{Value, json};
+use protocol::request::access;
+use protocol::response::node::access::{ListedGrant, Rights};
 
 use super::super::{Failure, text};
 use server::client::{ApiRequest, Client};
@@ -21,24 +22,24 @@ pub(super) async fn sealer(client: &Client) -> Result<Sealer, Failure> {
     let Some(key) = client.signer().map(|key| key_x(&key)) else {
         return Ok(Sealer::Client);
     };
-    let ask = ApiRequest::new("access.list", &json!({"key": key, "limit": 10_000}));
+    let ask = ApiRequest::of(&access::List::new().key(&key).limit(10_000));
     let answer = client.call(0, &ask).await?;
     // An older node has no roles.
     if answer.code() == "unknown_action" {
         return Ok(Sealer::Client);
     }
-    let rights = answer.ok(&ask.action)?;
-    let has = |list: &str, item: Value| rights[list].as_array().is_some_and(|list| list.contains(&item));
-    let is_unrestricted =
-        rights["joint"] == false && (has("admins", json!(key)) || has("gateways", json!(key)));
-    if is_unrestricted || has("grants", json!({"key": key, "role": "operator", "scope": "*"})) {
+    let rights: Rights = answer.parse(&ask.action)?;
+    let is_unrestricted = !rights.joint && (rights.admins.contains(&key) || rights.gateways.contains(&key));
+    let operates_all =
+        |grant: &ListedGrant| grant.key == key && grant.role == "operator" && grant.scope == "*";
+    if is_unrestricted || rights.grants.iter().any(operates_all) {
         return Ok(Sealer::Client);
     }
-    Ok(match rights["policy"]["auto"] == true {
-        true => Sealer::Nodes {
-            grace: rights["policy"]["grace_epochs"].as_u64().unwrap_or(0),
+    Ok(match rights.policy {
+        Some(policy) if policy.auto => Sealer::Nodes {
+            grace: policy.grace_epochs,
         },
-        false => Sealer::Nobody,
+        _ => Sealer::Nobody,
     })
 }
 

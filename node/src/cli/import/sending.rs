@@ -6,7 +6,9 @@
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
-use serde::Serialize;
+use protocol::Call as _;
+use protocol::request::balancing::{SetSettlement, SetSettlements};
+use protocol::response::books::write::{Pending, SetMany};
 
 use super::super::progress::Progress;
 use super::super::support::client::random_key;
@@ -34,16 +36,6 @@ pub(super) struct Sender<'a> {
     pub(super) sealed: u64,
     /// The batch at which it stopped for lack of consent.
     pub(super) waiting: OnceLock<Waiting>,
-}
-
-/// One row of `balancing.setSettlements`.
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Total<'a> {
-    meter_id: &'a str,
-    epoch: u64,
-    drawn: i64,
-    label: &'a str,
 }
 
 impl<'a> Sender<'a> {
@@ -121,8 +113,9 @@ impl<'a> Sender<'a> {
                 continue;
             }
             if let Some(waiting) = answer.pending() {
+                let digest = answer.decode::<Pending>()?.pending;
                 self.waiting.get_or_init(|| Waiting {
-                    digest: answer.body["pending"].as_str().unwrap_or_default().to_owned(),
+                    digest,
                     values: batch.len(),
                 });
                 return Err(Failure::Refused(format!(
@@ -132,9 +125,9 @@ impl<'a> Sender<'a> {
                 )));
             }
             // Under rules 1 the refusal names the command that adopts rules 2.
-            let answer = answer.ok("balancing.setSettlements")?;
+            let answer: SetMany = answer.parse_done(SetSettlements::NAME)?;
             let count = batch.iter().filter(|change| change.clear.is_none()).count();
-            late += answer["late"].as_u64().unwrap_or(0).min(count as u64);
+            late += u64::from(answer.late).min(count as u64);
             unsent -= count;
             self.progress.add(count as u64);
             changes = later;
@@ -167,21 +160,13 @@ fn batch_length(changes: &[Change], most: usize) -> usize {
 }
 
 fn request(window: &Window, batch: &[Change]) -> Result<ApiRequest, Failure> {
-    let totals: Vec<Total> = batch
+    let totals = batch
         .iter()
         .map(|change @ Change { entry, clear, .. }| {
             let channel = window.channel(entry);
-            Total {
-                meter_id: &channel.meter,
-                epoch: entry.epoch,
-                drawn: change.drawn(),
-                label: clear.as_ref().unwrap_or(&channel.label),
-            }
+            let label = clear.as_deref().unwrap_or(&channel.label);
+            SetSettlement::new(&*channel.meter, entry.epoch, change.drawn(), label)
         })
         .collect();
-    let body = serde_json::to_vec(&totals).map_err(|error| Failure::Broken(error.to_string()))?;
-    Ok(ApiRequest {
-        key: Some(random_key()?),
-        ..ApiRequest::bytes("balancing.setSettlements", "application/json", body.into())
-    })
+    Ok(ApiRequest::of(&SetSettlements(totals)).with_key(random_key()?))
 }

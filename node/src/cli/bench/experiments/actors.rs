@@ -5,8 +5,9 @@
 
 use std::time::Duration;
 
+use protocol::request::balancing::{IsSealed, SealEpoch};
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::super::super::Failure;
 use super::super::cluster::metric_value;
@@ -16,6 +17,7 @@ use super::super::payload::{self, Encoding};
 use super::super::population::{FIRST_EPOCH, Population, Slice};
 use super::super::workload;
 use super::Finding;
+use crate::cli::support::poll::Poll;
 use server::client::{ApiRequest, Client};
 
 /// Meters, each with a contract.
@@ -67,17 +69,13 @@ async fn measure(client: &Client, population: &Population) -> Result<[f64; 2], F
         }
         wait_for(client, "gridseal_actor_backlog ", |waiting| waiting == 0).await?;
         let before = metric(client, "gridseal_certified_index ").await?;
-        let body = json!({"epoch": epoch, "brief": true});
-        let ask = ApiRequest::once("balancing.sealEpoch", &body, format!("seal-{epoch}"));
+        let ask = ApiRequest::of(&SealEpoch::new(epoch).brief(true)).with_key(format!("seal-{epoch}"));
         let begun = Instant::now();
         let watch = async {
-            let sealed = ApiRequest::new(
-                "balancing.isSealed",
-                &json!({"assetId": population.meter(0), "epoch": epoch}),
-            )
-            .local();
-            while client.call(0, &sealed).await?.ok(&sealed.action)? != Value::Bool(true) {
-                pause(begun, "a sealed epoch").await?;
+            let sealed = ApiRequest::of(&IsSealed::new(population.meter(0), epoch)).local();
+            let poll = Poll::new(PAUSE, TIMEOUT);
+            while !client.call(0, &sealed).await?.parse::<bool>(&sealed.action)? {
+                pause(&poll, "a sealed epoch").await?;
             }
             let applied = Instant::now();
             wait_for(client, "gridseal_certified_index ", |index| index > before).await?;
@@ -86,7 +84,6 @@ async fn measure(client: &Client, population: &Population) -> Result<[f64; 2], F
             Ok::<_, Failure>(())
         };
         let call = async { Ok::<_, Failure>(client.call(0, &ask).await?) };
-        // The answer is parsed only now, so that it doesn't delay the polls.
         let ((), answer) = tokio::try_join!(watch, call)?;
         answer.ok(&ask.action)?;
     }
@@ -94,21 +91,20 @@ async fn measure(client: &Client, population: &Population) -> Result<[f64; 2], F
 }
 
 async fn wait_for(client: &Client, name: &str, holds: impl Fn(u64) -> bool) -> Result<(), Failure> {
-    let begun = Instant::now();
+    let poll = Poll::new(PAUSE, TIMEOUT);
     while !holds(metric(client, name).await?) {
-        pause(begun, name.trim_end()).await?;
+        pause(&poll, name.trim_end()).await?;
     }
     Ok(())
 }
 
-async fn pause(begun: Instant, awaited: &str) -> Result<(), Failure> {
-    if begun.elapsed() > TIMEOUT {
+async fn pause(poll: &Poll, awaited: &str) -> Result<(), Failure> {
+    if !poll.again().await {
         let seconds = TIMEOUT.as_secs();
         return Err(Failure::Broken(format!(
             "still waiting for {awaited} after {seconds} s"
         )));
     }
-    sleep(PAUSE).await;
     Ok(())
 }
 

@@ -7,8 +7,10 @@ use std::io::{self, BufWriter, Write as _};
 use std::path::Path;
 use std::process::Stdio;
 
+use billing::Invoice;
 use clap::Args;
-use serde_json::{Value, json};
+use serde::Deserialize;
+use serde_json::json;
 use tokio::process::Command;
 use tokio::time::Instant;
 
@@ -36,6 +38,12 @@ pub(super) struct BillingOptions {
     billing_sample: u64,
 }
 
+/// The part of the output of `community bill --json` that is checked.
+#[derive(Deserialize)]
+struct Report {
+    invoices: Vec<Invoice>,
+}
+
 /// What a member drew and fed in, in Wh. Every fourth feeds in from 8:00 to 16:00.
 fn metered(epoch: u64, member: u64) -> [u64; 2] {
     let random = mixed(epoch * 10_000 + member);
@@ -58,11 +66,14 @@ pub(super) async fn run(setup: &Setup, members: u64, options: &BillingOptions) -
 
     let (seconds, report) = time(&format!("community bill --month {MONTH} --final --json")).await?;
     let peak = cluster.peak_rss()?;
-    let invoices = report["invoices"].as_array().into_iter().flatten();
-    let billed: u64 = invoices
-        .filter_map(|invoice| invoice["energy"]["from_community"].as_u64())
+    let report: Report = serde_json::from_slice(&report)
+        .map_err(|error| Failure::Broken(format!("the output of `community bill`: {error}")))?;
+    let billed: i64 = report
+        .invoices
+        .iter()
+        .map(|invoice| invoice.energy.from_community)
         .sum();
-    if billed != shared {
+    if billed != shared.cast_signed() {
         return Err(Failure::Broken(format!(
             "the invoices have {billed} Wh from the community, but the file implies {shared}"
         )));
@@ -141,8 +152,8 @@ fn write(dir: &Path, members: u64, days: u64) -> io::Result<u64> {
     Ok(shared)
 }
 
-/// Runs the program in `dir`, and returns its seconds and any JSON that it printed.
-async fn timed(program: &Path, dir: &Path, line: &str) -> Result<(f64, Value), Failure> {
+/// Runs the program in `dir`, and returns its seconds and standard output.
+async fn timed(program: &Path, dir: &Path, line: &str) -> Result<(f64, Vec<u8>), Failure> {
     eprintln!("  gridseal {line}");
     let mut command = Command::new(program);
     command
@@ -159,10 +170,7 @@ async fn timed(program: &Path, dir: &Path, line: &str) -> Result<(f64, Value), F
         .map_err(at(program))?;
     let seconds = begun.elapsed().as_secs_f64();
     match output.status.success() {
-        true => Ok((
-            seconds,
-            serde_json::from_slice(&output.stdout).unwrap_or_default(),
-        )),
+        true => Ok((seconds, output.stdout)),
         false => Err(Failure::Broken(format!(
             "`{line}` failed: {}",
             String::from_utf8_lossy(&output.stderr)

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::super::super::Failure;
 use super::super::super::table::thousands;
@@ -17,6 +17,7 @@ use super::super::load::{Load, LoadSpec};
 use super::super::population::Population;
 use super::super::throttle::{RateLimit, Throttle};
 use super::{EUROPE, Finding};
+use crate::cli::support::poll::Poll;
 
 /// The number of meters that the load books for.
 const METERS: usize = 10_000;
@@ -131,21 +132,20 @@ async fn return_after(setup: &Setup, even_rate: Option<f64>) -> Result<CatchUp, 
 
 /// Waits until the follower has applied all that the leader had a moment before.
 async fn level(cluster: &Cluster, leader: usize, follower: usize) -> Result<(), Failure> {
-    let begun = Instant::now();
+    let poll = Poll::new(PAUSE, TIMEOUT);
     loop {
-        let goal = cluster.status(leader).await?["applied"].as_u64();
+        let goal = cluster.status(leader).await?.applied;
         // The follower doesn't respond until it has started.
         let answer = cluster.status(follower).await.ok();
-        let applied = answer.and_then(|status| status["applied"].as_u64());
-        if goal.is_some() && applied >= goal {
+        let applied = answer.map(|status| status.applied);
+        if applied >= Some(goal) {
             return Ok(());
         }
-        if begun.elapsed() > TIMEOUT {
+        if !poll.again().await {
             return Err(Failure::Broken(format!(
-                "a follower has applied {applied:?} of {goal:?} entries after {} s",
+                "a follower has applied {applied:?} of {goal} entries after {} s",
                 TIMEOUT.as_secs()
             )));
         }
-        sleep(PAUSE).await;
     }
 }

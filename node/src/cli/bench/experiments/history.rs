@@ -7,6 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use protocol::request::balancing::Balance;
 use serde_json::json;
 use tokio::time::Instant;
 
@@ -21,7 +22,6 @@ use super::super::sealer::Sealer;
 use super::super::throttle::{RateLimit, Throttle};
 use super::super::workload::prepare;
 use super::{EUROPE, Finding, memory};
-use server::client::ApiRequest;
 
 const BATCH: usize = 4_000;
 const CLIENTS: usize = 4;
@@ -93,13 +93,13 @@ pub(super) async fn run(setup: &Setup, settlements: u64) -> Result<Finding, Fail
     for (turn, read) in (0..READS).enumerate() {
         let epoch = FIRST_EPOCH + sealed * read / READS;
         let meter = population.meter(turn * 389 % population.len());
-        let ask = ApiRequest::new("balancing.balance", &json!({"assetId": meter, "epoch": epoch}));
         let asked = Instant::now();
-        let balance = cluster.client.call(0, &ask).await?.ok(&ask.action)?;
+        let balance = cluster.client.fetch(0, &Balance::new(meter, epoch)).await?;
         reads.add(asked.elapsed());
-        if balance["epoch"] != epoch {
+        if balance.totals().epoch != epoch {
             return Err(Failure::Broken(format!(
-                "unexpected balance for epoch {epoch}: {balance}"
+                "unexpected balance for epoch {epoch}: {}",
+                json!(balance)
             )));
         }
     }
@@ -143,7 +143,7 @@ pub(super) async fn run(setup: &Setup, settlements: u64) -> Result<Finding, Fail
 async fn term(cluster: &Cluster) -> Result<u64, Failure> {
     let mut newest = 0;
     for node in 0..cluster.client.len() {
-        newest = newest.max(cluster.status(node).await?["term"].as_u64().unwrap_or(0));
+        newest = newest.max(cluster.status(node).await?.term);
     }
     Ok(newest)
 }

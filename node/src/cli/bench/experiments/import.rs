@@ -9,11 +9,16 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
+use billing::money::decimal;
 use futures::future::try_join_all;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use meters::EPOCH_SECONDS;
+use protocol::request::{asset, balancing};
+use protocol::response::Text;
+use protocol::response::books::epoch::{EpochCounts, EpochSummary};
+use protocol::response::books::statement::Journal;
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::json;
 use tokio::process::Command;
 use tokio::time::{Instant, sleep};
 
@@ -23,6 +28,7 @@ use super::super::cluster::{Cluster, Setup};
 use super::super::population::mixed;
 use super::Finding;
 use crate::cli::member;
+use crate::cli::support::client::random_key;
 use server::client::{ApiRequest, Client};
 use server::runtime::admin_command::AdminTask;
 
@@ -93,17 +99,17 @@ pub(super) async fn run(setup: &Setup, days: u64, meters: u64) -> Result<Finding
 async fn time_snapshot(cluster: &mut Cluster) -> Result<Finding, Failure> {
     archived(cluster).await?;
     // Without a new log entry, a node could reuse its last snapshot.
-    let entry = ApiRequest::new("asset.upsert", &json!({"assetId": "snapshot"}));
-    cluster.client.call(0, &entry).await?.ok(&entry.action)?;
+    cluster
+        .client
+        .write(0, &asset::Upsert::new("snapshot"), random_key()?)
+        .await?;
     cluster.agreed().await?;
     let (data, begun) = (cluster.path("data"), Instant::now());
     let nodes = 1..=cluster.client.len() as u64;
     try_join_all(nodes.map(|id| member::order(&cluster.client, &data, id, AdminTask::Snapshot {}))).await?;
     let seconds = begun.elapsed().as_secs_f64();
-    let checkpoints = cluster.status(0).await?["checkpoints"].clone();
-    let digest_us = checkpoints["certified"]
-        .as_u64()
-        .and(checkpoints["digest_us"].as_u64());
+    let checkpoints = cluster.status(0).await?.checkpoints;
+    let digest_us = checkpoints.and_then(|checkpoints| checkpoints.certified.map(|_| checkpoints.digest_us));
     let kind = match digest_us {
         Some(us) => format!(
             "a certified snapshot (captured and hashed in {:.1} ms)",
@@ -137,11 +143,20 @@ fn write(path: &Path, epochs: u64, meters: u64) -> io::Result<()> {
         let start = jiff::Timestamp::from_second(epoch.cast_signed() * EPOCH_SECONDS);
         write!(out, "\n{}", start.map_err(io::Error::other)?)?;
         for number in 0..meters {
-            write!(out, ",0.{:03}", drawn(epoch, number, meters))?;
+            write!(out, ",{}", decimal(drawn(epoch, number, meters).into(), 3))?;
         }
     }
     writeln!(out)?;
     out.flush()
+}
+
+/// The part of the output of `import --json` that is checked.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Summary {
+    new: u64,
+    known: u64,
+    sealed_epochs: u64,
 }
 
 /// Runs the import and returns its seconds. It must report the `expected` new values, known values and sealed epochs.
@@ -161,8 +176,9 @@ async fn import(setup: &Setup, cluster: &Cluster, file: &Path, expected: [u64; 3
             output.status
         )));
     }
-    let summary: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
-    if ["new", "known", "sealedEpochs"].map(|name| summary[name].as_u64()) != expected.map(Some) {
+    let summary = String::from_utf8_lossy(output.stdout.trim_ascii());
+    let counts = serde_json::from_str::<Summary>(&summary);
+    if !counts.is_ok_and(|counts| [counts.new, counts.known, counts.sealed_epochs] == expected) {
         let [new, known, sealed] = expected;
         return Err(Failure::Broken(format!(
             "the import reported {summary}; expected {new} new and {known} known values, and {sealed} sealed epochs"
@@ -184,37 +200,24 @@ pub(super) async fn archived(cluster: &Cluster) -> Result<u64, Failure> {
     }
 }
 
-#[derive(Deserialize)]
-struct Journal {
-    statements: Vec<Statement>,
-}
-
-#[derive(Debug, Deserialize, PartialEq, Eq, PartialOrd, Ord)]
-struct Statement {
-    kind: String,
-    label: String,
-    from: String,
-    to: String,
-    energy: u64,
-}
-
 /// Compares an epoch's journal with the file: each meter has its value once, and there is nothing else.
 async fn compare(client: &Client, node: usize, epoch: u64, meters: u64) -> Result<(), Failure> {
     let root = ledger::ROOT.to_string();
-    let ask = ApiRequest::new("balancing.journal", &json!({"assetId": root, "epoch": epoch}));
+    let ask = ApiRequest::of(&balancing::Journal::new(&root, epoch));
     let reply = client.send(node, &ask).await?.map_err(Failure::Unavailable)?;
-    let journal: Journal = serde_json::from_slice(&reply.body).map_err(|error| {
+    let journal: Journal = reply.decode().map_err(|error| {
         let status = reply.status;
         Failure::Broken(format!("epoch {epoch}: no journal (status {status}): {error}"))
     })?;
-    let expected = (0..meters).map(|number| Statement {
-        kind: "metered".to_owned(),
-        label: LABEL.to_owned(),
-        from: root.clone(),
-        to: meter(number),
-        energy: drawn(epoch, number, meters),
+    let expected = (0..meters).map(|number| {
+        let names = ["metered", LABEL, &root, &meter(number)].map(Text::from);
+        (names, drawn(epoch, number, meters).cast_signed())
     });
-    let (mut found, mut expected) = (journal.statements, expected.collect::<Vec<_>>());
+    let found = journal
+        .statements
+        .into_iter()
+        .map(|row| ([row.kind, row.label, row.from, row.to], row.energy));
+    let (mut found, mut expected) = (Vec::from_iter(found), Vec::from_iter(expected));
     found.sort_unstable();
     expected.sort_unstable();
     match (0..found.len().max(expected.len())).find(|place| found.get(*place) != expected.get(*place)) {
@@ -228,12 +231,16 @@ async fn compare(client: &Client, node: usize, epoch: u64, meters: u64) -> Resul
 }
 
 async fn check_sealed(client: &Client, node: usize, epoch: u64, meters: u64) -> Result<(), Failure> {
-    let ask = ApiRequest::new("balancing.epochs", &json!({"before": epoch + 1, "limit": 1})).local();
-    let listed = client.call(node, &ask).await?.ok(&ask.action)?;
-    let state = &listed[0];
+    let ask = ApiRequest::of(&balancing::Epochs::new().before(epoch + 1).limit(1)).local();
+    let listed: Vec<EpochSummary> = client.call(node, &ask).await?.parse(&ask.action)?;
+    let state = listed.first();
+    let is_complete = |counts: &EpochCounts| counts.seals as u64 == meters && counts.open == 0;
     // Only an epoch that is sealed completely is archived.
-    match state["archived"] == true || (state["seals"] == meters && state["open"] == 0) {
+    match state.is_some_and(|state| state.archived || state.counts.as_ref().is_some_and(is_complete)) {
         true => Ok(()),
-        false => Err(Failure::Broken(format!("epoch {epoch} is not sealed: {state}"))),
+        false => Err(Failure::Broken(format!(
+            "epoch {epoch} is not sealed: {}",
+            json!(state)
+        ))),
     }
 }

@@ -97,8 +97,9 @@ async fn seal(
         return Err(Failure::Broken(format!("epoch {epoch} had nothing to seal")));
     }
     let status = cluster.status(leader).await?;
-    let block = status["newest_block"]["index"].as_u64();
-    let block = block.ok_or_else(|| Failure::Broken(format!("the leader reports no block: {status}")))?;
+    let block = status.newest_block.as_ref().map(|block| block.index);
+    let block =
+        block.ok_or_else(|| Failure::Broken(format!("the leader reports no block: {}", json!(status))))?;
     certified_everywhere(client, block).await?;
     Ok(took)
 }

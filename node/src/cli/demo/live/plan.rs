@@ -2,7 +2,9 @@
 
 use std::ops::Range;
 
-use serde_json::{Value, json};
+use protocol::request::balancing::AddSettlements;
+use protocol::response::books::contract::Contract;
+use protocol::response::books::epoch::EpochSummary;
 
 use super::super::street::{self, GROUP};
 use super::super::week::Week;
@@ -42,14 +44,14 @@ impl Plan {
     }
 
     /// The body of `balancing.addSettlements` for an epoch: the values of the same weekday and time.
-    pub(super) fn settlements(&self, epoch: u64) -> Value {
+    pub(super) fn settlements(&self, epoch: u64) -> AddSettlements {
         let row = (epoch - self.demo.start) % self.week.epochs.len() as u64;
         let (_, readings) = &self.week.epochs[usize::try_from(row).unwrap_or_default()];
         let mut settlements = street::settlements(&self.week, epoch, readings);
         for settlement in &mut settlements {
-            settlement["label"] = json!(LABEL);
+            LABEL.clone_into(&mut settlement.label);
         }
-        Value::Array(settlements)
+        AddSettlements(settlements)
     }
 
     /// Refuses an epoch length with which the street's epoch numbers are not in the past.
@@ -64,9 +66,11 @@ impl Plan {
     }
 
     /// The newest epoch that an earlier run may have booked, from the `balancing.epochs` entries of both ranges, oldest first.
-    pub(super) fn resume_at(&self, epochs: &[Value]) -> Result<Option<u64>, String> {
-        let number = |entry: &Value| entry["epoch"].as_u64().unwrap_or_default();
-        let is_sealed = |entry: &&Value| entry["archived"] == true || entry["seals"].as_u64() > Some(0);
+    pub(super) fn resume_at(&self, epochs: &[EpochSummary]) -> Result<Option<u64>, String> {
+        let number = |entry: &EpochSummary| entry.epoch;
+        let is_sealed = |entry: &&EpochSummary| {
+            entry.archived || entry.counts.as_ref().is_some_and(|counts| counts.seals > 0)
+        };
         let sealed = epochs.iter().filter(is_sealed).map(number);
         if !sealed
             .filter(|epoch| self.demo.contains(epoch))
@@ -98,23 +102,22 @@ pub(super) fn foreign_values(epoch: u64) -> String {
 
 /// Refuses an epoch in which sealing would book energy outside the street: a firm contract delivers even without meter values.
 /// `active` are the contracts that are active in it.
-pub(super) fn check_contracts(active: &[Value], epoch: u64) -> Result<(), String> {
+pub(super) fn check_contracts(active: &[Contract], epoch: u64) -> Result<(), String> {
     if active.len() >= MOST_CONTRACTS {
         return Err("this cluster has too many contracts of its own".to_owned());
     }
-    let is_in_street = |side: &Value| side.as_str().is_some_and(|id| id.starts_with(GROUP));
-    let foreign = active.iter().find(|contract| {
-        let from = contract["valid_from"].as_u64().unwrap_or(0);
-        let until = contract["valid_until"].as_u64().unwrap_or(u64::MAX);
-        contract["delivery"] == "firm"
+    let foreign = active.iter().map(|contract| &contract.fields).find(|contract| {
+        let from = contract.valid_from.unwrap_or(0);
+        let until = contract.valid_until.unwrap_or(u64::MAX);
+        contract.delivery == "firm"
             && (from..=until).contains(&epoch)
-            && !(is_in_street(&contract["assetId"]) && is_in_street(&contract["partnerId"]))
+            && !(contract.asset.starts_with(GROUP) && contract.partner.starts_with(GROUP))
     });
     match foreign {
         None => Ok(()),
         Some(contract) => Err(format!(
-            "this cluster has a firm contract of its own, {}, which would deliver in epoch {epoch}",
-            contract["contractId"]
+            "this cluster has a firm contract of its own, {:?}, which would deliver in epoch {epoch}",
+            contract.id
         )),
     }
 }
@@ -122,6 +125,8 @@ pub(super) fn check_contracts(active: &[Value], epoch: u64) -> Result<(), String
 #[cfg(test)]
 mod tests {
     use super::*;
+    use protocol::response::books::epoch::EpochCounts;
+    use serde_json::{Value, json};
 
     const MONDAY: u64 = 1_627_960;
 
@@ -129,7 +134,7 @@ mod tests {
     fn the_week_repeats_after_the_demonstration() {
         let plan = Plan::new(None, 1_344);
         assert_eq!(plan.live, MONDAY + 672..MONDAY + 3 * 672);
-        let first_meter = |epoch| plan.settlements(epoch)[0].clone();
+        let first_meter = |epoch| json!(plan.settlements(epoch).0[0]);
         for (epoch, wh) in [(MONDAY + 672, 76), (MONDAY + 673, 69), (MONDAY + 1_345, 69)] {
             let expected =
                 json!({"meterId": plan.witness(), "epoch": epoch, "consumption": wh, "label": "live"});
@@ -148,8 +153,21 @@ mod tests {
     #[test]
     fn trading_resumes_only_after_a_whole_demonstration_and_without_gaps() {
         let plan = Plan::new(Some(2), 10);
-        let resume = |epochs: &[(u64, u64)]| {
-            let entry = |(offset, seals): &(u64, u64)| json!({"epoch": MONDAY + offset, "seals": seals});
+        let resume = |epochs: &[(u64, usize)]| {
+            let entry = |&(offset, seals): &(u64, usize)| EpochSummary {
+                epoch: MONDAY + offset,
+                time: 0,
+                archived: false,
+                certified: false,
+                up_to_date: None,
+                all_sealed: None,
+                counts: Some(EpochCounts {
+                    statements: 9,
+                    seals,
+                    corrections: 0,
+                    open: 9 - seals,
+                }),
+            };
             plan.resume_at(&epochs.iter().map(entry).collect::<Vec<_>>())
         };
         assert_eq!(resume(&[(0, 9), (1, 9)]), Ok(None));
@@ -172,10 +190,10 @@ mod tests {
             ("ann", "shared", Value::Null, true),
             ("LV3.101_House_2", "firm", Value::Null, true),
         ] {
-            let contracts = [
-                json!({"contractId": "k", "assetId": "LV3.101_House_1", "partnerId": partner,
-                "delivery": delivery, "valid_from": 0, "valid_until": until}),
-            ];
+            let contract = json!({"contractId": "k", "assetId": "LV3.101_House_1", "partnerId": partner,
+                "delivery": delivery, "valid_from": 0, "valid_until": until, "direction": "to", "status": "active",
+                "priority": 1, "energy": 9, "load_min": 0, "load_max": null, "energy_total": null, "price": 0, "balanced": 0});
+            let contracts = [serde_json::from_value(contract).expect("a contract")];
             assert_eq!(
                 check_contracts(&contracts, 7).is_ok(),
                 is_allowed,

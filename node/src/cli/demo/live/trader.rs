@@ -5,27 +5,27 @@
 
 use std::time::{Duration, SystemTime};
 
-use serde_json::{Value, json};
+use protocol::Call;
+use protocol::request::{asset, balancing, cluster, contract};
 use tokio::time::timeout;
 
 use super::super::super::Failure;
 use super::super::super::support::sealing::seal_epochs;
-use super::super::street::{GRID, GROUP};
+use super::super::street::{self, GRID, GROUP};
 use super::super::{history, tutorial};
 use super::plan::{self, LABEL, MOST_CONTRACTS, NO_DEMO, Plan};
-use server::client::{ApiRequest, Client};
+use server::client::Client;
 
 /// After this long an attempt is given up, and a node is chosen again.
 const ATTEMPT: Duration = Duration::from_secs(5);
 
 /// The position of a node that has a majority, if any. A node without an alarm is preferred, then the leader.
 pub(super) async fn node_with_majority(client: &Client) -> Result<Option<usize>, Failure> {
-    let status = ApiRequest::new("cluster.status", &json!({}));
-    let answers = client.request_all(&status).await?;
+    let answers = client.fetch_all(&cluster::Status::new()).await?;
     let ranked = answers.into_iter().enumerate().filter_map(|(place, answer)| {
-        let status = answer.ok()?.body;
-        let rank = (status["missing"] == json!([]), status["leader"] == status["node"]);
-        (status["majority"] == true && status["leader"].is_u64()).then_some((rank, place))
+        let status = answer.ok()?;
+        let rank = (status.is_ready(), status.leads());
+        (status.majority == Some(true) && status.leader.is_some()).then_some((rank, place))
     });
     Ok(ranked.max().map(|(_, place)| place))
 }
@@ -38,12 +38,8 @@ pub(super) struct Trader<'a> {
 }
 
 impl Trader<'_> {
-    async fn call(&self, request: &ApiRequest) -> Result<Value, Failure> {
-        Ok(self.client.call(self.node, request).await?.ok(&request.action)?)
-    }
-
-    async fn read(&self, action: &str, body: Value) -> Result<Value, Failure> {
-        self.call(&ApiRequest::new(action, &body)).await
+    async fn read<R: Call>(&self, request: &R) -> Result<R::Response, Failure> {
+        Ok(self.client.fetch(self.node, request).await?)
     }
 
     /// Refuses a cluster that the demonstration must not be run on for the sake of live trading.
@@ -52,21 +48,19 @@ impl Trader<'_> {
         if self.has_street().await? {
             return Ok(());
         }
-        let assets = self.read("asset.find", json!({"limit": 1_000})).await?;
-        let ids = list(&assets).iter().filter_map(|asset| asset["assetId"].as_str());
+        let assets = self.read(&asset::Find::new().limit(1_000)).await?;
+        let ids = assets.iter().map(|asset| asset.id.as_str());
         let mut own = ids.filter(|id| {
             !(id.starts_with(GROUP)
                 || [GRID, ledger::ROOT.as_str()].contains(id)
                 || tutorial::ASSETS.contains(id))
         });
         // The demonstration creates the street before it books any of its values.
-        let epochs = self.read("balancing.epochs", json!({"limit": 2})).await?;
-        let own_epoch = list(&epochs)
-            .iter()
-            .find(|entry| entry["epoch"] != tutorial::EPOCH);
+        let epochs = self.read(&balancing::Epochs::new().limit(2)).await?;
+        let own_epoch = epochs.iter().find(|entry| entry.epoch != tutorial::EPOCH);
         let example = match (own.next(), own_epoch) {
             (Some(id), _) => format!("the asset {id:?}"),
-            (None, Some(entry)) => format!("values in epoch {}", entry["epoch"]),
+            (None, Some(entry)) => format!("values in epoch {}", entry.epoch),
             (None, None) => return Ok(()),
         };
         Err(Failure::Refused(format!(
@@ -75,17 +69,13 @@ impl Trader<'_> {
     }
 
     async fn check_past(&self) -> Result<(), Failure> {
-        let genesis = self.read("cluster.genesis", json!({})).await?;
-        let epoch_ms = genesis["epoch_ms"].as_u64().unwrap_or(u64::MAX);
+        let epoch_ms = self.read(&cluster::Genesis::new()).await?.epoch_ms;
         self.plan.check_past(epoch_ms, now_ms()).map_err(Failure::Refused)
     }
 
     async fn has_street(&self) -> Result<bool, Failure> {
-        let request = ApiRequest::new("asset.get", &json!({"assetId": GROUP}));
-        let group = self.client.call(self.node, &request).await?.body;
-        Ok(group["source"]
-            .as_str()
-            .is_some_and(|source| source.starts_with("SimBench")))
+        let group = self.client.find(self.node, &asset::Get::new(GROUP)).await?;
+        Ok(group.is_some_and(|group| street::is_set_up(&group)))
     }
 
     /// The next epoch to trade, if the cluster is one for live trading.
@@ -122,8 +112,7 @@ impl Trader<'_> {
             .is_empty()
         {
             let (settlements, key) = (self.plan.settlements(epoch), format!("live-settle-{epoch}"));
-            self.call(&ApiRequest::once("balancing.addSettlements", &settlements, key))
-                .await?;
+            self.client.write(self.node, &settlements, key).await?;
         } else {
             self.check_own(epoch).await?;
         }
@@ -137,11 +126,13 @@ impl Trader<'_> {
 
     /// Refuses an epoch whose values live trading didn't book.
     async fn check_own(&self, epoch: u64) -> Result<(), Failure> {
-        let body = json!({"assetId": self.plan.witness(), "epoch": epoch});
-        let journal = self.read("balancing.journal", body).await?;
-        match list(&journal["statements"])
+        let journal = self
+            .read(&balancing::Journal::new(self.plan.witness(), epoch))
+            .await?;
+        match journal
+            .statements
             .iter()
-            .any(|statement| statement["label"] == LABEL)
+            .any(|statement| &*statement.label == LABEL)
         {
             true => Ok(()),
             false => Err(Failure::Refused(plan::foreign_values(epoch))),
@@ -149,19 +140,16 @@ impl Trader<'_> {
     }
 
     async fn check_contracts(&self, epoch: u64) -> Result<(), Failure> {
-        let body = json!({"status": "active", "epoch": epoch, "limit": MOST_CONTRACTS});
-        let active = self.read("contract.list", body).await?;
-        plan::check_contracts(list(&active), epoch).map_err(Failure::Refused)
+        let request = contract::List::new()
+            .status("active")
+            .epoch(epoch)
+            .limit(MOST_CONTRACTS);
+        plan::check_contracts(&self.read(&request).await?, epoch).map_err(Failure::Refused)
     }
 
     async fn is_sealed(&self, epoch: u64) -> Result<bool, Failure> {
-        let body = json!({"assetId": GRID, "epoch": epoch});
-        Ok(self.read("balancing.isSealed", body).await? == true)
+        self.read(&balancing::IsSealed::new(GRID, epoch)).await
     }
-}
-
-fn list(value: &Value) -> &[Value] {
-    value.as_array().map_or(&[], Vec::as_slice)
 }
 
 #[expect(

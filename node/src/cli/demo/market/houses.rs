@@ -2,14 +2,15 @@
 //!
 //! Both depend only on the epoch, so a request that is repeated, even after a restart, changes nothing.
 
-use serde_json::{Value, json};
+use billing::money::CENT;
+use ledger::market::Side;
+use protocol::request::balancing::SetSettlement;
+use protocol::request::market::{Open, Order, SetOrders};
 
 pub(super) const MARKET: &str = "street";
 pub(super) const HOUSES: usize = 20;
 /// The gate closes this part of an epoch before delivery.
 pub(super) const GATE: f64 = 0.2;
-/// A cent, in the ledger's millionths.
-pub(super) const CENT: usize = 10_000;
 /// Quarter-hours with less surplus than this many Wh are skipped, so that there is always something to trade.
 const LEAST_SURPLUS: i64 = 500;
 
@@ -18,9 +19,12 @@ pub(super) fn name(house: usize) -> String {
 }
 
 /// The body of `market.open`. Prices range from the example's feed-in payment to its supplier's price with fees.
-pub(super) fn terms() -> Value {
-    json!({"marketId": MARKET, "gate": GATE, "horizon": 12, "max_energy": 100_000, "price_rule": "last-pair",
-        "min_price": 7 * CENT, "max_price": 33 * CENT, "imbalance_sell": 7 * CENT, "imbalance_buy": 33 * CENT})
+pub(super) fn terms() -> Open {
+    let (max_energy, feed_in, supply) = (100_000, 7 * CENT, 33 * CENT);
+    Open::new(MARKET, max_energy, feed_in, supply, supply, feed_in)
+        .gate(GATE)
+        .horizon(12)
+        .price_rule("last-pair")
 }
 
 /// The Wh that each house drew in each sunny quarter-hour; negative if it fed in.
@@ -47,18 +51,23 @@ impl Houses {
     }
 
     /// An item of `market.setOrdersMany`: exactly what the meter will show, at a limit that differs from house to house.
-    pub(super) fn orders(&self, house: usize, epoch: u64) -> Value {
-        let orders = match self.drawn(house, epoch) {
-            0 => json!([]),
-            wh @ 1.. => json!([{"side": "bid", "energy": wh, "price": (12 + house * 7 % HOUSES) * CENT}]),
-            wh => json!([{"side": "offer", "energy": -wh, "price": (8 + house * 3) * CENT}]),
+    pub(super) fn orders(&self, house: usize, epoch: u64) -> SetOrders {
+        let order = |side, energy, cents: usize| Order {
+            side,
+            energy,
+            price: (cents as u64).cast_signed() * CENT,
         };
-        json!({"marketId": MARKET, "assetId": name(house), "epoch": epoch, "revision": 1, "orders": orders})
+        let orders = match self.drawn(house, epoch) {
+            0 => Vec::new(),
+            wh @ 1.. => vec![order(Side::Bid, wh, 12 + house * 7 % HOUSES)],
+            wh => vec![order(Side::Offer, -wh, 8 + house * 3)],
+        };
+        SetOrders::new(MARKET, name(house), epoch, 1, orders)
     }
 
     /// An item of `balancing.setSettlements`.
-    pub(super) fn value(&self, house: usize, epoch: u64) -> Value {
-        json!({"meterId": name(house), "epoch": epoch, "drawn": self.drawn(house, epoch), "label": "meter"})
+    pub(super) fn value(&self, house: usize, epoch: u64) -> SetSettlement {
+        SetSettlement::new(name(house), epoch, self.drawn(house, epoch), "meter")
     }
 }
 
@@ -72,14 +81,14 @@ mod tests {
         // Monday noon: the first house uses 44 Wh and produces 285, and the eighth uses 962.
         assert!(houses.0.iter().any(|row| (row[0], row[7]) == (-241, 962)));
         for epoch in 0..houses.0.len() as u64 {
-            let prices = |side: &str| -> Vec<u64> {
-                let orders = (0..HOUSES).map(|house| houses.orders(house, epoch)["orders"][0].clone());
+            let prices = |side: Side| -> Vec<i64> {
+                let orders = (0..HOUSES).flat_map(|house| houses.orders(house, epoch).orders);
                 orders
-                    .filter(|order| order["side"] == side)
-                    .filter_map(|order| order["price"].as_u64())
+                    .filter(|order| order.side == side)
+                    .map(|order| order.price)
                     .collect()
             };
-            let (bids, offers) = (prices("bid"), prices("offer"));
+            let (bids, offers) = (prices(Side::Bid), prices(Side::Offer));
             assert!(
                 !offers.is_empty() && offers.iter().min() <= bids.iter().max(),
                 "{epoch}"

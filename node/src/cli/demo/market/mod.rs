@@ -8,14 +8,16 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use billing::money::{CENT, decimal};
 use futures::future::join_all;
-use serde_json::{Value, json};
+use protocol::request::{asset, balancing, market};
 use tokio::time::{sleep, timeout};
 
 use crate::cli::Failure;
+use crate::cli::support::client::random_key;
 use crate::cli::support::local_nodes::at;
 use crate::cli::support::sealing::seal_some;
-use houses::{CENT, GATE, HOUSES, Houses, MARKET, name};
+use houses::{GATE, HOUSES, Houses, MARKET, name};
 use server::base::config::{Cluster, SHIPPED};
 use server::base::seams::{Clock as _, SystemClock};
 use server::client::{ApiRequest, Client};
@@ -79,20 +81,17 @@ impl Site {
     /// Orders for an epoch, except for the houses that have agents.
     async fn order(&self, street: &Houses, agents: &[usize], epoch: u64) -> Result<(), Failure> {
         let own = self.houses.iter().filter(|house| !agents.contains(house));
-        let lists: Vec<Value> = own.map(|house| street.orders(*house, epoch)).collect();
-        if lists.is_empty() {
+        let lists = market::SetOrdersMany(own.map(|house| street.orders(*house, epoch)).collect());
+        if lists.0.is_empty() {
             return Ok(());
         }
-        let action = "market.setOrdersMany";
-        let answer = self
-            .client
-            .call(0, &ApiRequest::new(action, &json!(lists)))
-            .await?;
+        let answer = self.client.call(0, &ApiRequest::of(&lists)).await?;
         if !answer.is_ok() && answer.code() != "gate_closed" {
             // The batch fails as a whole if the user has ordered for one of its houses, so retry each house separately.
             let singly = lists
-                .into_iter()
-                .map(|list| call(&self.client, "market.setOrders", list));
+                .0
+                .iter()
+                .map(async |list| Ok::<_, Failure>(self.client.write(0, list, random_key()?).await?));
             for result in join_all(singly).await {
                 result?;
             }
@@ -108,7 +107,9 @@ impl Site {
             values.extend(self.houses.iter().map(|house| street.value(*house, *epoch)));
         }
         if !values.is_empty() {
-            call(&self.client, "balancing.setSettlements", json!(values)).await?;
+            self.client
+                .write(0, &balancing::SetSettlements(values), random_key()?)
+                .await?;
         }
         self.unreported.retain(|epoch| !epochs.contains(epoch));
         Ok(epochs)
@@ -129,19 +130,17 @@ pub(in crate::cli) struct StreetMarket<'a> {
 impl<'a> StreetMarket<'a> {
     /// Creates what is missing of the houses and their market. `client` has the nodes of `cluster`, in order.
     pub(in crate::cli) async fn open(client: &'a Client, cluster: &Cluster) -> Result<Self, Failure> {
-        let known = ApiRequest::new("market.get", &json!({"marketId": MARKET}));
-        if !client.call(0, &known).await?.is_ok() {
-            call(client, "market.open", houses::terms()).await?;
+        if client.find(0, &market::Get::new(MARKET)).await?.is_none() {
+            client.write(0, &houses::terms(), random_key()?).await?;
         }
         let names: Vec<String> = (0..HOUSES).map(name).collect();
-        let assets = names.iter().map(|id| json!({"assetId": id, "type": "household"}));
-        call(client, "asset.upsertMany", assets.collect()).await?;
-        call(
-            client,
-            "market.admit",
-            json!({"marketId": MARKET, "assets": names}),
-        )
-        .await?;
+        let assets = names.iter().map(|id| asset::Upsert::new(id).kind("household"));
+        client
+            .write(0, &asset::UpsertMany(assets.collect()), random_key()?)
+            .await?;
+        client
+            .write(0, &market::Admit::new(MARKET, names), random_key()?)
+            .await?;
 
         let epoch = Duration::from_millis(cluster.epoch_ms);
         outln!(
@@ -155,25 +154,13 @@ impl<'a> StreetMarket<'a> {
             let listed: Vec<String> = houses.iter().copied().map(name).collect();
             outln!("  node {}: {}", node.id, listed.join(" "));
             // An earlier run was stopped between its last orders and their delivery. The next epoch's book may still be open.
-            let fills = call(
-                client,
-                "market.fills",
-                json!({"marketId": MARKET, "assetId": name(first)}),
-            )
-            .await?;
-            let unsealed = fills
-                .as_array()
-                .into_iter()
-                .flatten()
-                .filter(|fill| fill["sealed"] == false);
+            let fills = client.fetch(0, &market::Fills::new(MARKET, name(first))).await?;
+            let unsealed = fills.iter().filter(|fill| !fill.sealed);
             sites.push(Site {
                 node: node.id,
                 client: Client::new([node.api.clone()], epoch),
                 houses,
-                unreported: unsealed
-                    .filter_map(|fill| fill["epoch"].as_u64())
-                    .chain([current + 1])
-                    .collect(),
+                unreported: unsealed.map(|fill| fill.epoch).chain([current + 1]).collect(),
             });
         }
         Ok(Self {
@@ -248,34 +235,23 @@ impl<'a> StreetMarket<'a> {
             let count = seal_some(self.client, node, &epochs, &key).await?.len();
             self.unsealed.retain(|epoch| !epochs[..count].contains(epoch));
         }
-        let body = json!({"marketId": MARKET, "from": self.unprinted});
-        let clearings = call(&self.sites[node].client, "market.clearings", body).await?;
-        for clearing in clearings.as_array().into_iter().flatten().rev() {
-            let traded = match (clearing["volume"].as_f64(), clearing["price"].as_f64()) {
-                (Some(wh), Some(price)) => {
-                    format!("{:.3} kWh at {:.1} ct/kWh", wh / 1000.0, price / CENT as f64)
-                }
-                _ => "nothing".to_owned(),
+        let request = market::Clearings::new(MARKET).from(self.unprinted);
+        let clearings = self.sites[node].client.fetch(0, &request).await?;
+        for clearing in clearings.iter().rev() {
+            let kwh = decimal(clearing.volume.into(), 3);
+            let traded = match clearing.price {
+                Some(price) => format!("{kwh} kWh at {:.1} ct/kWh", price as f64 / CENT as f64),
+                None => "nothing".to_owned(),
             };
             outln!(
                 "Epoch {}: {} members ordered, and traded {traded}.",
-                clearing["epoch"],
-                clearing["members"]
+                clearing.epoch,
+                clearing.members
             );
-            self.unprinted = clearing["epoch"]
-                .as_u64()
-                .map_or(self.unprinted, |epoch| epoch + 1);
+            self.unprinted = clearing.epoch + 1;
         }
         Ok(())
     }
-}
-
-/// Makes a call that is safe to repeat.
-async fn call(client: &Client, action: &str, body: Value) -> Result<Value, Failure> {
-    Ok(client
-        .call(0, &ApiRequest::new(action, &body))
-        .await?
-        .ok(action)?)
 }
 
 /// The result of a step, or `None` if no node answered in time.

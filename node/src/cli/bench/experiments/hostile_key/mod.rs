@@ -12,6 +12,8 @@ use ed25519_dalek::SigningKey;
 use futures::future::{try_join, try_join_all};
 use ledger::base::canonical::Canonical as _;
 use ledger::{Action, ClusterId, Role, SealPolicy};
+use protocol::ErrorBody;
+use protocol::request::balancing::{AddSettlement, Journal};
 use serde_json::json;
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -161,11 +163,8 @@ async fn flood(
         let (status, code) = match client.send(node, &request).await? {
             Ok(response) if response.is_ok() => (response.status, "accepted".to_owned()),
             Ok(response) => {
-                let body: serde_json::Value = serde_json::from_slice(&response.body).unwrap_or_default();
-                (
-                    response.status,
-                    body["error"]["code"].as_str().unwrap_or("no_code").to_owned(),
-                )
+                let code = response.decode::<ErrorBody>().map(|body| body.error.code);
+                (response.status, code.unwrap_or_else(|_| "no_code".to_owned()))
             }
             Err(_) => (504, "no_answer".to_owned()),
         };
@@ -181,24 +180,22 @@ async fn flood(
 
 /// Books a value at every interval, and checks that the journal has each once.
 async fn book(client: &Client, epoch: u64, until: Instant) -> Result<Vec<Duration>, Failure> {
-    let value = &json!({"meterId": "other", "epoch": epoch, "consumption": 1, "label": "m"});
+    let value = &AddSettlement::new("other", epoch, 1, "m");
     let times = std::iter::successors(Some(Instant::now()), |due| {
         Some(*due + INTERVAL).filter(|due| *due < until)
     });
     let writes = times.enumerate().map(|(n, due)| async move {
         sleep_until(due).await;
-        let request = ApiRequest::once("balancing.addSettlement", value, n.to_string().as_str());
+        let request = ApiRequest::of(value).with_key(n.to_string());
         client.call(n, &request).await?.done("the other key's write")?;
         Ok::<_, Failure>(due.elapsed())
     });
     let latencies = try_join_all(writes).await?;
-    let request = ApiRequest::new("balancing.journal", &json!({"assetId": "other", "epoch": epoch}));
-    let journal = client.call(0, &request).await?.ok(&request.action)?;
-    let booked = journal["statements"]
-        .as_array()
-        .into_iter()
-        .flatten()
-        .filter(|statement| statement["kind"] == "metered")
+    let journal = client.fetch(0, &Journal::new("other", epoch)).await?;
+    let booked = journal
+        .statements
+        .iter()
+        .filter(|statement| &*statement.kind == "metered")
         .count();
     match booked == latencies.len() {
         true => Ok(latencies),

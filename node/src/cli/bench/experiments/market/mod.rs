@@ -11,17 +11,20 @@ use std::time::Duration;
 use clap::Args;
 use ledger::base::canonical::Canonical as _;
 use ledger::market::MAX_HORIZON;
-use ledger::query::certificate::{ClearingProof, verify_clearing};
+use ledger::query::certificate::verify_clearing;
 use ledger::{Action, Epoch};
-use serde_json::{Value, json};
+use protocol::request::{asset, balancing, market};
+use serde_json::json;
 use tokio::time::sleep;
 
 use super::Finding;
 use crate::cli::Failure;
 use crate::cli::bench::cluster::{Cluster, Layout, Setup};
 use crate::cli::bench::latency::Latencies;
+use crate::cli::support::client::random_key;
+use crate::cli::support::poll::Poll;
 use crate::cli::table::thousands;
-use book::{Books, MARKET, member_id};
+use book::{Books, MARKET, Outcome, member_id};
 use server::base::seams::{Clock as _, SystemClock};
 use server::client::{ApiRequest, Client, new_nonce};
 use server::keys::identity;
@@ -32,7 +35,7 @@ const EPOCH_MS: u64 = 1_000;
 const MOST_LEAD_MS: u64 = 64_000;
 const ORDERS_PER_REQUEST: u64 = 10_000;
 const POLL: Duration = Duration::from_millis(5);
-const TIMEOUT_MS: u64 = 120_000;
+const TIMEOUT: Duration = Duration::from_secs(120);
 /// The market's members while memory is measured.
 const MEMBERS: u64 = 10;
 /// The epochs that get their orders and values together. They are one group in the archive.
@@ -89,18 +92,18 @@ async fn start(setup: &Setup, books: &Books, epoch_ms: u64, options: &str) -> Re
     };
     let cluster = Cluster::start_with_epochs(setup, &layout, epoch_ms).await?;
     let client = &cluster.client;
-    let terms = json!({"marketId": MARKET, "gate": 0, "horizon": MAX_HORIZON, "price_rule": "last-pair", "max_energy": 100_000,
-        "min_price": 0, "max_price": 400_000, "imbalance_sell": 0, "imbalance_buy": 400_000});
-    call(client, "market.open", terms).await?;
+    let (max_energy, min_price, max_price) = (100_000, 0, 400_000);
+    let terms = market::Open::new(MARKET, max_energy, min_price, max_price, max_price, min_price)
+        .gate(0.0)
+        .horizon(MAX_HORIZON)
+        .price_rule("last-pair");
+    client.write(0, &terms, random_key()?).await?;
     let members: Vec<String> = (0..books.members).map(member_id).collect();
-    let assets = members.iter().map(|id| json!({"assetId": id}));
-    call(client, "asset.upsertMany", assets.collect()).await?;
-    call(
-        client,
-        "market.admit",
-        json!({"marketId": MARKET, "assets": members}),
-    )
-    .await?;
+    let assets = members.iter().map(asset::Upsert::new).collect();
+    client.write(0, &asset::UpsertMany(assets), random_key()?).await?;
+    client
+        .write(0, &market::Admit::new(MARKET, members), random_key()?)
+        .await?;
     Ok(cluster)
 }
 
@@ -116,18 +119,12 @@ async fn time_gates(setup: &Setup, members: u64, orders_each: u64, rounds: u64) 
         until_certified(client, epoch).await?;
         times.add(Duration::from_millis(now().saturating_sub(epoch * EPOCH_MS)));
 
-        let answer = call(
-            client,
-            "market.clearing",
-            json!({"marketId": MARKET, "epoch": epoch}),
-        )
-        .await?;
-        books.check(epoch, &answer["proof"]["clearing"])?;
-        let invalid =
-            |why: String| Failure::Broken(format!("the proof of the clearing of epoch {epoch}: {why}"));
-        let proof: ClearingProof =
-            serde_json::from_value(answer["proof"].clone()).map_err(|error| invalid(error.to_string()))?;
-        verify_clearing(&proof, &genesis.nodes).map_err(|error| invalid(error.to_string()))?;
+        let answer = client.fetch(0, &market::Clearing::new(MARKET, epoch)).await?;
+        let proof = &answer.proof.proof;
+        books.check(epoch, &Outcome::from(&proof.clearing))?;
+        verify_clearing(proof, &genesis.nodes).map_err(|error| {
+            Failure::Broken(format!("the proof of the clearing of epoch {epoch}: {error}"))
+        })?;
     }
     cluster.agreed().await?;
     let (orders, [p50, most]) = (
@@ -166,7 +163,9 @@ async fn measure_memory(setup: &Setup, options: &MarketOptions, seals: bool) -> 
             if seals {
                 // Values that are booked in advance keep their epoch from being archived before it is sealed.
                 let values = (first..first + BATCH).flat_map(|epoch| books.values(epoch));
-                call(client, "balancing.setSettlements", values.collect()).await?;
+                client
+                    .write(0, &balancing::SetSettlements(values.collect()), random_key()?)
+                    .await?;
             }
             batches.push(first);
         }
@@ -232,18 +231,25 @@ async fn seal_each(cluster: &Cluster, epochs: Range<u64>) -> Result<(), Failure>
 
 /// Checks a batch's clearings, and that its seals back one member's fills. Returns the clearings' blocks.
 async fn check_batch(client: &Client, books: &Books, first: u64, seals: bool) -> Result<Vec<u64>, Failure> {
-    let mut body = json!({"marketId": MARKET, "from": first, "to": first + BATCH - 1});
-    let clearings = call(client, "market.clearings", body.clone()).await?;
-    body["assetId"] = member_id(0).into();
-    let fills = call(client, "market.fills", body).await?;
+    let last = first + BATCH - 1;
+    let clearings = client
+        .fetch(0, &market::Clearings::new(MARKET).from(first).to(last))
+        .await?;
+    let fills = client
+        .fetch(0, &market::Fills::new(MARKET, member_id(0)).from(first).to(last))
+        .await?;
     let mut blocks = Vec::new();
     for (place, epoch) in (first..first + BATCH).rev().enumerate() {
-        books.check(epoch, &clearings[place])?;
-        blocks.extend(clearings[place]["block"].as_u64());
-        let fill = &fills[place];
-        if fill["sealed"] != seals || (seals && fill["backed"] != fill["bought"]) {
+        let (Some(clearing), Some(fill)) = (clearings.get(place), fills.get(place)) else {
             return Err(Failure::Broken(format!(
-                "a fill of epoch {epoch} doesn't match its meter values: {fill}"
+                "epoch {epoch} lacks its clearing or its fill"
+            )));
+        };
+        books.check(epoch, &Outcome::from(clearing))?;
+        blocks.push(clearing.block);
+        if fill.sealed != seals || (seals && fill.backed != Some(fill.bought)) {
+            return Err(Failure::Broken(format!(
+                "a fill of epoch {epoch} doesn't match its meter values: {fill:?}"
             )));
         }
     }
@@ -261,18 +267,15 @@ async fn order(
 ) -> Result<u64, Failure> {
     'attempt: loop {
         let epoch = first(now() + *lead_ms);
-        let lists: Vec<Value> = (epoch..epoch + count)
+        let lists: Vec<_> = (epoch..epoch + count)
             .flat_map(|epoch| books.lists(epoch))
             .collect();
         for (part, lists) in lists
             .chunks((ORDERS_PER_REQUEST / books.orders_each) as usize)
             .enumerate()
         {
-            let request = ApiRequest::once(
-                "market.setOrdersMany",
-                &json!(lists),
-                format!("orders-{epoch}-{part}"),
-            );
+            let request = ApiRequest::of(&market::SetOrdersMany(lists.to_vec()))
+                .with_key(format!("orders-{epoch}-{part}"));
             let answer = client.call(0, &request).await?;
             if answer.code() == "gate_closed" && *lead_ms * 2 <= MOST_LEAD_MS {
                 *lead_ms *= 2;
@@ -286,27 +289,20 @@ async fn order(
 
 /// Waits until every node has the certificate of a clearing.
 async fn until_certified(client: &Client, epoch: u64) -> Result<(), Failure> {
-    let body = json!({"marketId": MARKET, "from": epoch, "to": epoch});
-    let (request, deadline) = (
-        ApiRequest::new("market.clearings", &body).local(),
-        now() + TIMEOUT_MS,
-    );
+    let request = market::Clearings::new(MARKET).from(epoch).to(epoch);
+    let poll = Poll::new(POLL, TIMEOUT);
     for node in 0..client.len() {
         loop {
-            let answer = client
-                .request(node, &request)
-                .await?
-                .map_err(Failure::Unavailable)?;
-            if answer.ok(&request.action)?[0]["certified"] == true {
+            let clearings = client.fetch_local_from(node, &request).await?;
+            if clearings.first().is_some_and(|clearing| clearing.certified) {
                 break;
             }
-            if now() > deadline {
-                let (node, seconds) = (client.address(node), TIMEOUT_MS / 1_000);
+            if !poll.again().await {
+                let (node, seconds) = (client.address(node), TIMEOUT.as_secs());
                 return Err(Failure::Broken(format!(
                     "{node} has no certified clearing of epoch {epoch} after {seconds} s"
                 )));
             }
-            sleep(POLL).await;
         }
     }
     Ok(())
@@ -321,11 +317,4 @@ async fn until(time: u64) {
 /// The Unix time in milliseconds. The nodes run on this machine, so they share this clock.
 fn now() -> u64 {
     SystemClock.now().get()
-}
-
-async fn call(client: &Client, action: &str, body: Value) -> Result<Value, Failure> {
-    Ok(client
-        .call(0, &ApiRequest::new(action, &body))
-        .await?
-        .ok(action)?)
 }

@@ -4,6 +4,7 @@ use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
+use billing::money::decimal;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use rand_xoshiro::SplitMix64;
@@ -114,7 +115,7 @@ impl Town {
             for (quarter, time) in (0..).zip(&times) {
                 let export = made(home, quarter).map(|made| ("export", made));
                 for (register, value) in std::iter::once(("import", used(home, quarter))).chain(export) {
-                    writeln!(out, "{name},{time},{register},{}", kwh(value, '.'))?;
+                    writeln!(out, "{name},{time},{register},{}", kwh(value, "."))?;
                 }
             }
         }
@@ -130,9 +131,9 @@ impl Town {
                 bytes += write_file(folder.join(format!("{name}-{:03}.csv", first / MONTH)), |out| {
                     writeln!(out, "Zählpunkt;Beginn;Bezug (kWh){export}")?;
                     for (quarter, time) in (first..).zip(times) {
-                        write!(out, "{name};{time};{}", kwh(used(home, quarter), ','))?;
+                        write!(out, "{name};{time};{}", kwh(used(home, quarter), ","))?;
                         match made(home, quarter) {
-                            Some(made) => writeln!(out, ";{}", kwh(made, ','))?,
+                            Some(made) => writeln!(out, ";{}", kwh(made, ","))?,
                             None => writeln!(out)?,
                         }
                     }
@@ -177,8 +178,8 @@ fn head() -> String {
     )
 }
 
-fn kwh(watt_hours: u32, mark: char) -> String {
-    format!("{}{mark}{:03}", watt_hours / 1_000, watt_hours % 1_000)
+fn kwh(watt_hours: u32, mark: &str) -> String {
+    decimal(watt_hours.into(), 3).replace('.', mark)
 }
 
 /// Returns the file's bytes.
