@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
+use protocol::request::asset::Get;
 use tokio::time::{Instant, sleep_until};
 
 use super::super::Failure;
@@ -17,17 +18,16 @@ const AT_ONCE: usize = 64;
 pub(super) async fn time_reads(
     client: &Client,
     asset: &str,
-    consistency: &str,
+    is_local: bool,
     until: Instant,
 ) -> Result<Latencies, Failure> {
-    let request = &ApiRequest::get(&format!(
-        "/api/asset/get?assetId={asset}&consistency={consistency}"
-    ));
+    let request = ApiRequest::of(&Get::new(asset));
+    let request = &if is_local { request.local() } else { request };
     let schedule = std::iter::successors(Some(Instant::now()), |due| Some(*due + EVERY));
     stream::iter(schedule.take_while(|due| *due < until).enumerate())
         .map(|(turn, due)| async move {
             sleep_until(due).await;
-            client.call(turn, request).await?.ok("asset.get")?;
+            client.call(turn, request).await?.ok(&request.action)?;
             Ok(due.elapsed())
         })
         .buffer_unordered(AT_ONCE)

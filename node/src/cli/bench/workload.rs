@@ -117,7 +117,7 @@ pub(super) async fn run(setup: &Setup, workload: &Workload, rate: Option<u32>) -
             };
             let (client, asset) = (&cluster.client, population.meter(0));
             let readers = CONSISTENCIES.into_iter().filter(|_| workload.seals());
-            let readers = readers.map(|consistency| reader::time_reads(client, asset, consistency, until));
+            let readers = readers.map(|consistency| reader::time_reads(client, asset, consistency == "local", until));
             let (to, reads) = tokio::try_join!(end, try_join_all(readers))?;
             Ok::<_, Failure>(((from, to), reads))
         } => marks?,
