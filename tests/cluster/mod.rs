@@ -5,6 +5,7 @@ mod catch_up;
 #[cfg(target_os = "linux")]
 mod descriptors;
 mod divergence;
+mod elections;
 mod encryption;
 mod failover;
 mod membership;

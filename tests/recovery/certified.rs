@@ -117,7 +117,7 @@ fn status_says_that_a_checkpoint_lacks_an_endorsement() {
     cluster.restart(1);
     assert_says(
         run(&cluster, &["member", "snapshot", "--id", "1"]),
-        1,
+        3,
         &["are not endorsed"],
     );
     let (_, status, _) = cluster.cli(&["status"]);

@@ -8,17 +8,21 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use ed25519_dalek::Signer as _;
+use gridseal_client::{ApiRequest, Client};
 use ledger::Timestamp;
 use ledger::crypto::jws::base64url;
-use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
+use protocol::Call as _;
+use protocol::request::cluster;
+use protocol::response::node::cluster::Obeyed;
+use protocol::response::node::status::Status;
+use serde_json::json;
 
+use super::support::poll::Poll;
 use super::support::wait_notice::WaitNotice;
-use super::support::{admin, client};
+use super::support::{admin, client, leader};
 use super::{Failure, table};
 use server::backend::ChangeRefusal;
 use server::base::config::check_address;
-use server::client::{ApiRequest, Client};
 use server::keys::identity::{self, key_x, parse_key_x};
 use server::runtime::admin_command::{self, AdminCommand, AdminTask};
 use server::{errln, outln};
@@ -32,6 +36,10 @@ const ORDERED: &str = "the change is committed, but not complete yet: a node bec
 const MOVED: &str = "is registered at that address; put it into the cluster files as well";
 /// The polling interval.
 const PAUSE: Duration = Duration::from_millis(100);
+/// How long to wait for a starting or busy node to respond.
+const RESPONSE: Duration = Duration::from_secs(3);
+/// The maximum number of attempts to transfer leadership. Each one interrupts writes.
+const TRANSFERS: usize = 3;
 
 /// Add, promote, remove and list members.
 ///
@@ -125,15 +133,20 @@ impl Member {
         let (id, action, done) = match self.action {
             Action::List => return list(&client, self.options.json).await,
             Action::Endorse => {
+                leader::wait(&client).await?;
                 return super::endorse::run(&client, &self.options.data, self.options.json).await;
             }
             Action::Lead { id } => return lead(&client, &self.options.data, id, self.options.json).await,
             Action::Snapshot { id } => {
+                leader::wait_briefly(&client).await?;
                 let answer = order(&client, &self.options.data, id, AdminTask::Snapshot {}).await?;
                 if self.options.json {
                     return client::print(&answer, false);
                 }
-                outln!("node {id} has a snapshot up to entry {}", answer["snapshot"]);
+                match answer.snapshot.flatten() {
+                    Some(index) => outln!("node {id} has a snapshot up to entry {index}"),
+                    None => outln!("node {id} reports no snapshot"),
+                }
                 return Ok(());
             }
             Action::Key { id, key } => {
@@ -144,7 +157,7 @@ impl Member {
             }
             Action::Add { id, peer, key } => {
                 let key = parse_key_x(&key).map_err(|error| Failure::Usage(format!("--key: {error}")))?;
-                let done = match Membership::Voter.reached(&newest(&client).await?, id) {
+                let done = match Membership::Voter.reached(&leader::wait(&client).await?.status, id) {
                     true => MOVED,
                     false => "is a learner; start it, then promote it",
                 };
@@ -169,7 +182,7 @@ impl Member {
             _ => Membership::Gone,
         };
         let answer = admin::submit(&client, &self.options.data, action).await?;
-        let pending = admin::pending_notice(&answer);
+        let pending = admin::pending_notice(&answer)?;
         if pending.is_none() {
             wait(&client, id, reached).await?;
         }
@@ -180,7 +193,7 @@ impl Member {
         };
         if self.options.json {
             warning.inspect(|warning| errln!("{warning}"));
-            return client::print(&answer, false);
+            return client::print(&answer.body, false);
         }
         outln!("{}", pending.unwrap_or_else(|| format!("node {id} {done}")));
         warning.inspect(|warning| outln!("{warning}"));
@@ -191,7 +204,7 @@ impl Member {
 /// Advice for a new member of an upgraded cluster, whose genesis doesn't say that snapshots are certified.
 async fn certified_only(client: &Client, data: &Path, id: u64) -> Option<String> {
     let is_older = identity::load_genesis(data).ok()?.rules() < Some(ledger::checkpoint::RULES);
-    (is_older && newest(client).await.ok()?["checkpoints"]["required"] == true).then(|| {
+    (is_older && leader::best_view(client).await.ok()?.status.checkpoints?.required).then(|| {
         format!("Before starting it, create the empty file node-{id}/certified-only in its data directory, so that it refuses uncertified snapshots.")
     })
 }
@@ -202,14 +215,11 @@ async fn remaining_admin(client: &Client, data: &Path, id: u64) -> Option<String
     let genesis = identity::load_genesis(data)
         .ok()
         .filter(|genesis| genesis.is_joint())?;
-    // Unlike `access.list`, it needs no token.
-    let answer = client
-        .call(0, &ApiRequest::new("cluster.unlinked", &json!({})))
-        .await
-        .ok();
-    let admins =
-        answer.and_then(|mut answer| serde_json::from_value(answer.body.get_mut("admins")?.take()).ok());
-    let admins: Vec<ledger::PublicKey> = admins.unwrap_or_else(|| genesis.admins.clone());
+    // This request also lists the admins, and unlike `access.list` it needs no token.
+    let admins = match client.fetch(0, &cluster::Unlinked::new()).await {
+        Ok(unlinked) => Vec::from_iter(unlinked.admins),
+        Err(_) => genesis.admins.clone(),
+    };
     let mut founders = genesis.nodes.iter().zip(&genesis.admins);
     let later: Vec<String> = admins
         .iter()
@@ -245,70 +255,83 @@ enum Membership {
 }
 
 impl Membership {
-    fn reached(self, status: &Value, id: u64) -> bool {
-        let among = |list: &str| {
-            status[list]
-                .as_array()
-                .is_some_and(|list| list.contains(&json!(id)))
-        };
+    fn reached(self, status: &Status, id: u64) -> bool {
+        let (is_voter, is_learner) = (status.voters.contains(&id), status.learners.contains(&id));
         match self {
-            Self::Member => among("voters") || among("learners"),
-            Self::Voter => among("voters"),
-            Self::Gone => !among("voters") && !among("learners"),
+            Self::Member => is_voter || is_learner,
+            Self::Voter => is_voter,
+            Self::Gone => !is_voter && !is_learner,
         }
     }
 }
 
 /// The key that a member has in the ledger.
 async fn registered_key(client: &Client, id: u64) -> Result<ledger::PublicKey, Failure> {
-    let status = newest(client).await?;
-    let Some(members) = status["members"].as_array() else {
+    let status = leader::wait(client).await?.status;
+    if status.members.is_none() {
         let message = format!(
             "node {} runs an older build; upgrade all nodes first",
-            status["node"]
+            status.node
         );
         return Err(Failure::Refused(message));
-    };
-    let member = members.iter().find(|member| member["node"] == id);
-    let x = member.and_then(|member| member["key"].as_str());
+    }
+    let x = status.member(id).map(|member| &member.key);
     let x = x.ok_or_else(|| Failure::Refused(ChangeRefusal::UnknownNode { node: id }.to_string()))?;
     parse_key_x(x).map_err(Failure::Broken)
 }
 
-/// Asks the current leader to transfer leadership to `id`.
+/// Transfers leadership to `id`, and succeeds once a majority has confirmed that it leads. A retry is safe, because it first checks
+/// which node leads by then.
 async fn lead(client: &Client, data: &Path, id: u64, json: bool) -> Result<(), Failure> {
-    let status = newest(client).await?;
-    let leader = status["leader"].as_u64();
-    let leader = leader.ok_or_else(|| Failure::Unavailable("the cluster has no leader".to_owned()))?;
-    // Followers keep naming a leader that has just died, so ask the leader itself if possible.
-    let answer = match leader == id && (status["node"] == id || client.len() == 1) {
-        true => json!({ "leader": id }),
-        false => order(client, data, leader, AdminTask::Transfer { to: id }).await?,
-    };
-    // An older build reports success whichever node wins.
-    if answer["leader"] != id {
-        return Err(Failure::Refused(format!(
-            "node {id} did not win the election; node {} leads now",
-            answer["leader"]
-        )));
+    let mut status = leader::wait(client).await?.status;
+    let mut attempts = 0;
+    while let Some(current) = status.leader.filter(|leader| *leader != id) {
+        let term = status.term;
+        let failure = match order(client, data, current, AdminTask::Transfer { to: id }).await {
+            // An older build reports success whichever node wins, so this is the error if `id` doesn't lead afterwards.
+            Ok(_) => Failure::Refused(format!(
+                "node {id} did not win the election, or lost leadership at once"
+            )),
+            Err(failure @ (Failure::Refused(_) | Failure::Unavailable(_))) => failure,
+            Err(failure) => return Err(failure),
+        };
+        attempts += 1;
+        status = leader::wait(client).await?.status;
+        // A refusal is final, unless an election may have caused it.
+        let is_final = matches!(failure, Failure::Refused(_)) && status.term == term;
+        if status.leader != Some(id) && (is_final || attempts == TRANSFERS) {
+            return Err(failure);
+        }
     }
     if json {
-        return client::print(&answer, false);
+        return client::print(&json!({ "leader": id }), false);
     }
-    outln!("node {} leads", answer["leader"]);
+    outln!("node {id} leads");
     Ok(())
 }
 
-/// Signs an order and gives it to the node that it is for.
-pub(super) async fn order(client: &Client, data: &Path, id: u64, task: AdminTask) -> Result<Value, Failure> {
+/// Finds node `id` among the client's addresses.
+async fn find(client: &Client, id: u64) -> Result<leader::View, Failure> {
+    let poll = Poll::new(PAUSE, RESPONSE);
+    loop {
+        let views = leader::views(client).await?;
+        let all_responded = views.iter().all(Result::is_ok);
+        if let Some(view) = views.into_iter().flatten().find(|view| view.status.node == id) {
+            return Ok(view);
+        }
+        if all_responded || !poll.again().await {
+            return Err(Failure::Unavailable(format!("node {id} did not respond")));
+        }
+    }
+}
+
+/// Signs an admin command and sends it to node `id`. It is repeated only if the node has certainly not executed it.
+pub(super) async fn order(client: &Client, data: &Path, id: u64, task: AdminTask) -> Result<Obeyed, Failure> {
     let genesis = identity::load_genesis(data)?;
     let key = identity::read_key(&identity::admin_key_path(data))?;
-    let ask = ApiRequest::new("cluster.status", &json!({}));
-    for (place, answer) in client.request_all(&ask).await?.into_iter().enumerate() {
-        let Ok(answer) = answer else { continue };
-        let Some(now) = answer.now.filter(|_| answer.body["node"] == json!(id)) else {
-            continue;
-        };
+    let (poll, notice) = (Poll::new(PAUSE, PATIENCE), WaitNotice::new());
+    loop {
+        let leader::View { position, now, .. } = find(client, id).await?;
         let mut nonce = [0; 16];
         identity::os_entropy(&mut nonce).map_err(|error| Failure::Broken(error.to_string()))?;
         let order = AdminCommand {
@@ -320,83 +343,59 @@ pub(super) async fn order(client: &Client, data: &Path, id: u64, task: AdminTask
         };
         let sign = |message: &[u8]| ledger::Signature(key.sign(message).to_bytes());
         let token = admin_command::issue(&order, &identity::public(&key), sign);
-        let ask = ApiRequest::new("cluster.order", &json!({ "order": token }));
-        return match client.request(place, &ask).await? {
-            Ok(answer) => Ok(answer.ok("cluster.order")?),
-            Err(why) => Err(Failure::Unavailable(format!("node {id}: {why}"))),
-        };
+        let response = client
+            .request(position, &ApiRequest::of(&cluster::Order::new(token)))
+            .await?;
+        let response = response.map_err(|why| Failure::Unavailable(format!("node {id}: {why}")))?;
+        // A new cluster has no genesis until its first election, and the ledger's time jumps after an outage.
+        let is_temporary = matches!(response.code(), "no_leader" | "expired" | "busy");
+        if !is_temporary || !poll.again().await {
+            return Ok(response.parse(cluster::Order::NAME)?);
+        }
+        notice.on(&format!("node {id}: {}", response.message()));
     }
-    Err(Failure::Unavailable(format!("node {id} did not respond")))
 }
 
 /// Waits until Raft's membership reflects the change.
-async fn wait(client: &Client, id: u64, place: Membership) -> Result<(), Failure> {
-    let started = Instant::now();
-    let waiting = WaitNotice::new();
+async fn wait(client: &Client, id: u64, goal: Membership) -> Result<(), Failure> {
+    let (poll, notice) = (Poll::new(PAUSE, PATIENCE), WaitNotice::new());
     loop {
-        let status = newest(client).await?;
-        // Until the change is committed, stopping a node may still stop the cluster.
-        if place.reached(&status, id) && status["changing"] != true {
+        // Until the change is committed, stopping a node may still stop the cluster. A node without a log knows no members at all.
+        if let Ok(leader::View { status, .. }) = leader::best_view(client).await
+            && goal.reached(&status, id)
+            && !status.changing
+            && !status.voters.is_empty()
+        {
             return Ok(());
         }
-        if started.elapsed() > PATIENCE {
+        if !poll.again().await {
             return Err(Failure::Unavailable(format!("node {id}: {ORDERED}")));
         }
-        waiting.on(&format!("node {id}: {ORDERED}"));
-        sleep(PAUSE).await;
+        notice.on(&format!("node {id}: {ORDERED}"));
     }
-}
-
-/// The newest status of all that answer: each node says what it knows, and one that was removed learns no more.
-async fn newest(client: &Client) -> Result<Value, Failure> {
-    let ask = ApiRequest::new("cluster.status", &json!({}));
-    let mut newest = None;
-    for answer in client.request_all(&ask).await? {
-        if let Ok(answer) = answer
-            && answer.is_ok()
-        {
-            let status = answer.body;
-            let leads = status["leader"] == status["node"];
-            // One that no majority answers knows least.
-            let rank = (
-                status["majority"] != false,
-                status["term"].as_u64(),
-                leads,
-                status["applied"].as_u64(),
-            );
-            if newest.as_ref().is_none_or(|(best, _)| rank > *best) {
-                newest = Some((rank, status));
-            }
-        }
-    }
-    newest
-        .map(|(_, status)| status)
-        .ok_or_else(|| Failure::Unavailable("no node responded".to_owned()))
 }
 
 async fn list(client: &Client, json: bool) -> Result<(), Failure> {
-    let status = newest(client).await?;
+    let status = leader::wait_briefly(client).await?.status;
     if json {
         let members = json!({
-            "leader": status["leader"], "majority": status["majority"],
-            "voters": status["voters"], "learners": status["learners"],
+            "leader": status.leader, "majority": status.majority,
+            "voters": status.voters, "learners": status.learners,
         });
         return client::print(&members, false);
     }
     let mut rows = Vec::new();
-    for (role, list) in [("voter", &status["voters"]), ("learner", &status["learners"])] {
-        for id in list.as_array().into_iter().flatten() {
-            let leads = if *id == status["leader"] { "leads" } else { "" };
+    for (role, list) in [("voter", &status.voters), ("learner", &status.learners)] {
+        for id in list {
+            let leads = if Some(*id) == status.leader { "leads" } else { "" };
             rows.push(vec![id.to_string(), role.to_owned(), leads.to_owned()]);
         }
     }
     outln!("{}", table::render(&["node", "role", ""], &[true], &rows));
-    if status["majority"] == false {
-        let missing = status["missing"].as_array().into_iter().flatten();
-        let node = &status["node"];
-        missing
-            .filter_map(Value::as_str)
-            .for_each(|why| outln!("Node {node} isn't ready: {why}."));
+    if status.leader.is_none() {
+        for why in status.missing.iter().flatten() {
+            outln!("Node {} isn't ready: {why}.", status.node);
+        }
     }
     Ok(())
 }
@@ -406,8 +405,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_place_is_read_from_the_status() {
-        let status = json!({"voters": [1, 2], "learners": [3]});
+    fn a_nodes_membership_is_read_from_the_status() {
+        let status = leader::example_status(&json!({"voters": [1, 2], "learners": [3]}));
         let places = [Membership::Member, Membership::Voter, Membership::Gone];
         let reached = |id| places.map(|place| place.reached(&status, id));
         assert_eq!(reached(1), [true, true, false]);

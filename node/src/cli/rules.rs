@@ -4,16 +4,17 @@ use std::path::Path;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use gridseal_client::{ApiResponse, Client};
 use ledger::Genesis;
 use ledger::state::rules_version::NEWEST;
-use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
+use protocol::response::books::write;
+use protocol::response::node::status::{RulesStatus, Status};
 
 use super::Failure;
-use super::support::{admin, client};
+use super::support::poll::Poll;
+use super::support::{admin, client, leader};
 use server::base::config::Cluster;
 use server::base::seams::{Clock as _, SystemClock};
-use server::client::{ApiRequest, Client};
 use server::keys::identity::{self, os_entropy};
 use server::{errln, outln};
 
@@ -87,10 +88,10 @@ impl FirstRules {
     pub(super) async fn compare(&self, client: &Client) -> Result<(), Failure> {
         if let Some(asked) = self.rules {
             let known = known(client).await?;
-            if known["in_force"] != asked {
+            if known.in_force != asked {
                 errln!(
                     "--rules {asked} is for a new cluster; this one keeps rules {}.{}",
-                    known["in_force"],
+                    known.in_force,
                     hint(&known)
                 );
             }
@@ -108,60 +109,68 @@ impl Rules {
         let client = self.options.client(PATIENCE).await?;
         match self.action {
             Action::Show => {
-                let rules = known(&client).await?;
+                let rules = reported(leader::wait_briefly(&client).await?.status);
                 if self.options.json {
                     return client::print(&rules, false);
                 }
-                outln!("Rules {} are in force.{}", rules["in_force"], hint(&rules));
+                outln!("Rules {} are in force.{}", rules.in_force, hint(&rules));
             }
             Action::Adopt { rules } => {
                 let known = known(&client).await?;
-                let newest = &known["newest"];
-                if rules == 0 || newest.as_u64().is_some_and(|newest| newest < rules.into()) {
+                let newest = known.newest;
+                if rules == 0 || newest < rules {
                     return Err(Failure::Refused(format!(
                         "there are no rules {rules}: the node supports rules 1 to {newest}, and rules {} are in force",
-                        known["in_force"]
+                        known.in_force
                     )));
                 }
                 let answer = adopt(&client, &self.options.data, rules).await?;
                 if self.options.json {
-                    return client::print(&answer, false);
+                    return client::print(&answer.body, false);
                 }
-                let done = || format!("Rules {} are in force.", answer["rules"]);
-                outln!("{}", admin::pending_notice(&answer).unwrap_or_else(done));
+                match admin::pending_notice(&answer)? {
+                    Some(notice) => outln!("{notice}"),
+                    None => outln!("Rules {} are in force.", answer.decode::<write::Rules>()?.rules),
+                }
             }
         }
         Ok(())
     }
 }
 
-async fn adopt(client: &Client, data: &Path, rules: u32) -> Result<Value, Failure> {
+async fn adopt(client: &Client, data: &Path, rules: u32) -> Result<ApiResponse, Failure> {
     admin::submit(client, data, ledger::Action::AdoptRules { rules }).await
 }
 
-/// What a node says of the rules.
-async fn known(client: &Client) -> Result<Value, Failure> {
-    let answer = client
-        .call(0, &ApiRequest::new("cluster.status", &json!({})))
-        .await?;
-    Ok(answer.ok("cluster.status")?["rules"].clone())
+/// The rules according to a node that is up to date.
+async fn known(client: &Client) -> Result<RulesStatus, Failure> {
+    Ok(reported(leader::wait(client).await?.status))
+}
+
+/// The rules in a node's status. A node that reports none knows only version 1.
+fn reported(status: Status) -> RulesStatus {
+    status.rules.unwrap_or(RulesStatus {
+        in_force: 1,
+        newest: 1,
+        unknown_to: Vec::new(),
+    })
 }
 
 /// Advice on adopting newer rules; empty if there are none.
-pub(super) fn hint(rules: &Value) -> String {
-    let newest = &rules["newest"];
-    if newest.as_u64() <= rules["in_force"].as_u64() {
+pub(super) fn hint(rules: &RulesStatus) -> String {
+    let newest = rules.newest;
+    if newest <= rules.in_force {
         return String::new();
     }
-    let reason = match rules["in_force"] == 2 {
+    let reason = match rules.in_force == 2 {
         true => {
             " Newer rules are recommended: under rules 2, a buyer can be billed beyond its demand, and a worse priority can be served first."
         }
         false => "",
     };
-    match rules["unknown_to"].as_array() {
-        Some(nodes) if !nodes.is_empty() => {
-            let nodes: Vec<String> = nodes.iter().map(Value::to_string).collect();
+    match rules.unknown_to.as_slice() {
+        nodes @ [_, ..] => {
+            let nodes: Vec<String> = nodes.iter().map(u64::to_string).collect();
             format!(
                 "{reason} Rules {newest} can be adopted once these nodes run a build that supports them: {}.",
                 nodes.join(", ")
@@ -175,24 +184,19 @@ pub(super) fn hint(rules: &Value) -> String {
 
 /// Adopts these rules in a new cluster whose genesis, made by an earlier release, names none. If a voter is down, it returns advice instead.
 pub(super) async fn begin_with(client: &Client, data: &Path, rules: u32) -> Result<String, Failure> {
-    let started = Instant::now();
+    let poll = Poll::new(PAUSE, KNOWN);
     loop {
         let known = known(client).await?;
-        if known["in_force"].as_u64() >= Some(rules.into()) {
+        if known.in_force >= rules {
             return Ok(String::new());
         }
-        if known["unknown_to"].as_array().is_some_and(Vec::is_empty) {
+        if known.unknown_to.is_empty() {
             adopt(client, data, rules).await?;
             return Ok(String::new());
         }
-        if started.elapsed() > KNOWN {
-            return Ok(format!(
-                "Rules {} are in force.{}",
-                known["in_force"],
-                hint(&known)
-            ));
+        if !poll.again().await {
+            return Ok(format!("Rules {} are in force.{}", known.in_force, hint(&known)));
         }
-        sleep(PAUSE).await;
     }
 }
 
@@ -203,7 +207,11 @@ mod tests {
     #[test]
     fn the_hint_names_the_command_or_the_nodes_that_block_newer_rules() {
         let of = |in_force: u32, unknown_to: &[u64]| {
-            hint(&json!({ "in_force": in_force, "newest": 3, "unknown_to": unknown_to }))
+            hint(&RulesStatus {
+                in_force,
+                newest: 3,
+                unknown_to: unknown_to.to_vec(),
+            })
         };
         assert_eq!(of(3, &[]), "");
         assert!(of(2, &[]).contains("recommended"));

@@ -7,21 +7,21 @@ use std::path::Path;
 use std::time::Duration;
 
 use clap::Args;
-use serde_json::json;
+use gridseal_client::{ApiRequest, Client};
 use tokio::signal::unix::{SignalKind, signal};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::children::{Children, Recipe};
 use super::demo::live::{self, Live, LiveSwitch};
 use super::demo::market::{self, StreetMarket};
 use super::fault_controller::FaultController;
+use super::support::poll::Poll;
 use super::support::program_name::{as_called, quoted};
 use super::support::wait_notice::WaitNotice;
-use super::support::{cluster_file, local_nodes};
+use super::support::{cluster_file, leader, local_nodes};
 use super::{ClusterPaths, Failure, demo, rules};
 use server::base::config::{Cluster, SHIPPED, api_url};
 use server::base::output;
-use server::client::{ApiRequest, Client};
 use server::keys::identity;
 use server::{errln, outln};
 
@@ -307,12 +307,11 @@ fn lock(data: &Path) -> Result<File, Failure> {
 /// Waits until the ports are free, because the nodes of a killed `up` take a moment to exit. On timeout, the error names
 /// the port that is in use.
 async fn wait_for_ports(cluster: &Cluster, patience: Duration) -> Result<(), Failure> {
-    let started = Instant::now();
+    let poll = Poll::new(PAUSE, patience);
     while let Err(failure) = free_ports(cluster) {
-        if started.elapsed() > patience {
+        if !poll.again().await {
             return Err(failure);
         }
-        sleep(PAUSE).await;
     }
     Ok(())
 }
@@ -377,7 +376,7 @@ async fn readiness(
     ids: &[u64],
     waiting: &WaitNotice,
 ) -> Result<(Vec<usize>, Option<Failure>), Failure> {
-    let started = Instant::now();
+    let (started, poll) = (Instant::now(), Poll::new(PAUSE, READY));
     let mut members = Vec::new();
     let mut late = None;
     for node in 0..client.len() {
@@ -398,7 +397,7 @@ async fn readiness(
                 Err(silence) => silence,
             };
             waiting.on(&format!("a node is not ready: {said}"));
-            if started.elapsed() > READY {
+            if !poll.again().await {
                 let message = format!(
                     "not ready after {} s: {said}; see the nodes' logs",
                     READY.as_secs()
@@ -406,7 +405,6 @@ async fn readiness(
                 late.get_or_insert(Failure::Unavailable(message));
                 break;
             }
-            sleep(PAUSE).await;
         }
     }
     Ok((members, late))
@@ -414,24 +412,15 @@ async fn readiness(
 
 /// Whether a ready node reports that node `id` is not a member.
 async fn is_removed(client: &Client, id: u64) -> Result<bool, Failure> {
-    for node in 0..client.len() {
-        let is_ready = client.request(node, &ApiRequest::get("/readyz")).await?;
-        let status = client
-            .request(node, &ApiRequest::new("cluster.status", &json!({})))
-            .await?;
-        if let (Ok(ready), Ok(status)) = (is_ready, status)
-            && ready.is_ok()
-            && status.is_ok()
-        {
-            let lists = |of: &str| {
-                status.body[of]
-                    .as_array()
-                    .is_some_and(|ids| ids.contains(&json!(id)))
-            };
-            return Ok(!lists("voters") && !lists("learners"));
-        }
-    }
-    Ok(false)
+    let statuses = leader::views(client)
+        .await?
+        .into_iter()
+        .flatten()
+        .map(|view| view.status);
+    let best = statuses
+        .filter(|status| status.is_ready())
+        .max_by_key(leader::rank);
+    Ok(best.is_some_and(|status| !status.voters.contains(&id) && !status.learners.contains(&id)))
 }
 
 #[cfg(test)]

@@ -1,34 +1,33 @@
 //! What the nodes report about the network between them: broken links, round trips and elections.
 
-use serde_json::Value;
+use protocol::response::node::status::Status;
 
-use super::problems::{Problem, id, items};
+use super::problems::Problem;
 use crate::cli::Failure;
 
-/// A restart or a transfer of leadership explains fewer elections.
-const MANY_ELECTIONS: u64 = 3;
+/// The number of recent elections from which longer timeouts are suggested. Fewer may be due to restarts or transfers.
+const MANY_ELECTIONS: usize = 3;
 
-/// Each reporting node with a member of this kind that it can't reach, and why. That includes members that no cluster file lists.
-fn unreachable<'a>(statuses: &[&'a Value], kind: &str) -> Vec<(u64, u64, &'a str)> {
+/// The broken links to the members that `among` selects, as source, target and reason. That includes members that no cluster file lists.
+fn unreachable<'a>(statuses: &[&'a Status], among: fn(&Status) -> &[u64]) -> Vec<(u64, u64, &'a str)> {
     let mut links = Vec::new();
-    for status in statuses
-        .iter()
-        .copied()
-        .filter(|status| status["removed"] != true)
-    {
-        let members = items(&status["members"])
-            .filter(|member| items(&status[kind]).any(|node| *node == member["node"]));
+    for status in statuses.iter().copied().filter(|status| !status.removed) {
+        let members = status
+            .members
+            .iter()
+            .flatten()
+            .filter(|member| among(status).contains(&member.node));
         links.extend(
-            members.filter_map(|member| Some((id(status), id(member), member["unreachable"].as_str()?))),
+            members.filter_map(|member| Some((status.node, member.node, member.unreachable.as_deref()?))),
         );
     }
     links
 }
 
 /// The broken links to voters.
-pub(super) fn problems(statuses: &[&Value]) -> Vec<Problem> {
+pub(super) fn problems(statuses: &[&Status]) -> Vec<Problem> {
     let problem = |(from, to, why)| {
-        let remedy = match statuses.iter().any(|status| id(status) == to) {
+        let remedy = match statuses.iter().any(|status| status.node == to) {
             true => "both run, so check the peer address, firewalls and port forwarding".to_owned(),
             false => format!("start node {to}, repair its network, or remove it"),
         };
@@ -39,43 +38,46 @@ pub(super) fn problems(statuses: &[&Value]) -> Vec<Problem> {
             &remedy,
         )
     };
-    unreachable(statuses, "voters").into_iter().map(problem).collect()
+    unreachable(statuses, |status| &status.voters)
+        .into_iter()
+        .map(problem)
+        .collect()
 }
 
-/// As `2: 31 ms, 3: down`.
-pub(super) fn round_trips(status: &Value) -> String {
-    let links = items(&status["members"]).filter_map(|member| match member["unreachable"].is_string() {
-        true => Some(format!("{}: down", id(member))),
-        false => Some(format!(
-            "{}: {} ms",
-            id(member),
-            member["round_trip_ms"].as_u64()?
-        )),
-    });
+/// Formats the round-trip times to the other members, as in `2: 31 ms, 3: down`.
+pub(super) fn round_trips(status: &Status) -> String {
+    let links = status
+        .members
+        .iter()
+        .flatten()
+        .filter_map(|member| match member.unreachable.is_some() {
+            true => Some(format!("{}: down", member.node)),
+            false => Some(format!("{}: {} ms", member.node, member.round_trip_ms?)),
+        });
     links.collect::<Vec<_>>().join(", ")
 }
 
-/// What is worth knowing, but doesn't change the exit code.
-pub(super) fn notes(statuses: &[&Value]) -> Vec<String> {
-    let learners = unreachable(statuses, "learners").into_iter();
+/// Notes on learners and elections, which don't change the exit code.
+pub(super) fn notes(statuses: &[&Status]) -> Vec<String> {
+    let learners = unreachable(statuses, |status| &status.learners).into_iter();
     let learners =
         learners.map(|(from, to, why)| format!("node {from} can't reach node {to}, a learner ({why})"));
     learners.chain(elections(statuses)).collect()
 }
 
 /// Recent elections, and a timing that suits the links.
-fn elections(statuses: &[&Value]) -> Option<String> {
+fn elections(statuses: &[&Status]) -> Option<String> {
     let count = statuses
         .iter()
-        .filter_map(|status| status["recent_elections"].as_u64())
+        .filter_map(|status| status.recent_elections)
         .max()?;
     let heartbeat = statuses
         .iter()
-        .filter_map(|status| status["timing"]["heartbeat_ms"].as_u64())
+        .filter_map(|status| Some(status.timing?.heartbeat_ms))
         .min()?;
-    let members = statuses.iter().flat_map(|status| items(&status["members"]));
+    let members = statuses.iter().flat_map(|status| status.members.iter().flatten());
     let round_trip = members
-        .filter_map(|member| member["round_trip_ms"].as_u64())
+        .filter_map(|member| member.round_trip_ms)
         .max()
         .unwrap_or(0);
     let seen = format!("{count} election(s) in the last ten minutes");
@@ -100,12 +102,15 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::cli::support::leader::example_status;
 
-    fn status(elections: u64, round_trip: u64) -> Value {
-        json!({
-            "node": 1, "voters": [1, 2, 4], "learners": [5], "recent_elections": elections, "timing": {"heartbeat_ms": 100},
-            "members": [{"node": 1}, {"node": 2, "round_trip_ms": round_trip}, {"node": 4, "unreachable": "x"}, {"node": 5, "unreachable": "y"}],
-        })
+    fn status(elections: u64, round_trip: u64) -> Status {
+        let member = |node: u64, round_trip: Option<u64>, unreachable: Option<&str>| json!({"node": node, "key": "k", "peer": null, "round_trip_ms": round_trip, "unreachable": unreachable});
+        example_status(&json!({
+            "voters": [1, 2, 4], "learners": [5], "recent_elections": elections,
+            "timing": {"heartbeat_ms": 100, "election_min_ms": 300, "election_max_ms": 400},
+            "members": [member(1, None, None), member(2, Some(round_trip), None), member(4, None, Some("x")), member(5, None, Some("y"))],
+        }))
     }
 
     #[test]
@@ -116,7 +121,7 @@ mod tests {
             matches!(&problems(&[&status])[..], [only] if only.text.starts_with("Node 1 can't reach node 4, a voter (x): start"))
         );
         assert!(
-            problems(&[&status, &json!({"node": 4})])[0]
+            problems(&[&status, &example_status(&json!({"node": 4}))])[0]
                 .text
                 .contains("both run")
         );
@@ -124,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn many_elections_or_long_round_trips_get_a_timing() {
+    fn many_elections_or_long_round_trips_suggest_longer_timeouts() {
         let note = |count, round_trip| elections(&[&status(count, round_trip)]).expect("a note");
         assert_eq!(note(1, 1), "1 election(s) in the last ten minutes");
         assert!(note(3, 1).contains("heartbeat_ms = 200, election_min_ms = 600, election_max_ms = 800"));

@@ -1,32 +1,38 @@
 //! `gridseal status`: a summary of every node's state.
 
+mod leadership;
 mod links;
 mod problems;
 
 use std::path::PathBuf;
 use std::time::Duration;
 
+use billing::money::decimal;
 use clap::Args;
+use gridseal_client::{ApiRequest, ApiResponse, Client};
+use protocol::request::cluster;
+use protocol::response::node::status::{Actors, Status as NodeStatus};
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::timeout;
 
-use self::problems::{Problem, items};
-use super::support::{client, cluster_file};
+use self::problems::Problem;
+use super::support::poll::Poll;
+use super::support::{client, cluster_file, leader};
 use super::{Failure, table, text};
-use server::client::{ApiRequest, ApiResponse, Client};
 use server::outln;
 
 /// How long a node that is behind may apply nothing before it counts as stuck.
 const STUCK: Duration = Duration::from_secs(5);
-/// How long a node may take to notice that a peer is back.
+/// How long to wait for an election, or for a node to notice that a peer is back.
 const REPROBE: Duration = Duration::from_secs(4);
-/// Between two looks at it.
+/// The polling interval.
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// Show each node's status: leader, log position, certified blocks, alarms, free disk, round trips, and what its actors recomputed.
 ///
 /// Exit codes: 0 healthy; 1 an alarm, a key that isn't the registered one, [seal] settings that differ, or a wrong clock or ledger
-/// time; 3 a node did not respond, can't reach a voter, is stuck behind, has a hung disk, refuses new values, or was removed.
+/// time; 3 no leader is confirmed by a majority, or a node sent no readable response, isn't ready, can't reach a voter, is stuck behind,
+/// has a hung disk, refuses new values, or was removed.
 #[derive(Debug, Args)]
 pub(super) struct Status {
     /// Nodes to contact, as host:port or https://host:port; by default those of the cluster file.
@@ -42,18 +48,21 @@ pub(super) struct Status {
     credentials: client::Credentials,
 }
 
-/// What one node answered.
+/// One node's response.
 struct Report {
     address: String,
-    status: Result<Value, String>,
+    /// The body of a successful response. `--json` prints it unchanged, including fields that this build doesn't know.
+    body: Option<Value>,
+    /// The decoded body, or why there is none.
+    status: Result<NodeStatus, String>,
 }
 
 impl Status {
     pub(super) async fn run(self) -> Result<(), Failure> {
         let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
         let client = self.credentials.client(nodes, Duration::from_secs(2))?;
-        let reports = survey(&client).await?;
-        // Only the cluster file tells which node a silent address is.
+        let (reports, leadership) = survey(&client).await?;
+        // A node that doesn't respond can be identified only through the cluster file.
         let listed: Vec<u64> = match self.node.is_empty() {
             true => {
                 let (cluster, _) = cluster_file::find(self.cluster.as_deref())?;
@@ -64,14 +73,17 @@ impl Status {
         let statuses = statuses(&reports);
         let mut problems = problems::find(&statuses, &listed, &stuck(&client, &reports).await);
         problems.extend(links::problems(&statuses));
+        problems.extend(leadership);
         if self.json {
             let with_problems = |(place, report): (usize, &Report)| {
-                let mut json = report.to_json();
-                let node = json["status"]["node"].as_u64().or(listed.get(place).copied());
+                let node = report.status.as_ref().ok().map(|status| status.node);
+                let node = node.or(listed.get(place).copied());
                 let own = problems.iter().filter(|problem| Some(problem.node) == node);
-                json["problems"] = own.map(|problem| problem.text.as_str()).collect();
-                json["notes"] = notes(&Vec::from_iter(&report.status)).into();
-                json
+                report.to_json(
+                    own.map(|problem| problem.text.clone())
+                        .chain(report.unreadable())
+                        .collect(),
+                )
             };
             let list: Vec<Value> = reports.iter().enumerate().map(with_problems).collect();
             client::print(&Value::Array(list), false)?;
@@ -106,6 +118,9 @@ impl Status {
             for (node, why) in reports.iter().filter_map(Report::unready) {
                 outln!("Node {node} isn't ready: {why}.");
             }
+            for text in reports.iter().filter_map(Report::unreadable) {
+                outln!("{text}");
+            }
             for problem in &problems {
                 outln!("{}", problem.text);
             }
@@ -120,42 +135,45 @@ impl Status {
     }
 }
 
-fn ask() -> ApiRequest {
-    ApiRequest::new("cluster.status", &json!({})).local()
-}
-
-fn statuses(reports: &[Report]) -> Vec<&Value> {
+fn statuses(reports: &[Report]) -> Vec<&NodeStatus> {
     reports.iter().flat_map(|report| &report.status).collect()
 }
 
-/// Asks all nodes. If all answer and some report broken links, it asks again for a while: a node may just have started.
-async fn survey(client: &Client) -> Result<Vec<Report>, Failure> {
-    let started = Instant::now();
+/// Asks all nodes, and has a majority confirm the leader. Returns the reports and the problems with the leader. It retries for a few
+/// seconds while there are such problems, or broken links although all nodes respond, because a node may just have started.
+async fn survey(client: &Client) -> Result<(Vec<Report>, Vec<Problem>), Failure> {
+    let poll = Poll::new(4 * PAUSE, REPROBE);
     loop {
-        let answers = client.request_all(&ask()).await?;
-        let reports = answers.into_iter().enumerate().map(|(node, answer)| Report {
-            address: client.address(node).to_owned(),
-            status: status(answer),
-        });
-        let reports: Vec<Report> = reports.collect();
+        let responses = client
+            .request_all(&ApiRequest::of(&cluster::Status::new()).local())
+            .await?;
+        let reports = responses.into_iter().enumerate();
+        let reports: Vec<Report> = reports
+            .map(|(node, response)| Report::new(client.address(node), response))
+            .collect();
         let answered = statuses(&reports);
-        if answered.len() < reports.len()
-            || links::problems(&answered).is_empty()
-            || started.elapsed() > REPROBE
-        {
-            return Ok(reports);
+        let leadership = leadership::problems(&answered, confirmed_leader(client, &reports).await);
+        let is_reconnecting = answered.len() == reports.len() && !links::problems(&answered).is_empty();
+        if (leadership.is_empty() && !is_reconnecting) || !poll.again().await {
+            return Ok((reports, leadership));
         }
-        sleep(4 * PAUSE).await;
     }
 }
 
+/// The leader that the best-informed node names, if a majority confirms it.
+async fn confirmed_leader(client: &Client, reports: &[Report]) -> Option<u64> {
+    let statuses = reports
+        .iter()
+        .enumerate()
+        .filter_map(|(position, report)| Some((position, report.status.as_ref().ok()?)));
+    let (position, best) = statuses.max_by_key(|(_, status)| leader::rank(status))?;
+    leader::confirm(client, position, best).await?.status.leader
+}
+
 /// A row for each voter of the log that the cluster file lacks.
-fn unasked_voters(statuses: &[&Value], listed: &[u64]) -> Vec<Vec<String>> {
-    let newest = statuses.iter().max_by_key(|status| status["applied"].as_u64());
-    let voters = newest
-        .into_iter()
-        .flat_map(|status| items(&status["voters"]))
-        .filter_map(Value::as_u64);
+fn unasked_voters(statuses: &[&NodeStatus], listed: &[u64]) -> Vec<Vec<String>> {
+    let newest = statuses.iter().max_by_key(|status| status.applied);
+    let voters = newest.into_iter().flat_map(|status| &status.voters);
     let unlisted = voters.filter(|node| !listed.is_empty() && !listed.contains(node));
     unlisted
         .map(|node| short_row([&node.to_string(), "not in the cluster file", "not asked"]))
@@ -166,34 +184,35 @@ fn short_row(cells: [&str; 3]) -> Vec<String> {
     cells.into_iter().chain([""; 10]).map(str::to_owned).collect()
 }
 
-/// The work of a node's actors; `None` for an older node, which doesn't report it.
-fn actors(actors: &Value) -> Option<String> {
-    let (seals, clearings) = (actors["seals"].as_u64()?, actors["clearings"].as_u64()?);
+/// Summarizes the work of a node's actors.
+fn actors(actors: Actors) -> String {
+    let (seals, clearings) = (actors.seals, actors.clearings);
     let count = |count: u64, noun: &str| format!("{count} {noun}{}", if count == 1 { "" } else { "s" });
-    let result = match actors["mismatch_at"].as_u64() {
+    let result = match actors.mismatch_at {
         Some(index) => format!(", MISMATCH at {index}"),
         None if (seals, clearings) == (0, 0) => String::new(),
         None => ", matched".to_owned(),
     };
     let (seals, clearings) = (count(seals, "seal"), count(clearings, "clearing"));
-    Some(format!(
-        "{seals}, {clearings}, lag {}{result}",
-        actors["lag"].as_u64()?
-    ))
+    format!("{seals}, {clearings}, lag {}{result}", actors.lag)
 }
 
-fn notes(statuses: &[&Value]) -> Vec<String> {
-    let notices = statuses.iter().flat_map(|status| items(&status["notices"]));
-    let mut notes: Vec<String> = notices.filter_map(Value::as_str).map(str::to_owned).collect();
+fn notes(statuses: &[&NodeStatus]) -> Vec<String> {
+    let mut notes: Vec<String> = statuses
+        .iter()
+        .flat_map(|status| &status.notices)
+        .cloned()
+        .collect();
     let mut seen = std::collections::BTreeSet::new();
     notes.retain(|note| seen.insert(note.clone()));
-    // This one is listed as a problem.
-    notes.retain(|note| statuses.iter().all(|status| status["refusing_values"] != **note));
+    // The reason for refusing values is already listed as a problem.
+    notes.retain(|note| {
+        statuses
+            .iter()
+            .all(|status| status.refusing_values.as_ref() != Some(note))
+    });
     notes.extend(links::notes(statuses));
-    if statuses
-        .iter()
-        .any(|status| status["unendorsed"].as_u64() > Some(0))
-    {
+    if statuses.iter().any(|status| status.unendorsed > Some(0)) {
         let note = "a change of voters or admins lacks its endorsement, so bills may not verify against the genesis; if this lasts, \
                     the admins run `gridseal member endorse`";
         notes.push(note.to_owned());
@@ -204,24 +223,20 @@ fn notes(statuses: &[&Value]) -> Vec<String> {
 /// The nodes that lack committed entries and apply none while they are watched.
 async fn stuck(client: &Client, reports: &[Report]) -> Vec<u64> {
     let statuses = || reports.iter().map(|report| report.status.as_ref().ok());
-    let committed = statuses()
-        .flatten()
-        .filter_map(|status| status["committed"].as_u64())
-        .max();
+    let committed = statuses().flatten().map(|status| status.committed).max();
     let watched = statuses().enumerate().map(|(place, first)| async move {
-        let first =
-            first.filter(|first| first["applied"].as_u64() < committed && first["removed"] != true)?;
+        let first = first.filter(|first| Some(first.applied) < committed && !first.removed)?;
         let progress = async {
-            loop {
-                sleep(PAUSE).await;
-                if let Ok(Ok(now)) = client.request(place, &ask()).await
-                    && now.body["applied"].as_u64() > first["applied"].as_u64()
-                {
+            // The timeout below ends the loop, and also interrupts a request that hangs.
+            let poll = Poll::new(PAUSE, Duration::MAX);
+            while poll.again().await {
+                let now = client.fetch_local_from(place, &cluster::Status::new()).await;
+                if now.is_ok_and(|now| now.applied > first.applied) {
                     return;
                 }
             }
         };
-        timeout(STUCK, progress).await.err().and(first["node"].as_u64())
+        timeout(STUCK, progress).await.is_err().then_some(first.node)
     });
     futures::future::join_all(watched)
         .await
@@ -233,29 +248,25 @@ async fn stuck(client: &Client, reports: &[Report]) -> Vec<u64> {
 fn verdict(reports: &[Report], problems: &[Problem]) -> Result<(), Failure> {
     for report in reports {
         if let Ok(status) = &report.status
-            && status["alarms"]
-                .as_array()
-                .is_some_and(|alarms| !alarms.is_empty())
+            && !status.alarms.is_empty()
         {
             return Err(Failure::Refused(format!(
                 "{} raised an alarm: {}",
-                report.address, status["alarms"]
+                report.address,
+                json!(status.alarms)
             )));
         }
     }
     for report in reports {
         match &report.status {
-            Ok(status) if status["removed"] == true || status["disk_hung"] == true => {}
+            Ok(status) if status.removed || status.disk_hung => {}
             Err(silence) => return Err(Failure::Unavailable(silence.clone())),
-            Ok(status) if status["majority"] == false => {
-                let leader = statuses(reports)
-                    .into_iter()
-                    .find(|other| other["leader"] == other["node"]);
+            Ok(status) if status.majority == Some(false) => {
+                let leader = statuses(reports).into_iter().find(|other| other.leads());
                 let message = match leader {
                     Some(leader) => format!(
                         "{}: this node is cut off from the leader, node {}",
-                        report.address,
-                        problems::id(leader)
+                        report.address, leader.node
                     ),
                     None => format!("{}: this node can't reach a majority", report.address),
                 };
@@ -269,87 +280,98 @@ fn verdict(reports: &[Report], problems: &[Problem]) -> Result<(), Failure> {
         .map_or(Ok(()), |problem| Err(problem.failure.clone()))
 }
 
-/// A node's own answer, or why there is none, in words.
-fn status(answer: Result<ApiResponse, String>) -> Result<Value, String> {
-    match answer? {
-        answer if answer.is_ok() => Ok(answer.body),
-        answer if answer.status == 401 => Err(format!(
-            "{}: 401 {}; pass --key FILE or a valid --token",
-            answer.node,
-            answer.code()
-        )),
-        answer => Err(format!("{}: {} {}", answer.node, answer.status, answer.code())),
-    }
-}
-
 impl Report {
-    fn to_json(&self) -> Value {
-        match &self.status {
-            Ok(status) => {
-                json!({"api": self.address, "status": status, "newest_block": status["newest_block"]})
+    fn new(address: &str, response: Result<ApiResponse, String>) -> Report {
+        let (status, body) = match response {
+            Ok(response) if response.is_ok() => (
+                response.decode().map_err(|error| error.to_string()),
+                Some(response.body),
+            ),
+            Ok(response) => {
+                let remedy = match response.status {
+                    401 => "; pass --key FILE or a valid --token",
+                    _ => "",
+                };
+                let refusal = format!("{address}: {} {}{remedy}", response.status, response.code());
+                (Err(refusal), None)
             }
-            Err(silence) => json!({"api": self.address, "error": silence}),
+            Err(silence) => (Err(silence), None),
+        };
+        Report {
+            address: address.to_owned(),
+            body,
+            status,
         }
     }
 
-    /// What keeps a node from being ready, and its id.
-    fn unready(&self) -> Option<(&Value, String)> {
-        let status = self
-            .status
-            .as_ref()
-            .ok()
-            .filter(|status| status["removed"] != true)?;
-        let missing = status["missing"].as_array()?.iter().filter_map(Value::as_str);
-        let missing = missing.collect::<Vec<_>>().join("; ");
-        (!missing.is_empty()).then_some((&status["node"], missing))
+    fn to_json(&self, problems: Vec<String>) -> Value {
+        let (api, notes) = (&self.address, notes(&Vec::from_iter(&self.status)));
+        match &self.status {
+            Ok(status) => json!({
+                "api": api, "status": self.body, "newest_block": status.newest_block, "problems": problems, "notes": notes,
+            }),
+            Err(error) => json!({"api": api, "error": error, "problems": problems, "notes": notes}),
+        }
+    }
+
+    /// The problem and its remedy, if the node's response can't be decoded.
+    fn unreadable(&self) -> Option<String> {
+        let why = self.status.as_ref().err().filter(|_| self.body.is_some())?;
+        Some(format!(
+            "A node's status is unknown ({}): check the address, and use a build that is at least as new as the node's.",
+            text::printable(why)
+        ))
+    }
+
+    /// The node's id and the reasons why it isn't ready, if there are any.
+    fn unready(&self) -> Option<(u64, String)> {
+        let status = self.status.as_ref().ok().filter(|status| !status.removed)?;
+        let missing = status.missing.as_ref()?.join("; ");
+        (!missing.is_empty()).then_some((status.node, missing))
     }
 
     fn row(&self) -> Vec<String> {
         let Ok(status) = &self.status else {
-            return short_row(["?", &self.address, "no answer"]);
+            let state = if self.body.is_some() {
+                "unreadable"
+            } else {
+                "no answer"
+            };
+            return short_row(["?", &self.address, state]);
         };
-        let figure = |value: &Value| match value {
-            Value::Null => "-".to_owned(),
-            Value::String(text) => text.clone(),
-            other => other.to_string(),
+        let or_dash = |cell: Option<String>| cell.unwrap_or_else(|| "-".to_owned());
+        let alarms = match status.alarms.is_empty() {
+            true => "none".to_owned(),
+            false => json!(status.alarms).to_string(),
         };
-        let alarms = match status["alarms"].as_array() {
-            Some(alarms) if !alarms.is_empty() => status["alarms"].to_string(),
-            _ => "none".to_owned(),
+        let role = match status.leader {
+            _ if status.removed => "removed",
+            _ if status.disk_hung => "disk hung",
+            None => "no leader",
+            Some(_) if status.leads() => "leader",
+            Some(_) => "follower",
         };
-        let role = match &status["leader"] {
-            _ if status["removed"] == true => "removed",
-            _ if status["disk_hung"] == true => "disk hung",
-            Value::Null => "no leader",
-            leader if *leader == status["node"] => "leader",
-            _ => "follower",
-        };
-        let newest = &status["newest_block"];
-        let certified = if newest["certified"] == true {
-            ", certified"
-        } else {
-            ""
-        };
-        let signatures = match &newest["signatures"] {
-            Value::Null => "-".to_owned(),
-            count => format!("{count}{certified}"),
-        };
+        let newest = status.newest_block.as_ref();
+        let signatures = newest.map(|block| match block.certified {
+            true => format!("{}, certified", block.signatures),
+            false => block.signatures.to_string(),
+        });
+        let free_bytes = status.host.as_ref().and_then(|host| host.disk_free_bytes);
+        let gigabytes = |bytes: u64| decimal((i128::from(bytes) + 50_000_000) / 100_000_000, 1) + " GB";
         vec![
-            figure(&status["node"]),
+            status.node.to_string(),
             self.address.clone(),
             role.to_owned(),
-            figure(&status["leader"]),
-            figure(&status["term"]),
-            figure(&status["applied"]),
-            figure(&status["committed"]),
-            figure(&newest["index"]),
-            signatures,
+            or_dash(status.leader.map(|leader| leader.to_string())),
+            status.term.to_string(),
+            status.applied.to_string(),
+            status.committed.to_string(),
+            or_dash(newest.map(|block| block.index.to_string())),
+            or_dash(signatures),
             alarms,
-            status["host"]["disk_free_bytes"]
-                .as_f64()
-                .map_or("-".to_owned(), |bytes| format!("{:.1} GB", bytes / 1e9)),
+            or_dash(free_bytes.map(gigabytes)),
             links::round_trips(status),
-            actors(&status["actors"]).unwrap_or_else(|| "-".to_owned()),
+            or_dash(status.actors.map(actors)),
         ]
     }
 }
@@ -359,25 +381,26 @@ mod tests {
     use super::*;
 
     fn reports(alarms: Value) -> Vec<Report> {
-        let status = json!({
-            "node": 1, "leader": 1, "term": 2, "applied": 9, "committed": 9, "alarms": alarms,
-            "newest_block": {"index": 8, "signatures": 3, "certified": true},
-            "actors": {"seals": 12, "clearings": 1, "lag": 2, "matched": true},
-        });
+        let zeros = ledger::Digest::ZERO;
+        let status = leader::example_status(&json!({
+            "alarms": alarms,
+            "newest_block": {
+                "index": 8, "signatures": 3, "certified": true, "count": 1, "root": zeros, "previous": zeros, "state": zeros, "digest": zeros,
+            },
+            "actors": {"seals": 12, "clearings": 1, "lag": 2, "matched": true, "mismatch_at": null},
+        }));
         vec![
             Report {
                 address: "a:1".to_owned(),
+                body: Some(json!(status)),
                 status: Ok(status),
             },
-            Report {
-                address: "b:2".to_owned(),
-                status: Err("b:2: refused".to_owned()),
-            },
+            Report::new("b:2", Err("b:2: refused".to_owned())),
         ]
     }
 
     #[test]
-    fn rows_are_complete_and_an_alarm_outweighs_silence() {
+    fn rows_are_complete_and_an_alarm_takes_precedence_over_an_unresponsive_node() {
         let calm = reports(json!([]));
         assert_eq!(
             calm[0].row(),

@@ -1,30 +1,30 @@
 //! Finds problems by comparing the nodes' `cluster.status` responses, and suggests remedies.
 //!
-//! Older builds lack most of the fields that are read here; nothing is concluded from a missing field.
+//! Older builds lack most of the fields that are read here; a check is skipped if its field is `None`.
 
-use serde_json::Value;
+use protocol::response::node::status::{SealSettings, Status};
 
 use crate::cli::Failure;
 
 /// A clock further than this from the majority's is wrong.
 const SKEW_MS: i64 = 10_000;
-/// An idle leader lets the ledger's time lag by a third of this.
+/// A ledger time further than this from the majority's clocks is wrong. An idle leader lets it lag by a third of this.
 const LAG_MS: i64 = 60_000;
 
-/// One thing to repair.
+/// A problem that makes `status` fail.
 #[derive(Debug)]
 pub(super) struct Problem {
     /// The node that has it, or that reports it.
     pub(super) node: u64,
     /// What is wrong, and the remedy.
     pub(super) text: String,
-    /// How the command ends.
+    /// The command's error if this is the first problem.
     pub(super) failure: Failure,
 }
 
 impl Problem {
     pub(super) fn new(node: u64, failure: fn(String) -> Failure, what: &str, remedy: &str) -> Problem {
-        // Parts of it are other nodes' words.
+        // The text may quote other nodes, which must not be able to send escape sequences to the terminal.
         let printable = |text: String| text.replace(char::is_control, " ");
         Problem {
             node,
@@ -35,17 +35,16 @@ impl Problem {
 }
 
 /// All problems of the nodes with these `statuses`. `listed` are the nodes of the cluster file, `stuck` those that apply no entries.
-pub(super) fn find(statuses: &[&Value], listed: &[u64], stuck: &[u64]) -> Vec<Problem> {
+pub(super) fn find(statuses: &[&Status], listed: &[u64], stuck: &[u64]) -> Vec<Problem> {
     let is_removed = |node: u64| {
-        statuses.iter().any(|status| {
-            (id(status) == node && status["removed"] == true)
-                || items(&status["former_members"]).any(|former| *former == node)
-        })
+        statuses
+            .iter()
+            .any(|status| (status.node == node && status.removed) || status.former_members.contains(&node))
     };
-    let members: Vec<&Value> = statuses
+    let members: Vec<&Status> = statuses
         .iter()
         .copied()
-        .filter(|status| !is_removed(id(status)))
+        .filter(|status| !is_removed(status.node))
         .collect();
     let reference = reference(&members);
     let mut problems = Vec::new();
@@ -57,14 +56,14 @@ pub(super) fn find(statuses: &[&Value], listed: &[u64], stuck: &[u64]) -> Vec<Pr
     problems.extend(members.iter().copied().find_map(refusing_values));
     // The sealing policy may come from a log entry that a lagging node lacks.
     let mut current = members.clone();
-    current.retain(|status| status["applied"] != 0 && !stuck.contains(&id(status)));
+    current.retain(|status| status.applied != 0 && !stuck.contains(&status.node));
     problems.extend(sealing(&current));
     problems.extend(
         reference
-            .filter(|status| !stuck.contains(&id(status)))
+            .filter(|status| !stuck.contains(&status.node))
             .and_then(lag),
     );
-    let is_stuck = |status: &&&Value| stuck.contains(&id(status)) && status["disk_hung"] != true;
+    let is_stuck = |status: &&&Status| stuck.contains(&status.node) && !status.disk_hung;
     problems.extend(
         members
             .iter()
@@ -73,7 +72,7 @@ pub(super) fn find(statuses: &[&Value], listed: &[u64], stuck: &[u64]) -> Vec<Pr
     );
     let mut asked: Vec<u64> = statuses
         .iter()
-        .map(|status| id(status))
+        .map(|status| status.node)
         .chain(listed.iter().copied())
         .collect();
     asked.sort_unstable();
@@ -86,13 +85,13 @@ pub(super) fn find(statuses: &[&Value], listed: &[u64], stuck: &[u64]) -> Vec<Pr
 }
 
 /// Lag and skew in one line.
-pub(super) fn time(statuses: &[&Value]) -> Option<String> {
-    let lag_ms = reference(statuses)?["time"]["lag_ms"].as_i64()?;
+pub(super) fn time(statuses: &[&Status]) -> Option<String> {
+    let lag_ms = reference(statuses)?.time.as_ref()?.lag_ms?;
     let skews = statuses.iter().filter_map(|status| {
-        let skew_ms = status["time"]["skew_ms"].as_i64()?;
+        let skew_ms = status.time.as_ref()?.skew_ms?;
         Some(format!(
             "node {} {}{}",
-            id(status),
+            status.node,
             if skew_ms <= -50 { '-' } else { '+' },
             span(skew_ms)
         ))
@@ -105,41 +104,43 @@ pub(super) fn time(statuses: &[&Value]) -> Option<String> {
 }
 
 /// Advice on newer rules. Nodes that have not applied the rules in force are ignored.
-pub(super) fn newer_rules(statuses: &[&Value]) -> Option<String> {
-    let started = statuses.iter().filter(|status| status["applied"] != 0);
-    let reported = started.map(|status| &status["rules"]);
-    let in_force = reported.clone().map(|rules| rules["in_force"].as_u64()).max()?;
-    reported
-        .filter(|rules| rules["in_force"].as_u64() == in_force)
-        .map(crate::cli::rules::hint)
-        .find(|hint| !hint.is_empty())
+pub(super) fn newer_rules(statuses: &[&Status]) -> Option<String> {
+    let in_force = statuses.iter().map(|status| status.rules_in_force()).max()?;
+    statuses
+        .iter()
+        .filter(|status| status.applied != 0 && status.rules_in_force() == in_force)
+        .filter_map(|status| Some((status.applied, crate::cli::rules::hint(status.rules.as_ref()?))))
+        .filter(|(_, hint)| !hint.is_empty())
+        .max_by_key(|(applied, _)| *applied)
+        .map(|(_, hint)| hint)
 }
 
-/// The ready node that knows most.
-fn reference<'a>(statuses: &[&'a Value]) -> Option<&'a Value> {
-    let knows = |status: &&Value| status["members"].is_array() && items(&status["missing"]).next().is_none();
+/// The ready node that has applied the most entries, with which the others are compared.
+fn reference<'a>(statuses: &[&'a Status]) -> Option<&'a Status> {
+    let knows = |status: &&Status| status.members.is_some() && status.is_ready();
     let informed = statuses.iter().copied().filter(knows);
-    informed.max_by_key(|status| (status["applied"].as_u64(), status["leader"] == status["node"]))
+    informed.max_by_key(|status| (status.applied, status.leads()))
 }
 
-fn refusing_values(status: &Value) -> Option<Problem> {
-    let why = status["refusing_values"].as_str()?;
+fn refusing_values(status: &Status) -> Option<Problem> {
+    let why = status.refusing_values.as_deref()?;
     Some(Problem::new(
-        id(status),
+        status.node,
         Failure::Unavailable,
         "refuses new values",
         why,
     ))
 }
 
-fn key(status: &Value, reference: &Value) -> Option<Problem> {
-    let (node, held) = (id(status), status["key"]["x"].as_str()?);
-    let Some(registered) = member(reference, node) else {
+fn key(status: &Status, reference: &Status) -> Option<Problem> {
+    let key = status.key.as_ref()?;
+    let (node, held) = (status.node, key.x.as_str());
+    let Some(registered) = reference.member(node) else {
         let remedy = format!("run `gridseal member add --id {node} --peer HOST:PORT --key {held}`");
         return Some(Problem::new(node, Failure::Refused, "is not a member", &remedy));
     };
-    let remedy = match status["key"]["revoked"] == true {
-        _ if registered["key"] == held => return None,
+    let remedy = match key.revoked {
+        _ if registered.key == held => return None,
         true => format!(
             "that key is revoked; restart the node if its node.key is already the registered one, else run `gridseal keys renew --id \
              {node}` on its machine, register the new key with `gridseal member key` and restart it"
@@ -152,32 +153,30 @@ fn key(status: &Value, reference: &Value) -> Option<Problem> {
     Some(Problem::new(node, Failure::Refused, what, &remedy))
 }
 
-fn hung_disk(status: &Value) -> Option<Problem> {
-    let wait_ms = status["disk_wait_ms"]
-        .as_i64()
-        .filter(|_| status["disk_hung"] == true)?;
-    let what = format!("has waited {} for its disk", span(wait_ms));
+fn hung_disk(status: &Status) -> Option<Problem> {
+    let wait_ms = status.disk_wait_ms.filter(|_| status.disk_hung)?;
+    let what = format!(
+        "has waited {} for its disk",
+        span(i64::try_from(wait_ms).unwrap_or(i64::MAX))
+    );
     let remedy = "it counts as failed until the disk responds, so stop no other node; check its volume and the kernel's log, or replace it";
-    Some(Problem::new(id(status), Failure::Unavailable, &what, remedy))
+    Some(Problem::new(status.node, Failure::Unavailable, &what, remedy))
 }
 
-fn skew(status: &Value) -> Option<Problem> {
-    let skew_ms = status["time"]["skew_ms"]
-        .as_i64()
-        .filter(|ms| ms.abs() > SKEW_MS)?;
+fn skew(status: &Status) -> Option<Problem> {
+    let skew_ms = status.time.as_ref()?.skew_ms.filter(|ms| ms.abs() > SKEW_MS)?;
     let what = format!(
         "has a clock that is {} the time that a majority's clocks have reached",
         offset(skew_ms)
     );
     let remedy = "synchronise the clocks of all nodes, with NTP for example";
-    Some(Problem::new(id(status), Failure::Refused, &what, remedy))
+    Some(Problem::new(status.node, Failure::Refused, &what, remedy))
 }
 
-fn lag(status: &Value) -> Option<Problem> {
-    let lag_ms = status["time"]["lag_ms"].as_i64().filter(|ms| ms.abs() > LAG_MS)?;
-    let blockers: Vec<String> = items(&status["time"]["jump_blocked_by"])
-        .map(Value::to_string)
-        .collect();
+fn lag(status: &Status) -> Option<Problem> {
+    let time = status.time.as_ref()?;
+    let lag_ms = time.lag_ms.filter(|ms| ms.abs() > LAG_MS)?;
+    let blockers: Vec<String> = time.jump_blocked_by.iter().map(u64::to_string).collect();
     let remedy = match &blockers[..] {
         _ if lag_ms < 0 => {
             "it never runs backwards, so it stands still until they reach it; check the clocks".to_owned()
@@ -192,77 +191,60 @@ fn lag(status: &Value) -> Option<Problem> {
         "has a ledger whose time is {} the majority's clocks",
         offset(-lag_ms)
     );
-    Some(Problem::new(id(status), Failure::Refused, &what, &remedy))
+    Some(Problem::new(status.node, Failure::Refused, &what, &remedy))
 }
 
 /// The nodes whose settings are not the most common ones.
-fn sealing(statuses: &[&Value]) -> Vec<Problem> {
-    let known = || statuses.iter().filter(|status| status["seal"].is_object());
-    let alike = |one: &Value| known().filter(|other| other["seal"] == one["seal"]).count();
-    let Some(usual) = known().rev().max_by_key(|status| alike(status)) else {
+fn sealing(statuses: &[&Status]) -> Vec<Problem> {
+    let known = || {
+        statuses
+            .iter()
+            .filter_map(|status| Some((status.node, status.seal?)))
+    };
+    let alike = |seal: &SealSettings| known().filter(|(_, other)| other == seal).count();
+    let Some((example, usual)) = known().rev().max_by_key(|(_, seal)| alike(seal)) else {
         return Vec::new();
     };
-    let settings = |status: &Value| {
-        let seal = &status["seal"];
-        format!("auto = {}, grace_epochs = {}", seal["auto"], seal["grace_epochs"])
-    };
-    let problem = |status: &&Value| {
+    let settings = |seal: SealSettings| format!("auto = {}, grace_epochs = {}", seal.auto, seal.grace_epochs);
+    let problem = |(node, seal)| {
         let what = format!(
-            "has [seal] {}, but node {} has {}",
-            settings(status),
-            id(usual),
+            "has [seal] {}, but node {example} has {}",
+            settings(seal),
             settings(usual)
         );
         let remedy = "sealing depends on which node leads; make [seal] the same in all cluster files and restart the nodes whose file \
                       changed";
-        Problem::new(id(status), Failure::Refused, &what, remedy)
+        Problem::new(node, Failure::Refused, &what, remedy)
     };
-    known()
-        .filter(|status| status["seal"] != usual["seal"])
-        .map(problem)
-        .collect()
+    known().filter(|(_, seal)| *seal != usual).map(problem).collect()
 }
 
-fn behind(status: &Value, all: &[&Value]) -> Problem {
-    let node = id(status);
-    let leader = all
-        .iter()
-        .find(|other| other["leader"] == other["node"] && id(other) != node);
-    let unreachable = leader.and_then(|leader| member(leader, node)?["unreachable"].as_str());
+fn behind(status: &Status, all: &[&Status]) -> Problem {
+    let node = status.node;
+    let leader = all.iter().find(|other| other.leads() && other.node != node);
+    let unreachable = leader.and_then(|leader| leader.member(node)?.unreachable.as_deref());
     let remedy = match unreachable {
         Some(why) => format!(
             "the leader reports \"{why}\"; check the network and its peer address; if it has moved, run `gridseal member address --id \
              {node} --peer HOST:PORT`; if it has lost its disk, remove it and add a node with a new id"
         ),
-        None if status["applied"].as_u64() < status["committed"].as_u64() => {
+        None if status.applied < status.committed => {
             "it has entries that it hasn't applied; unless it is sealing a large epoch, check its log and its disk".to_owned()
         }
         None => "no entries arrive; unless it is receiving a large snapshot, check its log, its disk, and that it is a member that the \
                  leader reaches"
             .to_owned(),
     };
-    let committed = all.iter().filter_map(|other| other["committed"].as_u64()).max();
+    let committed = all.iter().map(|other| other.committed).max();
     let what = format!(
         "is stuck at entry {} of {}",
-        status["applied"],
+        status.applied,
         committed.unwrap_or(0)
     );
     Problem::new(node, Failure::Unavailable, &what, &remedy)
 }
 
-pub(super) fn id(status: &Value) -> u64 {
-    status["node"].as_u64().unwrap_or(0)
-}
-
-pub(super) fn items(list: &Value) -> impl Iterator<Item = &Value> {
-    list.as_array().into_iter().flatten()
-}
-
-fn member(status: &Value, node: u64) -> Option<&Value> {
-    items(&status["members"]).find(|member| member["node"] == node)
-}
-
-/// As `3.0 days behind`.
+/// Formats a clock offset, as in `3.0 days behind`.
 fn offset(ms: i64) -> String {
     format!("{} {}", span(ms), if ms > 0 { "ahead of" } else { "behind" })
 }
@@ -276,18 +258,19 @@ fn span(ms: i64) -> String {
         .find(|(unit, _)| ms >= 2 * unit)
         .unwrap_or((1_000, "s"));
     let tenths = (ms + unit / 20) / (unit / 10);
-    format!("{}.{} {name}", tenths / 10, tenths % 10)
+    format!("{} {name}", billing::money::decimal(tenths.into(), 1))
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
+    use crate::cli::support::leader::example_status;
 
     fn healthy() -> Vec<Value> {
         let members: Vec<Value> = (1..=3)
-            .map(|node| json!({"node": node, "key": format!("k{node}")}))
+            .map(|node| json!({"node": node, "key": format!("k{node}"), "peer": null, "unreachable": null}))
             .collect();
         let status = |node: u64| {
             json!({
@@ -299,8 +282,12 @@ mod tests {
         (1..=3).map(status).collect()
     }
 
+    fn parsed(statuses: &[Value]) -> Vec<Status> {
+        statuses.iter().map(example_status).collect()
+    }
+
     fn texts(statuses: &[Value], stuck: &[u64]) -> String {
-        let problems = find(&Vec::from_iter(statuses), &[], stuck);
+        let problems = find(&Vec::from_iter(&parsed(statuses)), &[], stuck);
         let texts: Vec<String> = problems.into_iter().map(|problem| problem.text).collect();
         texts.join("\n")
     }
@@ -326,24 +313,24 @@ mod tests {
         let mut statuses = healthy();
         statuses[0]["rules"] = json!({"in_force": 1, "newest": 3, "unknown_to": []});
         statuses[0]["seal"]["auto"] = json!(true);
-        assert!(newer_rules(&[&statuses[0]]).is_some_and(|hint| hint.ends_with("adopt 3")));
+        assert!(newer_rules(&[&example_status(&statuses[0])]).is_some_and(|hint| hint.ends_with("adopt 3")));
         assert!(texts(&statuses, &[]).contains("[seal]"));
 
         statuses[1]["rules"] = json!({"in_force": 3, "newest": 3, "unknown_to": []});
-        assert_eq!(newer_rules(&Vec::from_iter(&statuses)), None);
+        assert_eq!(newer_rules(&Vec::from_iter(&parsed(&statuses))), None);
         assert!(!texts(&statuses, &[1]).contains("[seal]"));
 
         statuses[0]["applied"] = json!(0);
-        assert_eq!(newer_rules(&[&statuses[0]]), None);
+        assert_eq!(newer_rules(&[&example_status(&statuses[0])]), None);
         assert_eq!(texts(&statuses, &[]), "");
     }
 
     #[test]
-    fn lag_and_skew_are_shown_and_too_much_of_them_has_a_remedy() {
+    fn lag_and_skew_are_shown_and_large_values_are_problems() {
         let mut statuses = healthy();
         statuses[1]["time"]["skew_ms"] = json!(-3 * 86_400_000);
         assert_eq!(
-            time(&Vec::from_iter(&statuses)).expect("it is known"),
+            time(&Vec::from_iter(&parsed(&statuses))).expect("it is known"),
             "The ledger's time is 19.0 s behind the majority's clocks. Clock skew: node 1 +0.0 s, node 2 -3.0 days, node 3 +0.0 s."
         );
         assert!(texts(&statuses, &[]).starts_with("Node 2 has a clock that is 3.0 days behind"));
@@ -352,13 +339,13 @@ mod tests {
             (7_200_000, "remove node 3"),
             (-61_000, "stands still"),
         ] {
-            statuses[0]["time"] = json!({"lag_ms": lag_ms, "jump_blocked_by": [3]});
+            statuses[0]["time"] = json!({"lag_ms": lag_ms, "skew_ms": null, "jump_blocked_by": [3]});
             assert!(texts(&statuses, &[]).contains(part), "{part}");
         }
     }
 
     #[test]
-    fn a_stuck_node_is_told_apart_by_why_and_no_peer_writes_to_the_terminal() {
+    fn a_stuck_nodes_remedy_depends_on_the_cause_and_has_no_control_characters() {
         let mut statuses = healthy();
         statuses[2]["applied"] = json!(4);
         assert!(texts(&statuses, &[3]).starts_with("Node 3 is stuck at entry 4 of 9: it has entries"));

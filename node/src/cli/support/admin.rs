@@ -4,14 +4,16 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use gridseal_client::{ApiRequest, ApiResponse, Client};
 use ledger::Timestamp;
 use ledger::base::canonical::Canonical as _;
 use ledger::crypto::jws::base64url;
-use serde_json::{Value, json};
+use protocol::Call as _;
+use protocol::request::envelope::Submit;
+use protocol::response::books::write::{Pending, Written};
 
-use super::client;
+use super::{client, leader};
 use crate::cli::Failure;
-use server::client::{ApiRequest, Client};
 use server::keys::identity::{self, sign_envelope};
 
 /// How long a signed change stays valid.
@@ -48,18 +50,12 @@ pub(in crate::cli) async fn submit(
     client: &Client,
     data: &Path,
     action: ledger::Action,
-) -> Result<Value, Failure> {
+) -> Result<ApiResponse, Failure> {
     let genesis = identity::load_genesis(data)?;
     let key = identity::read_key(&identity::admin_key_path(data))?;
-    let answer = client
-        .call(0, &ApiRequest::new("cluster.status", &json!({})))
-        .await?;
-    let now = answer
-        .now
-        .ok_or_else(|| Failure::Broken(format!("{} didn't report the ledger's time", answer.node)))?;
-    let status = answer.ok("cluster.status")?;
-    if status["cluster"] != json!(genesis.cluster().to_string()) {
-        let (here, there) = (genesis.cluster(), &status["cluster"]);
+    let view = leader::wait(client).await?;
+    let (here, there) = (genesis.cluster(), view.status.cluster.0);
+    if here != there {
         return Err(Failure::Usage(format!(
             "{} belongs to cluster {here}, but the nodes belong to {there}",
             data.display()
@@ -70,22 +66,26 @@ pub(in crate::cli) async fn submit(
     let send = async |now: u64| {
         let not_after = Timestamp::ZERO.plus(now.saturating_add(LIFETIME_MS));
         let envelope = sign_envelope(&key, genesis.cluster(), nonce, not_after, action.clone());
-        let body = json!({"envelope": base64url(&envelope.to_bytes())});
-        client.call(0, &ApiRequest::new("envelope.submit", &body)).await
+        let request = Submit::new().envelope(base64url(&envelope.to_bytes()));
+        client.call(view.position, &ApiRequest::of(&request)).await
     };
-    let mut answer = send(now).await?;
-    // The node that told the time was behind, or the time has jumped since.
-    if let ("expired", Some(now)) = (answer.code(), answer.now) {
-        answer = send(now).await?;
+    let mut response = send(view.now).await?;
+    // The ledger's time has jumped since the node reported it.
+    if let ("expired", Some(now)) = (response.code(), response.now) {
+        response = send(now).await?;
     }
-    Ok(answer.ok("envelope.submit")?)
+    response.clone().parse::<Written>(Submit::NAME)?;
+    Ok(response)
 }
 
 /// What to tell an admin whose signature was recorded without completing the change; `None` if the change was made.
-pub(in crate::cli) fn pending_notice(answer: &Value) -> Option<String> {
-    let digest = answer["pending"].as_str()?;
-    Some(super::program_name::as_called(&format!(
-        "Signed, but not in force yet: {} more admin(s) must run the same command, or: gridseal approve {digest} --key data/admin.key",
-        answer["missing"]["admins"]
-    )))
+pub(in crate::cli) fn pending_notice(response: &ApiResponse) -> Result<Option<String>, Failure> {
+    if response.pending().is_none() {
+        return Ok(None);
+    }
+    let Pending { pending, missing, .. } = response.decode()?;
+    Ok(Some(super::program_name::as_called(&format!(
+        "Signed, but not in force yet: {} more admin(s) must run the same command, or: gridseal approve {pending} --key data/admin.key",
+        missing.admins
+    ))))
 }

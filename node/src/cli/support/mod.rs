@@ -5,6 +5,7 @@ pub(super) mod client;
 pub(super) mod cluster_file;
 pub(super) mod disk_source;
 pub(super) mod input_limit;
+pub(super) mod leader;
 pub(super) mod local_nodes;
 pub(super) mod ownership;
 pub(super) mod period;

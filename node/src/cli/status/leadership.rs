@@ -1,0 +1,61 @@
+//! Checks that every node follows the leader that a majority has confirmed.
+
+use protocol::response::node::status::Status;
+
+use super::problems::Problem;
+use crate::cli::Failure;
+use crate::cli::support::leader;
+
+/// The nodes that don't follow the `confirmed` leader, or are still catching up. A node that was removed, has a hung disk or knows
+/// that it lacks a majority is reported elsewhere.
+pub(super) fn problems(statuses: &[&Status], confirmed: Option<u64>) -> Vec<Problem> {
+    let problem = |status: &&Status| {
+        let (what, remedy) = if confirmed.is_none() || status.leader != confirmed {
+            (
+                "has no leader that a majority has confirmed",
+                "wait for the election; if this lasts, start the nodes that are down, or repair the network between them",
+            )
+        } else if leader::is_serving(status) {
+            return None;
+        } else {
+            (
+                "hasn't caught up since its start",
+                "wait until it has before you stop another node",
+            )
+        };
+        Some(Problem::new(status.node, Failure::Unavailable, what, remedy))
+    };
+    statuses
+        .iter()
+        .filter(|status| !status.removed && !status.disk_hung && status.majority != Some(false))
+        .filter_map(problem)
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_a_ready_node_that_follows_the_confirmed_leader_is_healthy() {
+        let unconfirmed = Some("node 1 has no leader that a majority has confirmed");
+        for (fields, confirmed, expected) in [
+            (json!({"missing": []}), Some(1), None),
+            (json!({"missing": ["alarm: x"], "alarms": ["x"]}), Some(1), None),
+            (json!({"missing": []}), None, unconfirmed),
+            (json!({"missing": []}), Some(2), unconfirmed),
+            (json!({"leader": null, "majority": true}), None, unconfirmed),
+            (
+                json!({"missing": ["x"]}),
+                Some(1),
+                Some("node 1 hasn't caught up since its start"),
+            ),
+        ] {
+            let found = problems(&[&leader::example_status(&fields)], confirmed).pop();
+            let expected = expected.map(|text| Failure::Unavailable(text.to_owned()));
+            assert_eq!(found.map(|problem| problem.failure), expected, "{fields}");
+        }
+    }
+}

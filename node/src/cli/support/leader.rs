@@ -1,0 +1,188 @@
+//! Finds a leader that a majority has confirmed, for `status` and the admin commands.
+//!
+//! A node's status alone proves nothing: a restarted node names the leader that it had before, and a node that has lost its leader
+//! takes seconds to notice. A linearizable read does, because it succeeds only after a majority has acknowledged the leader.
+
+use std::time::Duration;
+
+use gridseal_client::{ApiRequest, ApiResponse, Client, Error};
+use protocol::Call as _;
+use protocol::request::cluster;
+use protocol::response::node::status::Status;
+use tokio::time::timeout;
+
+use super::poll::Poll;
+use super::wait_notice::WaitNotice;
+use crate::cli::Failure;
+
+/// How long a command that needs a leader waits for one.
+const PATIENCE: Duration = Duration::from_secs(60);
+/// How long a command that also works without a leader waits for one.
+const ELECTION: Duration = Duration::from_secs(5);
+/// The timeout of one confirmation.
+const CONFIRMATION: Duration = Duration::from_secs(5);
+/// The polling interval.
+const PAUSE: Duration = Duration::from_millis(100);
+
+/// One node's response to `cluster.status`.
+#[derive(Debug)]
+pub(in crate::cli) struct View {
+    /// The node's position in the client.
+    pub(in crate::cli) position: usize,
+    pub(in crate::cli) status: Status,
+    /// The ledger's time on that node, in milliseconds.
+    pub(in crate::cli) now: u64,
+}
+
+impl View {
+    fn of(position: usize, response: Result<ApiResponse, String>) -> Result<View, Error> {
+        let response = response.map_err(Error::NoAnswer)?;
+        if matches!(response.status, 429 | 503) {
+            return Err(Error::NoAnswer(format!(
+                "{} answered {} {}",
+                response.node,
+                response.status,
+                response.code()
+            )));
+        }
+        let no_time = || Error::NoAnswer(format!("{} didn't report the ledger's time", response.node));
+        let now = response.now.ok_or_else(no_time);
+        Ok(View {
+            position,
+            status: response.parse(cluster::Status::NAME)?,
+            now: now?,
+        })
+    }
+}
+
+/// Asks all nodes for their status. The results are in the client's order.
+pub(in crate::cli) async fn views(client: &Client) -> Result<Vec<Result<View, Error>>, Failure> {
+    let responses = client
+        .request_all(&ApiRequest::of(&cluster::Status::new()))
+        .await?;
+    let responses = responses.into_iter().enumerate();
+    Ok(responses
+        .map(|(position, response)| View::of(position, response))
+        .collect())
+}
+
+/// Whether a node names a leader and has caught up since its start. Each alarm is also listed in `missing`, but is ignored here,
+/// because admins must be able to repair a cluster that has one.
+pub(in crate::cli) fn is_serving(status: &Status) -> bool {
+    let missing = status.missing.as_ref().map_or(0, Vec::len);
+    status.leader.is_some() && !status.removed && !status.disk_hung && missing <= status.alarms.len()
+}
+
+/// Orders nodes from the least to the best informed.
+pub(in crate::cli) fn rank(status: &Status) -> impl Ord + use<> {
+    let has_majority = status.majority != Some(false);
+    (
+        is_serving(status),
+        has_majority,
+        status.term,
+        status.leads(),
+        status.applied,
+    )
+}
+
+/// The view of the best-informed node that responds. Its leader is not confirmed.
+pub(in crate::cli) async fn best_view(client: &Client) -> Result<View, Failure> {
+    let views = views(client).await?.into_iter();
+    // Among errors, prefer one that may be temporary, so that the caller retries.
+    let best = views.max_by_key(|view| {
+        let is_temporary = matches!(view, Err(Error::NoAnswer(_)));
+        (view.as_ref().ok().map(|view| rank(&view.status)), is_temporary)
+    });
+    match best {
+        Some(Ok(view)) => Ok(view),
+        Some(Err(Error::NoAnswer(why))) => Err(Failure::Unavailable(format!("no node responded: {why}"))),
+        Some(Err(error)) => Err(error.into()),
+        None => Err(Failure::Usage("there are no nodes to contact".to_owned())),
+    }
+}
+
+/// Has a majority confirm the leader that the node at `position` named in `before`. Returns that node's view afterwards, which
+/// reflects every write acknowledged before this call, or `None` if the leader wasn't confirmed.
+pub(in crate::cli) async fn confirm(client: &Client, position: usize, before: &Status) -> Option<View> {
+    if !is_serving(before) {
+        return None;
+    }
+    let send = async |request| {
+        timeout(CONFIRMATION, client.request(position, &request))
+            .await
+            .ok()?
+            .ok()
+    };
+    // This read needs no token. The oldest nodes lack it, but all their reads are public.
+    let mut read = send(ApiRequest::of(&cluster::Voters::new())).await?.ok()?;
+    if read.status == 404 {
+        read = send(ApiRequest::of(&cluster::Blocks::new().limit(1)))
+            .await?
+            .ok()?;
+    }
+    if !read.is_ok() {
+        return None;
+    }
+    // The read may have waited for an election, in which case it confirmed another leader.
+    let after = View::of(position, send(ApiRequest::of(&cluster::Status::new())).await?).ok()?;
+    ((after.status.term, after.status.leader) == (before.term, before.leader)).then_some(after)
+}
+
+/// Waits for a confirmed leader, and returns the view of a node that is up to date.
+pub(in crate::cli) async fn wait(client: &Client) -> Result<View, Failure> {
+    let view = wait_within(client, PATIENCE).await?;
+    match view.status.leader {
+        Some(_) => Ok(view),
+        None => Err(Failure::Unavailable(no_leader(&view.status))),
+    }
+}
+
+/// Like [`wait`], for commands that also work without a majority. After a few seconds it returns the best view, with no leader.
+pub(in crate::cli) async fn wait_briefly(client: &Client) -> Result<View, Failure> {
+    wait_within(client, ELECTION).await
+}
+
+async fn wait_within(client: &Client, limit: Duration) -> Result<View, Failure> {
+    let (poll, notice) = (Poll::new(PAUSE, limit), WaitNotice::new());
+    loop {
+        let mut best = best_view(client).await;
+        let why = match &mut best {
+            Ok(view) => {
+                if let Some(confirmed) = confirm(client, view.position, &view.status).await {
+                    return Ok(confirmed);
+                }
+                view.status.leader = None;
+                no_leader(&view.status)
+            }
+            Err(Failure::Unavailable(why)) => why.clone(),
+            Err(_) => return best,
+        };
+        if !poll.again().await {
+            return best;
+        }
+        notice.on(&why);
+    }
+}
+
+fn no_leader(status: &Status) -> String {
+    let reason = status.missing.iter().flatten().next();
+    let reason = reason.map(|why| format!(" (node {}: {why})", status.node));
+    format!(
+        "the cluster has no leader that a majority has confirmed{}",
+        reason.unwrap_or_default()
+    )
+}
+
+/// A response for tests: the fields that every release sends, for a ready leader of three nodes, and then `fields`.
+#[cfg(test)]
+pub(in crate::cli) fn example_status(fields: &serde_json::Value) -> Status {
+    let zeros = ledger::Digest::ZERO;
+    let mut status = serde_json::json!({
+        "cluster": zeros, "state": zeros, "node": 1, "leader": 1, "term": 2, "applied": 9, "committed": 9,
+        "voters": [1, 2, 3], "learners": [], "alarms": [],
+    });
+    for (name, value) in fields.as_object().expect("an object") {
+        status[name] = value.clone();
+    }
+    serde_json::from_value(status).expect("a status")
+}
