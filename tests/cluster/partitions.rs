@@ -25,14 +25,21 @@ fn others(cluster: &Cluster, one: u64) -> Vec<u64> {
     cluster.ids().into_iter().filter(|&id| id != one).collect()
 }
 
+/// An election can outlast this timeout, so writes that must succeed are retried.
 const REQUEST: &str = "[timing]\nrequest_ms = 1500\n";
 
 #[test]
 fn a_leader_that_is_cut_off_answers_neither_writes_nor_reads_and_the_rest_goes_on() {
     let cluster = Plan::nodes(3).proxied().options(REQUEST).start();
-    cluster.ok(1, "balancing.addSettlement", &settlement(1, 10));
+    cluster
+        .persist(&[1], "balancing.addSettlement", &settlement(1, 10), "first")
+        .ok();
     let alone = cluster.leader(&[1, 2, 3]);
     let rest = others(&cluster, alone);
+    // The local read below needs this node to have applied the write.
+    eventually("the leader has the write", crate::common::cluster::SOON, || {
+        read(&cluster, alone).filter(Response::is_ok)
+    });
     cluster.cut_off(&[alone]);
 
     // The rest elects and books; the cut-off leader must not show the old state as the present one.
@@ -82,7 +89,9 @@ fn a_leader_that_is_cut_off_answers_neither_writes_nor_reads_and_the_rest_goes_o
 #[test]
 fn a_stopped_process_is_overtaken_and_never_shows_old_news_when_it_wakes() {
     let cluster = Plan::nodes(3).options(REQUEST).start();
-    cluster.ok(1, "balancing.addSettlement", &settlement(1, 1));
+    cluster
+        .persist(&[1], "balancing.addSettlement", &settlement(1, 1), "first")
+        .ok();
     for round in 2..=4 {
         let sleeper = cluster.leader(&[1, 2, 3]);
         cluster.pause(sleeper);
@@ -112,7 +121,9 @@ fn a_stopped_process_is_overtaken_and_never_shows_old_news_when_it_wakes() {
         });
         assert_eq!(energies(&answered), expected, "round {round}");
     }
-    cluster.ok(1, "balancing.sealEpoch", &json!({"epoch": 1}));
+    cluster
+        .persist(&[1], "balancing.sealEpoch", &json!({"epoch": 1}), "seal")
+        .ok();
     cluster.certified(&[1, 2, 3], 1);
 }
 

@@ -70,11 +70,9 @@ fn a_node_that_requires_a_certificate_gets_one_once_rules_4_are_adopted() {
     cluster.drop_log(&[1, 2]);
     std::fs::write(cluster.path("data/node-3/certified-only"), "").expect("the node's directory");
     cluster.spawn(3);
-    let notice = format!(
-        "refused a snapshot from node {}: it has no certificate",
-        cluster.leader(&[1, 2])
-    );
-    eventually(&notice, SOON, || {
+    eventually("node 3 refuses the leader's snapshot", SOON, || {
+        let leader = cluster.leader(&[1, 2]);
+        let notice = format!("refused a snapshot from node {leader}: it has no certificate");
         notices(&cluster, 3).contains(&notice).then_some(())
     });
     assert_eq!(checkpoints(&cluster, 3)["certified"], Value::Null);

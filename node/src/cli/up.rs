@@ -29,8 +29,8 @@ use server::{errln, outln};
 const READY: Duration = Duration::from_secs(60);
 /// How long a node may take before the others are asked whether it was removed.
 const REMOVED: Duration = Duration::from_secs(3);
-/// How long to wait for exiting nodes to release their ports.
-const PORTS: Duration = Duration::from_secs(3);
+/// How long to wait for exiting nodes to release their ports. A leader may spend five seconds on its handover.
+const PORTS: Duration = Duration::from_secs(7);
 /// The polling interval.
 const PAUSE: Duration = Duration::from_millis(50);
 /// How long the demonstration retries a call, which is longer than any election.
