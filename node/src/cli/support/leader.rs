@@ -115,7 +115,7 @@ pub(in crate::cli) async fn confirm(client: &Client, position: usize, before: &S
     };
     // This read needs no token. The oldest nodes lack it, but all their reads are public.
     let mut read = send(ApiRequest::of(&cluster::Voters::new())).await?.ok()?;
-    if read.status == 404 {
+    if read.code() == "unknown_action" {
         read = send(ApiRequest::of(&cluster::Blocks::new().limit(1)))
             .await?
             .ok()?;
