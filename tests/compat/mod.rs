@@ -27,6 +27,7 @@
 
 mod adopted;
 mod community;
+mod decoding;
 mod differences;
 mod documents;
 mod generate;

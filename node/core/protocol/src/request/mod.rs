@@ -20,6 +20,8 @@ pub mod market;
 pub mod meritorder;
 pub mod metering;
 pub mod settlement;
+#[cfg(test)]
+mod tests;
 
 use crate::spec::{Access, Call, Spec};
 

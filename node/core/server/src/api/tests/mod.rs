@@ -16,6 +16,7 @@ mod packed;
 mod parties;
 mod refusals;
 mod retries;
+mod round_trip;
 mod rules;
 mod schemas;
 mod signing;
@@ -355,8 +356,9 @@ impl Client {
     }
 
     fn send(&self, request: Request<Body>) -> Got {
+        let path = request.uri().path().to_owned();
         let answer = self.router.clone().oneshot(request);
-        paused_runtime().block_on(async {
+        let got = paused_runtime().block_on(async {
             let response = tokio::time::timeout(Duration::from_secs(60), answer)
                 .await
                 .expect("an answer")
@@ -370,7 +372,9 @@ impl Client {
                 headers: parts.headers,
                 body,
             }
-        })
+        });
+        round_trip::check(&path, &got);
+        got
     }
 
     fn raw(&self, method: &str, path: &str, headers: &[(&str, &str)], body: impl Into<Body>) -> Got {
