@@ -45,7 +45,7 @@ pub fn set_admins(input: &Input) -> Result<Action, InputError> {
 /// The action of `access.replaceKey`.
 pub fn replace_key(input: &Input) -> Result<Action, InputError> {
     let old = input.params.required("old", public_key)?;
-    // A script's `undefined` must not pass for "no successor", which can't be undone.
+    // Refuse the string `undefined` here: treating it as absent would permanently revoke the key without a successor.
     let new = match input.params.optional("new", |_| Ok(()))? {
         Some(()) => Some(input.params.required("new", public_key)?),
         None => None,
@@ -78,7 +78,7 @@ pub fn withdraw(input: &Input) -> Result<Action, InputError> {
 /// The action of `access.setLimits`.
 pub fn set_limits(input: &Input) -> Result<Action, InputError> {
     let params = &input.params;
-    // A script's `undefined` must not pass for "all keys".
+    // Refuse the string `undefined` here: treating it as absent would change the limits of all keys.
     let key = match params.optional("key", |_| Ok(()))? {
         Some(()) => Some(params.required("key", public_key)?),
         None => None,

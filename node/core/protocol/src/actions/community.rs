@@ -7,8 +7,7 @@ use ledger::model::record::Record;
 
 use crate::input::parse::{self, ParseError};
 use crate::input::{Input, InputError, Json};
-
-const ABOUT_RECORD: &str = "the canonical bytes of a record, in base64url";
+use crate::request::community::RECORD;
 
 /// The action of `community.record`.
 pub fn record(input: &Input) -> Result<Action, InputError> {
@@ -16,7 +15,7 @@ pub fn record(input: &Input) -> Result<Action, InputError> {
     let record = input.params.required("record", |json: &Json| {
         let record =
             base64url_decode(&parse::string(json)?).and_then(|bytes| Record::from_bytes(&bytes).ok());
-        record.ok_or_else(|| ParseError::Expected(ABOUT_RECORD.to_owned()))
+        record.ok_or_else(|| ParseError::Expected(RECORD.about.to_owned()))
     })?;
     Ok(Action::Record { asset, record })
 }

@@ -54,7 +54,7 @@ fn read_contract(params: &Params, id_seed: impl FnOnce() -> Vec<u8>) -> Result<N
     })
 }
 
-/// Returns what generated ids derive from. A retry with the same Idempotency-Key makes the same ids, or it would be another action.
+/// Returns the seed of generated ids. It must be the same for a retry, or the ledger would see a different action.
 pub type IdNonce<'a> = &'a dyn Fn() -> Nonce;
 
 /// The action of `contract.add`.

@@ -41,7 +41,7 @@ pub fn open(input: &Input) -> Result<Action, InputError> {
         imbalance_buy: price("imbalance_buy")?,
         imbalance_sell: price("imbalance_sell")?,
     };
-    // The ledger's refusal would count the gate in millionths.
+    // Checked here because the ledger's refusal would state the gate in millionths of an epoch.
     if terms.gate >= terms.horizon * u64::from(MILLION) {
         let expected = format!(
             "fewer epochs than the horizon of {}; the default is 1",
@@ -105,7 +105,7 @@ fn order(json: &Json) -> Result<Order, ParseError> {
 fn order_list(input: &Input, params: &Params) -> Result<OrderList, InputError> {
     const ORDERS: &str = r#"a list such as [{"side": "bid", "energy": 500, "price": 250000}]"#;
     let (market, epoch) = market_and_epoch(input, params)?;
-    // `list` takes `{}` for an empty list, which would cancel.
+    // Refuse `{}`: `list` would parse it as an empty list, which cancels the member's orders.
     let orders = |json: &Json| match json {
         Json::Object(fields) if fields.is_empty() => Err(ParseError::Expected(ORDERS.to_owned())),
         _ => list(ORDERS, order)(json),

@@ -4,6 +4,7 @@ use super::common::{MONTH, OFFSET};
 use crate::response::books::{community, run, write};
 
 shared! {
+    RECORD = ("record", STRING, "the canonical bytes of a record, in base64url");
     COMMUNITY = ("community", ID, "the community's asset, such as `street/community`");
     MEMBER = ("member", ID, "the member's asset, or its id within the community");
 }
@@ -23,7 +24,7 @@ request! {
     Record = "community.record" [Write] -> write::Written;
     required {
         community: String = COMMUNITY,
-        record: String = ("record", STRING, "the canonical bytes of a record, in base64url"),
+        record: String = RECORD,
     }
 }
 

@@ -102,7 +102,7 @@ macro_rules! batch {
     };
 }
 
-/// Declares constants for the parameters that several requests have.
+/// Declares constants for the parameters that are referred to more than once.
 macro_rules! shared {
     ($($constant:ident = $param:tt;)+) => {$(
         #[doc = param!(@doc $param)]

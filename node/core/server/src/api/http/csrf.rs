@@ -40,9 +40,10 @@ pub(crate) fn may_write_unsigned(
         (Some(origin), _) => is_own(origin),
         _ if get("sec-fetch-site").is_some() || !method.is_safe() => true,
         (None, Some(page)) => page.split('/').nth(2) == Some(host) && is_own(page),
-        // Every browser engine names Gecko. Programs that only claim to be Mozilla, such as PowerShell, don't.
+        // Every browser has "Gecko" in its User-Agent. Programs that only claim to be Mozilla, such as PowerShell, don't.
         (None, None) => {
-            // A rebound page can replace its user agent, but can't remove its language or add `Sec-Fetch-Mode`, as Node.js does.
+            // After DNS rebinding, a page can fake its User-Agent, but can't remove `Accept-Language`. Node.js sends that header too,
+            // but adds `Sec-Fetch-Mode`, which a page can't.
             let may_be_rebound = get("accept-language").is_some()
                 && get("sec-fetch-mode").is_none()
                 && !is_own_name(host_name(host), names);

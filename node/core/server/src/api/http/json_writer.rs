@@ -53,7 +53,7 @@ pub(crate) struct JsonWriter {
 
 impl JsonWriter {
     fn put(&mut self, value: &impl Serialize) {
-        // A vector takes everything, and whatever is shown has names that are strings.
+        // Serializing can't fail: the output is a vector, and all map keys are strings.
         let written = serde_json::to_writer(&mut self.text, value);
         debug_assert!(written.is_ok(), "{written:?}");
     }
@@ -97,7 +97,7 @@ impl JsonWriter {
     pub(crate) async fn flush_if_full(&mut self) -> Result<(), ApiError> {
         if self.text.len() >= CHUNK_BYTES {
             self.flush().await;
-            // Others wait for this thread.
+            // Yield, so that a long response doesn't starve other tasks on this thread.
             tokio::task::yield_now().await;
         }
         Ok(())
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_written_is_json_wherever_it_is_cut() {
+    async fn the_chunks_concatenate_to_valid_json() {
         let long = "[".repeat(CHUNK_BYTES / 3);
         let written = chunks(Box::new(|mut out| {
             async move {
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn no_more_is_written_than_is_taken() {
+    async fn the_writer_advances_only_as_chunks_are_read() {
         let rows = Arc::new(AtomicUsize::new(0));
         let counted = Arc::clone(&rows);
         let row = move |out: &mut JsonWriter, _| {
@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_answer_that_can_t_be_finished_ends_with_why() {
+    async fn a_failed_response_ends_with_its_error() {
         let broken = chunks(Box::new(|mut out| {
             async move {
                 out.item(&"x".repeat(CHUNK_BYTES));

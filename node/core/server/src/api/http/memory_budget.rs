@@ -43,7 +43,7 @@ impl MemoryBudget {
             return Permit::default();
         }
         let shares = u32::try_from(bytes / UNIT).map_or(self.all, |shares| shares.min(self.all));
-        // It is never closed.
+        // Acquiring can't fail, because the semaphore is never closed.
         Permit(Arc::clone(&self.shares).acquire_many_owned(shares).await.ok())
     }
 
@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn who_finds_no_room_waits_and_is_then_told_to_come_again() {
+    async fn an_exhausted_budget_makes_a_request_wait_and_then_fail_as_busy() {
         let budget = MemoryBudget::new(1 << 20);
         let half = budget.acquire_timeout(1 << 19).await.expect("room");
         let more = budget
