@@ -199,7 +199,7 @@ fn apply(c: &mut Criterion) {
             bench.iter_batched(
                 || {
                     let mut cluster = Cluster::new();
-                    // The meters are known already, as they are almost always.
+                    // Create the meters first, because in practice nearly all values are for existing meters.
                     cluster.act(Action::Settle {
                         settlements: settlements(size),
                     });
@@ -245,7 +245,7 @@ fn seal(c: &mut Criterion) {
         .flat_map(|assets| [(assets, 1), (assets, 2)])
     {
         group.throughput(Throughput::Elements(assets as u64));
-        // Setting up is what takes time: once a size, if it is asked for, then every run seals a copy.
+        // The set-up is slow, so it runs lazily and once for each size. Every iteration seals a copy.
         let settled = LazyCell::new(|| {
             let settled = Cluster::settled(assets, rules);
             let entry = settled.entry(Action::SealEpoch {

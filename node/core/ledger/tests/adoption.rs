@@ -22,7 +22,7 @@ fn adopt(cluster: &mut Cluster, rules: u32) -> Outcome {
 }
 
 #[test]
-fn rules_are_adopted_once_all_voters_know_them_and_never_taken_back() {
+fn rules_are_adopted_once_all_voters_support_them_and_never_downgraded() {
     let mut cluster = Cluster::new();
     for line in [
         "total load 1 5",
@@ -39,14 +39,14 @@ fn rules_are_adopted_once_all_voters_know_them_and_never_taken_back() {
             nodes: vec![1, 3]
         })
     );
-    // Nobody speaks for another node.
+    // Only a node's own key may announce which rules it supports.
     assert_eq!(say(&mut cluster, "knows 1 2"), "bad_signature");
     knows(&mut cluster, 1);
     knows(&mut cluster, 3);
     assert_eq!(code(&adopt(&mut cluster, 2)), "done");
     assert_eq!(cluster.ledger.rules(), 2);
     assert_eq!(code(&adopt(&mut cluster, 1)), "rules_go_forward");
-    // As release 0.2.0 answers, which these voters run.
+    // The refusal equals that of release 0.2.0, which these voters run.
     let figure = "rules".to_owned();
     assert_eq!(
         adopt(&mut cluster, 3).refusal(),
@@ -98,7 +98,7 @@ fn an_epoch_keeps_the_rules_of_its_first_seal() {
 }
 
 #[test]
-fn what_older_builds_cannot_know_stands_in_entries_of_a_higher_version() {
+fn newer_actions_use_a_higher_entry_version() {
     let mut cluster = Cluster::new();
     let mut entry = |action: Action| {
         let envelopes = vec![cluster.envelope(action)];
@@ -144,7 +144,7 @@ fn an_owner_whose_trade_is_out_of_range_is_held_though_nothing_was_booked() {
 }
 
 #[test]
-fn the_rule_after_an_empty_one_leaves_what_was_lived_alone() {
+fn a_rule_that_replaces_an_empty_one_does_not_change_booked_epochs() {
     let mut cluster = Cluster::with_rules(2);
     let from = |cluster: &mut Cluster, line: &str| match cluster.act(script::parse(line).expect("an action"))
     {
@@ -174,14 +174,14 @@ fn a_cluster_is_founded_with_the_rules_that_its_first_entry_names() {
         (Body::founding(named(2)), 3, 2),
         (Body::founding(named(1)), 1, 1),
         (Body::founding(plain.clone()), 1, 1),
-        // As such a build founds a cluster from a newer genesis file.
+        // The entry that an old build writes when it founds a cluster from a newer genesis file.
         (Body::Genesis { genesis: named(2) }, 1, 1),
     ] {
         let (bytes, mut ledger) = (first_entry(body), Ledger::new());
         let applied = ledger.apply_raw(1, &bytes);
         assert!(matches!(applied.outcome, Some(Outcome::Began { .. })));
         assert_eq!((bytes[0], ledger.rules()), (version, rules));
-        // Two leaders may both propose one; the second changes nothing.
+        // Two leaders may both propose a genesis entry; the second changes nothing.
         let again = ledger.apply_raw(2, &first_entry(Body::founding(named(2))));
         assert_eq!(
             (again.outcome.as_ref().map(code), ledger.rules()),

@@ -203,7 +203,7 @@ fn certify(cluster: &mut Cluster) {
 }
 
 #[test]
-fn only_what_is_aged_sealed_and_certified_is_evicted() {
+fn only_old_sealed_and_certified_epochs_are_evicted() {
     let mut cluster = Cluster::new();
     cluster.now = 900_000 * 100;
     let policy = EvictionPolicy {
@@ -255,7 +255,7 @@ fn only_what_is_aged_sealed_and_certified_is_evicted() {
         ..policy
     };
     assert_eq!(evictable(&cluster, &few), Some(3), "or too many statements");
-    // An epoch to come makes the others as old as the ledger's time does, not older.
+    // An epoch's age is capped by the ledger's time, so a value far in the future doesn't get the others archived.
     act(&mut cluster, "settle a 2000 1");
     let old = EvictionPolicy {
         after_epochs: 96,
@@ -294,7 +294,7 @@ fn evict(cluster: &mut Cluster, epoch: u64, name: &str) -> (Arc<ArchivedEpoch>, 
 }
 
 #[test]
-fn an_envelope_that_nobody_signed_brings_no_epoch_back() {
+fn a_forged_envelope_loads_no_archived_epoch() {
     let mut cluster = Cluster::new();
     act(&mut cluster, "settle a 1 5");
     act(&mut cluster, "epoch 1");
@@ -315,14 +315,14 @@ fn an_envelope_that_nobody_signed_brings_no_epoch_back() {
     let epoch = Epoch::new(1).expect("small");
     assert_eq!(needs(&signed), BTreeSet::from([epoch]));
     assert_eq!(needs(&forged), BTreeSet::new());
-    // It is refused while the epoch is away.
+    // The forged envelope is refused without loading the archived epoch.
     let outcome = cluster.submit(forged);
     assert_eq!(outcome.refusal(), Some(&Refusal::BadSignature {}));
     assert!(cluster.ledger.uncached_files(epoch).is_some());
 }
 
 #[test]
-fn what_can_not_leave_drives_out_nothing_younger() {
+fn an_unevictable_epoch_does_not_force_newer_ones_out() {
     let mut cluster = Cluster::new();
     for line in [
         "settle a 1 5, b 1 5, c 1 5",
@@ -341,7 +341,7 @@ fn what_can_not_leave_drives_out_nothing_younger() {
     };
     assert!(cluster.ledger.memory_usage().exceeds(3, 100));
     assert_eq!(cluster.ledger.evictable(&policy), None);
-    // Once it is corrected it is the oldest that leaves.
+    // After its correction, the oldest epoch is the next to be evicted.
     act(&mut cluster, "correct a 1");
     certify(&mut cluster);
     assert_eq!(cluster.ledger.evictable(&policy).map(Epoch::get), Some(1));
@@ -375,7 +375,7 @@ fn an_archived_epoch_leaves_nothing_of_its_contracts_labels_and_leaves_in_memory
 }
 
 #[test]
-fn what_is_shown_to_readers_is_bounded_by_its_statements() {
+fn the_read_cache_is_bounded_by_its_number_of_statements() {
     let mut cluster = Cluster::new();
     for epoch in 1..=2 {
         act(
@@ -436,7 +436,7 @@ fn an_epoch_counts_once_in_the_cache_and_not_after_it_is_loaded() {
 }
 
 #[test]
-fn a_copy_of_an_epoch_that_was_corrected_since_is_not_shown() {
+fn an_outdated_copy_of_a_corrected_epoch_is_not_served() {
     let mut cluster = Cluster::new();
     act(&mut cluster, "settle a 1 5");
     act(&mut cluster, "epoch 1");
@@ -447,7 +447,7 @@ fn a_copy_of_an_epoch_that_was_corrected_since_is_not_shown() {
     act(&mut cluster, "correct a 1");
     certify(&mut cluster);
     evict(&mut cluster, 1, "new");
-    // A reader began to read it before, and comes with it now.
+    // A slow reader now tries to cache the outdated version that it began to load earlier.
     assert_eq!(cluster.ledger.cache_archived(old, &its_files, 100).len(), 1);
     assert!(
         cluster
@@ -458,7 +458,7 @@ fn a_copy_of_an_epoch_that_was_corrected_since_is_not_shown() {
 }
 
 #[test]
-fn metered_statements_come_back_with_a_label_and_no_others_do() {
+fn archived_statements_have_a_label_exactly_if_they_are_metered() {
     let mut cluster = Cluster::new();
     for line in ["settle a 1 500", "contract k a->b 40 firm", "epoch 1"] {
         act(&mut cluster, line);

@@ -24,7 +24,7 @@ fn community(rng: &mut Rng) -> Community {
     let since = |rng: &mut Rng| if rng.chance(60) { 0 } else { rng.below(EPOCHS) };
     let mut things = Vec::new();
     for asset in 0..assets - 1 {
-        // Upstreams have higher numbers, so no order closes a cycle.
+        // Upstreams have higher numbers, so the rules form no cycle in whatever order they are applied.
         let up = |rng: &mut Rng| asset + 1 + rng.below(assets - asset - 1);
         let mut rules = VecDeque::new();
         for _ in 0..=rng.below(3) {
@@ -45,7 +45,7 @@ fn community(rng: &mut Rng) -> Community {
         for epoch in 0..EPOCHS {
             for label in ["day", "night"] {
                 let mut totals = VecDeque::new();
-                // The last one is right.
+                // Send some wrong totals first, which the final one replaces.
                 for _ in 0..rng.below(3) {
                     let (drawn, co2) = (rng.below(300), rng.below(200));
                     let sign = rng.pick(&["", "-"]);
@@ -257,6 +257,6 @@ fn check(seeds: std::ops::Range<u64>) {
 }
 
 #[test]
-fn neither_names_nor_order_nor_seals_change_a_line() {
+fn final_balances_do_not_depend_on_names_arrival_order_or_earlier_seals() {
     check(0..500);
 }

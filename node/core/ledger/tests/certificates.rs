@@ -57,7 +57,7 @@ fn a_proof_survives_json_and_verifies_offline() {
 }
 
 #[test]
-fn whatever_is_changed_breaks_its_part() {
+fn tampering_with_any_part_of_a_proof_fails_the_check_of_that_part() {
     let good = proof(&[1, 2, 3], true);
     let broken = |change: &dyn Fn(&mut Proof)| {
         let mut proof = good.clone();
@@ -138,7 +138,7 @@ fn whatever_is_changed_breaks_its_part() {
         broken(&|p| p.certificate.signatures[1].signature.truncate(9)),
         VerifyError::Signature { place: 1, .. }
     ));
-    // Another typ or alg, even if the signature fits it.
+    // A different `typ` or `alg` is refused, even with a matching signature.
     let other =
         |header: &str| broken(&|p| p.certificate.signatures[0].protected = base64url(header.as_bytes()));
     let key = public(&node_key(1));
@@ -160,7 +160,7 @@ fn only_keys_on_the_verifiers_list_count() {
         verify(&good, &trusted()[..2]),
         Err(VerifyError::Untrusted { node: 3 })
     );
-    // The list must be the very one of then: with a longer one, whoever is on it could vote alone.
+    // The trusted list must equal the block's voters. Otherwise any extra key on it could certify blocks alone.
     let mut more = trusted();
     more.push((9, public(&key(200))));
     let listed = VerifyError::Listed {
@@ -169,7 +169,7 @@ fn only_keys_on_the_verifiers_list_count() {
         listed: [9].into(),
     };
     assert_eq!(verify(&good, &more), Err(listed));
-    // In which order, and how often something stands in it, is nobody's business.
+    // Order and duplicates in the trusted list don't matter.
     let mut mixed = trusted();
     mixed.reverse();
     mixed.push(mixed[0]);
@@ -182,7 +182,7 @@ fn made_up(voters: Vec<Vec<Voter>>, signers: &[NodeId]) -> Proof {
 }
 
 #[test]
-fn one_node_that_makes_up_who_votes_proves_nothing() {
+fn one_node_cannot_certify_a_block_by_inventing_voters() {
     let voter = |node: NodeId| Voter {
         node,
         key: Some(public(&node_key(node))),
@@ -201,7 +201,7 @@ fn one_node_that_makes_up_who_votes_proves_nothing() {
         let broken = verify(&made_up(alone, &[1]), &trusted()).expect_err("one signs");
         assert!(matches!(broken, VerifyError::Listed { .. }), "{broken}");
     }
-    // Of two configurations one must be the list; then that one's quorum is needed, whatever the other is.
+    // In a joint configuration, one set must equal the trusted list, and that set's quorum is always required.
     let joint = |signers| verify(&made_up(vec![vec![voter(1)], all()], signers), &trusted());
     assert!(matches!(
         joint(&[1]),
@@ -225,9 +225,9 @@ fn a_voter_counts_only_with_the_key_that_it_has_in_the_list() {
         let broken = verify(&made_up(voters, signers), &trusted()).expect_err("no quorum of the list");
         assert!(matches!(broken, VerifyError::Quorum { .. }), "{broken}");
     };
-    // A stranger gives the list's nodes keys of his own in the other configuration.
+    // A forger lists the trusted node ids with its own keys in the second configuration.
     refused(vec![all(), vec![voter(1, 7), voter(2, 8)]], &[7, 8]);
-    // Nor does one node sign twice, with whatever keys.
+    // One node can't sign twice, even with different keys.
     let twice = verify(
         &made_up(vec![all(), vec![voter(1, 1), voter(2, 8)]], &[1, 2, 8]),
         &trusted(),
@@ -236,7 +236,7 @@ fn a_voter_counts_only_with_the_key_that_it_has_in_the_list() {
         matches!(twice, Err(VerifyError::Signature { place: 2, .. })),
         "{twice:?}"
     );
-    // One of them is named again and again, without a key.
+    // One voter is repeated several times without a key.
     let mut again = all();
     again.extend([Voter { node: 1, key: None }; 5]);
     refused(vec![again], &[1]);
@@ -244,7 +244,7 @@ fn a_voter_counts_only_with_the_key_that_it_has_in_the_list() {
 
 #[test]
 fn a_forged_quorum_of_other_keys_does_not_pass() {
-    // Whoever makes up voters and signs for them must also change the header's `voters`, and then nobody trusts the keys.
+    // A forger who invents voters must also change the header's `voters`, which then doesn't match the trusted keys.
     use ed25519_dalek::Signer;
     let mut forged = proof(&[1, 2], false);
     let keys: Vec<_> = (0..3u8).map(|i| key(210 + i)).collect();
@@ -304,14 +304,14 @@ fn revoked_keys_no_longer_sign() {
         .collect();
     assert_eq!(results, [None, Some("key_revoked"), None]);
     assert_eq!(applied.certified, [header.index]);
-    // Nor does its key come back under another name.
+    // A removed node's key can't be registered for another node.
     let taken = ledger::Action::RegisterNode {
         node: 8,
         key: public(&node_key(2)),
         peer: None,
     };
     assert_eq!(cluster.act(taken).refusal().map(|r| r.code()), Some("key_taken"));
-    // A rotated key signs what comes after; what came before was under the old one.
+    // After a rotation, the new key signs later blocks, and earlier blocks keep the old key.
     let new = key(140);
     let rotate = ledger::Action::RegisterNode {
         node: 3,
@@ -361,7 +361,7 @@ fn the_examples_of_rfc_8037() {
 }
 
 #[test]
-fn base64url_has_one_spelling() {
+fn only_canonical_base64url_is_accepted() {
     // RFC 4648 §10, without padding.
     for (bytes, text) in [
         ("", ""),

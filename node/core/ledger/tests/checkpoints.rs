@@ -56,7 +56,7 @@ fn the_digest_depends_on_neither_eviction_nor_restarts_nor_the_cache() {
 }
 
 #[test]
-fn every_changed_byte_is_noticed_or_only_names_other_files() {
+fn a_changed_snapshot_byte_is_detected_unless_it_only_affects_file_names() {
     let mut archiving = Archiving::default();
     archiving.ledger = traded().ledger;
     assert!(archiving.evict());

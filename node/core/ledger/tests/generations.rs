@@ -192,7 +192,7 @@ fn a_recovery_replaces_the_members_and_revokes_the_keys_of_the_others() {
 }
 
 #[test]
-fn only_an_admins_recovery_of_this_very_state_applies() {
+fn a_recovery_applies_only_if_an_admin_signed_it_for_this_exact_state() {
     let mut cluster = Cluster::new();
     let by_gateway = recovery(&cluster, 1, &[1], GATEWAY);
     assert_eq!(cluster.ledger.recover(&by_gateway), Err(Refusal::NotAdmin {}));

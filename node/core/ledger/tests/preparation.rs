@@ -22,7 +22,7 @@ fn act(cluster: &mut Cluster, line: &str) {
 }
 
 #[test]
-fn random_logs_book_the_same_however_far_they_are_prepared() {
+fn preparing_seals_in_advance_changes_no_result_of_random_logs() {
     let mut steps = 0;
     for seed in 0..300 {
         let log = if seed % 3 == 0 {
@@ -84,6 +84,6 @@ fn terms_that_keep_changing_are_not_prepared_again_and_again() {
         act(&mut cluster, &format!("total flat{n} 1 5"));
         work += prepare(&mut cluster.ledger, 100).iter().sum::<usize>();
     }
-    // Each value is hashed. Setting up after each contract would take 40,000.
+    // The work is about one hash for each value. Rebuilding the allocation after each contract would cost 40,000.
     assert!((200..300).contains(&work), "{work}");
 }

@@ -77,7 +77,7 @@ fn two_readings_a_month_apart_book_their_difference() {
 }
 
 #[test]
-fn what_is_not_newer_or_is_lower_changes_nothing() {
+fn a_stale_or_lower_reading_changes_nothing() {
     let mut cluster = cluster();
     read(&mut cluster, &format!("read m 500 at={DAY}"));
     read(&mut cluster, &format!("read m 700 at={}", 2 * DAY));
@@ -106,13 +106,13 @@ fn what_is_not_newer_or_is_lower_changes_nothing() {
         );
     }
     assert_eq!(cluster.booked.len(), booked);
-    // Without a time it is that of the ledger.
+    // A reading without a time gets the ledger's time.
     let (last, processed) = read(&mut cluster, "read m 700");
     assert_eq!((last.time.get(), processed), (31 * DAY, true));
 }
 
 #[test]
-fn a_counter_that_can_only_feed_in_says_what_it_fed_in() {
+fn the_register_of_a_pure_producer_is_booked_as_feed_in() {
     let mut cluster = cluster();
     act(&mut cluster, "rule pv to=house");
     read(&mut cluster, "read pv 0 at=0");
@@ -122,7 +122,7 @@ fn a_counter_that_can_only_feed_in_says_what_it_fed_in() {
 }
 
 #[test]
-fn the_last_reading_is_part_of_a_snapshot_and_of_nothing_before_the_first() {
+fn a_snapshot_stores_the_last_reading_only_once_there_is_one() {
     let mut cluster = cluster();
     act(&mut cluster, "settle m 1 5");
     assert_eq!(cluster.ledger.snapshot()[0], 4);
@@ -138,7 +138,7 @@ fn the_last_reading_is_part_of_a_snapshot_and_of_nothing_before_the_first() {
 
 /// Another meter's epochs are sealed and archived.
 #[test]
-fn archived_epochs_come_back_for_a_reading() {
+fn a_reading_loads_the_archived_epochs_that_it_spans() {
     let mut cluster = cluster();
     for epoch in 0..9 {
         act(&mut cluster, &format!("settle other {epoch} 5"));
@@ -157,7 +157,7 @@ fn archived_epochs_come_back_for_a_reading() {
     }
     while archiving.evict() {}
     assert_eq!(archiving.ledger.archived_epochs().count(), 9);
-    // A node applies several entries at once: what the second needs follows from the first.
+    // A node applies several entries at once, and the epochs that the second reading needs depend on the first.
     let entries: Vec<Entry> = cluster.log[before..]
         .iter()
         .map(|(_, bytes)| Entry::decode(bytes).expect("an entry"))

@@ -142,7 +142,7 @@ fn snapshots_of_every_version_are_read() {
 }
 
 #[test]
-fn an_auditor_who_was_replaced_learns_what_became_of_his_approval() {
+fn a_replaced_auditor_still_gets_the_outcome_of_a_retried_approval() {
     let mut cluster = Cluster::new();
     let line = |line: &str| script::parse(line).expect("an action");
     for setting in ["settle s 1 5", "audit s 1 a1"] {
@@ -158,7 +158,7 @@ fn an_auditor_who_was_replaced_learns_what_became_of_his_approval() {
 }
 
 #[test]
-fn the_running_digest_stands_for_all_that_came_before() {
+fn the_running_digest_covers_all_earlier_outcomes() {
     let after = |first: &str| {
         let mut cluster = Cluster::new();
         for line in [first, "settle b 1 5"] {
@@ -174,7 +174,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 150, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_snapshot_and_the_rest_of_the_log_is_the_whole_log(choices in choices(), cut in any::<prop::sample::Index>()) {
+    fn restoring_a_snapshot_and_replaying_the_rest_equals_a_full_replay(choices in choices(), cut in any::<prop::sample::Index>()) {
         let cluster = history(&choices);
         let (head, tail) = cluster.log.split_at(cut.index(cluster.log.len()));
         let (before, _) = replayed(Ledger::new(), head);
@@ -186,7 +186,7 @@ proptest! {
     }
 
     #[test]
-    fn exported_events_recreate_what_the_live_ones_made(choices in choices()) {
+    fn exported_events_rebuild_the_same_state_as_live_events(choices in choices()) {
         let cluster = history(&choices);
         let mut live = Memory::default();
         let (_, applied) = replayed(Ledger::new(), &cluster.log);
@@ -219,7 +219,7 @@ proptest! {
             prop_assert!(refused && applied.events.is_empty());
             prop_assert_eq!(cluster.ledger.assets().count(), assets);
         }
-        // It is alive.
+        // The ledger still accepts valid actions.
         cluster.now = cluster.ledger.now().get();
         let outcome = cluster.act(script::parse("settle alive 1 5").expect("an action"));
         prop_assert!(outcome.refusal().is_none());
@@ -230,13 +230,13 @@ proptest! {
     }
 
     #[test]
-    fn no_bytes_make_it_panic(entries in proptest::collection::vec(proptest::collection::vec(any::<u8>(), 0..300), 1..8)) {
+    fn arbitrary_bytes_cause_no_panic(entries in proptest::collection::vec(proptest::collection::vec(any::<u8>(), 0..300), 1..8)) {
         let mut cluster = Cluster::new();
         for mut bytes in entries {
             let _ = Ledger::restore(&bytes);
             let _ = Entry::decode(&bytes);
             cluster.apply_bytes(bytes.clone());
-            // With a good beginning they get further.
+            // Behind a valid header, the random bytes reach deeper into the decoder.
             let mut entry = Entry { at: Default::default(), body: Body::Tick {} }.encode();
             entry.pop();
             entry.append(&mut bytes);
@@ -246,7 +246,7 @@ proptest! {
 
     /// Mutates encoded actions and re-signs those that still decode. Every field gets unusual values; none escapes its bounds.
     #[test]
-    fn strange_actions_are_answered(
+    fn extreme_actions_get_an_outcome_without_a_panic(
         choices in choices(),
         damage in proptest::collection::vec((any::<prop::sample::Index>(), any::<u8>(), 0..4u8), 1..3),
     ) {
@@ -421,7 +421,7 @@ impl Memory {
 }
 
 #[test]
-fn a_snapshot_says_what_is_wrong_with_it() {
+fn an_invalid_snapshot_is_refused_with_its_reason() {
     let good = Cluster::new().ledger.snapshot();
     assert!(Ledger::restore(&good).is_ok());
     let mut version = good.clone();
@@ -493,7 +493,7 @@ fn under_rules_4_a_membership_entry_drops_only_revoked_voters() {
 }
 
 #[test]
-fn a_nonce_has_as_long_left_after_a_jump_as_before_it() {
+fn a_time_jump_preserves_the_remaining_lifetime_of_a_nonce() {
     let mut cluster = Cluster::new();
     let envelope = cluster.envelope(script::parse("settle pv 1 5").expect("an action"));
     cluster.submit(envelope.clone());
@@ -504,7 +504,7 @@ fn a_nonce_has_as_long_left_after_a_jump_as_before_it() {
     let (index, jump) = cluster.log.last().cloned().expect("the jump");
     assert_eq!(jump[0], 3, "older builds stop at it");
     assert_eq!(cluster.ledger.now().get(), cluster.now);
-    // Neither an index that was applied nor a jump into the past skips any time.
+    // A jump entry has no effect if its index was already applied, or if its time is in the past.
     let again = Entry {
         at: cluster.ledger.now().plus(1_000),
         body: Body::Jump {},

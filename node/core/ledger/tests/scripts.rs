@@ -15,7 +15,7 @@ use ledger::{Action, Applied, Body, Envelope, Epoch, Ledger, Outcome};
 use std::fmt::Write as _;
 
 #[test]
-fn scripts_answer_as_written() {
+fn golden_scripts_give_their_recorded_output() {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/scripts");
     let mut files: Vec<_> = std::fs::read_dir(folder)
         .expect("the scripts are here")
@@ -53,7 +53,7 @@ fn an_empty_batch_is_answered_and_books_nothing() {
 }
 
 #[test]
-fn a_page_of_a_journal_is_a_part_of_its_statements_and_says_how_many_of_all_are_sealed() {
+fn a_journal_page_has_a_slice_of_the_statements_and_the_overall_watermark() {
     let mut cluster = Cluster::new();
     for line in ["settle a 1 5, a 1 6, a 1 7", "epoch 1", "settle a 1 8"] {
         cluster.act(script::parse(line).expect("an action"));
@@ -231,7 +231,7 @@ impl Stage {
             "proof" => {
                 let (asset, epoch) = (words.parse("asset"), words.epoch());
                 let proof = self.cluster.ledger.proof(&asset, epoch, None).expect("a seal");
-                // A stranger who has the list of those who voted then.
+                // Verify as an outsider who has only the keys of that block's voters.
                 let voted = |(node, key): &(u64, _)| {
                     let mut voters = proof.voters.0[0].iter();
                     voters.any(|voter| voter.node == *node && voter.key == Some(*key))

@@ -21,7 +21,7 @@ fn reported(times: usize) -> Cluster {
 
 #[test]
 fn if_one_total_is_refused_none_is_booked() {
-    // 2^53 Wh: more than a statement takes back.
+    // The meter has reported 2^53 Wh, which is more than one statement can reverse.
     let mut cluster = reported(8_192);
     let applied = act(&mut cluster, "total other 7 5, meter 7 0, meter 8 1");
     let refusal = Refusal::OutOfRange {
@@ -34,9 +34,9 @@ fn if_one_total_is_refused_none_is_booked() {
 }
 
 #[test]
-fn a_total_may_go_on_from_the_one_before_it_in_the_batch() {
+fn a_total_is_checked_against_the_preceding_one_in_its_batch() {
     let mut cluster = reported(8_191);
-    // From what was reported to the second one it would be too far.
+    // Going straight to the second total would be out of range, but each of the two steps is in range.
     let line = format!("total meter 7 5 co2={MOST}, meter 7 5 co2=-{MOST}");
     let applied = act(&mut cluster, &line);
     assert_eq!(applied.answers[0].outcome.refusal(), None);

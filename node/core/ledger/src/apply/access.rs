@@ -114,7 +114,7 @@ impl Ledger {
             return Err(Refusal::UnknownKey {});
         }
         match new {
-            // Two admins must not become one by a replacement.
+            // Replacing a key must not merge two admins into one.
             Some(new) if new == old || is_listed(new) || self.is_taken_by_grants(new) => {
                 return Err(Refusal::KeyTaken {});
             }

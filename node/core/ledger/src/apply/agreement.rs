@@ -134,7 +134,7 @@ impl Ledger {
         }
         let first = contract.terms.valid_from.unwrap_or_default();
         let undated = agreement.is_some_and(|agreement| !agreement.is_dated());
-        // Nobody asked for the time between such a proposal and its confirmation.
+        // A proposal without a start date doesn't apply to the epochs before its confirmation.
         let valid_from = if undated {
             first.max(self.epoch_after(0))
         } else {

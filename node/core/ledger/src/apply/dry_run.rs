@@ -204,7 +204,7 @@ fn seal(mut copy: Ledger, epoch: Epoch) -> Result<Outstanding, Refusal> {
         outstanding.held_partners.extend(pairs);
     }
     for record in copy.contracts.records().iter() {
-        // A cancelled contract's deliveries await their reversal.
+        // Include a cancelled contract whose deliveries haven't been reversed yet.
         if record.served_in(epoch) || record.booked.get(epoch).is_some_and(|energy| energy != 0) {
             let terms = &record.contract.terms;
             for (asset, partner) in [(&terms.asset, &terms.partner), (&terms.partner, &terms.asset)] {

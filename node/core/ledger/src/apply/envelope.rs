@@ -22,7 +22,7 @@ impl Ledger {
         if self.genesis.is_none() {
             return Err(Refusal::NoGenesis {});
         }
-        // Whoever may no longer ask still learns what became of what he asked.
+        // A retry still gets its stored outcome if the signer has lost its rights since.
         let remembered = self.nonces.entries().contains_key(&envelope.id());
         if !remembered && !self.knows(&envelope.signer, &envelope.action) {
             return Err(self.refuse_stranger(envelope));

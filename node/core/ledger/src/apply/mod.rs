@@ -236,7 +236,7 @@ impl Ledger {
         let cost = self.affordable(&author, &envelope.action)?;
         let pending = self.access.pending(&digest, self.now);
         if deferral.is_some() && pending.is_none() {
-            // Refused now, before anything has changed, if the signer has too many.
+            // Refuse a signer with too many pending actions before anything changes.
             self.start_pending(envelope)?;
         }
         let authors = pending

@@ -49,7 +49,7 @@ impl Ledger {
 
     /// Changes the rules for all epochs without a seal, once all voters' builds support them.
     pub(crate) fn adopt_rules(&mut self, work: &mut ApplyContext, rules: u32) -> Result<Outcome, Refusal> {
-        // Refusals are hashed, and to a build without these rules they are out of range. While such a build votes, all must answer alike.
+        // Outcomes are hashed, so while an older build votes, every node must give that build's refusal, `out_of_range`.
         let is_known = |wanted: &Rules| {
             *wanted <= self.in_force.rules.max(Rules::Two) || self.unaware_of(rules).is_empty()
         };

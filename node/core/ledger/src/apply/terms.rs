@@ -40,7 +40,7 @@ impl Ledger {
             })
             .map(|(epoch, _)| *epoch)
             .next();
-        // In an archived epoch all are sealed but the root, which never is.
+        // In an archived epoch, every asset with statements is sealed, except the root.
         let booked = self.assets.links(asset).booked().filter(|_| asset != ROOT_HANDLE);
         let archived = booked.and_then(|_| {
             self.archived_epochs_of(asset, (Bound::Unbounded, Bound::Unbounded))

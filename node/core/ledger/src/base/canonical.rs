@@ -283,7 +283,7 @@ impl<'a> Decoder<'a> {
     /// [`DecodeError`] if the string is truncated or not valid UTF-8.
     pub fn shared_text(&mut self) -> Result<SmolStr, DecodeError> {
         let text = self.text()?;
-        // The newer one is last; a hit on the older one makes it the newer.
+        // The cache has two entries, with the most recently used one last.
         let hit = self
             .recent
             .iter()

@@ -44,7 +44,7 @@ impl<T: Clone> Chunks<T> {
     /// Appends an element.
     pub fn push(&mut self, element: T) {
         if self.len.is_multiple_of(PIECE) {
-            // The first piece grows as it must, for most lists are short.
+            // The first chunk grows on demand, because most lists are short.
             let room = if self.len == 0 { 1 } else { PIECE };
             push_sparingly(&mut self.pieces, Arc::new(Vec::with_capacity(room)));
         }
@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_list_keeps_its_elements_and_so_does_a_clone_of_it() {
+    fn a_chunked_list_and_its_clone_keep_their_elements() {
         let mut chunks = Chunks::default();
         let mut clones = Vec::new();
         for n in 0..3 * PIECE + 1 {

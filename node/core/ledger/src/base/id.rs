@@ -160,7 +160,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_have_bounds() {
+    fn ids_are_validated() {
         assert_eq!(check("", "x", false), Err(IdError::Empty { what: "x" }));
         assert_eq!(check(&"ä".repeat(128), "x", false), Ok(()));
         assert_eq!(

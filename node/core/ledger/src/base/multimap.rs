@@ -108,7 +108,7 @@ impl<T: Default> MultiMap<T> {
         let slot = self.slots.remove(handle)?;
         Some(match slot & FULL {
             0 => make(Some(slot)),
-            // It leaves a hole: lists are seldom taken out.
+            // The slot isn't reused, because lists are rarely removed.
             _ => std::mem::take(&mut self.full[(slot & !FULL) as usize]),
         })
     }
@@ -133,7 +133,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn they_are_a_map_of_lists(steps in prop::collection::vec((0u32..200, 0u32..1000, 0u8..10), 0..300)) {
+        fn it_behaves_like_a_map_of_lists(steps in prop::collection::vec((0u32..200, 0u32..1000, 0u8..10), 0..300)) {
             let (mut lists, mut map) = (MultiMap::default(), BTreeMap::<u32, Vec<u32>>::new());
             for (handle, number, what) in steps {
                 match what {

@@ -220,7 +220,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_is_a_map(handles in prop::sample::select(&[12, 24, 20_000][..]), steps in prop::collection::vec((prop::bool::weighted(0.7), 0u32..20_000, any::<u16>()), 0..300)) {
+        fn it_behaves_like_a_standard_map(handles in prop::sample::select(&[12, 24, 20_000][..]), steps in prop::collection::vec((prop::bool::weighted(0.7), 0u32..20_000, any::<u16>()), 0..300)) {
             let (mut paged, mut map) = (RadixMap::default(), BTreeMap::new());
             for (put, handle, value) in steps {
                 let handle = handle % handles;
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_that_was_taken_out_comes_back_as_new() {
+    fn a_removed_key_starts_again_with_the_default_value() {
         let mut paged = RadixMap::default();
         *paged.entry(7) = 1;
         assert_eq!(paged.remove(7), Some(1));

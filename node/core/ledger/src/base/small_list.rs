@@ -108,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lists_grow_in_place_then_elsewhere_and_keep_their_tally() {
+    fn lists_spill_from_inline_storage_to_the_heap_and_keep_their_tally() {
         let mut list: SmallList<u64> = SmallList::default();
         let sum = |numbers: &[u32]| numbers.iter().map(|n| u64::from(*n)).sum::<u64>();
         for number in (0..).take(2 * LONG) {

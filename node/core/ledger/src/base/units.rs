@@ -212,7 +212,7 @@ pub fn round_div(numerator: i128, denominator: i128) -> Option<i128> {
     }
     let (n, d) = (numerator.unsigned_abs(), denominator.unsigned_abs());
     let (quotient, remainder) = (n / d, n % d);
-    // remainder ≥ d − remainder says 2 × remainder ≥ d without the doubling.
+    // This tests 2 × remainder ≥ d without risking an overflow.
     let rounded = i128::try_from(if remainder >= d - remainder {
         quotient + 1
     } else {
@@ -320,7 +320,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn halves_go_away_from_zero() {
+    fn halves_round_away_from_zero() {
         for (n, d, r) in [
             (5, 2, 3),
             (-5, 2, -3),
@@ -378,7 +378,7 @@ mod tests {
     }
 
     #[test]
-    fn bounds_hold() {
+    fn out_of_range_values_are_refused() {
         assert!(Wh::new(MAX_FIGURE).is_ok() && Wh::new(MAX_FIGURE + 1).is_err());
         assert!(Epoch::new(EPOCHS - 1).is_ok() && Epoch::new(EPOCHS).is_err());
     }

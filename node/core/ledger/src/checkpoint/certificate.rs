@@ -193,9 +193,9 @@ impl Anchor {
         context: &'a Context,
         endorsements: &[Envelope],
     ) -> Result<Option<&'a Recovery>, CertificateError> {
-        // What a key endorsed before its revocation is in the ledger that knows of the revocation.
+        // Ignore received endorsements by revoked keys: this ledger already has those made before the revocation.
         let is_new = |envelope: &&Envelope| !self.revoked.contains(&envelope.signer);
-        // The node's own come first, so that a sender can't put others before them.
+        // The node's own endorsements come first, so that the sender's can't take precedence.
         let endorsements = self.endorsements.iter().chain(endorsements.iter().filter(is_new));
         let links = Links {
             endorsements: endorsements.cloned().collect(),

@@ -60,7 +60,7 @@ impl Frontier {
     /// Appends a leaf whose hash is known.
     pub fn push_leaf(&mut self, mut hash: Digest) {
         for _ in 0..self.len.trailing_ones() {
-            // As many peaks as `len` has bits, so each of its trailing ones has its peak.
+            // There is one peak for each set bit of `len`, so the pop always succeeds.
             let Some(left) = self.peaks.pop() else { break };
             hash = node(&left, &hash);
         }
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn leaves_and_nodes_are_hashed_as_they_are_written() {
+    fn leaf_and_node_hashes_match_their_definition() {
         let (left, right) = (Digest([0xab; 32]), Digest([0xcd; 32]));
         let hash = |parts: &[&[u8]]| Digest(Sha256::digest(parts.concat()).into());
         assert_eq!(leaf(&left), hash(&[&[0], &left.0]));

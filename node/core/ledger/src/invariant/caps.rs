@@ -17,7 +17,7 @@ impl InvariantChecker {
                 }
                 Event::Sealed(sealed) if sealed.seal.standing.is_some() => self.totals(sealed)?,
                 Event::Sealed(sealed) => {
-                    // Which merit order an older epoch has isn't known here once terms belong to epochs.
+                    // Skip the merit order check once terms vary by epoch, because the checker doesn't track their history.
                     if !self.dated {
                         self.turns(sealed)?;
                     }

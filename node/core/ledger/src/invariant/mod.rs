@@ -85,7 +85,7 @@ impl InvariantChecker {
         for event in &applied.events {
             match event {
                 Event::RuleSet { .. } => self.last_rule = applied.index,
-                // I4 looks at rules that are the same in all epochs.
+                // Disable invariant I4, whose check assumes that balancing rules are the same in all epochs.
                 Event::RuleSetFrom { .. } => self.last_rule = u64::MAX,
                 Event::Booked { statement } => {
                     touched.insert(statement.epoch);

@@ -97,7 +97,7 @@ impl Canonical for Entry {
             at: Canonical::decode(from)?,
             body: Canonical::decode(from)?,
         };
-        // There is one encoding, and older builds must not take what they don't know for garbage.
+        // The version byte must match the content, so that the encoding is unique and older builds recognise newer entries.
         if entry.version() == version {
             Ok(entry)
         } else {
@@ -164,7 +164,7 @@ impl Envelope {
             from.byte()
         };
         match head() {
-            // Settlements are many and long.
+            // Settlements are frequent and large, so skip decoding them.
             Ok(SETTLE | SETTLE_ROSTER) => VERSION,
             _ => Envelope::from_bytes(bytes).map_or(VERSION, |envelope| envelope.action.version()),
         }

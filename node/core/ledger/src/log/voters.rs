@@ -290,14 +290,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn quorums_of_the_specification() {
+    fn quorum_sizes_match_the_specification() {
         for (n, q) in [(1, 1), (2, 2), (3, 2), (4, 3), (5, 4), (6, 4), (7, 5)] {
             assert_eq!(quorum(n), q, "{n} voters");
         }
     }
 
     #[test]
-    fn a_node_has_the_address_that_was_named_last() {
+    fn the_latest_registered_address_of_a_node_wins() {
         let mut membership = Membership::default();
         for (peer, reached_at) in [("old:1", "old:1"), ("new:1", "new:1"), ("", "new:1")] {
             let peer = Some(peer.to_owned()).filter(|peer| !peer.is_empty());
@@ -309,10 +309,10 @@ mod tests {
     }
 
     #[test]
-    fn a_quorum_is_the_least_number_whose_overlap_is_honest() {
+    fn a_quorum_is_the_smallest_size_at_which_any_two_share_an_honest_voter() {
         for n in 1..=50usize {
             let b = (n - 1) / 3;
-            // Two quorums of q overlap in at least 2q − n voters; more than b of them must be there.
+            // Two quorums of q share at least 2q − n voters, which must exceed the b dishonest ones.
             let least = (1..=n).find(|q| 2 * q > n + b).expect("all n always suffice");
             assert_eq!(quorum(n), least, "{n} voters");
         }

@@ -274,7 +274,7 @@ impl Assets {
         (links.from, links.to) = (from.unwrap_or(NOBODY), to.unwrap_or(NOBODY));
         dated.set(valid_from, *links);
         let after = named(dated);
-        // Nearly all rules are the same in all epochs, and every settlement asks for one.
+        // Store a history only for rules that change, so that the lookup for each settlement stays fast.
         if dated.is_constant() {
             self.dated.remove(&handle);
         }

@@ -62,7 +62,7 @@ impl<T: PartialEq> ByEpoch<T> {
     /// Sets the value from an epoch on, replacing the values of later epochs.
     pub fn set(&mut self, from: Epoch, value: T) {
         self.values.retain(|(known, _)| *known < from);
-        // Clients say the same again and again.
+        // Clients often set an unchanged value, which needs no new entry.
         if self.values.last().is_none_or(|(_, last)| *last != value) {
             self.values.push((from, value));
         }
@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_value_holds_until_another_is_said_however_often_it_is_repeated() {
+    fn a_value_applies_until_it_changes_and_repeats_are_not_stored() {
         let epoch = |n| Epoch::new(n).expect("small");
         let mut terms = ByEpoch::always('a');
         for (from, value) in [(3, 'b'), (5, 'b'), (4, 'b'), (9, 'c'), (7, 'a'), (7, 'a')] {

@@ -401,7 +401,7 @@ impl Record {
         self.history.get_or_insert_with(|| {
             let cancelled = status == Status::Cancelled;
             Box::new(TermsHistory {
-                // Should its end ever be moved, it isn't served before that either.
+                // A cancelled contract is stored as suspended, so that moving its end doesn't activate it.
                 status: ByEpoch::always(if cancelled { Status::Suspended } else { status }),
                 end: cancelled.then(Epoch::default),
                 priority: ByEpoch::always(priority),

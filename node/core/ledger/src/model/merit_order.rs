@@ -86,7 +86,7 @@ pub fn take(
     };
     let energy = match terms.delivery {
         Delivery::AsAvailable => avail.min(cap),
-        // Rules 1 have no shares.
+        // Rules 1 serve a shared contract like a matched one.
         Delivery::Matched | Delivery::Shared { .. } => avail.min(room).min(cap),
         Delivery::Firm => cap,
     };

@@ -125,12 +125,12 @@ impl Reading {
                 drawn += energy;
                 co2 = tariff::co2(drawn);
             }
-            // A counter says what was drawn, but for one that can only feed in. Where the rule has both, a settlement above 0 is fed in.
+            // A register counts drawn energy unless the rule has only `to`. With both upstreams a positive amount is feed-in, so negate it.
             let consumption = if rule == [true, true] { -energy } else { energy };
             Settlement {
                 meter: meter.clone(),
                 epoch,
-                // Both are at most what a settlement may have.
+                // Energy and CO2 are within a settlement's limits, so the conversions succeed.
                 consumption: Wh::new(consumption).unwrap_or_default(),
                 label: LABELS_OF_READINGS[tariff].clone(),
                 co2eq: GramsCo2::new(co2 - before).unwrap_or_default(),
@@ -150,7 +150,7 @@ fn spread(flowed: [i128; 2], from: u64, to: u64, epoch_ms: u64) -> BTreeMap<(Epo
         let (tariff, ends) = tariff::at(time);
         let next = ((time / epoch_ms + 1) * epoch_ms).min(ends).min(to);
         passed[tariff] += i128::from(next - time);
-        // As much as belongs to the time that has passed, less what was given: so the last part makes it whole.
+        // Take the cumulative share of the elapsed time minus the earlier parts, so that the parts add up exactly.
         let part = flowed[tariff] * passed[tariff] / lasts[tariff] - given[tariff];
         given[tariff] += part;
         let epoch = Epoch::new(time / epoch_ms).unwrap_or_default();
@@ -167,7 +167,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn parts_add_up_and_each_tariff_has_its_own(
+        fn a_spread_reading_adds_up_in_total_and_for_each_tariff(
             flowed in 0i128..1 << 40,
             from in 0u64..1 << 40,
             lasts in 1u64..40 * 86_400_000,

@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn a_scope_is_written_as_it_is_read() {
+    fn a_scope_round_trips_through_text() {
         for text in ["*", "coop/", "meter-*", "coop/roof"] {
             assert_eq!(scope(text).to_string(), text);
         }

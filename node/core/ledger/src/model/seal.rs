@@ -358,7 +358,7 @@ pub fn close(opening: Opening<'_>, partners: &mut dyn Partners) -> Result<Closed
     }
 
     let (sealed, mut frontier) = (draft.total, draft.frontier);
-    // It is kept as long as the seal, and there are as many as assets.
+    // Free spare capacity, because every sealed asset keeps its Merkle frontier in memory.
     frontier.shrink();
     let (all_in, all_out) = (sealed.total_in(), sealed.total_out());
     let contracts = turns

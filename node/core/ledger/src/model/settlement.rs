@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn figures_reach_to_the_bound_and_no_farther() {
+    fn amounts_are_accepted_up_to_the_limit_and_refused_beyond_it() {
         for figure in [0, MAX_SETTLEMENT, -MAX_SETTLEMENT] {
             assert!(!beyond(figure), "{figure}");
         }

@@ -27,7 +27,7 @@ pub(crate) fn lasts(from: u64, to: u64) -> [u64; 2] {
 /// Splits a time span's energy into day and night parts that add up exactly.
 pub fn split(energy: i128, from: u64, to: u64) -> [i128; 2] {
     let [day, night] = lasts(from, to).map(i128::from);
-    // The larger remainder gets what is left; of two halves the day's.
+    // The odd watt-hour goes to the tariff with the larger remainder, and to the day tariff in a tie.
     let by_day = match day + night {
         0 => energy,
         all => round_div(energy * day, all).unwrap_or(energy),
@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn both_parts_are_what_is_split() {
+    fn the_day_and_night_parts_sum_to_the_total() {
         for energy in [-7, 0, 1, 2, 1000] {
             let parts = split(energy, 5 * HOUR, 7 * HOUR);
             assert_eq!(parts.iter().sum::<i128>(), energy);

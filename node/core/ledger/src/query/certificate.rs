@@ -296,7 +296,7 @@ fn verify_leaf(
 /// Checks that the verifier's list matches the voters, or one of their two configurations.
 fn check_list(index: u64, voters: &Voters, trusted: &[(NodeId, PublicKey)]) -> Result<(), VerifyError> {
     let trusted: BTreeSet<(NodeId, PublicKey)> = trusted.iter().copied().collect();
-    // In the order in which they are given: a voter that is named twice must not count twice.
+    // Keep the given order and any duplicates, so that a list that repeats a voter is detected.
     let keyed = |config: &[Voter]| -> Vec<(NodeId, PublicKey)> {
         config
             .iter()

@@ -224,7 +224,7 @@ impl Export {
             })
         });
         let looks_back = book.rules.is_some_and(Rules::looks_back);
-        // Where nothing is open, no statement needs to be looked at.
+        // Skip the statements of a fully sealed epoch, unless its rules need the sealed ones.
         let count = if book.open.is_empty() && !looks_back {
             0
         } else {
@@ -251,7 +251,7 @@ impl Export {
 
 /// Whether a statement of an asset's journal is past its watermark.
 fn is_open(book: &Book, asset: Handle, number: u32) -> bool {
-    // Numbers are in booking order, as the entries of a journal are.
+    // Statement numbers ascend in booking order, so comparing with the first unsealed one is enough.
     let first = || book.journals.get(asset)?.open_entries().first();
     asset != ROOT_HANDLE && book.open.contains(asset) && first().is_some_and(|first| *first <= number)
 }

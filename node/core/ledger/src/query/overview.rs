@@ -98,7 +98,7 @@ impl Ledger {
             open: book.open.len() - usize::from(book.open.contains(ROOT_HANDLE)),
             certified: book.sealed > 0 && self.certified() >= Some(book.newest_block),
         });
-        // One in which nothing was booked lies nowhere.
+        // An epoch without statements has nothing to load from the archive.
         let archived = self.archive.epochs.get(&epoch);
         let none = archived
             .is_none_or(|stored| stored.bitmap.is_empty())
@@ -211,7 +211,7 @@ impl Ledger {
         let (Some(book), Some(group)) = (self.book(epoch), self.assets.handle(group.as_str())) else {
             return Flows::default();
         };
-        // No asset has this number.
+        // An unused handle represents everything outside the group.
         let outside = u32::try_from(self.assets.records().len()).unwrap_or(Handle::MAX);
         let mut heads = SubgroupIndex {
             ledger: self,
@@ -220,17 +220,17 @@ impl Ledger {
             outside,
             known: RadixMap::default(),
         };
-        // What flowed between two, from the lesser handle to the greater.
+        // The flow between each pair of parties, positive from the lower handle to the higher.
         let mut pairs: Vec<((Handle, Handle), i128)> = Vec::new();
         let mut moved = RadixMap::<i128>::default();
         for stored in book.statements.iter() {
             let (from, to) = (heads.of(stored.from), heads.of(stored.to));
-            // What takes back flows back.
+            // A reversal needs no special case, because its sides are already swapped.
             let energy = i128::from(stored.energy);
             match from.cmp(&to) {
                 Ordering::Less => pairs.push(((from, to), energy)),
                 Ordering::Greater => pairs.push(((to, from), -energy)),
-                // One takes part, though nothing leaves it.
+                // An internal flow lists the party without adding to its volume.
                 Ordering::Equal => drop(moved.entry(from)),
             }
         }
@@ -242,7 +242,7 @@ impl Ledger {
             *moved.entry(*a) += energy.abs();
             *moved.entry(*b) += energy.abs();
         }
-        // The group and what is outside always have a name; then whoever moved most.
+        // Always list the group and the outside, followed by the parties with the largest volume.
         let is_named = |handle| handle == group || handle == outside;
         let mut parties: Vec<(bool, Reverse<i128>, Handle)> = moved
             .iter()

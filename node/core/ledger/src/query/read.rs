@@ -100,7 +100,7 @@ impl Ledger {
         let newest_first = |(a_booked, a): &(u64, &Asset), (b_booked, b): &(u64, &Asset)| {
             b_booked.cmp(a_booked).then_with(|| a.id.cmp(&b.id))
         };
-        // Whoever reads holds the ledger: of a million assets only those that are shown are put in order.
+        // The caller holds the ledger's lock, so sort only the assets that are returned.
         if let Some(last) = limit.checked_sub(1).filter(|last| *last < assets.len()) {
             assets.select_nth_unstable_by(last, newest_first);
         }
@@ -339,7 +339,7 @@ impl Ledger {
         let (mut before_in, mut before_out) = (0, 0);
         for (place, number) in journal.entries().iter().take(watermark).enumerate() {
             let stored = book.statements.get(*number);
-            // What takes back is less of what went the other way.
+            // A reversal is subtracted from the flow in the original direction.
             let (from, to, sign) = match stored.back {
                 false => (stored.from, stored.to, 1),
                 true => (stored.to, stored.from, -1),
@@ -427,7 +427,7 @@ impl Ledger {
         let range = epoch.map_or((Bound::Unbounded, Bound::Unbounded), |epoch| {
             (Bound::Included(epoch), Bound::Included(epoch))
         });
-        // Where nothing is sealed, nothing is late.
+        // Only an epoch with a seal can have late statements.
         let sealed = self.epochs.range(range).filter(|(_, book)| book.sealed > 0);
         for (epoch, book) in sealed {
             let candidates: Vec<Handle> = match wanted {

@@ -138,7 +138,7 @@ impl Access {
 
     /// Whether a key has a role on all of a scope.
     pub fn holds_on(&self, key: &PublicKey, role: Role, scope: &Scope) -> bool {
-        // Single assets are many, so they are looked up instead of compared one by one.
+        // A key may have many single-asset scopes, so only the wider scopes are scanned.
         let mut wide = self
             .scopes(key, role)
             .take_while(|held| !matches!(held, Scope::Asset { .. }));

@@ -34,7 +34,7 @@ impl EpochAllocation {
     }
 
     fn place(&self, number: u32) -> Option<usize> {
-        // Mostly all are valid.
+        // Usually all contracts are valid, and a contract's number is then its index.
         match self.contracts.get(number as usize) {
             Some((known, _)) if *known == number => Some(number as usize),
             _ => self
@@ -169,7 +169,7 @@ fn metered(stored: &Stored) -> Option<(Handle, Flow, Flow)> {
         energy: sign * stored.energy,
         co2: sign * stored.co2,
     };
-    // What is taken back was moved the other way.
+    // A reversal belongs to the flow in the opposite direction.
     Some(match out == stored.back {
         true => (asset, Flow::default(), flow),
         false => (asset, flow, Flow::default()),

@@ -152,7 +152,7 @@ impl Journal {
     pub(crate) fn of(number: Option<u32>) -> Journal {
         let mut journal = Journal::default();
         if let Some(number) = number {
-            // One number is no long list.
+            // The callbacks are only needed for long lists, and this one has a single entry.
             journal.entries.push(number, |_| {}, |_| Tally::default());
         }
         journal
@@ -265,13 +265,13 @@ impl Book {
         };
         let statements = &self.statements;
         let mut hash = |number| leaves.of(number, || symbols.digest(epoch, &statements.get(number)));
-        // Made for the first side that needs it.
+        // Hash the new statement lazily, at most once for both sides.
         let mut made = None;
         let mut leaf = |number| match number == new {
             true => *made.get_or_insert_with(|| hash(number)),
             false => hash(number),
         };
-        // The root's journals are long, and never sealed.
+        // Skip the root, whose long journals are never sealed and so need no hashes.
         for side in [stored.from, stored.to]
             .into_iter()
             .filter(|side| *side != ROOT_HANDLE)

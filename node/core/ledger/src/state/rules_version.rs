@@ -66,7 +66,7 @@ impl Rules {
     pub(crate) fn upstreams(self, links: Links) -> [Handle; 2] {
         match self {
             Rules::One => links.upstreams(),
-            // One that is missing is the other.
+            // A missing upstream defaults to the other one.
             Rules::Two | Rules::Three | Rules::Four => {
                 [links.from().or(links.to()), links.to().or(links.from())]
                     .map(|upstream| upstream.unwrap_or(ROOT_HANDLE))
@@ -78,7 +78,7 @@ impl Rules {
     pub(crate) fn sides(self, links: Links, meter: Handle, consumption: i64) -> (MeterSide, Handle, Handle) {
         match self {
             Rules::One => settlement::sides(links, meter, consumption),
-            // Delivered goes to the one upstream, drawn comes from the other.
+            // Feed-in goes to the upstream `to`, and drawn energy comes from the upstream `from`.
             Rules::Two | Rules::Three | Rules::Four => {
                 self.flow(links, meter, links.to().is_some() == (consumption >= 0))
             }

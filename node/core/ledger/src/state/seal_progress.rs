@@ -57,7 +57,7 @@ impl SealProgress {
         self.invalidate(only(epoch));
         let mut known = self.held.remove(&epoch).unwrap_or_default();
         known.retain(|asset, _| !is_in_part(asset));
-        // Upstreams only wait for these.
+        // Report the root causes, not the upstreams that are held because of them.
         let causes = held
             .iter()
             .filter(|held| !matches!(held.refusal, Refusal::DownstreamOpen { .. }));

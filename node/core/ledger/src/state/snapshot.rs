@@ -385,7 +385,7 @@ mod tests {
     }
 
     #[test]
-    fn pieces_are_the_bytes_in_order_and_none_outgrows_its_room() {
+    fn chunks_keep_the_byte_order_and_stay_within_their_capacity() {
         let (mut encoded, mut whole) = (Vec::new(), Encoder::new());
         let mut give = |piece| encoded.push(piece);
         let mut pieces = ChunkedEncoder::new(&mut give);

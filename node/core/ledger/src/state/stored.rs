@@ -152,7 +152,7 @@ impl Statements {
     /// Appends a statement and returns its number.
     #[inline(always)]
     pub(crate) fn push(&mut self, stored: &Stored) -> u32 {
-        // 2^31 statements of one epoch would take 64 GB, and a list of numbers has room for no more.
+        // Journals can index 2^31 statements, which would already take 64 GB for one epoch.
         let number = u32::try_from(self.packed.len()).expect("less than 2^31 statements in an epoch");
         let (kind, subject) = stored.tag.numbers();
         // Names of 2^27 labels or contracts would not fit into memory.
@@ -177,7 +177,7 @@ impl Statements {
 
     /// The statement with this number.
     pub(crate) fn get(&self, number: u32) -> Stored {
-        // Mostly it is one of the last.
+        // Search from the end, because most lookups are for recent statements.
         self.get_near(number, &mut (self.entries.len() - 1))
     }
 
@@ -216,7 +216,7 @@ impl Statements {
     /// The statements starting at `number`.
     pub(crate) fn from(&self, number: usize) -> impl ExactSizeIterator<Item = Stored> + DoubleEndedIterator {
         let mut entry = self.entries.len().saturating_sub(1);
-        // Pushing has seen to it that every number is one of 32 bits.
+        // `push` guarantees that every statement number fits into 32 bits.
         (number..self.packed.len())
             .map(move |number| self.get_near(u32::try_from(number).unwrap_or(u32::MAX), &mut entry))
     }
@@ -270,7 +270,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn statements_come_back_as_they_were_and_are_found_by_their_ids() {
+    fn stored_statements_round_trip_and_are_found_by_id() {
         let stored = |index, position, kind, subject| Stored {
             id: StatementId { index, position },
             energy: 1 << 52,

@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn only_lists_that_differ_in_the_epoch_alone_are_shared_and_all_come_back_unchanged() {
+    fn seal_lists_round_trip_and_share_storage_only_if_just_the_epoch_differs() {
         let outcomes = [
             (sealed(1, &[("a", 0), ("b", 0)]), false),
             (sealed(2, &[("a", 0), ("b", 0)]), true),

@@ -82,7 +82,7 @@ impl<'a> SymbolTable<'a> {
             } => {
                 let terms = self.contract(number);
                 let value = merit_order::value(terms, stored.signed()) + i128::from(odd);
-                // It was in range when it was booked, and terms never change.
+                // The value was in range when it was booked, and a contract's price never changes.
                 Kind::Contract {
                     contract: self.contract(number).id.clone(),
                     value: MicroCurrency::new(value).unwrap_or_default(),

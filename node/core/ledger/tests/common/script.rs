@@ -155,7 +155,7 @@ pub fn parse(line: &str) -> Option<Action> {
         "roster" => Action::AddRoster {
             meters: roster(words.next().expect("meters")).into(),
         },
-        // `rows a,b,c EPOCH PLACE CONSUMPTION, PLACE CONSUMPTION …`: of the roster of a, b and c.
+        // `rows a,b,c EPOCH PLACE CONSUMPTION, PLACE CONSUMPTION …` books values by position in the roster of a, b and c.
         "rows" => {
             let (meters, epoch) = (roster(words.next().expect("meters")), words.epoch());
             let rows = line.trim_start().splitn(4, ' ').nth(3).expect("rows");
@@ -415,7 +415,7 @@ pub fn line(action: &Action) -> String {
         Action::RegisterNode { node, .. } => write!(out, "register {node}"),
         Action::PromoteNode { node } => write!(out, "promote {node}"),
         Action::RevokeNode { node } => write!(out, "revoke {node}"),
-        // Scripts have no word for batches.
+        // The script language has no syntax for batches.
         _ => write!(out, "# {action:?}"),
     };
     written.expect("writing to a string");
@@ -502,7 +502,7 @@ pub fn show_refusal(refusal: &Refusal) -> String {
 pub fn show(cluster: &Cluster, events: &[Event], outcome: &Outcome) -> Vec<String> {
     let mut lines = Vec::new();
     let booked = |s: &Statement| {
-        // A statement is late for a side whose watermark it lies past.
+        // A statement is late for a side if it comes after that side's watermark.
         let late: Vec<&AssetId> = [&s.from, &s.to]
             .into_iter()
             .filter(|side| {

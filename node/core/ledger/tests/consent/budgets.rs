@@ -107,7 +107,7 @@ fn corrections_cannot_grow_an_epoch_for_ever() {
 }
 
 #[test]
-fn a_reading_pays_for_every_epoch_and_old_epochs_leave_a_remainder() {
+fn a_reading_is_charged_for_each_epoch_and_old_epochs_keep_a_fixed_charge() {
     let cluster = &mut parties(4);
     set(cluster, None, Limit::MemoryBytes, 100_000);
     for (number, expected) in [(0, "done"), (NOW, "over_budget"), (1, "done")] {
@@ -144,7 +144,7 @@ fn fresh_keys_bring_no_fresh_budget() {
 }
 
 #[test]
-fn outcomes_drain_by_the_time_that_the_refusal_names() {
+fn the_outcome_budget_recovers_by_the_retry_time_in_the_refusal() {
     let cluster = &mut parties(4);
     set(cluster, Some(METERING), Limit::OutcomeBytes, 900);
     let value = values("b/flat", [NOW]);

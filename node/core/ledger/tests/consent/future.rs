@@ -12,7 +12,7 @@ fn ppa(cluster: &Cluster, at: u64) -> i128 {
 }
 
 #[test]
-fn a_touching_change_applies_after_the_notice_or_once_the_other_side_signs() {
+fn a_change_that_affects_a_contract_waits_for_its_notice_or_the_other_side() {
     let batch = Action::AddContracts {
         contracts: vec![ledger::NewContract {
             terms: sale("x", "a/roof", "a/sink", Delivery::Firm),
@@ -106,7 +106,7 @@ fn a_seller_cannot_add_energy_that_nobody_produced() {
 }
 
 #[test]
-fn the_next_customer_needs_nobody_at_a_worse_priority_and_cannot_move_up() {
+fn a_new_customer_needs_no_consent_at_a_worse_priority_and_cannot_move_up() {
     let cluster = &mut protected();
     let rest = Terms {
         direction: Direction::From,
@@ -147,7 +147,7 @@ fn the_next_customer_needs_nobody_at_a_worse_priority_and_cannot_move_up() {
 }
 
 #[test]
-fn a_pools_new_member_needs_nobody_while_the_shares_fit() {
+fn a_new_pool_member_needs_no_consent_while_the_shares_fit() {
     for (shares, expected) in [
         ([None, None], "from 10001"),
         ([Some(600_000), Some(400_000)], "from 10001"),

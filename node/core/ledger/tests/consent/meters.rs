@@ -41,7 +41,7 @@ fn drawn(cluster: &Cluster, at: u64) -> i64 {
 }
 
 #[test]
-fn only_the_metering_party_turns_a_meter_around() {
+fn only_the_metering_party_changes_the_direction_of_a_meter() {
     let cluster = &mut parties(3);
     read(cluster, NOW, 0);
     assert_eq!(

@@ -144,7 +144,7 @@ fn parties(rules: u32) -> Cluster {
         };
         assert_eq!(act(&mut cluster, ADMINS[0], &grant), "waits for [] or 1 admins");
         assert_eq!(act(&mut cluster, ADMINS[2], &grant), "done");
-        // A late signature doesn't start it anew.
+        // A signature after completion doesn't make the action pending again.
         assert_eq!(act(&mut cluster, ADMINS[1], &grant), "done");
     }
     for (operator, asset, upstream) in [
@@ -350,7 +350,7 @@ fn ending_a_contract_early_or_reviving_it_needs_the_other_side_and_no_admins_hel
 }
 
 #[test]
-fn the_past_needs_the_counterparties_or_a_majority_of_the_admins() {
+fn backdated_changes_need_the_counterparties_or_a_majority_of_the_admins() {
     let own_sale = Action::AddContract {
         terms: terms("own", "a/roof", Delivery::Firm),
         status: Status::Active,

@@ -149,11 +149,11 @@ fn one_sided_calls_change_no_delivery_during_the_notice() {
 
 #[test]
 #[ignore = "slow: run by `.ci/release sim`"]
-fn nor_in_many_more_markets() {
+fn one_sided_calls_change_no_delivery_in_many_more_random_markets() {
     assert_eq!((200..3000).find(|seed| is_changed(3, *seed)), None);
 }
 
 #[test]
-fn under_rules_2_they_often_do() {
+fn one_sided_calls_often_change_deliveries_under_rules_2() {
     assert!((0..40).filter(|seed| is_changed(2, *seed)).count() >= 8);
 }

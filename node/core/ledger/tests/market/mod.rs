@@ -184,7 +184,7 @@ fn late_books_clear_in_the_order_of_their_gates_with_bounded_work() {
     let cluster = &mut market(terms, &["s"]);
     let lists = (1..=1_000).rev().map(|at| list("m", "s", at, 1, &[(1, 0)]));
     run(cluster, [set(Vec::from_iter(lists))]);
-    // Each weighs 102.
+    // Each book counts 102 towards the limit of 100,000 that one entry may clear.
     for (count, last) in [(981, 981), (19, 1_000)] {
         let block = tick(cluster, 2_000 * EPOCH_MS).block.expect("a block");
         let cleared = cluster.ledger.market(&id("m")).expect("open").clearings();

@@ -194,7 +194,7 @@ impl Ledger {
         let reach = self.reach(impact.start.clone(), since, |assets| {
             self.one_operates(&impact.authors, assets)
         });
-        // A newcomer's firm contracts would draw on the group without a meter.
+        // A joining asset's firm contracts could draw energy from the group without any metered value.
         let is_brought = |record: &Record| {
             let is_own = |side: &Handle| reach.contains(side) && self.one_operates(&impact.authors, &[*side]);
             record.is_firm() && record.served_since(since) && record.sides().iter().any(is_own)

@@ -103,7 +103,7 @@ impl Ledger {
         };
         let mut lapsing = Vec::new();
         for impact in self.impacts(author, action) {
-            // Neighbours propose to each other and then confirm, all at one priority.
+            // Only a better priority displaces a proposal, so that several proposals of equal priority can all be confirmed.
             let is_outranked = |record: &&Record| match impact.kind {
                 Kind::Trade(new) if !new.is_firm() => new.contract.priority < record.contract.priority,
                 _ => true,

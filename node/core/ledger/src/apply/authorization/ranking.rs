@@ -57,7 +57,7 @@ impl Ledger {
             rules_change: rules.filter_map(|(_, (from, _))| Epoch::new(from).ok()).min(),
             ..Disclosure::default()
         };
-        // Of an upstream of another party, the proposer has nothing to disclose.
+        // The proposer needs to disclose only contracts of its own assets, not those of another party's upstream.
         let is_proposers = |asset: u32| {
             let proposer = &agreement.proposal.signer;
             reach.contains(&asset)

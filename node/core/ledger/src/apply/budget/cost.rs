@@ -223,7 +223,7 @@ impl<'a> Tally<'a> {
                     Record::Document { document } => &document.content,
                     Record::Run { run, .. } => &run.content,
                 };
-                // Taking a snapshot copies it.
+                // The content counts twice, because taking a snapshot copies it.
                 self.cost.stored += OBJECT + 2 * content.len() as u64;
             }
             // Allowances expire, so they are counted here instead of being charged.

@@ -84,7 +84,7 @@ impl Ledger {
     pub fn check_budget(&self, key: &PublicKey, action: &Action) -> Result<(), Refusal> {
         self.check_outcomes(key, action)?;
         match self.affordable(key, action) {
-            // A key that only consents pays nothing.
+            // A key that only consents to another's action isn't charged for it.
             Err(refusal) if self.check_role(key, action).is_ok() => Err(refusal),
             _ => Ok(()),
         }
@@ -253,7 +253,7 @@ impl Ledger {
                 figure: limit.to_string(),
             });
         }
-        // A mistyped key must not pass for a change.
+        // Refuse a key that limits don't apply to, so that a typing error doesn't look like a success.
         let is_subject = |key| {
             (self.access.has_grants(&key) && !self.access.is_unrestricted(&key))
                 || self.budgets.limits.contains_key(&Some(key))

@@ -48,12 +48,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_good_is_not_asked_again_and_what_was_bad_is() {
+    fn valid_signatures_are_cached_and_invalid_ones_are_not() {
         let (key, signature) = (PublicKey([1; 32]), Signature([2; 64]));
         assert!(!or_else(&key, b"a message", &signature, || false));
         assert!(or_else(&key, b"a message", &signature, || true));
         assert!(or_else(&key, b"a message", &signature, || unreachable!()));
-        // Any other key, signature or message is another question.
+        // A different key, signature or message misses the cache.
         assert!(!or_else(&PublicKey([3; 32]), b"a message", &signature, || false));
         assert!(!or_else(&key, b"a message", &Signature([3; 64]), || false));
         assert!(!or_else(&key, b"another", &signature, || false));

@@ -220,7 +220,7 @@ impl Queue {
         if let Some(Reverse(rank)) = self.free.pop() {
             return Some(rank);
         }
-        // All that were free are done by now, so what isn't done here is bound.
+        // No free asset remains, so take the first unfinished one of those that wait for a contract's owner.
         loop {
             let Reverse(rank) = self.bound.pop()?;
             if !self.members[rank as usize].done {

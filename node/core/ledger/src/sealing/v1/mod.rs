@@ -83,7 +83,7 @@ impl Ledger {
         let Some(book) = self.epochs.get(&epoch) else {
             return Ok(());
         };
-        // The smaller of two sets is walked, the larger one is asked.
+        // Intersect the two sets by iterating over the smaller one.
         let mut open: Vec<Handle> = if downstream.len() <= book.open.len() {
             downstream
                 .iter()
@@ -96,7 +96,7 @@ impl Ledger {
                 .filter(|handle| downstream.contains(handle))
                 .collect()
         };
-        // Others were downstream in other epochs.
+        // Drop the assets that are downstream only in other epochs.
         open.retain(|handle| self.links_in(*handle, epoch).names(asset));
         if open.is_empty() {
             return Ok(());
@@ -202,7 +202,7 @@ impl Ledger {
             );
             work.next_id();
             booked += 1;
-            // Every party and contract of a draft is one of ours.
+            // This can't fail: a draft names only existing assets and contracts.
             let Some(stored) = self.stored(asset, statement) else {
                 continue;
             };
@@ -210,7 +210,7 @@ impl Ledger {
             if let Kind::Contract { contract, .. } = &statement.kind
                 && let Some(number) = self.own_contract(asset, contract)
             {
-                // Of an `energy_total` less is left for other epochs.
+                // The delivery uses up part of any `energy_total`, which outdates other epochs' cached allocations.
                 self.allocations.spent(epoch);
                 let record = self.contracts.get_mut(number);
                 record.contract.balanced += statement.energy.wide();

@@ -39,7 +39,7 @@ impl Ledger {
             let before = seals.len();
             let members = self.with_upstreams(due, epoch, scope);
             work.make_room(members.len());
-            // Trades are booked already, so nobody waits for partners.
+            // Trades are booked already, so no asset has to wait for its contract partners.
             let mut queue = Queue::new(self, epoch, &members, |_| std::iter::empty());
             while let Some((rank, asset)) = queue.next() {
                 match self.close_due(work, asset, epoch) {
@@ -63,7 +63,7 @@ impl Ledger {
                 self.leaves = LeafHashCache::default();
                 return Ok((seals, held));
             }
-            // Whoever was closed has what it should, until something more is booked to it.
+            // An asset that was just sealed is due again only if something was booked to it since.
             due = self.due(&allocation, epoch, scope, Some(again));
         }
     }
@@ -92,7 +92,7 @@ impl Ledger {
             }
         };
         owners.retain(|owner| within(scope, *owner));
-        // With room for the seals, because growing the list later would copy it.
+        // Reserve capacity for the seals too, because growing the list later would copy it.
         let open = self.epochs.get(&epoch).map_or(0, |book| book.open.len());
         work.make_room(3 * owners.len() + scope.map_or(open, BTreeSet::len));
         let owners = owners.into_iter().map(|owner| (owner, Part::Trades));
@@ -124,7 +124,7 @@ impl Ledger {
         let book = self.epochs.get(&epoch);
         let suspects = unsettled.unwrap_or_else(|| {
             let booked = book.into_iter().flat_map(|book| book.journals.iter());
-            // An owner whose trades could not be booked need not have a journal.
+            // Include the contracts' owners: one whose trades couldn't be booked may have no journal.
             booked
                 .map(|(asset, _)| asset)
                 .chain(allocation.owners())

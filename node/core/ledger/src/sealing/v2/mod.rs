@@ -132,7 +132,7 @@ impl Ledger {
         part: Part,
     ) -> Result<SealPlan, OutOfRange> {
         let traded = |number: &u32| self.contracts.get(*number).booked.get(epoch).is_some();
-        // Most have no trade yet when all trades are booked.
+        // When an epoch's trades are first booked, most assets have none yet, so their journals need not be read.
         let is_empty = part == Part::Trades && !self.assets.get(asset).contracts.iter().any(traded);
         let account = if is_empty {
             Account::default()
@@ -367,7 +367,7 @@ impl Ledger {
             index: work.index,
             position: work.next_position(),
         };
-        // What is metered is only moved, so the allocation stays.
+        // These postings don't change the metered amounts, so keep the cached allocation.
         let allocation = self.allocations.newest.take();
         let postings: Vec<Statement> = drafts
             .iter()

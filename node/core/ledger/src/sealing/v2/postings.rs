@@ -120,7 +120,7 @@ impl Ledger {
             Tag::Contract { contract, .. } => (owns(contract), Subject::Contract { contract }),
             Tag::Counter { contract } => (owns(contract), Subject::Counter { contract }),
             Tag::Market { member } => (at(member), Subject::Market),
-            // No epoch of rules 2 has such.
+            // Only rules 1 book statements with this tag.
             Tag::Residual => return None,
         };
         let (from, to) = if stored.back {
@@ -138,7 +138,7 @@ impl Account {
         let coming_in = stored.to == asset;
         let mix = EnergyCo2::new(stored.energy, stored.co2);
         let undoes = match stored.tag {
-            // They always count in what came in.
+            // Trades always count in the inflow, so an outgoing one reduces it.
             Tag::Contract { .. } | Tag::Market { .. } => !coming_in,
             Tag::Counter { .. } | Tag::Closing { net: true, .. } => !stored.back,
             _ => stored.back,
@@ -226,7 +226,7 @@ impl Postings {
                 let value = |energy: i128| terms.map_or(0, |terms| value(terms, energy));
                 let worth = value(target.energy) - value(has.energy);
                 MicroCurrency::new(worth)?;
-                // Both are rounded, so it is one at most.
+                // Both values are rounded, so they differ by at most 1.
                 let odd = i8::try_from(worth - value(more.energy)).unwrap_or(0);
                 Tag::Contract { contract, odd }
             }

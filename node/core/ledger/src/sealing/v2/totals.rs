@@ -106,7 +106,7 @@ impl Ledger {
             let Some((book, _)) = journal.filter(|(_, journal)| journal.entries().len() as u64 > FEW) else {
                 continue;
             };
-            // After the first total a posting has no more than a total may be.
+            // Check only a posting's first total in the batch: afterwards its amount is within a total's limit.
             if let Some(label) = book.labels.known(&total.label)
                 && seen.insert((meter, total.epoch, label))
             {
@@ -170,7 +170,7 @@ impl Ledger {
         let Some(book) = self.book(epoch) else { return 0 };
         let id = |position| StatementId { index, position };
         let (first, end) = (id(first), id(first.saturating_add(count)));
-        // Whose it is, and under which label.
+        // The meter and the label of a metered statement.
         let subject = |stored: &Stored| match stored.tag {
             Tag::Metered {
                 meter: MeterSide::From,

@@ -96,7 +96,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pages_that_are_like_those_of_the_epoch_before_are_these() {
+    fn bitmap_pages_equal_to_those_of_the_previous_epoch_are_shared() {
         let first = AssetBitmap::of([1, 5_000, 9_000]);
         let second = AssetBitmap::of([1, 5_000, 9_000, 5_001]);
         let mut out = Encoder::new();

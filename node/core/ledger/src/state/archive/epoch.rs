@@ -212,7 +212,7 @@ impl ArchivedEpoch {
             let own = own.remove(index).unwrap_or_default();
             *leaves = match mixed.remove(index) {
                 Some(all) => all,
-                // All of them are this epoch's, so they are there from 0 on.
+                // All of the block's leaves belong to this epoch, so their indexes must be consecutive from 0.
                 None if own.keys().copied().eq((0..).take(own.len())) => own.into_values().collect(),
                 None => return Err(inconsistent("leaves of a block")),
             };

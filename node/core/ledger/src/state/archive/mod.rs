@@ -119,7 +119,7 @@ impl Archive {
     }
 
     pub(crate) fn contains(&self, epoch: Epoch) -> bool {
-        // Most questions are about an epoch after all of these.
+        // Most lookups are for an epoch newer than any archived one, so test that first.
         let newest = self.epochs.last_key_value();
         newest.is_some_and(|(newest, _)| epoch <= *newest) && self.epochs.contains_key(&epoch)
     }

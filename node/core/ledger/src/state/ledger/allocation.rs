@@ -26,7 +26,7 @@ impl Ledger {
             Some((_, allocation)) => allocation,
             None => match self.allocations.prepared.take_if(|(known, _)| *known == epoch) {
                 Some((_, allocation)) => {
-                    // The entries that wait behind this one go before the next preparation.
+                    // Reset the credit, so that queued entries are applied before the next epoch is prepared.
                     self.allocations.credit = 0;
                     Arc::new(allocation)
                 }
@@ -102,7 +102,7 @@ impl Ledger {
             };
             numbers.terms.contracts.push(contract);
             let here = terms.energy_total.and_then(|_| record.booked.get(epoch));
-            // What it booked here counts for nothing: the allocation is worked out as if all had been known from the start.
+            // Ignore the contract's bookings in this epoch, because the allocation is computed from scratch.
             let cap = cap(terms, 0, record.contract.balanced - here.unwrap_or(0));
             numbers.values.caps.push(i64::try_from(cap).unwrap_or(i64::MAX));
         }
@@ -188,7 +188,7 @@ mod tests {
     use crate::state::rules_version::Rules;
 
     #[test]
-    fn a_failed_deal_seals_nothing() {
+    fn a_failed_allocation_seals_nothing() {
         let name = |id: &str| AssetId::try_from(id).expect("an id");
         let (mut ledger, epoch) = (Ledger::new(), Epoch::default());
         ledger.in_force.rules = Rules::Two;
@@ -210,7 +210,7 @@ mod tests {
         ledger
             .add_contract(&mut work, &terms, Status::Active, 1)
             .expect("a contract");
-        // No action can close a cycle of upstreams.
+        // Create the cycle directly, because every action that would create one is refused.
         let [roof, flat] = ["roof", "flat"].map(|id| ledger.assets.handle(id).expect("a party"));
         ledger.assets.link(roof, Some(flat), None);
         ledger.assets.link(flat, Some(roof), None);

@@ -183,11 +183,11 @@ impl Ledger {
     /// The archived epochs that a sequence of consecutive entries needs.
     pub fn needs_of_all<'a>(&self, entries: impl IntoIterator<Item = &'a Entry>) -> BTreeSet<Epoch> {
         let mut needed = BTreeSet::new();
-        // While nothing is archived, nothing can be needed.
+        // An empty archive has no epochs to load.
         if self.archive.epochs.is_empty() {
             return needed;
         }
-        // The first readings among them: later ones of the same meters book from there on.
+        // Each meter's first reading in these entries, which is the baseline for its later ones.
         let mut first = BTreeMap::new();
         let mut now = self.now;
         for entry in entries {
@@ -229,7 +229,7 @@ impl Ledger {
     /// The archived epochs between two timestamps.
     fn archived_between(&self, from: Timestamp, to: Timestamp) -> impl Iterator<Item = Epoch> {
         let epoch = |time: u64| Epoch::new(time.checked_div(self.epoch_ms()?)?).ok();
-        // Nothing flows in an epoch that only begins.
+        // A reading exactly on a boundary books nothing in the epoch that starts there.
         let last = to.get().checked_sub(1).and_then(epoch);
         let range = epoch(from.get()).zip(last).filter(|(from, last)| from <= last);
         let epochs = range.map(|(from, to)| self.archive.epochs.range(from..=to));
@@ -244,7 +244,7 @@ impl Ledger {
     }
 
     fn add_needs(&self, action: &Action, needed: &mut BTreeSet<Epoch>) {
-        // While nothing is archived, nothing can be needed.
+        // An empty archive has no epochs to load.
         if self.archive.epochs.is_empty() {
             return;
         }
@@ -275,7 +275,7 @@ impl Ledger {
             | Action::SealEpoch { epoch, .. }
             | Action::Approve { epoch, .. } => touch(*epoch),
             Action::SetOrders { lists } => {
-                // Orders for other epochs are refused without reading them.
+                // Orders for current or past epochs are refused without loading those epochs.
                 let epochs = lists.iter().map(|list| list.epoch);
                 epochs.filter(|epoch| *epoch > self.epoch_now()).for_each(touch);
             }

@@ -112,7 +112,7 @@ impl Ledger {
     /// Converts a statement from [`crate::model::seal::close`] to stored form. `asset` must be one side, and all names must exist.
     pub(crate) fn stored(&self, asset: Handle, statement: &Statement) -> Option<Stored> {
         let contract = |id: &ContractId| self.own_contract(asset, id);
-        // Mostly it is the asset, an upstream or the contract's partner, whose names are compared sooner than looked up.
+        // A side is usually the asset, an upstream or the partner. Comparing these names is faster than a lookup.
         let [from, to] = self.assets.links(asset).upstreams();
         let traded = statement.contract().and_then(contract);
         let partner = traded.map_or(asset, |number| self.contracts.get(number).partner);
@@ -147,7 +147,7 @@ impl Ledger {
 
     /// The number of a contract that belongs to `owner`.
     pub(crate) fn own_contract(&self, owner: Handle, id: &ContractId) -> Option<u32> {
-        // Most have few, whose names are compared sooner than looked up.
+        // Most owners have few contracts, and comparing their ids is faster than a lookup.
         let few = self.assets.get(owner).contracts.iter().copied().take(8);
         let found = few
             .into_iter()

@@ -57,7 +57,7 @@ fn runs(window: &[Waiting], held: &mut MemoryUsage, policy: &EvictionPolicy) -> 
             });
             run.epochs.push(waiting.epoch);
             run.size = run.size.plus(waiting.size);
-            // The next epoch will be about as large, so there is no point in waiting for it.
+            // Close the group now if another epoch of this size wouldn't fit.
             run.full = !run.has_room_for(waiting.size);
             runs.push(run);
         }
@@ -158,7 +158,7 @@ impl Ledger {
         let planned = groups.planned.iter().flatten().map(|(epoch, _)| *epoch);
         let mut taken: Vec<Epoch> = planned.chain(groups.released.iter().copied()).collect();
         taken.sort();
-        // Both are ascending. This runs after every block, and an import has a thousand epochs in memory.
+        // Merge the two sorted lists in one pass: this runs after every block, with up to a thousand epochs in memory.
         let mut taken = taken.into_iter().peekable();
         let waits = |(epoch, book): &(&Epoch, &Arc<Book>)| {
             while taken.next_if(|taken| taken < *epoch).is_some() {}

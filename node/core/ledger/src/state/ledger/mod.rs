@@ -417,7 +417,7 @@ impl ApplyContext {
                 assets.encode(out);
             }),
             Event::Cleared(cleared) => self.record(20, |out| cleared.clearing.digest().encode(out)),
-            // Recorded row by row where it is booked.
+            // A roster's rows are recorded individually as they are booked.
             Event::RosterBooked { .. } | Event::RosterChecksum(_) => {}
             // Made by exports only, never while applying.
             Event::CourseRestored { .. }

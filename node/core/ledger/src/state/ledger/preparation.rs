@@ -67,7 +67,7 @@ impl PreparationStep<'_> {
         match self.task {
             Task::Begin => {
                 ledger.allocations.credit = 0;
-                // Sealing meets the same error, and reports it.
+                // An error is ignored here, because sealing will hit it again and report it.
                 ledger.allocations.prepared =
                     ledger.work_out(epoch).ok().map(|allocation| (epoch, allocation));
             }
@@ -102,7 +102,7 @@ impl Ledger {
         let (assets, contracts) = (self.assets.records().len(), self.contracts.records().len());
         let allocates = contracts > 0 && self.in_force.rules >= Rules::Two;
         let cache = &mut self.allocations;
-        // Terms may change again and again, so setting up must be paid for by values.
+        // Rebuild the allocation only after enough new values to amortise the cost, because terms may change often.
         let affordable = 2 * cache.credit >= assets.max(contracts).max(statements);
         let allocation = match &mut cache.prepared {
             Some((_, allocation)) => {

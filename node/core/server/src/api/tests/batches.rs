@@ -158,14 +158,14 @@ fn a_refused_packed_batch_says_which_row_and_why() {
 }
 
 #[test]
-fn one_settlement_is_refused_by_its_fields() {
+fn the_refusal_of_a_single_settlement_names_its_field() {
     let client = Client::new();
     let post = |settlement: &Settlement| client.post("balancing.addSettlement", &as_json(settlement));
     let got = post(&settlement("a", 1, (1 << 40) + 1, 0));
     is_error(&got, 409, "out_of_range", Some("consumption"));
     let got = post(&settlement("a", SECONDS, 1, 0));
     is_error(&got, 422, "out_of_range", Some("epoch"));
-    // What was booked so before can still be read, sealed and corrected.
+    // An implausible epoch that is already in the ledger can still be read, sealed and corrected.
     let action = Action::Settle {
         settlements: vec![settlement("a", SECONDS, 1, 0)],
     };

@@ -6,7 +6,7 @@ use super::Client;
 use super::errors::{is_error, prepared};
 
 #[test]
-fn fields_that_mean_nothing_here_are_ignored() {
+fn unused_eaf_fields_are_ignored() {
     let client = Client::new();
     client.done(
         "asset.upsert",
@@ -27,7 +27,7 @@ fn fields_that_mean_nothing_here_are_ignored() {
 }
 
 #[test]
-fn other_fields_are_mistakes_and_the_likely_name_is_told() {
+fn unknown_fields_are_refused_with_a_suggestion() {
     let client = prepared();
     for (action, body, field, hint) in [
         (
@@ -71,7 +71,7 @@ fn other_fields_are_mistakes_and_the_likely_name_is_told() {
             "{message}"
         );
     }
-    // A word that JavaScript writes for nothing is nothing, unless it can be a name.
+    // JavaScript's `undefined` counts as a missing parameter, except where it is a valid id.
     is_error(
         &client.get("/api/balancing/seal?assetId=a&epoch=undefined"),
         422,
@@ -82,7 +82,7 @@ fn other_fields_are_mistakes_and_the_likely_name_is_told() {
 }
 
 #[test]
-fn a_form_that_is_json_is_told_so() {
+fn json_sent_as_a_form_is_refused_with_a_hint() {
     let client = prepared();
     let curl = [("content-type", "application/x-www-form-urlencoded")];
     for (path, body) in [
@@ -101,7 +101,7 @@ fn a_form_that_is_json_is_told_so() {
 }
 
 #[test]
-fn a_key_in_quotes_is_the_same_key() {
+fn quotes_around_an_idempotency_key_are_ignored() {
     let client = Client::new();
     let body = json!({ "meterId": "m", "epoch": 1, "consumption": 1, "label": "x" }).to_string();
     let booked = ["k-1", "\"k-1\""].map(|key| {

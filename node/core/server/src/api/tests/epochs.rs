@@ -30,7 +30,7 @@ fn flows(client: &Client, group: Option<&str>, limit: usize) -> Vec<String> {
 }
 
 #[test]
-fn what_flowed_back_is_subtracted_and_groups_open() {
+fn an_epoch_overview_nets_reverse_flows_and_expands_groups() {
     let (client, _) = taught();
     assert_eq!(flows(&client, None, 9), ["bigbalancer → buyer1 200"]);
     let settle = json!({ "meterId": "production1", "epoch": 8, "consumption": 5, "label": "x" });
@@ -55,20 +55,20 @@ fn what_flowed_back_is_subtracted_and_groups_open() {
 }
 
 #[test]
-fn an_assets_course_has_what_it_got_and_gave_once() {
+fn the_history_of_an_asset_counts_each_inflow_and_outflow_once() {
     let (client, _) = taught();
     let course = |asset: &str| client.done("balancing.course", json!({ "assetId": asset }));
     let course = ["production1", "seller1", "buyer1"].map(|asset| {
         let course = course(asset);
         ["epoch", "got", "gave"].map(|name| course[0][name].as_i64().expect("a number"))
     });
-    // The contract of 200 Wh books as much the other way between the seller and the group above it.
-    // What came to the seller from his own plant didn't come from others.
+    // The contract's counter statement books 200 Wh back from the group to the seller.
+    // Energy from the seller's own plant doesn't count as received from others.
     assert_eq!(course, [[1337, 0, 500], [1337, 0, 500], [1337, 200, 0]]);
 }
 
 #[test]
-fn what_was_taken_back_flowed_back() {
+fn a_reversal_counts_as_a_flow_in_the_opposite_direction() {
     let client = Client::newest();
     for drawn in [800, 300] {
         let settle = json!({ "meterId": "m", "epoch": 1337, "drawn": drawn, "label": "x" });
@@ -83,7 +83,7 @@ fn what_was_taken_back_flowed_back() {
 }
 
 #[test]
-fn those_who_moved_least_are_one_and_nothing_is_lost() {
+fn the_smallest_parties_are_merged_without_losing_energy() {
     let client = Client::new();
     for (meter, consumption) in [("a", 50), ("b", 30), ("c", 5), ("d", -1), ("e", 0)] {
         client.settle(meter, 1337, consumption);

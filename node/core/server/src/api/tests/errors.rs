@@ -153,7 +153,7 @@ fn each_action_refuses_each_bad_parameter_and_names_it() {
                 bad.extend([json!(""), json!("x".repeat(129))]);
             }
             for value in bad {
-                // A query may be any object, and any text is a regular expression or a token to be looked at.
+                // These values are valid: `q` accepts any object or string, and a queried `type` any string.
                 let any = (param.name == "q" && (value.is_object() || value.is_string()))
                     || (param.name == "type" && value == json!("a\u{0}b") && route.name == "asset.query");
                 if any {
@@ -226,7 +226,7 @@ fn unknown_parameters_are_named_except_where_they_are_kept() {
 }
 
 #[test]
-fn what_is_no_json_is_refused_with_its_place() {
+fn invalid_json_is_refused_with_its_position() {
     let client = prepared();
     for route in routes::all() {
         let path = format!("/api/{}/{}", route.service(), route.action());
@@ -247,7 +247,7 @@ fn what_is_no_json_is_refused_with_its_place() {
 }
 
 #[test]
-fn bodies_of_other_kinds_are_refused() {
+fn unsupported_content_types_are_refused() {
     let client = prepared();
     for route in routes::all() {
         let path = format!("/api/{}/{}", route.service(), route.action());
@@ -272,7 +272,7 @@ fn bodies_of_other_kinds_are_refused() {
 }
 
 #[test]
-fn actions_that_are_not_there_have_a_hint() {
+fn an_unknown_action_gets_a_suggestion() {
     let client = Client::new();
     for (path, hint) in [
         ("/api/balancing/addsettlement", json!("balancing.addSettlement")),
@@ -297,7 +297,7 @@ fn sizes_are_bounded() {
     let got = client.raw("POST", "/api/balancing/addSettlements", &[], large);
     is_error(&got, 413, "body_too_large", None);
     assert_eq!(got.body["error"]["limit"], json!(64 << 10));
-    // Without a Content-Length, too.
+    // The size limit also applies to a chunked body without a Content-Length.
     let chunks = futures::stream::iter((0..100).map(|_| Ok::<_, std::io::Error>(vec![b' '; 1000])));
     let got = client.raw(
         "POST",
@@ -313,7 +313,7 @@ fn sizes_are_bounded() {
 }
 
 #[test]
-fn a_body_that_never_ends_is_given_up() {
+fn an_endless_body_times_out() {
     let client = prepared();
     let stream = futures::stream::pending::<Result<Vec<u8>, std::io::Error>>();
     let got = client.raw(
@@ -430,7 +430,7 @@ fn queries_and_forms_are_parameters_and_the_body_wins() {
 }
 
 #[test]
-fn codes_that_are_documented_are_those_that_are_answered() {
+fn the_documented_error_codes_equal_the_returned_ones() {
     let refused = |refusal: ledger::Refusal| ApiError::from(refusal);
     let name = || "x".to_owned();
     let expected = name();

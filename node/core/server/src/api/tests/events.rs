@@ -44,7 +44,7 @@ fn names(events: &[(String, Value)]) -> Vec<&str> {
 }
 
 #[test]
-fn who_listens_hears_of_statements_seals_and_certificates_in_their_order() {
+fn a_subscriber_gets_statements_seals_and_certificates_in_order() {
     let client = Client::new();
     let begun = client.solo.ledger.read().applied().expect("the genesis");
     client.done(
@@ -67,7 +67,7 @@ fn who_listens_hears_of_statements_seals_and_certificates_in_their_order() {
 }
 
 #[test]
-fn who_comes_back_gets_what_he_missed_or_is_told_that_nobody_knows() {
+fn a_resumed_subscription_gets_the_missed_events_or_a_notice_of_the_gap() {
     let (client, _) = taught();
     let (all, last) = heard(&client, "", 0);
     let (some, _) = heard(&client, "", last - 2);
@@ -93,7 +93,7 @@ fn blocks(client: &Client, query: &str, after: u64) -> Vec<String> {
 }
 
 #[test]
-fn the_id_is_in_the_last_event_of_an_entry_of_any_length() {
+fn the_last_event_of_an_entry_carries_the_event_id() {
     // A statement names its meter twice, so about 55 of these fill a piece: some entries end exactly there.
     let meter = "🔌".repeat(128);
     for count in [1, 2].into_iter().chain(50..62) {
@@ -118,7 +118,7 @@ fn the_id_is_in_the_last_event_of_an_entry_of_any_length() {
 }
 
 #[test]
-fn one_hears_only_what_one_asked_for() {
+fn a_subscription_delivers_only_events_that_match_its_filter() {
     let (client, _) = taught();
     client.done("balancing.addRoster", json!({ "meters": ["r1", "r2"] }));
     let packed = [("content-type", "application/vnd.gridseal.batch")];
@@ -140,7 +140,7 @@ fn one_hears_only_what_one_asked_for() {
 }
 
 #[test]
-fn a_node_with_an_alarm_tells_of_nothing_that_its_books_say() {
+fn a_node_with_an_alarm_sends_no_ledger_events() {
     let (client, _) = taught();
     client.solo.events.put(NodeEvent::Alarm("it is wrong".to_owned()));
     client.done("asset.upsert", json!({ "assetId": "later" }));
@@ -155,7 +155,7 @@ fn a_node_with_an_alarm_tells_of_nothing_that_its_books_say() {
 }
 
 #[test]
-fn what_can_t_be_asked_for_is_refused() {
+fn an_invalid_subscription_is_refused() {
     let client = Client::new();
     for (query, field) in [
         ("kinds=seals", "kinds"),

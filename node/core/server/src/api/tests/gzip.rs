@@ -21,14 +21,14 @@ fn post(client: &Client, coding: &str, body: Vec<u8>) -> Got {
 }
 
 #[test]
-fn packed_bodies_are_taken_and_their_limit_is_that_of_what_they_hold() {
+fn gzip_bodies_are_accepted_and_limited_by_their_decompressed_size() {
     let client = Client::new();
     let one = json!([{ "meterId": "m", "epoch": 1, "consumption": 1, "label": "x" }]).to_string();
     for coding in ["gzip", "x-gzip", "GZIP", "identity, gzip"] {
         let got = post(&client, coding, gzip(one.as_bytes()));
         assert_eq!(got.status, 200, "{}", got.body);
     }
-    // Two members one after the other are one body.
+    // Concatenated gzip members are decompressed as one body.
     let (begin, end) = one.as_bytes().split_at(9);
     let got = post(&client, "gzip", [gzip(begin), gzip(end)].concat());
     assert_eq!(got.status, 200, "{}", got.body);
@@ -42,7 +42,7 @@ fn packed_bodies_are_taken_and_their_limit_is_that_of_what_they_hold() {
 }
 
 #[test]
-fn what_cannot_be_unpacked_is_named() {
+fn an_undecodable_content_encoding_is_reported() {
     let client = Client::new();
     for coding in ["br", "zstd", "deflate", "gzip, gzip"] {
         let got = post(&client, coding, b"x".to_vec());
@@ -54,7 +54,7 @@ fn what_cannot_be_unpacked_is_named() {
     for broken in [b"[]".to_vec(), packed[..packed.len() - 1].to_vec()] {
         is_error(&post(&client, "gzip", broken), 400, "malformed_gzip", None);
     }
-    // Nothing is nothing, however it is packed.
+    // An empty body is accepted even if it is declared as gzip.
     let got = client.raw("GET", "/api/asset/find", &[("content-encoding", "gzip")], "");
     assert_eq!(got.status, 200, "{}", got.body);
 }

@@ -33,7 +33,7 @@ fn upsert(id: &str) -> Action {
 }
 
 #[test]
-fn a_new_id_has_one_form_in_writes_and_reads() {
+fn a_new_id_is_normalized_in_writes_and_reads() {
     let client = Client::new();
     client.done(
         "asset.upsert",
@@ -68,7 +68,7 @@ fn a_new_id_has_one_form_in_writes_and_reads() {
 #[test]
 fn an_id_that_the_ledger_has_is_used_as_it_was_sent() {
     let client = Client::new();
-    // A log from before this rule has them.
+    // Logs written before ids were normalised can contain such ids.
     for (nonce, id) in [(1, DECOMPOSED), (2, "pv ")] {
         client
             .solo
@@ -90,7 +90,7 @@ fn an_id_that_the_ledger_has_is_used_as_it_was_sent() {
 }
 
 #[test]
-fn what_cannot_be_changed_is_refused_where_it_makes_a_new_id() {
+fn a_signed_or_packed_request_is_refused_if_it_creates_an_unnormalized_id() {
     let client = Client::new();
     let got = envelope(&client, 1, upsert("pv "));
     is_error(&got, 422, "invalid_parameter", Some("assetId"));

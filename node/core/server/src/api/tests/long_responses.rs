@@ -32,7 +32,7 @@ fn root(fields: Value) -> Value {
 }
 
 #[test]
-fn a_long_journal_is_told_whole_and_in_order_and_in_pages_that_say_where_the_next_one_begins() {
+fn a_long_journal_is_returned_in_order_whole_or_in_linked_pages() {
     let client = Client::new();
     settle(&client, 7, 0..2_500);
     let body = root(json!({ "epoch": 7 }));
@@ -89,7 +89,7 @@ fn a_long_journal_is_told_whole_and_in_order_and_in_pages_that_say_where_the_nex
 }
 
 #[test]
-fn the_balance_of_a_large_group_lists_everything_and_the_latest_balances_say_what_they_leave_out() {
+fn a_large_balance_is_complete_and_the_latest_balances_report_omissions() {
     let client = Client::new();
     settle(&client, 7, 0..1_000);
     settle(&client, 8, 0..1_001);
@@ -103,7 +103,7 @@ fn the_balance_of_a_large_group_lists_everything_and_the_latest_balances_say_wha
     assert_eq!(lists(&latest[1]), (Some(1_000), Some(1_000), None));
     let mut whole = client.done("balancing.balance", root(json!({ "epoch": 8 })));
     assert_eq!(lists(&whole), (Some(1_001), Some(1_001), None));
-    // All else is the same.
+    // Apart from these fields, the shortened balance equals the full one.
     let mut short = latest[0].clone();
     for balance in [&mut whole, &mut short] {
         for field in ["transactions", "peers", "omitted", "time"] {
@@ -142,7 +142,7 @@ fn every_version_of_a_seal_has_its_token_however_many_there_are() {
 }
 
 #[test]
-fn the_latest_balances_are_of_epochs_in_a_row_back_from_the_newest_that_has_begun() {
+fn the_latest_balances_cover_consecutive_epochs_up_to_the_newest_begun_one() {
     let client = Client::new();
     let now = BEGUN / EPOCH_MS;
     for epoch in [now - 4, now - 1, now + 9] {
@@ -181,7 +181,7 @@ fn the_latest_balances_are_of_epochs_in_a_row_back_from_the_newest_that_has_begu
 }
 
 #[test]
-fn the_energy_of_an_open_balance_has_the_sign_that_it_has_once_it_is_sealed() {
+fn the_energy_of_a_balance_has_the_same_sign_before_and_after_sealing() {
     let client = Client::new();
     client.set_rule("pv", json!({ "to": "house" }));
     client.set_rule("load", json!({ "from": "house" }));
@@ -202,7 +202,7 @@ fn the_energy_of_an_open_balance_has_the_sign_that_it_has_once_it_is_sealed() {
 }
 
 #[test]
-fn where_there_is_no_room_a_request_waits_and_is_told_to_come_again() {
+fn without_memory_budget_a_request_waits_and_is_then_told_to_retry() {
     let mut cluster = Cluster::shipped();
     cluster.limits.memory_bytes = 100 << 10;
     let solo = Solo::new();

@@ -23,7 +23,7 @@ fn booked(client: &Client) -> i128 {
 }
 
 #[test]
-fn newcomers_begin_with_two_readings() {
+fn a_new_meter_books_energy_from_its_second_reading() {
     let client = Client::newest();
     let none = client.get("/api/metering/lastReading?meterId=flat");
     assert_eq!((none.status.as_u16(), none.body), (200, Value::Null));
@@ -107,7 +107,7 @@ fn a_reading_years_ahead_is_refused_before_anything_is_booked() {
 }
 
 #[test]
-fn a_reading_that_nobody_can_mean_is_refused_and_says_what_would_be_right() {
+fn an_implausible_reading_is_refused_with_the_expected_form() {
     let client = Client::newest();
     let far = json!({ "meterId": "flat", "reading": 5, "time": BEGUN + 3 * DAY });
     is_error(

@@ -64,7 +64,7 @@ fn pages_of_other_origins_may_read_and_not_write() {
 }
 
 #[test]
-fn methods_that_are_not_served_say_which_are() {
+fn an_unsupported_method_is_refused_with_the_allowed_ones() {
     let client = prepared();
     for route in routes::all() {
         let path = format!("/api/{}/{}", route.service(), route.action());
@@ -85,7 +85,7 @@ fn methods_that_are_not_served_say_which_are() {
             }
         }
     }
-    // What isn't an action isn't one with any method.
+    // A POST to a path that isn't an action gets 404, not 405.
     is_error(
         &client.raw("POST", "/healthz", &[], ""),
         404,
@@ -120,7 +120,7 @@ fn in_query(parameters: &Value) -> String {
 }
 
 #[test]
-fn only_who_means_to_write_writes() {
+fn only_deliberate_requests_can_write() {
     let client = prepared();
     client.settle("a", 1, 1);
     let state = || client.solo.ledger.read().state();

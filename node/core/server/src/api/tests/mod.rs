@@ -223,7 +223,7 @@ impl Backend for Solo {
     fn submit(&self, action: Action, nonce: Option<Nonce>) -> BoxFuture<'_, Result<Receipt, RequestError>> {
         let nonce = nonce.unwrap_or_else(|| self.nonce());
         Box::pin(async move {
-            // No log answers at once.
+            // Yield once, as a real log would before it commits.
             tokio::task::yield_now().await;
             self.order(self.envelope(&key(3), nonce, action))
         })
@@ -255,7 +255,7 @@ impl Backend for Solo {
     fn signed(&self, _: u64) -> BoxFuture<'_, bool> {
         let signs = self.state.lock().signs;
         Box::pin(async move {
-            // As whatever tokio lets one wait for.
+            // Use tokio's cooperative budget, as a real channel would.
             tokio::task::coop::consume_budget().await;
             signs
         })
@@ -323,7 +323,7 @@ impl Client {
         let mut cluster = Cluster::shipped();
         cluster.limits.body_bytes = 64 << 10;
         cluster.limits.batch = 100;
-        // Tests ask nobody else.
+        // With a single node, handlers contact no peers.
         cluster.nodes.truncate(1);
         let solo = Solo::new();
         Client {

@@ -130,7 +130,7 @@ fn an_alarm_refuses_sealed_reads_and_nothing_else() {
 }
 
 #[test]
-fn reads_ask_for_a_read_point_unless_they_are_local() {
+fn reads_use_the_read_barrier_unless_they_are_local() {
     let (client, _) = taught();
     let barriers = || client.solo.state.lock().barriers;
     let before = barriers();
@@ -152,7 +152,7 @@ fn reads_ask_for_a_read_point_unless_they_are_local() {
 }
 
 #[test]
-fn what_the_cluster_does_not_say_is_said_as_it_is() {
+fn cluster_failures_are_reported_with_their_own_error_codes() {
     let client = Client::new();
     let settle = json!({ "meterId": "m", "epoch": 1, "consumption": 5, "label": "x" });
     for (fault, status, code, retry) in [
@@ -226,7 +226,7 @@ fn a_node_that_has_no_ledger_yet_does_not_blame_the_request() {
 }
 
 #[test]
-fn blocks_come_from_either_end_and_oldest_first() {
+fn blocks_are_paged_from_either_end_and_listed_oldest_first() {
     let (client, _) = taught();
     let indices = |query: &str| -> Vec<u64> {
         let blocks = client.get(&format!("/api/cluster/blocks?{query}")).body;
@@ -274,7 +274,7 @@ fn metrics_count_requests_and_show_the_node() {
         "gridseal_ready 1",
     ];
     assert_metrics(&client, &lines);
-    // Twice: seals aren't counted twice.
+    // A second scrape doesn't count the seals again.
     assert_metrics(&client, &["gridseal_seals 2"]);
 }
 
@@ -319,7 +319,7 @@ fn counts_are_counters_in_both_formats_and_keep_their_old_names() {
 }
 
 #[test]
-fn metrics_of_a_follower_show_where_it_stands() {
+fn metrics_of_a_follower_show_its_progress() {
     let client = Client::new();
     {
         let mut state = client.solo.state.lock();
@@ -348,7 +348,7 @@ fn metrics_of_a_follower_show_where_it_stands() {
 }
 
 #[test]
-fn the_genesis_reads_back_as_the_file_it_is() {
+fn the_served_genesis_parses_as_a_genesis_file() {
     let client = Client::new();
     let got = client.get("/api/cluster/genesis").body;
     let folder = tempfile::tempdir().expect("a directory");
@@ -359,7 +359,7 @@ fn the_genesis_reads_back_as_the_file_it_is() {
 }
 
 #[test]
-fn the_page_and_the_document_are_served() {
+fn the_web_page_and_the_openapi_document_are_served() {
     let client = Client::new();
     let page = client.get("/");
     assert!(
@@ -378,7 +378,7 @@ fn the_page_and_the_document_are_served() {
 }
 
 #[test]
-fn an_admins_order_is_carried_out_once_and_no_one_elses() {
+fn an_admin_command_runs_once_and_other_signers_are_refused() {
     let client = Client::new();
     let signed = |task: AdminTask, by: &SigningKey| client.solo.signed_order(task, by);
     let give = |token: &str| {
@@ -405,7 +405,7 @@ fn an_admins_order_is_carried_out_once_and_no_one_elses() {
 }
 
 #[test]
-fn the_public_key_is_a_pem_that_others_read() {
+fn the_public_key_is_served_as_standard_pem() {
     let client = Client::new();
     let answer = client.get("/api/access/publicKey").body;
     let pem = answer["publicKey"].as_str().expect("a text");

@@ -57,7 +57,7 @@ fn a_packed_batch_books_what_its_settlements_book() {
     let journal = |client: &Client, asset: &str| {
         let mut journal = client.done("balancing.journal", json!({ "assetId": asset, "epoch": 9 }));
         for statement in journal["statements"].as_array_mut().into_iter().flatten() {
-            // The entry's index differs: the roster took one.
+            // Statement ids differ, because adding the roster used one more log index.
             statement["id"] = Value::Null;
         }
         journal
@@ -68,11 +68,11 @@ fn a_packed_batch_books_what_its_settlements_book() {
 }
 
 #[test]
-fn what_is_no_packed_batch_is_refused_and_says_what_one_is() {
+fn a_malformed_packed_batch_is_refused_with_the_expected_format() {
     let client = Client::new();
     client.done("balancing.addRoster", json!({ "meters": ["a"] }));
     let good = batch(&["a"], &[(0, 1)]).to_bytes();
-    // Labels that begin with a dot are the ledger's own.
+    // Labels that begin with a dot are reserved for the ledger.
     let label = good.windows(9).position(|bytes| bytes == b"virtual_1");
     let mut reserved = good.clone();
     reserved[label.expect("its label")] = b'.';

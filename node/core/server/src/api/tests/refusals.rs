@@ -17,7 +17,7 @@ fn books(client: &Client) -> Vec<serde_json::Value> {
 }
 
 #[test]
-fn what_the_ledger_refuses_says_why() {
+fn ledger_refusals_explain_their_reason() {
     let client = prepared();
     client.set_rule("x", json!({ "to": "y" }));
     let before = books(&client);
@@ -233,7 +233,7 @@ fn what_the_ledger_refuses_says_why() {
 }
 
 #[test]
-fn refusals_around_a_seal_book_nothing() {
+fn refused_seals_book_nothing() {
     let client = Client::new();
     client.set_rule("a", json!({ "to": "b" }));
     client.set_rule("b", json!({ "to": "c" }));

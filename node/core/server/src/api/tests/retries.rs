@@ -43,7 +43,7 @@ fn a_retry_with_the_same_key_books_once_and_answers_the_same() {
 }
 
 #[test]
-fn a_made_contract_id_survives_a_retry() {
+fn a_generated_contract_id_survives_a_retry() {
     let client = Client::new();
     let body = json!({ "assetId": "a", "partnerId": "b", "direction": "to", "energy": 1 });
     let first = keyed(&client, "contract.add", "k", &body).body;
@@ -81,7 +81,7 @@ fn refusals_are_remembered_too() {
 }
 
 #[test]
-fn keys_have_bounds() {
+fn idempotency_keys_are_validated() {
     let client = Client::new();
     let body = json!({ "meterId": "m", "epoch": 1, "consumption": 5, "label": "x" });
     assert_eq!(
@@ -117,7 +117,7 @@ fn signed_envelopes_are_answered_as_their_actions() {
         ),
         (200, &json!("m"), &json!(0))
     );
-    // The same envelope again, now as JSON: the first answer, but that the token is issued anew.
+    // Resending the envelope as JSON returns the first response, except for a newly issued token.
     let text = ledger::crypto::jws::base64url(&envelope);
     let (mut again, mut first) = (
         client.done("envelope.submit", json!({ "envelope": text })),
@@ -159,7 +159,7 @@ fn signed_envelopes_are_answered_as_their_actions() {
 }
 
 #[test]
-fn an_envelope_with_one_settlement_answers_its_statement() {
+fn an_envelope_with_one_settlement_returns_its_statement() {
     let client = Client::new();
     let settlement = ledger::Settlement {
         meter: AssetId::try_from("m").expect("a name"),

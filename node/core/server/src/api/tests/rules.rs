@@ -5,7 +5,7 @@ use serde_json::json;
 use super::errors::{is_error, prepared};
 
 #[test]
-fn what_newer_rules_bring_is_refused_under_old_ones_with_the_command() {
+fn features_of_newer_rules_are_refused_with_the_adoption_command() {
     let client = prepared();
     let applied = client.solo.ledger.read().applied();
     let total = json!({ "meterId": "m", "epoch": 1, "drawn": 5, "label": "x" });

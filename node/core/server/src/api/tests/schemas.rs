@@ -92,7 +92,7 @@ pub(super) fn assert_promised(action: &str, answer: &Value) {
 }
 
 #[test]
-fn every_answer_is_as_promised() {
+fn every_response_matches_its_schema() {
     let (client, seal) = taught();
     let check = |action: &str, body: Value| check(&client, action, body);
     let of = |asset: &str| json!({ "assetId": asset, "epoch": 1337 });
@@ -337,7 +337,7 @@ fn an_empty_rule_puts_an_asset_back_under_the_root() {
 }
 
 #[test]
-fn statements_carry_what_belongs_to_their_kind() {
+fn statements_have_the_fields_of_their_kind() {
     let (client, _) = taught();
     let journal = client
         .get("/api/balancing/journal?assetId=seller1&epoch=1337")
@@ -360,7 +360,7 @@ fn statements_carry_what_belongs_to_their_kind() {
 }
 
 #[test]
-fn sealed_epochs_name_what_they_hold() {
+fn sealing_an_epoch_lists_the_held_assets() {
     let client = Client::new();
     client.done("asset.upsert", json!({ "assetId": "m" }));
     client.done("audit.setRule", json!({ "assetId": "m", "approvals": 1 }));
@@ -433,7 +433,7 @@ fn find_takes_ids_expressions_and_types() {
 }
 
 #[test]
-fn what_is_open_is_found_behind_newer_epochs_that_are_sealed() {
+fn unsealed_epochs_are_found_even_if_newer_ones_are_sealed() {
     let client = Client::new();
     for (epoch, label) in [(5, "older"), (6, "newer"), (7, "newest")] {
         let settle = json!({ "meterId": "m", "epoch": epoch, "consumption": 9, "label": label });

@@ -181,7 +181,7 @@ fn every_write_is_signed_as_the_action_of_its_unsigned_route() {
     }
     for route in routes::all().filter(|route| route.access == Access::Write) {
         match route.name {
-            // It is signed already.
+            // Its body is a signed envelope, so the client has nothing to sign.
             "envelope.submit" => assert!(Write::find(route.name).is_none()),
             // The node invents the values.
             "demometer.populate24h" => assert!(!Write::find(route.name).expect("a write").can_be_signed()),
@@ -212,7 +212,7 @@ fn a_summary_names_what_is_at_stake() {
 }
 
 #[test]
-fn what_waits_is_listed_for_those_whose_signature_it_lacks() {
+fn a_pending_action_is_listed_for_the_keys_whose_signature_it_lacks() {
     let client = Client::newest();
     let (seller, buyer, auditor) = (key(10), key(11), key(12));
     let mut nonce = 0;

@@ -46,7 +46,7 @@ fn settle(settlements: Vec<Settlement>) -> StreamRequest {
 
 /// The response to a total reports the statements that booked the difference, of which there may be none.
 #[tokio::test]
-async fn totals_travel_on_the_stream_too() {
+async fn totals_can_be_sent_on_the_stream() {
     let solo = Client::newest().solo;
     for lacked in [2, 0] {
         let totals = vec![settlement("a", 1), settlement("b", -2)];
@@ -83,7 +83,7 @@ fn open_within(solo: &Arc<Solo>, limits: Limits) -> DuplexStream {
 pub(super) async fn converse(solo: &Arc<Solo>, sent: Vec<u8>) -> Vec<(u64, StreamResponse)> {
     let (mut reading, mut writing) = tokio::io::split(open(solo));
     let writing = async move {
-        // The node may have closed already, for what came before.
+        // Writing may fail, because an earlier frame can make the node close the stream.
         let _ = writing.write_all(&sent).await;
         let _ = writing.shutdown().await;
     };
@@ -120,7 +120,7 @@ fn codes(replies: &[(u64, StreamResponse)]) -> Vec<(u64, u16, &str)> {
 }
 
 #[tokio::test]
-async fn answers_name_the_statements_that_a_question_became() {
+async fn responses_name_the_statements_that_a_request_booked() {
     let solo = Solo::new();
     let questions = [
         (70, settle(vec![settlement("a", 1), settlement("b", 2)])),
@@ -154,7 +154,7 @@ async fn answers_name_the_statements_that_a_question_became() {
 }
 
 #[tokio::test]
-async fn what_fails_fails_as_over_http_and_the_rest_goes_on() {
+async fn a_refused_request_fails_as_over_http_and_the_stream_continues() {
     let solo = Solo::new();
     let beyond = settlement("a", (1 << 40) + 1);
     let refused = (1, settle(vec![settlement("a", 1), beyond]));
@@ -196,7 +196,7 @@ async fn what_fails_fails_as_over_http_and_the_rest_goes_on() {
 }
 
 #[tokio::test]
-async fn rows_are_held_to_what_holds_over_http_and_named() {
+async fn rows_are_validated_as_over_http_and_errors_name_the_row() {
     let solo = Solo::new();
     let seconds = Settlement {
         epoch: Epoch::new(1_766_563_200).expect("an epoch"),
@@ -223,7 +223,7 @@ async fn rows_are_held_to_what_holds_over_http_and_named() {
 }
 
 #[tokio::test]
-async fn a_nonce_makes_a_retry_harmless_and_signed_envelopes_do_as_they_say() {
+async fn a_nonce_makes_retries_idempotent_and_signed_envelopes_are_executed() {
     let solo = Solo::new();
     let action = Action::Settle {
         settlements: vec![settlement("a", 1)],
@@ -247,7 +247,7 @@ async fn a_nonce_makes_a_retry_harmless_and_signed_envelopes_do_as_they_say() {
     .await;
     assert_eq!(place(&replies[0].1).2, 1);
 
-    // What was refused is refused again.
+    // A retry of a refused request gets the same refusal.
     let action = Action::Settle {
         settlements: vec![settlement(ledger::ROOT.as_str(), 1)],
     };
@@ -257,7 +257,7 @@ async fn a_nonce_makes_a_retry_harmless_and_signed_envelopes_do_as_they_say() {
 }
 
 #[tokio::test]
-async fn what_is_no_frame_is_answered_and_ends_the_stream() {
+async fn a_malformed_frame_gets_an_error_and_ends_the_stream() {
     let solo = Solo::new();
     let good = sent(&[(1, settle(vec![settlement("a", 1)]))]);
     for (name, bytes, number) in [
@@ -270,7 +270,7 @@ async fn what_is_no_frame_is_answered_and_ends_the_stream() {
             6,
         ),
     ] {
-        // What came before it is answered; what comes behind it isn't looked at.
+        // Frames before the malformed one are answered, and later ones are ignored.
         let all = [good.clone(), bytes, good.clone()].concat();
         let mut replies = converse(&solo, all).await;
         replies.retain(|(answered, _)| *answered != 1);
@@ -284,7 +284,7 @@ async fn what_is_no_frame_is_answered_and_ends_the_stream() {
 }
 
 #[tokio::test]
-async fn more_questions_than_a_window_are_all_answered_through_a_narrow_pipe() {
+async fn requests_beyond_the_window_are_all_answered_despite_small_buffers() {
     let solo = Solo::new();
     let wrong = settlement(ledger::ROOT.as_str(), 1);
     let questions: Vec<_> = (1..=6_000)
@@ -304,12 +304,12 @@ async fn more_questions_than_a_window_are_all_answered_through_a_narrow_pipe() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_stream_that_asks_nothing_or_never_ends_a_frame_is_closed_in_the_end() {
+async fn an_idle_stream_or_an_unfinished_frame_times_out() {
     let solo = Solo::new();
     let question = sent(&[(1, settle(vec![settlement("a", 1)]))]);
     for begun in [&[][..], &question[..2], &question[..20]] {
         let mut client = open(&solo);
-        // One that asks now and then may go on.
+        // Occasional requests keep the stream open.
         for _ in 0..3 {
             tokio::time::sleep(SILENCE / 2).await;
             client.write_all(&question).await.expect("it hears");
@@ -329,7 +329,7 @@ async fn a_stream_that_asks_nothing_or_never_ends_a_frame_is_closed_in_the_end()
 }
 
 #[tokio::test(start_paused = true)]
-async fn whoever_asks_and_never_reads_is_closed_in_the_end_and_has_no_question_open_till_then() {
+async fn a_client_that_never_reads_times_out_and_keeps_no_request_in_flight() {
     let solo = Solo::new();
     let mut client = open(&solo);
     let question = sent(&[(1, settle(vec![settlement("a", 1)]))]);
@@ -339,7 +339,7 @@ async fn whoever_asks_and_never_reads_is_closed_in_the_end_and_has_no_question_o
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_question_may_take_longer_on_its_way_than_silence_lasts() {
+async fn a_slow_request_may_take_longer_than_the_idle_timeout() {
     let solo = Solo::new();
     let limits = Limits {
         body_bytes: 1 << 20,
@@ -359,7 +359,7 @@ async fn a_question_may_take_longer_on_its_way_than_silence_lasts() {
 }
 
 #[test]
-fn a_stream_must_be_asked_for() {
+fn the_stream_requires_an_upgrade_request() {
     let client = Client::new();
     for headers in [
         &[][..],
@@ -403,7 +403,7 @@ async fn the_client_and_the_node_understand_one_another_over_a_socket() {
         .count();
     assert_eq!(booked, 100);
 
-    // Nobody answers any more: whoever waits learns it, and whoever comes later.
+    // When the server goes away, both outstanding and later requests fail.
     server.abort();
     let other = tokio::net::TcpListener::bind("127.0.0.1:0")
         .await

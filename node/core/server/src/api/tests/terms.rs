@@ -115,7 +115,7 @@ fn dates_are_taken_for_a_contract_under_any_rules() {
 }
 
 #[test]
-fn a_share_is_a_part_of_a_shared_contract() {
+fn only_a_shared_contract_has_a_share() {
     let client = Client::newest();
     let body = |delivery: &str, share: Value| json!({ "assetId": "a", "partnerId": "b", "direction": "to", "energy": 1, "delivery": delivery, "share": share });
     for (share, shown) in [

@@ -43,7 +43,7 @@ fn a_file_that_is_sent_twice_counts_once_and_a_better_value_corrects_it() {
         (&late[0]["back"], &late[0]["energy"], &late[0]["from"]),
         (&json!(true), &json!(50), &json!("m1"))
     );
-    // What was taken back was not delivered.
+    // Reversed energy doesn't count as outflow.
     let corrected = client.done("balancing.correct", json!({ "assetId": "m1", "epoch": 1 }));
     assert_eq!(
         [&corrected["in"], &corrected["out"], &corrected["standing"]],
@@ -59,7 +59,7 @@ fn a_file_that_is_sent_twice_counts_once_and_a_better_value_corrects_it() {
 }
 
 #[test]
-fn a_packed_batch_of_totals_says_what_its_rows_say() {
+fn a_packed_batch_of_totals_books_the_same_as_its_rows() {
     let client = Client::newest();
     client.done("balancing.addRoster", json!({ "meters": ["a", "b"] }));
     let meters: Vec<AssetId> = ["a", "b"].map(|id| id.parse().expect("an id")).into();

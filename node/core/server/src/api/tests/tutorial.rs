@@ -35,7 +35,7 @@ pub(super) fn taught() -> (Client, Value) {
 }
 
 #[test]
-fn the_four_statements() {
+fn the_tutorial_books_its_four_statements() {
     let (client, _) = taught();
     let journal = client
         .get("/api/balancing/journal?assetId=seller1&epoch=1337")
@@ -98,7 +98,7 @@ fn the_seal_has_eafs_figures_and_ours() {
     ] {
         assert_eq!(seal[name], value, "{name}");
     }
-    // All that came in may have gone to the buyer; what the buyer got is split.
+    // Each source lists its whole energy for the buyer, whose 200 Wh are attributed to the sources in proportion.
     let peers = json!({
         "from": { "production1": { "energy": 500, "tx": { "buyer1": 500 } },
                   "bigbalancer": { "energy": 200, "tx": { "buyer1": 200 } } },
@@ -135,7 +135,7 @@ fn the_preview_shows_the_latest_balance() {
             .body,
         json!([])
     );
-    // The parties that aren't sealed show what is open.
+    // An unsealed party's balance shows its unsealed statements.
     let buyer = client
         .get("/api/balancing/balance?assetId=buyer1&epoch=1337")
         .body;
@@ -177,7 +177,7 @@ fn the_token_names_the_seal_and_is_verified_only_if_it_is_a_nodes() {
     ] {
         assert_eq!(decoded.payload[name], seal[name], "{name}");
     }
-    // In seconds.
+    // `iat` is in seconds.
     let issued = decoded.payload["iat"].as_u64().expect("a time");
     assert!(
         (BEGUN / 1000..BEGUN / 1000 + 86_400).contains(&issued),
@@ -190,7 +190,7 @@ fn the_token_names_the_seal_and_is_verified_only_if_it_is_a_nodes() {
         (&answer["verified"], &answer["node"], &answer["energy"]),
         (&json!(true), &json!(1), &json!(-300))
     );
-    // Another's signature over the same claims: decoded, and said to be nobody's.
+    // A token with a forged signature is decoded, but reported as unverified.
     let (message, _) = token.rsplit_once('.').expect("three parts");
     let forged = format!("{message}.{}", ledger::crypto::jws::base64url(&[1; 64]));
     let answer = client
@@ -214,7 +214,7 @@ fn a_seal_whose_block_this_node_has_not_signed_has_no_token() {
 }
 
 #[test]
-fn a_proof_convinces_a_stranger() {
+fn a_proof_verifies_without_the_node() {
     let (client, seal) = taught();
     let proof = client.get("/api/balancing/proof?assetId=seller1&epoch=1337").body;
     let proof: ledger::query::certificate::Proof = serde_json::from_value(proof).expect("a proof");

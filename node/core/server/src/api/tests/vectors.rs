@@ -54,7 +54,7 @@ fn step(client: &Client, step: &Value, place: &str) {
         );
     }
     if let Some(valid_from) = expect.get("valid_from") {
-        // Of a merit order each contract says it.
+        // A merit order's response has `valid_from` in each of its contracts.
         let all = got.body.as_array().cloned().unwrap_or(vec![got.body.clone()]);
         assert!(
             all.iter().all(|changed| &changed["valid_from"] == valid_from),
@@ -74,7 +74,7 @@ fn step(client: &Client, step: &Value, place: &str) {
 }
 
 #[test]
-fn all_vectors_through_http() {
+fn all_test_vectors_pass_over_http() {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/vectors");
     let mut paths: Vec<_> = std::fs::read_dir(folder)
         .expect("the vectors")

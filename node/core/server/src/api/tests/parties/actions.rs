@@ -169,7 +169,7 @@ fn values_and_seals() -> Vec<(Action, Expected)> {
             settle("coop/roof", 5, 9),
             (&[(METERS, "pending")], "missing_role"),
         ),
-        // Nobody here has both roles.
+        // An autoseal needs both `metering` and `operator`, and no test key has both.
         (Action::Settle { settlements: sealing }, (&[], "missing_role")),
         (
             Action::SetTotals {
@@ -211,7 +211,7 @@ fn values_and_seals() -> Vec<(Action, Expected)> {
             },
             BY_OPERATOR,
         ),
-        // Only values can be signed unseen.
+        // Cosigning by digest works only for meter values, not for a policy.
         (
             Action::Cosign {
                 action: policy(77).digest(),
@@ -370,7 +370,7 @@ fn table() -> Vec<(Action, Expected)> {
 }
 
 #[test]
-fn every_kind_of_action_has_a_row() {
+fn the_permission_table_covers_every_kind_of_action() {
     let is_action = |tag: &u8| !matches!(Action::from_bytes(&[*tag]), Err(DecodeError::Invalid { .. }));
     let all: BTreeSet<u8> = (0..=u8::MAX).filter(is_action).collect();
     let listed = table().into_iter().map(|(action, _)| action.to_bytes()[0]);
@@ -378,7 +378,7 @@ fn every_kind_of_action_has_a_row() {
 }
 
 #[test]
-fn every_action_with_every_key() {
+fn every_action_gives_the_expected_result_for_every_key() {
     let client = Client::joint().with_market();
     let (snapshot, index) = (
         client.solo.ledger.read().snapshot(),

@@ -95,7 +95,7 @@ fn a_final_run_names_what_it_lacks() {
         value("flat", START + 1, 0, "estimated#1 l"),
     ]);
     assert_eq!(obstacle("2023-08"), "unsealed");
-    // A stranger's unsealed value is no obstacle.
+    // An unsealed value outside the community doesn't block the billing run.
     client.all([seal(START), seal(START + 1)]);
     client.must(&MeteringOfAll.key(), settle("far/meter", START, 5));
     assert_eq!(obstacle("2023-08"), "missing_values");
@@ -187,7 +187,7 @@ fn a_declared_register_is_missing_although_it_never_had_a_value() {
             seal(at),
         ]
     }));
-    // An estimate's mark is no register, but a 0 is.
+    // A label that marks an estimate doesn't count as a register, but a value of 0 does.
     client.all([
         value("roof", START, 0, "estimated#1 load"),
         value("roof", START + 3, 0, "l"),

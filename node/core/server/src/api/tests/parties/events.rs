@@ -25,7 +25,7 @@ pub(super) fn rest_of_stream(client: &Client, bearer: &str, meanwhile: impl FnOn
 }
 
 #[test]
-fn it_ends_when_the_token_expires_and_can_be_resumed_without_a_loss() {
+fn the_event_stream_ends_when_the_token_expires_and_resumes_without_loss() {
     let client = Client::joint();
     let position = client.solo.glance().applied;
     let rest = rest_of_stream(&client, &client.bearer(&Reader.key(), 0), || {
@@ -39,7 +39,7 @@ fn it_ends_when_the_token_expires_and_can_be_resumed_without_a_loss() {
 }
 
 #[test]
-fn it_ends_when_the_key_is_revoked() {
+fn the_event_stream_ends_when_the_key_is_revoked() {
     let client = Client::joint();
     let rest = rest_of_stream(&client, &client.bearer(&Reader.key(), 60_000), || {
         let (old, new) = (Reader.public(), None);

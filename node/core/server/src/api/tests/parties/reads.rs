@@ -66,7 +66,7 @@ fn figures_of_trades_and_of_the_whole_ledger_are_left_out() {
 }
 
 #[test]
-fn a_prefix_of_the_roots_id_does_not_open_its_journal() {
+fn a_scope_that_matches_the_id_of_the_root_does_not_reveal_its_journal() {
     let client = Client::joint();
     let grant = grant(Stranger.public(), Role::Operator, "e*");
     client.by_admins(Action::Grant { grant });
@@ -99,7 +99,7 @@ fn shown_to(client: &Client, action: &str, body: &Value, field: &str) -> Vec<Act
 }
 
 #[test]
-fn what_waits_is_shown_only_to_those_concerned() {
+fn pending_actions_are_shown_only_to_those_concerned() {
     let client = Client::joint();
     let late = settle("coop/roof", 5, 9);
     client.must(&Metering.key(), late.clone());
@@ -116,7 +116,7 @@ fn what_waits_is_shown_only_to_those_concerned() {
         shown(json!({ "key": Counterparty.public() }), "actions"),
         concerned
     );
-    // Without `key`, each gets what waits for itself.
+    // Without `key`, each caller gets the pending actions that lack its own signature.
     assert_eq!(
         shown(json!({}), "actions"),
         [Operator, OperatorOfAll, Counterparty, Admin]

@@ -193,7 +193,7 @@ pub(super) fn expected(actor: Actor, who: Who) -> (u16, &'static str) {
 }
 
 #[test]
-fn every_route_has_a_row() {
+fn the_permission_table_covers_every_route() {
     let reads = reads(&Client::joint())
         .into_iter()
         .chain(market::reads())
@@ -213,7 +213,7 @@ fn every_route_has_a_row() {
 }
 
 #[test]
-fn every_read_with_every_key() {
+fn every_read_gives_the_expected_result_for_every_key() {
     let client = Client::joint();
     client.solo.events.end();
     let mut seen: BTreeMap<Actor, BTreeSet<&str>> = BTreeMap::new();
@@ -305,7 +305,7 @@ fn every_unsigned_write_is_refused_before_it_reads_anything() {
 }
 
 #[test]
-fn only_an_admin_gives_a_node_orders_and_nobody_injects_faults() {
+fn only_an_admin_sends_admin_commands_and_nobody_injects_faults() {
     let client = Client::joint();
     for actor in ACTORS {
         let order = client.solo.signed_order(AdminTask::Snapshot {}, &actor.key());

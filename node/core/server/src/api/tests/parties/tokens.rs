@@ -59,7 +59,7 @@ fn each_bad_token_gets_its_own_refusal() {
 }
 
 #[test]
-fn the_grants_of_the_moment_decide() {
+fn a_token_is_authorized_by_the_current_grants() {
     let client = Client::joint();
     let bearer = client.bearer(&Stranger.key(), 60_000);
     let read = || client.raw("GET", PATH, &[("authorization", &bearer)], "");
@@ -109,7 +109,7 @@ fn a_node_without_the_genesis_serves_no_read() {
 }
 
 #[test]
-fn other_clusters_ignore_tokens() {
+fn clusters_with_public_reads_ignore_tokens() {
     let got = Client::new().raw("GET", "/api/asset/find", &[("authorization", "Bearer x")], "");
     assert_eq!(got.body[0]["assetId"], ledger::ROOT.as_str());
 }
