@@ -33,6 +33,7 @@ mod seal_pacing;
 mod timestamp;
 mod visible_index;
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -255,5 +256,38 @@ impl Gateway {
     /// Whether the node is shutting down.
     pub(crate) fn is_stopping(&self) -> bool {
         *self.inner.supervisor.stopping().borrow() || self.inner.replica.status().role == raft::Role::Stopped
+    }
+}
+
+/// The conditions behind a node's notices and errors, so that the simulator needn't parse their text.
+#[doc(hidden)]
+impl Gateway {
+    /// Whether the node doesn't vote yet, because it was started from a copy or has lost data.
+    pub fn is_quarantined(&self) -> bool {
+        self.inner.replica.is_quarantined()
+    }
+
+    /// Whether a peer has refused the node because the cluster is in a later generation.
+    pub fn is_superseded(&self) -> bool {
+        let rejections = self.inner.replica.rejections();
+        rejections
+            .borrow()
+            .values()
+            .any(|why| *why == raft::Rejection::Superseded)
+    }
+
+    /// Whether the node has found that the cluster has a leader, and that its own link with it is broken.
+    pub fn has_broken_link(&self) -> bool {
+        self.inner.majority.broken_link().is_some()
+    }
+
+    /// Why the log can't be compacted, if so.
+    pub fn checkpoint_problem(&self) -> Option<String> {
+        self.inner.peers.checkpoints.current().problem
+    }
+
+    /// Describes the last refused snapshot or file of each sender.
+    pub fn refused_snapshots(&self) -> BTreeMap<ledger::NodeId, String> {
+        self.inner.peers.checkpoints.refusals()
     }
 }

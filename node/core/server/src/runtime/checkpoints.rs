@@ -173,6 +173,11 @@ impl Checkpoints {
         }
     }
 
+    /// Describes the last refused snapshot or file of each sender.
+    pub(crate) fn refusals(&self) -> BTreeMap<NodeId, String> {
+        self.refusals.lock().clone()
+    }
+
     /// Raises the notice that `node` has refused what `sender` sent. It stays until a restart.
     pub(crate) fn refused(&self, node: NodeId, sender: NodeId, reason: &str) {
         self.status.send_modify(|status| status.refused += 1);
@@ -183,12 +188,12 @@ impl Checkpoints {
                 .filter(|c| !c.is_control())
                 .take(REASON_CHARS)
                 .collect();
-            refusals.insert(
-                sender,
-                format!("node {node} refused a snapshot from node {sender}: {reason}. "),
-            );
+            refusals.insert(sender, format!("refused a snapshot from node {sender}: {reason}"));
         }
-        let all: String = refusals.values().map(String::as_str).collect();
+        let all: String = refusals
+            .values()
+            .map(|what| format!("node {node} {what}. "))
+            .collect();
         let notice =
             format!("{all}It kept its own state. Check the sender, and remove it if it can't be trusted");
         self.notices.set("refused snapshots", Some(notice));
