@@ -1,0 +1,250 @@
+//! The last phase of a start: the gateway and its tasks, the signer and the HTTP server.
+
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use ed25519_dalek::SigningKey;
+use ledger::PublicKey;
+use raft::{Replica, Role};
+use tokio::sync::{mpsc, watch};
+
+use super::replication::Replication;
+use super::setup::Setup;
+use super::state::SharedState;
+use super::{Node, NodeConfig, StartError};
+use crate::cluster::{membership, rules_announcer};
+use crate::gateway::{self, Backend as _, Batcher, Gateway, Inner, Offer, PeerProber};
+use crate::keys::last_signed::{LastSigned, SignedRange};
+use crate::limits::refusal_counts::RefusalCounts;
+use crate::runtime::alarm::Alarms;
+use crate::runtime::http_server::{self, HttpListener};
+use crate::{actors, api};
+
+/// Starts serving clients. If this fails, the caller must stop the replica.
+pub(super) async fn start(
+    setup: &Setup,
+    state: &SharedState,
+    replication: Replication,
+) -> Result<Node, StartError> {
+    let (config, supervisor) = (&setup.config, state.supervisor.clone());
+    let record = LastSigned::open(Arc::clone(&setup.seams.disk))
+        .await
+        .map_err(StartError::Record)?;
+    let listener = listen(setup).await?;
+    check_founders(setup, &replication.replica)?;
+
+    let (signed, signed_seen) = watch::channel(None);
+    let gateway = new_gateway(setup, state, &replication, signed_seen);
+    let prober = Arc::clone(&replication.peers.prober);
+    spawn_gateway_tasks(setup, state, &gateway, prober, replication.offered);
+    actors::start(actors::Setup {
+        supervisor: supervisor.clone(),
+        node: config.id,
+        key: config.node_key.clone(),
+        record,
+        gateway: gateway.clone(),
+        alarms: state.alarms.clone(),
+        verified: replication.verified,
+        signed,
+        sealing: config.cluster.seal,
+        falsify: config.falsify,
+    });
+
+    let api_addr = listener.addr();
+    let app = api::router(Arc::new(gateway.clone()), &config.cluster);
+    let http = supervisor.spawn(
+        "HTTP server",
+        http_server::serve(listener, app, supervisor.stopping()),
+    );
+    let (cluster, peers) = (config.genesis.cluster(), replication.replica.listen_addr());
+    tracing::info!(node = config.id, %cluster, api = api_addr, peers, "started");
+    Ok(Node {
+        gateway,
+        api_addr,
+        supervisor,
+        http,
+        foreign: state.foreign.subscribe(),
+    })
+}
+
+async fn listen(setup: &Setup) -> Result<HttpListener, StartError> {
+    let listener = setup.seams.network.listen(&setup.bind_api).await;
+    let listener = listener.map_err(|source| StartError::Listen {
+        addr: setup.bind_api.clone(),
+        source,
+    })?;
+    Ok(HttpListener::new(listener, setup.encryption.https.clone()))
+}
+
+/// A new founder's cluster file must list all founders. Otherwise the listed ones would form a separate Raft group.
+fn check_founders(setup: &Setup, replica: &Replica) -> Result<(), StartError> {
+    let NodeConfig { cluster, genesis, .. } = &setup.config;
+    if setup.is_founder()
+        && replica.started_empty()
+        && let Some((missing, _)) = genesis.nodes.iter().find(|(id, _)| cluster.node(*id).is_none())
+    {
+        return Err(StartError::MissingFounder {
+            file: cluster.source.clone(),
+            id: *missing,
+        });
+    }
+    Ok(())
+}
+
+/// The configured gateway key, if the genesis lists it.
+fn gateway_key(config: &NodeConfig) -> Option<SigningKey> {
+    let NodeConfig { cluster, genesis, .. } = config;
+    let gateway_key = config.gateway_key.clone().filter(|key| {
+        let public = PublicKey(key.verifying_key().to_bytes());
+        genesis.gateways.contains(&public)
+    });
+    if cluster.seal.auto && gateway_key.is_none() && !genesis.is_joint() {
+        tracing::warn!(
+            "this node has no gateway key of the genesis, so automatic sealing is off while it leads"
+        );
+    }
+    gateway_key
+}
+
+fn new_gateway(
+    setup: &Setup,
+    state: &SharedState,
+    replication: &Replication,
+    signed: watch::Receiver<Option<SignedRange>>,
+) -> Gateway {
+    let NodeConfig {
+        cluster,
+        genesis,
+        node_key,
+        ..
+    } = &setup.config;
+    let Replication { replica, peers, .. } = replication;
+    let patience = Duration::from_millis(cluster.timing.request_ms);
+    let majority = gateway::MajorityMonitor::new(replica.timing());
+    Gateway::new(Inner {
+        replica: replica.clone(),
+        ledger: Arc::clone(&state.ledger),
+        view: peers.view.clone(),
+        older_build_seen: Default::default(),
+        status_cell: state.status_cell.clone(),
+        events: state.events.clone(),
+        parent: OnceLock::new(),
+        archive: Arc::clone(&state.archive),
+        kept_log: state.kept_log.clone(),
+        archived: tokio::sync::Semaphore::new(gateway::ARCHIVE_SHARES as usize),
+        cluster: genesis.cluster(),
+        peers: Arc::clone(peers),
+        node_key: node_key.clone(),
+        gateway_key: gateway_key(&setup.config),
+        sealing: cluster.seal,
+        signs_for_all: genesis.development,
+        is_private: genesis.is_joint(),
+        freshness: gateway::Freshness::default(),
+        waiters: Arc::clone(&state.waiters),
+        rates: Arc::clone(&state.rates),
+        coalescer: gateway::Coalescer::default(),
+        offers: replication.offers.clone(),
+        readers: gateway::start_barrier(
+            &state.supervisor,
+            replica.clone(),
+            majority.clone(),
+            Arc::clone(&peers.prober),
+            patience,
+        ),
+        majority,
+        supervisor: state.supervisor.clone(),
+        entropy: Arc::clone(&setup.seams.entropy),
+        disk: Arc::clone(&setup.seams.disk),
+        disk_watchdog: state.disk_watchdog.clone(),
+        alarms: state.alarms.clone(),
+        notices: state.notices.clone(),
+        lineage: setup.home.lineage.clone(),
+        timing: cluster.timing,
+        host: Default::default(),
+        unendorsed: Default::default(),
+        signed,
+        backlog: Arc::clone(&state.backlog),
+        ready_at: state.ready_at.clone(),
+        seen_commands: gateway::SeenCommands::default(),
+        refusal_counts: RefusalCounts::default(),
+        patience,
+    })
+}
+
+fn spawn_gateway_tasks(
+    setup: &Setup,
+    state: &SharedState,
+    gateway: &Gateway,
+    prober: Arc<PeerProber>,
+    offered: mpsc::Receiver<Offer>,
+) {
+    let SharedState {
+        supervisor,
+        alarms,
+        disk_watchdog,
+        ..
+    } = state;
+    let (genesis, replica) = (&setup.config.genesis, gateway.replica());
+    let probing = Arc::clone(&prober).run(
+        replica.clone(),
+        Arc::clone(&setup.seams.disk),
+        genesis.rules() > Some(1) || gateway.lineage().number() > 0,
+        genesis.is_joint(),
+    );
+    supervisor.spawn("peer prober", probing);
+    let batcher = Batcher {
+        replica: replica.clone(),
+        ledger: Arc::clone(&state.ledger),
+        prober,
+        genesis: genesis.clone(),
+        offers: offered,
+        alarmed: alarms.watch(),
+    };
+    supervisor.spawn("batcher", batcher.run());
+    supervisor.spawn("inbound monitor", gateway.clone().resign_when_undiallable());
+    supervisor.spawn("leader link monitor", gateway.clone().watch_leader_link());
+    supervisor.spawn("member link monitor", gateway.clone().resign_for_better_links());
+    supervisor.spawn("membership", membership::run(gateway.clone()));
+    supervisor.spawn_once("endorser", crate::cluster::endorser::run(gateway.clone()));
+    supervisor.spawn_once("rules announcer", rules_announcer::run(gateway.clone()));
+    supervisor.spawn(
+        "event publisher",
+        state
+            .events
+            .clone()
+            .publish_status(replica.clone(), alarms.clone(), supervisor.stopping()),
+    );
+    supervisor.spawn(
+        "leadership handover task",
+        resign_when_alarmed(replica.clone(), alarms.clone()),
+    );
+    supervisor.spawn("disk reporter", disk_watchdog.clone().report_to(replica.clone()));
+    supervisor.spawn(
+        "disk handover task",
+        disk_watchdog.clone().resign_when_hung(replica.clone()),
+    );
+    let monitored = gateway.clone();
+    supervisor.spawn("majority monitor", async move { monitored.listen().await });
+}
+
+/// Once an alarm is raised, withholds snapshots and transfers leadership whenever this node becomes the leader.
+async fn resign_when_alarmed(replica: Replica, alarms: Alarms) {
+    if alarms.watch().wait_for(|raised| *raised).await.is_err() {
+        return;
+    }
+    replica.withhold_snapshots();
+    let mut status = replica.watch_status();
+    while status
+        .wait_for(|status| status.role == Role::Leader)
+        .await
+        .is_ok()
+    {
+        if let Err(error) = replica.transfer_leader(None).await {
+            tracing::warn!(%error, "can't hand leadership over");
+            // Each attempt tests the voters' links.
+            tokio::time::sleep(replica.timing().election_max).await;
+        }
+        // The role may lag behind the transfer; asking again at once would only spin.
+        tokio::time::sleep(Duration::from_millis(200)).await;
+    }
+}
