@@ -1,5 +1,5 @@
-//! The first balancing actor, which owns the [`ShadowLedger`]. It receives entries in log order, shares the hashing of their seals
-//! with the other balancing actors ([`super::hasher`]), and sends the results to the attestor.
+//! The balancing actor, which owns the [`ShadowLedger`]. It receives entries in log order, shares the hashing of their seals
+//! with the hashing actors ([`super::hasher`]), and sends the results to the attestor.
 
 use std::sync::Arc;
 
@@ -37,7 +37,7 @@ pub(crate) struct Balancing {
 }
 
 impl Balancing {
-    /// Creates the actor with an empty shadow ledger, and starts the other balancing actors, which stop with it.
+    /// Creates the actor with an empty shadow ledger, and starts the hashing actors, which stop with it.
     pub(crate) fn new(cluster: ClusterId, attestor: Addr<Attestor>, team: Team) -> Self {
         Balancing {
             shadow: ShadowLedger::new(cluster),
@@ -129,7 +129,7 @@ impl Handler<Die> for Balancing {
     }
 }
 
-/// Replaces the other actors by one that has ended.
+/// Replaces the hashing actors with one that has stopped.
 #[cfg(test)]
 #[derive(Message)]
 #[rtype(result = "()")]

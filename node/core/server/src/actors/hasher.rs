@@ -1,4 +1,4 @@
-//! The balancing actors besides the first, which hash batches of seals for it, and the distribution of batches among them.
+//! The hashing actors, which hash batches of seals for the balancing actor, and the distribution of batches among them.
 
 use std::collections::VecDeque;
 
@@ -8,14 +8,14 @@ use tokio::sync::oneshot;
 use super::recompute::{Batch, Hashed};
 use crate::runtime::arbiter::Placement;
 
-/// The maximum number of unfinished batches per actor. If all have this many, the first actor hashes the next batch itself.
+/// The maximum number of unfinished batches per actor. If all have this many, the balancing actor hashes the next batch itself.
 const QUEUED: usize = 4;
-/// A node uses one actor per core by default, but no more than this: the first actor can't keep more of them busy.
+/// A node uses one actor per core by default, but no more than this: the balancing actor can't keep more of them busy.
 const MOST_BY_DEFAULT: usize = 4;
 /// The default on a single thread, where it must not depend on the machine.
 const LOCAL_DEFAULT: usize = 3;
 
-/// The number and placement of a node's balancing actors.
+/// The number and placement of the actors that recompute seals: one balancing actor, and the rest hashing actors.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Team {
     pub(crate) actors: usize,
@@ -73,10 +73,10 @@ impl Handler<Hash> for Hasher {
     }
 }
 
-/// Starts all actors of a team but the first. The work of one that gets no thread is done by the others.
+/// Starts the hashing actors. The work of one that gets no thread is done by the others.
 pub(super) fn start(team: Team) -> Vec<Addr<Hasher>> {
-    let started = (1..team.actors).map(|number| team.placement.start(&format!("balancing-{number}"), Hasher));
-    let warn = |error: &std::io::Error| tracing::warn!(%error, "can't start a balancing actor");
+    let started = (1..team.actors).map(|number| team.placement.start(&format!("hashing-{number}"), Hasher));
+    let warn = |error: &std::io::Error| tracing::warn!(%error, "can't start a hashing actor");
     started.filter_map(|addr| addr.inspect_err(warn).ok()).collect()
 }
 

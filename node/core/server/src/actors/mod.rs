@@ -1,15 +1,15 @@
 //! The actors that recompute every seal and clearing, compare it with the ledger's, and sign the blocks that match.
 //!
 //! ```text
-//!                                           further balancing actors
+//!                                                 hashing actors
 //!                                               Batch ▲  ▼ Hashed
 //! state machine ─ ApplyEvent ─► router ─ Work ─► balancing actor ─ Recomputed ─► attestor ─► signer ─► log
 //!                                                       └────── Contradiction ────┘└─► alarm
 //! ```
 //!
-//! The first balancing actor owns the only shadow ledger and computes allocations and figures in log order, because lifetime caps tie
-//! epochs together. All balancing actors share the hashing of an entry's seals. Each has an arbiter of its own, which the first shares
-//! with the router; in the simulator all run on the node's `LocalSet`.
+//! The balancing actor owns the only shadow ledger and computes allocations and figures in log order, because lifetime caps tie
+//! epochs together. It shares the hashing of an entry's seals with the stateless hashing actors. Each of these has its own thread, and the
+//! balancing actor shares one with the router; in the simulator all run on the node's `LocalSet`.
 //!
 //! The logic is in pure modules ([`recompute`], [`attestation`]); the actors only wrap them. No actor blocks on another or modifies
 //! the ledger.
@@ -58,7 +58,8 @@ pub(crate) struct Setup {
 }
 
 /// Starts the recomputation and returns the verified headers. Call it on a `LocalSet` before anything is applied, or the backlog fills
-/// and blocks the state machine. It ends with the state machine. `actors` is the number of balancing actors, or 0 for the default.
+/// and blocks the state machine. It ends with the state machine. `actors` counts the balancing actor and the hashing actors; 0
+/// selects the default.
 pub(crate) fn start_recomputing(
     supervisor: &Supervisor,
     cluster: ClusterId,

@@ -373,7 +373,7 @@ pub struct Health {
     pub refusing_values: Option<String>,
     /// The number of refusals by key and error code.
     pub(crate) refused_keys: Vec<(String, &'static str, u64)>,
-    /// What the balancing actors have recomputed.
+    /// What the balancing actor has recomputed.
     pub(crate) actors: ActorResults,
     /// The status of the node's host.
     pub host: HostStatus,
@@ -449,7 +449,7 @@ pub struct NodeStatus {
     pub alarms: Vec<String>,
     /// The number of requests waiting for their outcome on this node.
     pub pending: usize,
-    /// The number of log entries that the balancing actors have not processed yet.
+    /// The number of log entries that the balancing actor has not processed yet.
     pub backlog: u64,
     /// Disk I/O since the node started.
     pub disk: DiskWork,

@@ -1,4 +1,4 @@
-//! Passes every applied entry to the first balancing actor in log order, and supervises the balancing actors.
+//! Passes every applied entry to the balancing actor in log order, and supervises it and its hashing actors.
 //!
 //! If one crashes, all are replaced and start from the ledger's journals, as after a restart. Blocks in
 //! between are left for other nodes to sign; this node's later blocks confirm them through the chain. After repeated crashes the

@@ -1,4 +1,4 @@
-//! Several balancing actors verify blocks together, and the router replaces them if one crashes.
+//! The balancing actor and the hashing actors verify blocks together, and the router replaces them if one crashes.
 
 use std::sync::Arc;
 
