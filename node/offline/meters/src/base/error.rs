@@ -55,6 +55,14 @@ pub enum Error {
 }
 
 impl Error {
+    pub(crate) const NO_HEADING: &str = "the table has no heading";
+
+    /// Whether it asks for the columns of a table without a heading. The fields of [`Error::Ask`] are released, so it can't get a code.
+    #[doc(hidden)]
+    pub fn lacks_heading(&self) -> bool {
+        matches!(self, Self::Ask { question, .. } if question.contains(Self::NO_HEADING))
+    }
+
     pub(crate) fn broken(line: u64, message: impl Into<String>) -> Self {
         Self::Broken {
             line,

@@ -9,6 +9,7 @@ use crate::heading::exclusions::{NOT_METERED, OTHER_MEDIUM};
 use crate::heading::quantity::Quantity;
 use crate::heading::rank::Rank;
 use crate::options::RegisterKind;
+use crate::output::report::Skipped;
 
 /// The cells of a row that say whose its values are, and of what.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -208,7 +209,7 @@ impl Registers {
             .chain([&row.meter])
             .find(|text| said(text) == Some(RegisterKind::Ignore))
         {
-            return nothing(text, "ignored by the layout");
+            return nothing(text, Skipped::IGNORED_REGISTER);
         }
         let stated = row.texts().chain([&row.meter]).filter_map(said).last();
         let stated = stated.map(|says| {

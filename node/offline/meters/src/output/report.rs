@@ -42,6 +42,20 @@ pub struct Skipped {
     pub reason: String,
 }
 
+impl Skipped {
+    const OUTSIDE_PERIOD: &str = "outside the period";
+    pub(crate) const IGNORED_REGISTER: &str = "ignored by the layout";
+    pub(crate) const OTHER_ZONE: &str = "the file says";
+
+    /// Whether it concerns rows or their times, and so matters even to a caller that reads only one column.
+    #[doc(hidden)]
+    pub fn concerns_rows(&self) -> bool {
+        [Self::OUTSIDE_PERIOD, Self::IGNORED_REGISTER, Self::OTHER_ZONE]
+            .iter()
+            .any(|reason| self.reason.starts_with(reason))
+    }
+}
+
 /// Something that the reader inferred.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -81,7 +95,7 @@ impl Report {
     pub(crate) fn problem_at(&mut self, span: Option<(i64, i64)>, problem: Problem) {
         match (span, &self.series_period) {
             (Some((start, end)), Some(period)) if end <= period.start || start >= period.end => {
-                self.skip("invalid rows", "outside the period")
+                self.skip("invalid rows", Skipped::OUTSIDE_PERIOD)
             }
             _ => self.problem(problem),
         }

@@ -90,8 +90,9 @@ pub(super) fn substitute(row: &Row, next: &Row, options: &Options) -> Option<Res
         };
         return Some(Err(Error::ask(
             format!(
-                "line {}: the table has no heading, so its columns are called \"column 1\" and so on ({})",
+                "line {}: {}, so its columns are called \"column 1\" and so on ({})",
                 row.line,
+                Error::NO_HEADING,
                 examples.join(", ")
             ),
             format!(

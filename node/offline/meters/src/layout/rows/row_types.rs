@@ -14,6 +14,8 @@ use crate::layout::registers::{Registers, RowMeaning, RowType};
 use crate::layout::series::Series;
 use crate::layout::suggest::{self, flow_name, quoted};
 
+const UNCLEAR_FLOW: &str = "could be drawn or fed in";
+
 /// Australian retailers name registers by their NEM12 suffix: `E1` is drawn, `B1` and `10309#B1` are fed in.
 fn flow_of_suffix(register: &str) -> Option<Flow> {
     match register.rsplit('#').next()?.as_bytes() {
@@ -90,7 +92,7 @@ pub(in crate::layout) fn registers(
         {
             let is_unclear = !row.register.is_empty()
                 || has_directions && !row.kinds.iter().any(|kind| Heading::read(kind).is_electricity());
-            is_unclear.then(|| (row.name(), "could be drawn or fed in"))
+            is_unclear.then(|| (row.name(), UNCLEAR_FLOW))
         }
         Ok(RowMeaning::Nothing { what, reason }) if reason == BATTERY && takes_nothing => {
             Some((what, "is a battery's energy, and the table has nothing else"))
@@ -134,7 +136,7 @@ pub(in crate::layout) fn registers(
         .unwrap_or_default();
     Err(Error::ask(
         format!("line {}: {text:?} in {} {why}", table.line, table.name(column)),
-        if why.ends_with("fed in")
+        if why == UNCLEAR_FLOW
             && !types
                 .iter()
                 .any(|row| flow_of_suffix(&row.register) == Some(Flow::FedIn))

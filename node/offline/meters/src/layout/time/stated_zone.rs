@@ -8,6 +8,7 @@ use crate::base::timestamp::ParsedTime;
 use crate::base::zone::Stated;
 use crate::layout::candidate::Candidate;
 use crate::layout::{Notes, TimeColumns, Title};
+use crate::output::report::Skipped;
 
 /// The zone of a table's local times, if the file states one. `preferred` is the name to use for it if that is the same clock.
 pub(in crate::layout) fn find(
@@ -58,7 +59,10 @@ pub(in crate::layout) fn find(
                 .or(preferred)
                 .filter(|other| offsets(other).is_none_or(|own| Some(own) == offsets(zone)));
             if let (None, Some(other)) = (same, &table.user.time_zone) {
-                notes.skip(format!("the time zone {other}"), format!("the file says {text}"));
+                notes.skip(
+                    format!("the time zone {other}"),
+                    format!("{} {text}", Skipped::OTHER_ZONE),
+                );
             }
             return Ok(Some(same.unwrap_or(zone).to_owned()));
         }

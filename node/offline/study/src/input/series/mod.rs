@@ -181,7 +181,7 @@ impl<'a> SeriesFiles<'a> {
         let (rows, mut report) = read.map_err(|error| match error {
             meters::Error::NoTable => not_found(),
             meters::Error::NoColumn(name) if name == block.column => not_found(),
-            meters::Error::Ask { question, .. } if question.contains("has no heading") => {
+            meters::Error::Ask { ref question, .. } if error.lacks_heading() => {
                 about_column(format!(": {question}; write such a name as `column`"))
             }
             error => Error::File(path.clone(), error),
@@ -262,11 +262,7 @@ impl<'a> SeriesFiles<'a> {
             ));
         }
         // The other columns are not meant to be read.
-        report.skipped.retain(|one| {
-            ["outside the period", "ignored by the layout", "the file says"]
-                .iter()
-                .any(|reason| one.reason.starts_with(reason))
-        });
+        report.skipped.retain(meters::Skipped::concerns_rows);
         note.extend(layout_syntax::notes(&report));
         self.notes.extend(note);
         Ok(())
