@@ -293,6 +293,7 @@ pub(crate) fn replay_with_gate(args: &ReplayArgs, gate: Option<u64>) -> io::Resu
     if args.output.json {
         let mut object = assessment.added_to(json!(report));
         object["unmet"] = json!(case.unmet(&report));
+        object["inconclusive"] = json!(case.inconclusive(&report));
         outln!("{object}");
     } else {
         outln!("{}", text_report::render(&case, &report).trim_end());

@@ -49,6 +49,8 @@ pub struct Evidence {
     /// The checkers that could not finish, or `None` if the run reached its end.
     unfinished: Option<Vec<&'static str>>,
     left_out: BTreeMap<u64, LeftOut>,
+    /// The number of seals that at least two nodes computed alike.
+    pub seals_compared: u64,
 }
 
 impl Evidence {
@@ -82,6 +84,7 @@ impl Evidence {
 
     /// Adds all of `other`.
     pub fn merge(&mut self, other: &Evidence) {
+        self.seals_compared += other.seals_compared;
         for (checker, counts) in &other.counts {
             for (count, what) in counts {
                 self.add(checker, *count, what.clone());

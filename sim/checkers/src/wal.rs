@@ -131,6 +131,8 @@ pub struct Changes {
     pub records: Vec<Record>,
     /// One message for each segment that does not continue the previous one, because frames are missing or were lost.
     pub breaks: Vec<String>,
+    /// The first of `breaks` in which a segment disowns frames that had been read before.
+    pub(crate) truncation: Option<String>,
 }
 
 impl Tail {
@@ -162,10 +164,9 @@ impl Tail {
                     ));
                 }
                 Some(expected) if expected > first_seq => {
-                    changes.breaks.push(format!(
-                        "segment {id} has lost {} earlier frames",
-                        expected - first_seq
-                    ));
+                    let message = format!("segment {id} has lost {} earlier frames", expected - first_seq);
+                    changes.truncation.get_or_insert_with(|| message.clone());
+                    changes.breaks.push(message);
                 }
                 _ => {}
             }

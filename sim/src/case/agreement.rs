@@ -64,12 +64,9 @@ impl Agreement {
             .find(|event| matches!(event.what, EventKind::NewestBlock { .. }))?;
         let left_out = evidence.left_out_of("agreement");
         let around = |span| AroundFault::new(span, &events, &left_out);
-        let mut counts = evidence.counts("agreement");
         Some(Agreement {
             seals_made: seals_made(&events),
-            seals_compared: counts
-                .find(|(_, what)| what.contains(" seal"))
-                .map_or(0, |(count, _)| count),
+            seals_compared: evidence.seals_compared,
             faults: timeline.spans().into_iter().map(around).collect(),
             at_end: blocks_after(&events),
         })

@@ -204,6 +204,18 @@ impl Case {
             .collect()
     }
 
+    /// The part of [`Case::unmet`] that had nothing to check in this run. A counter that never appeared is not among it, because a
+    /// bug can cause that.
+    pub(crate) fn inconclusive(&self, report: &Report) -> Vec<String> {
+        let ended_early = guarantees::Guarantees::of(report).evidence.ended_early();
+        self.sentences()
+            .filter(|expect| ended_early || !matches!(expect, Expect::AtLeast(..) | Expect::AtMost(..)))
+            .map(|expect| (expect, expect.verdict(self, report)))
+            .filter(|(_, verdict)| matches!(verdict, Verdict::NotChecked(_)))
+            .map(|(expect, verdict)| format!("{expect}: {}", verdict.detail()))
+            .collect()
+    }
+
     /// Returns the text of each expectation, and the reason if it is violated or was not checked. The first is the implicit one, that
     /// no unexpected violation occurred.
     pub fn judge(&self, report: &Report) -> Vec<(String, Result<(), String>)> {

@@ -35,8 +35,8 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(30);
 /// After this many violations, nodes that exit unexpectedly are no longer restarted; more reports would add nothing.
 const MAX_VIOLATIONS: usize = 10;
 
-/// The error (ENOSPC) that a node logs when its disk is full. Such a node may exit, and can't start until there is free space.
-const NO_SPACE_MESSAGE: &str = "No space left on device";
+/// The error number (ENOSPC) that a node logs when its disk is full. Such a node may exit, and can't start until there is free space.
+const NO_SPACE_CODE: &str = "(os error 28)";
 /// How long a node may take to exit after a write failed because its disk was full.
 const DISK_FULL_EXIT_MS: u64 = 1_000;
 
@@ -463,8 +463,7 @@ impl Injector {
                 }
                 continue;
             }
-            if self.active_faults.get(&id) == Some(&NodeFault::FullDisk)
-                && last_line.contains(NO_SPACE_MESSAGE)
+            if self.active_faults.get(&id) == Some(&NodeFault::FullDisk) && last_line.contains(NO_SPACE_CODE)
             {
                 self.count("nodes that stopped for want of room", 1);
                 self.log

@@ -334,7 +334,7 @@ fn check_disks(report: &mut Report, collector: &LogCollector, history: &History,
 /// Returns an error message if this phase of the clients' work has taken too long since the last fault.
 fn timeout(phase: &str, healed_ms: u64) -> Option<String> {
     let bound = match phase {
-        "every node shows the same" | "done" => FULL_READ_TIMEOUT,
+        workload::AT_REST | workload::DONE => FULL_READ_TIMEOUT,
         _ => FINAL_CHECKS_TIMEOUT,
     };
     (u128::from(healed_ms) > bound.as_millis())

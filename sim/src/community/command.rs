@@ -108,6 +108,7 @@ pub(crate) fn execute_with_gate(
             false => json!({"file": file.display().to_string(), "title": case.title, "report": report}),
         };
         object["unmet"] = json!(case.unmet(&report));
+        object["inconclusive"] = json!(case.inconclusive(&report));
         object["costs"] = json!(costs);
         object["warnings"] = json!(scenario.warnings);
         outln!("{}", assessment.added_to(object));

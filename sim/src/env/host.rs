@@ -67,6 +67,8 @@ pub struct Host {
     program: Program,
     boots: u64,
     newer: bool,
+    /// Whether the last process that exited was terminated because of a livelock.
+    pub(super) livelocked: bool,
     state: State,
 }
 
@@ -160,6 +162,7 @@ impl Host {
             program,
             boots: 0,
             newer: false,
+            livelocked: false,
             state: State::Off,
         }
     }
@@ -298,7 +301,12 @@ impl Host {
         poll_counter.polls.store(0, Ordering::Relaxed);
         let exited = runtime.block_on(local.run_until(run_process(deadline, missed_ms, main, poll_counter)));
         let stop_requested = *process.stop.borrow();
-        if let Some(result) = exited {
+        if let Some(exit) = exited {
+            self.livelocked = matches!(exit, Exit::Livelocked);
+            let result = match exit {
+                Exit::Returned(result) => result,
+                Exit::Livelocked => Err(format!("{SPINS}: {MAX_POLLS_PER_TICK} task polls in {TICK:?}")),
+            };
             trace::record(format_args!("process exits: {result:?}"));
             timeline::note(match &result {
                 Ok(()) if stop_requested => EventKind::Down,
@@ -360,13 +368,19 @@ impl Drop for Host {
     }
 }
 
+/// How a process ended.
+enum Exit {
+    Returned(Result<(), String>),
+    Livelocked,
+}
+
 /// Runs the process until its clock reaches `deadline`, it exits, or it livelocks.
 async fn run_process(
     deadline: Instant,
     missed_ms: u64,
     main: &mut JoinHandle<Result<(), String>>,
     poll_counter: &PollCounter,
-) -> Option<Result<(), String>> {
+) -> Option<Exit> {
     if missed_ms > 0 {
         // The process was paused. All timers that expired in the meantime fire now.
         tokio::time::advance(Duration::from_millis(missed_ms)).await;
@@ -374,11 +388,12 @@ async fn run_process(
     let mut sleep = std::pin::pin!(tokio::time::sleep_until(deadline));
     std::future::poll_fn(|cx| {
         if let Poll::Ready(joined) = Pin::new(&mut *main).poll(cx) {
-            return Poll::Ready(Some(joined.unwrap_or_else(|e| Err(e.to_string()))));
+            return Poll::Ready(Some(Exit::Returned(
+                joined.unwrap_or_else(|e| Err(e.to_string())),
+            )));
         }
         if poll_counter.is_over_limit(cx.waker()) {
-            let reason = format!("{SPINS}: {MAX_POLLS_PER_TICK} task polls in {TICK:?}");
-            return Poll::Ready(Some(Err(reason)));
+            return Poll::Ready(Some(Exit::Livelocked));
         }
         sleep.as_mut().poll(cx).map(|()| None)
     })

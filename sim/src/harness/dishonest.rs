@@ -20,18 +20,6 @@ pub(super) const REFUSED: &str = "a forgery refused";
 const INTERVAL_MS: u64 = 50;
 const HOUR_MS: u64 = 3_600_000;
 
-/// The senders that a node's notices name for a refused snapshot or file, each with the notice.
-pub(super) fn refusals(gateway: &Gateway) -> impl Iterator<Item = (u64, String)> + use<> {
-    const WORDS: &str = "refused a snapshot from node ";
-    let notices = gateway.notices();
-    let parts = notices.iter().flat_map(|notice| notice.split(WORDS).skip(1));
-    let refusals = parts.filter_map(|part| {
-        let sender = part.split_once(':')?.0.parse().ok()?;
-        Some((sender, format!("{WORDS}{}", part.split(". ").next()?)))
-    });
-    Vec::from_iter(refusals).into_iter()
-}
-
 #[derive(Default)]
 pub(super) struct Dishonest {
     forgers: BTreeSet<u64>,
@@ -76,8 +64,10 @@ impl Dishonest {
             .collect();
         let mut found = Vec::new();
         for (node, gateway) in &honest {
-            for (sender, notice) in
-                refusals(gateway).filter(|(sender, _)| self.refused.insert((*node, *sender)))
+            for (sender, notice) in gateway
+                .refused_snapshots()
+                .into_iter()
+                .filter(|(sender, _)| self.refused.insert((*node, *sender)))
             {
                 if !self.faulty.contains(&sender) {
                     found.push(("forgery", format!("n{sender} is honest, but n{node} {notice}")));
@@ -134,11 +124,12 @@ impl Dishonest {
                     format!("n{node} is honest, but raised an alarm: {alarm}"),
                 ));
             }
-            let stalled = gateway
-                .notices()
-                .into_iter()
-                .filter(|notice| notice.contains("the log can't be compacted"));
-            found.extend(stalled.map(|notice| ("upkeep", notice)));
+            if let Some(why) = gateway.checkpoint_problem() {
+                found.push((
+                    "upkeep",
+                    format!("node {node}: the log can't be compacted: {why}"),
+                ));
+            }
             let ledger = gateway.ledger().read();
             if ledger.now().get() > clock_ms + HOUR_MS {
                 found.push((

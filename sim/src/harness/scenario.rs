@@ -306,6 +306,9 @@ impl<'a> Run<'a> {
         // the other still runs.
         trace::enter(at_ms, Origin::World);
         let mut observer = self.observer;
+        if observer.broken_links > 0 {
+            report.count("a node named its broken link", observer.broken_links);
+        }
         observer
             .watch
             .set_services(std::mem::take(&mut *self.services.lock()));

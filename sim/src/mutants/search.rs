@@ -156,11 +156,11 @@ fn start(binary: &Path, mut args: Vec<OsString>, plant: Option<&str>) -> io::Res
     let child::CaseOutcome {
         mut outcome,
         mut unmet,
+        inconclusive,
         ..
     } = child::run_case(binary, &args, RUN_TIMEOUT)?;
-    // Some seeds give an expectation nothing to check. That neither detects a bug nor is a failure without one. But a bug can
-    // keep a counter from ever appearing.
-    unmet.retain(|what| !what.contains(": not checked: ") || what.contains("no such counter"));
+    // Some seeds give an expectation nothing to check. That neither detects a bug nor is a failure without one.
+    unmet.retain(|what| !inconclusive.contains(what));
     outcome
         .violations
         .extend(unmet.into_iter().map(|what| child::Violation {

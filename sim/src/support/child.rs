@@ -78,6 +78,9 @@ pub(crate) struct CaseOutcome {
     /// The expectations that failed, each as `sentence: reason`.
     #[serde(default)]
     pub(crate) unmet: Vec<String>,
+    /// The part of `unmet` that had nothing to check.
+    #[serde(default)]
+    pub(crate) inconclusive: Vec<String>,
     pub(crate) costs: Option<Costs>,
 }
 
@@ -159,6 +162,7 @@ pub(crate) fn run_case(program: &Path, args: &[OsString], limit: Duration) -> io
     Ok(CaseOutcome {
         outcome,
         unmet: Vec::new(),
+        inconclusive: Vec::new(),
         costs: None,
     })
 }

@@ -65,6 +65,8 @@ const TRANSFER_TIMEOUT_MS: u64 = 22_500;
 
 /// The name of the phase in which nothing changes any more and the clients read the final state.
 pub const AT_REST: &str = "every node shows the same";
+/// The name of the last phase.
+pub(crate) const DONE: &str = "done";
 
 /// The length of the idle period, in runs that have one.
 pub const IDLE: Duration = Duration::from_secs(45);
@@ -169,7 +171,7 @@ async fn run_phases(workload: Workload) -> Result<(), String> {
     workload.check_services(&mut verifier, services).await?;
     workload.record_final_state(&mut verifier).await?;
     workload.check_idle_cluster(&mut verifier, admin.as_mut()).await?;
-    workload.begin_phase("done");
+    workload.begin_phase(DONE);
     Ok(())
 }
 

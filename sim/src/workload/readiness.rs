@@ -64,20 +64,11 @@ impl Client {
         }
     }
 
-    /// A node's term, if it knows no leader in that term. Also checks its reasons for being unready.
+    /// A node's term, if it knows no leader in that term.
     async fn leaderless_term(&mut self, node: u64) -> Option<u64> {
         let status = "cluster.status?consistency=local";
         let answer = self.http.call(node, status, None, &json!({}), TIMEOUT).await;
         let status = answer.ok()?.body;
-        let missing = status["missing"].to_string();
-        if missing.contains(" leads, but node ") {
-            self.history.lock().count("a node named its broken link");
-        }
-        if missing.contains("recover`") {
-            let what =
-                format!("n{node} advises a recovery, although the others may have a leader: {missing}");
-            self.history.lock().oddities.push((self.time.now_ms(), what));
-        }
         status["term"].as_u64().filter(|_| status["leader"].is_null())
     }
 

@@ -19,11 +19,10 @@ use crate::wording::list;
 /// Hexadecimal digits of a SHA-256 in a file's name.
 const DIGITS: usize = 16;
 
-/// Returns the name of the archive file that no peer could supply, if that is the reason `why` a process stopped.
+/// Returns the name of the archive file that no peer could supply, if the reason `why` a process stopped has that error code.
 pub fn wanting(why: &str) -> Option<&str> {
-    let (_, rest) = why.split_once("archive/")?;
-    let (name, message) = rest.split_once(" is ")?;
-    message.contains("no other member gave it").then_some(name)
+    let (_, rest) = why.split_once("[archive_file_lost=")?;
+    Some(rest.split_once(']')?.0)
 }
 
 /// Checks the archive of a node that has had time to repair corrupt files. `needed` holds the files that its ledger refers to, each with

@@ -90,11 +90,9 @@ impl Damaged {
                 "n{node} lost its disk, but its peers still accept it: it received {received}"
             ));
         }
-        let lost_frames = changes
-            .breaks
-            .into_iter()
-            .find(|message| message.contains("has lost"));
-        lost_frames.map(|message| format!("the corrupt log of n{node} was truncated: {message}"))
+        changes
+            .truncation
+            .map(|message| format!("the corrupt log of n{node} was truncated: {message}"))
     }
 }
 

@@ -55,7 +55,7 @@ fn referenced_files_must_match_their_names_and_recorded_digests() {
 
 #[test]
 fn the_missing_file_is_parsed_from_the_stop_reason() {
-    let why = "disk fault: applying 7: archive/0-seals-1.parquet is missing, and no other member gave it (node 1: no such file)";
+    let why = "disk fault: applying 7: any wording [archive_file_lost=0-seals-1.parquet]";
     assert_eq!(archive::wanting(why), Some("0-seals-1.parquet"));
     assert_eq!(
         archive::wanting("disk fault: archive/0.draft: no space left"),

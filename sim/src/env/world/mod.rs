@@ -100,6 +100,8 @@ pub struct Stop {
     pub why: String,
     /// Whether it had hit an injected disk fault.
     pub disk_fault: bool,
+    /// Whether the simulator terminated it because of a livelock.
+    pub livelocked: bool,
 }
 
 /// The configuration of a [`World`].
@@ -361,6 +363,7 @@ impl World {
                     node: id,
                     why,
                     disk_fault: self.nodes[i].disk().fault_was_hit(),
+                    livelocked: self.nodes[i].livelocked,
                 });
                 // Restart the process after a delay, as a service manager would.
                 let pause = self.fault_rng.within(500..=3_000);

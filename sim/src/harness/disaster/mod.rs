@@ -104,13 +104,9 @@ pub fn run(seed: u64, nodes: Option<u64>, duration_ms: u64) -> io::Result<Report
     let mut report = Report::new(seed, &world);
     report.count("rules", rules.unwrap_or(1).into());
     let at_ms = world.now_ms();
-    let superseded = world
-        .stops()
-        .iter()
-        .filter(|stop| stop.why.contains("later generation"));
     report.count(
         "a node of an earlier generation stopped",
-        superseded.count() as u64,
+        site.borrow().superseded,
     );
     let failed = match world.clients_done() {
         true => world.clients_failed(),

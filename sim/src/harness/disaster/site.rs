@@ -19,7 +19,7 @@ use crate::env::disk::SimDisk;
 use crate::env::host::Machine;
 use crate::faults::Fault;
 use crate::harness::cluster::ClusterSetup;
-use crate::harness::dishonest::{REFUSED, refusals};
+use crate::harness::dishonest::REFUSED;
 use crate::support::rng::Rng;
 
 /// The meter whose certificates are compared.
@@ -50,6 +50,8 @@ pub(super) struct Site {
     pub(super) requested: Vec<Fault>,
     pub(super) certificates: Certificates,
     pub(super) market: Market,
+    /// The number of processes that stopped because a peer was in a later generation.
+    pub(super) superseded: u64,
     pub(super) reached: Vec<&'static str>,
     /// The violations, each with its checker.
     pub(super) violations: Vec<(&'static str, String)>,
@@ -72,6 +74,7 @@ impl Site {
             requested: Vec::new(),
             certificates: Certificates::default(),
             market: Market::default(),
+            superseded: 0,
             reached: Vec::new(),
             violations: Vec::new(),
         }
@@ -113,7 +116,10 @@ pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), Strin
     site.borrow_mut().gateways.insert(id, node.gateway().clone());
     tokio::select! {
         biased;
-        why = node.stopped() => Err(why),
+        why = node.stopped() => {
+            site.borrow_mut().superseded += u64::from(node.gateway().is_superseded());
+            Err(why)
+        }
         never = collect(&site, node.gateway()) => never,
     }
 }
@@ -146,7 +152,7 @@ async fn collect(site: &SharedSite, gateway: &Gateway) -> Result<(), String> {
         }
         let (status, mut site) = (gateway.status(), site.borrow_mut());
         let expected = site.certificates.rolled_back.contains(&gateway.lineage());
-        for (sender, notice) in refusals(gateway) {
+        for (sender, notice) in gateway.refused_snapshots() {
             if site.forger == Some(sender) && !site.reached.contains(&REFUSED) {
                 site.reached.push(REFUSED);
             } else if site.forger != Some(sender) && !expected && site.violations.is_empty() {

@@ -76,7 +76,8 @@ impl Blocks {
     pub(super) fn add_evidence(&self, evidence: &mut Evidence) {
         let confirmed = self.known.values().filter(|known| known.is_confirmed);
         let nodes = counted(self.compared.len() as u64, "node(s)");
-        let seals = confirmed.map(|known| known.seals).sum();
+        let seals: u64 = confirmed.map(|known| known.seals).sum();
+        evidence.seals_compared += seals;
         evidence.add("agreement", seals, format!("seal(s) compared among {nodes}"));
     }
 }

@@ -27,7 +27,7 @@ use server::base::config::{self, Cluster};
 use server::gateway::{Backend as _, Gateway};
 
 use crate::env::clock::EPOCH_MS;
-use crate::env::host::{Host, SPINS};
+use crate::env::host::Host;
 use crate::env::world::World;
 use crate::faults::timeline::{self, EventKind};
 use crate::harness::cluster::{ClusterView, Shared};
@@ -45,6 +45,8 @@ const MEMBERSHIP_DEADLINE_MS: u64 = 15_000;
 const MAX_SYNC_MS: u64 = 1_000;
 /// The interval of the expensive checks.
 const FULL_CHECK_INTERVAL_MS: u64 = 10;
+/// The interval at which the nodes' broken links are counted.
+const LINK_SAMPLE_INTERVAL_MS: u64 = 100;
 /// The interval at which disks are checked for files that should have been deleted.
 const RETENTION_INTERVAL_MS: u64 = 1_000;
 
@@ -64,6 +66,9 @@ pub struct Observer {
     cluster_view: Shared,
     next_full_check_ms: u64,
     next_retention_ms: u64,
+    next_link_sample_ms: u64,
+    /// The number of samples in which a node knew that its link with the leader was broken.
+    pub(crate) broken_links: u64,
     retention: Retention,
     waiters: Waiters,
     ceiling: Ceiling,
@@ -120,6 +125,8 @@ impl Observer {
             quiet: Debounce::default(),
             cluster_view,
             next_full_check_ms: 0,
+            next_link_sample_ms: 0,
+            broken_links: 0,
             next_retention_ms: RETENTION_INTERVAL_MS,
             retention: Retention::default(),
             waiters: Waiters::default(),
@@ -158,6 +165,10 @@ impl Observer {
             self.next_full_check_ms = now + FULL_CHECK_INTERVAL_MS;
             self.check_fail_stop(world);
         }
+        if now >= self.next_link_sample_ms {
+            self.next_link_sample_ms = now + LINK_SAMPLE_INTERVAL_MS;
+            self.count_broken_links(world);
+        }
         if now >= self.next_retention_ms {
             self.next_retention_ms = now + RETENTION_INTERVAL_MS;
             self.check_retention(world);
@@ -169,6 +180,13 @@ impl Observer {
         self.check_isolation(world);
         self.trace_violations(self.watch.violations());
         self.violations_traced = self.watch.violations().len();
+    }
+
+    fn count_broken_links(&mut self, world: &World) {
+        let view = self.cluster_view.lock();
+        let running = world.nodes().iter().filter(|host| host.is_running());
+        let gateways = running.filter_map(|host| view.gateway(host.id()));
+        self.broken_links += gateways.filter(|gateway| gateway.has_broken_link()).count() as u64;
     }
 
     /// Excuses the nodes whose disks were damaged because they were the leader, which the plan couldn't tell in advance.
@@ -219,7 +237,7 @@ impl Observer {
                 self.roster.lock().halted.insert(node);
                 self.watch.halted(node);
             }
-            if stop.why.starts_with(SPINS) {
+            if stop.livelocked {
                 let what = format!("n{node} {}", stop.why);
                 self.watch.complain(stop.at_ms, "liveness", Some(what));
             } else if !self.excused.contains(&node) {

@@ -53,7 +53,7 @@ impl Client {
                 .await?;
             self.history.lock().shown.insert(*node, shown);
         }
-        self.phase("done");
+        self.phase(crate::workload::DONE);
         Ok(())
     }
 

@@ -273,7 +273,7 @@ impl Archive {
                 if let Some((archived, _)) = self
                     .read_epoch(epoch, AttachmentReader::Machine)
                     .await
-                    .map_err(stops)?
+                    .map_err(fatal)?
                 {
                     break Some(Arc::new(archived));
                 }
@@ -400,13 +400,15 @@ impl Archive {
     }
 }
 
-/// Converts a read error for callers that must stop on it.
-fn stops(why: AttachmentError) -> io::Error {
+/// Converts a read error of the state machine, which stops the node. Only text leaves a process that exits, so a file that couldn't be
+/// repaired is also named in a fixed form for programs: `[archive_file_lost=NAME]`.
+fn fatal(why: AttachmentError) -> io::Error {
     match why {
         AttachmentError::Disk(error) => error,
-        damaged @ AttachmentError::Damaged { .. } => {
-            io::Error::new(io::ErrorKind::InvalidData, damaged.to_string())
-        }
+        AttachmentError::Damaged { ref name, .. } => io::Error::new(
+            io::ErrorKind::InvalidData,
+            format!("{why} [archive_file_lost={name}]"),
+        ),
     }
 }
 

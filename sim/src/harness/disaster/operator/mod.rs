@@ -5,6 +5,7 @@ mod compaction;
 use std::sync::Arc;
 use std::time::Duration;
 
+use checkers::wal::DiskView;
 use ledger::base::canonical::Canonical as _;
 use ledger::crypto::jws::base64url;
 use ledger::log::generation::{Lineage, Member};
@@ -258,10 +259,9 @@ impl Operator {
                     .collect();
                 let is_certified = |epoch| site::certified(&self.site, &gateway, epoch).is_some();
                 // A copy that is still in quarantine would count towards a majority of copies.
-                let is_quarantined = gateway
-                    .notices()
-                    .iter()
-                    .any(|notice| notice.contains("doesn't vote"));
+                let marks = DiskView::list(&self.site.borrow().disks[&node], "copy");
+                let is_quarantined =
+                    gateway.is_quarantined() || marks.iter().any(|name| name == "quarantined");
                 !is_quarantined && epochs.into_iter().any(is_certified)
             }) {
                 if Instant::now() > deadline {

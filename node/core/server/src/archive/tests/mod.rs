@@ -522,6 +522,8 @@ async fn an_entry_that_needs_a_damaged_epoch_is_not_applied() {
     std::fs::write(directory.path().join(&path), "no Parquet").expect("a disk");
     let refused = archive.load([epoch(7)].into()).await.expect_err("it is damaged");
     assert!(refused.to_string().contains(&path), "{refused}");
+    let code = format!("[archive_file_lost={}]", files[0].name);
+    assert!(refused.to_string().ends_with(&code), "{refused}");
 }
 
 #[tokio::test]
