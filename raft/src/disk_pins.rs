@@ -20,6 +20,17 @@ use crate::manifest;
 
 const DIR: &str = "peers";
 
+/// A peer has a different disk than at first contact. Releases up to 0.4.0 parse this message.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "node {peer} has disk {disk:032x}, but had {pinned:032x}: a node that lost its disk must be removed and come back under a new id"
+)]
+pub(crate) struct WrongDisk {
+    pub(crate) peer: u64,
+    pub(crate) disk: u128,
+    pub(crate) pinned: u128,
+}
+
 /// The disk ids of all peers seen so far.
 pub(crate) struct DiskPins {
     disk: Arc<dyn Disk>,
@@ -63,7 +74,7 @@ impl DiskPins {
     /// Checks a peer's disk id against the pinned one, or pins it on first contact.
     ///
     /// # Errors
-    /// `PermissionDenied` if the peer has a different disk. Any other error is from the local disk and is fatal.
+    /// `PermissionDenied` with a [`WrongDisk`] if the peer has a different disk. Any other error is from the local disk and is fatal.
     pub(crate) async fn check(&self, peer: u64, peer_disk: u128) -> io::Result<()> {
         let mut known = self.known.lock().await;
         if !known.contains_key(&peer)
@@ -78,10 +89,11 @@ impl DiskPins {
             Some(pinned) if *pinned == peer_disk => Ok(()),
             Some(pinned) => Err(io::Error::new(
                 io::ErrorKind::PermissionDenied,
-                format!(
-                    "node {peer} has disk {peer_disk:032x}, but had {pinned:032x}: a node that lost its disk must \
-                     be removed and come back under a new id"
-                ),
+                WrongDisk {
+                    peer,
+                    disk: peer_disk,
+                    pinned: *pinned,
+                },
             )),
             None => {
                 let pinned = self.pin(&path(peer, peer_disk)).await;

@@ -24,8 +24,8 @@ use tokio_util::sync::CancellationToken;
 
 use self::raw_keys::{ClientKey, OwnKey};
 use self::stream::{Buffered, Revocable};
+pub(crate) use self::trust::Distrust;
 use self::trust::Trust;
-pub(crate) use self::trust::{Distrust, removal_reason};
 pub use self::trust::{KeyRegistry, NodeKey};
 use crate::config::Secret;
 use crate::network::BoxStream;

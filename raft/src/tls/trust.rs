@@ -39,17 +39,12 @@ impl Distrust {
     pub(crate) fn describe(self, node: u64, key: &NodeKey, by: u64) -> String {
         let shown = format!("node {node} presented the key {}", URL_SAFE_NO_PAD.encode(key));
         match self {
-            Distrust::Removed => removal_reason(node),
+            Distrust::Removed => format!("node {node} was removed from the cluster"),
             Distrust::Revoked => format!("{shown}, which is revoked"),
             Distrust::OtherNode(owner) => format!("{shown}, which belongs to node {owner}"),
             Distrust::Unknown => format!("{shown}, which node {by} doesn't know as registered"),
         }
     }
-}
-
-/// The refusal that a removed node gets.
-pub(crate) fn removal_reason(node: u64) -> String {
-    format!("node {node} was removed from the cluster")
 }
 
 /// All that a node knows about its peers' keys.

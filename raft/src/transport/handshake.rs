@@ -10,11 +10,12 @@ use hmac::Mac as _;
 
 use super::frame::{Frames, invalid};
 use super::hello::{self, HELLO_BYTES, Lane, SUPPORTED, TlsOffer, check, mac, refusal_mac};
+use super::refusal::{Code, REFUSED, Refusal};
 use super::{Context, within};
 use crate::codec::{Malformed, Reader};
 use crate::group::generation_of;
 use crate::network::BoxStream;
-use crate::tls::{PeerTls, Session, removal_reason};
+use crate::tls::{Distrust, PeerTls, Session};
 
 fn denied(why: impl Into<String>) -> io::Error {
     io::Error::new(io::ErrorKind::PermissionDenied, why.into())
@@ -41,7 +42,7 @@ pub(super) async fn initiate(
             let answer = frames.ask([offer]).await?;
             let Some(hints) = hello::read_tls_welcome(answer.clone()) else {
                 if tls.is_required() {
-                    return Err(not_encrypted(target, &answer));
+                    return Err(not_encrypted(context, target, &mut frames, &answer).await);
                 }
                 check_welcome(context, target, lane, &mut frames, answer).await?;
                 send(&mut frames, [request]).await?;
@@ -52,7 +53,7 @@ pub(super) async fn initiate(
                 .await?;
             let verdict;
             (frames, verdict) = encrypted(context, target, session);
-            verdict.map_err(denied)?;
+            verdict.map_err(|refusal| denied(refusal.reason))?;
         }
         send(&mut frames, [hello, request]).await?;
         let answer = frames.next().await?;
@@ -73,24 +74,31 @@ async fn send<const N: usize>(frames: &mut Frames, bodies: [Bytes; N]) -> io::Re
 }
 
 /// The frames inside TLS, and the reason if the peer's key is refused.
-fn encrypted(context: &Context, peer: u64, session: Session) -> (Frames, Result<(), String>) {
+fn encrypted(context: &Context, peer: u64, session: Session) -> (Frames, Result<(), Refusal>) {
     let Session { stream, key, verdict } = session;
     let mut frames = Frames::new(stream, HELLO_BYTES);
     frames.peer_key = Some(key);
-    let verdict = verdict.map_err(|why| why.describe(peer, &key, context.identity.node));
+    let verdict = verdict.map_err(|why| Refusal {
+        code: match why {
+            Distrust::Removed => Code::Removed,
+            _ => Code::Other,
+        },
+        reason: why.describe(peer, &key, context.identity.node),
+    });
     (frames, verdict)
 }
 
 /// The error for a response in plain text where TLS is required. Anybody may have sent it, so it has no other effect.
-fn not_encrypted(target: u64, answer: &[u8]) -> io::Error {
-    match answer {
-        [1, reason @ ..] if !reason.starts_with(b"peer protocol") => {
-            denied(format!("refused: {}", String::from_utf8_lossy(reason)))
+async fn not_encrypted(context: &Context, target: u64, frames: &mut Frames, answer: &[u8]) -> io::Error {
+    if let [REFUSED, reason @ ..] = answer {
+        let Refusal { code, reason } = Refusal::receive(frames, reason, context.identity.node).await;
+        if code != Code::NoCommonVersion {
+            return denied(format!("refused: {reason}"));
         }
-        _ => denied(format!(
-            "node {target} doesn't offer TLS, which this node requires"
-        )),
     }
+    denied(format!(
+        "node {target} doesn't offer TLS, which this node requires"
+    ))
 }
 
 /// Checks the response to a hello, and records what it says about either node.
@@ -127,13 +135,13 @@ async fn check_welcome(
             established(context, target, frames);
             Ok(())
         }
-        Ok(1) => {
-            let reason = String::from_utf8_lossy(&reader.rest()).into_owned();
-            if frames.peer_key.is_some() && reason == removal_reason(us.node) {
+        Ok(REFUSED) => {
+            let Refusal { code, reason } = Refusal::receive(frames, &reader.rest(), us.node).await;
+            if frames.peer_key.is_some() && code == Code::Removed {
                 context.rejections.removed(target);
             }
             let mac = refusal_mac(secret, &us.cluster, target, us.node, us.disk);
-            context.rejections.refused(target, &reason, &mac);
+            context.rejections.refused(target, code, &mac);
             Err(denied(format!("refused: {reason}")))
         }
         _ => Err(invalid("invalid handshake response".into())),
@@ -162,11 +170,12 @@ pub(super) async fn accept(context: &Context, stream: BoxStream) -> io::Result<(
                 Some(offer) if offer.allows_plain && checked.is_err() => checked,
                 // Another generation is told so inside TLS, where it can believe it.
                 Some(offer) if generation_of(&offer.cluster, &us.cluster).is_none() => {
-                    Err("the two nodes belong to different clusters".into())
+                    Err(Refusal::other("the two nodes belong to different clusters"))
                 }
-                Some(offer) if offer.to != us.node => {
-                    Err(format!("this is node {}, not {}", us.node, offer.to))
-                }
+                Some(offer) if offer.to != us.node => Err(Refusal::other(format!(
+                    "this is node {}, not {}",
+                    us.node, offer.to
+                ))),
                 Some(offer) => {
                     let from = offer.from;
                     let verdict;
@@ -174,14 +183,14 @@ pub(super) async fn accept(context: &Context, stream: BoxStream) -> io::Result<(
                     let inner = check(us, secret, frames.next().await?);
                     inner.and_then(|inner @ (_, _, claimed, _)| match claimed == from {
                         true => verdict.map(|()| inner),
-                        false => Err(format!("node {from} claims to be node {claimed}")),
+                        false => Err(Refusal::other(format!("node {from} claims to be node {claimed}"))),
                     })
                 }
                 None if tls.is_required() => checked.and_then(|(_, _, from, _)| {
-                    Err(format!(
+                    Err(Refusal::other(format!(
                         "node {} requires TLS, which node {from} doesn't offer",
                         us.node
-                    ))
+                    )))
                 }),
                 None => checked,
             };
@@ -196,7 +205,7 @@ async fn accept_tls(
     tls: &PeerTls,
     mut frames: Frames,
     offer: TlsOffer,
-) -> io::Result<(Frames, Result<(), String>)> {
+) -> io::Result<(Frames, Result<(), Refusal>)> {
     send(&mut frames, [hello::tls_welcome(&tls.hints(offer.from))]).await?;
     let (stream, rest) = frames.into_parts();
     let mut unread = BytesMut::from(&offer.client_hello[..]);
@@ -209,12 +218,12 @@ async fn accept_tls(
 async fn respond(
     context: &Context,
     mut frames: Frames,
-    checked: Result<(u16, Lane, u64, u128), String>,
+    checked: Result<(u16, Lane, u64, u128), Refusal>,
 ) -> io::Result<(Frames, Lane, u64)> {
     let checked = match checked {
         Ok((version, lane, from, disk)) => match context.pins.check(from, disk).await {
             Ok(()) => Ok((version, lane, from)),
-            Err(error) => Err(error.to_string()),
+            Err(error) => Err(Refusal::of_disk(&error)),
         },
         Err(why) => Err(why),
     };
@@ -231,10 +240,9 @@ async fn respond(
             established(context, from, &mut frames);
             Ok((frames, lane, from))
         }
-        Err(why) => {
-            frames.queue([Bytes::from_static(&[1]), Bytes::from(why.clone())])?;
-            frames.flush().await?;
-            Err(denied(why))
+        Err(refusal) => {
+            refusal.send(&mut frames).await?;
+            Err(denied(refusal.reason))
         }
     }
 }

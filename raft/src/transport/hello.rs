@@ -10,7 +10,7 @@ use hmac::digest::common::Key;
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::Sha256;
 
-use super::rejection;
+use super::refusal::{Code, Refusal};
 use crate::codec::{Malformed, Reader};
 use crate::config::Secret;
 use crate::group::generation_of;
@@ -196,11 +196,11 @@ fn common(theirs: &RangeInclusive<u16>, ours: &RangeInclusive<u16>) -> Result<u1
 }
 
 /// Validates a hello. Returns the negotiated version, the lane, and the sender's node and disk ids.
-pub(super) fn check(us: &Identity, secret: &Secret, hello: Bytes) -> Result<(u16, Lane, u64, u128), String> {
+pub(super) fn check(us: &Identity, secret: &Secret, hello: Bytes) -> Result<(u16, Lane, u64, u128), Refusal> {
     let mut reader = Reader::new(hello);
-    let magic = reader.take(MAGIC.len(), "magic").map_err(|e| e.to_string())?;
+    let magic = reader.take(MAGIC.len(), "magic").map_err(Refusal::other)?;
     if magic[..] != MAGIC[..] {
-        return Err("not a peer".into());
+        return Err(Refusal::other("not a peer"));
     }
     let mut versions = || {
         let oldest = reader.u16("version")?;
@@ -210,9 +210,12 @@ pub(super) fn check(us: &Identity, secret: &Secret, hello: Bytes) -> Result<(u16
         };
         Ok(oldest..=newest)
     };
-    let theirs = versions().map_err(|e: Malformed| e.to_string())?;
+    let theirs = versions().map_err(|e: Malformed| Refusal::other(e))?;
     // What follows may be laid out in another way by those who don't speak this version.
-    let version = common(&theirs, &SUPPORTED)?;
+    let version = common(&theirs, &SUPPORTED).map_err(|reason| Refusal {
+        code: Code::NoCommonVersion,
+        reason,
+    })?;
     let mut fields = || {
         Ok((
             reader.u8("lane")?,
@@ -223,7 +226,7 @@ pub(super) fn check(us: &Identity, secret: &Secret, hello: Bytes) -> Result<(u16
             reader.bytes32("MAC")?,
         ))
     };
-    let (lane, cluster, from, to, disk, shown) = fields().map_err(|e: Malformed| e.to_string())?;
+    let (lane, cluster, from, to, disk, shown) = fields().map_err(|e: Malformed| Refusal::other(e))?;
     if cluster != us.cluster {
         let generation = |group| generation_of(group, &us.cluster);
         let authentic = |lane| {
@@ -235,20 +238,24 @@ pub(super) fn check(us: &Identity, secret: &Secret, hello: Bytes) -> Result<(u16
             && Lane::from(lane).is_some_and(authentic)
         {
             let mac = refusal_mac(secret, &cluster, us.node, from, disk);
-            return Err(rejection::other_generation((from, theirs), (us.node, ours), &mac));
+            return Err(Refusal::of_generation((from, theirs), (us.node, ours), mac));
         }
-        return Err(format!("cluster {} is not {}", hex(&cluster), hex(&us.cluster)));
+        return Err(Refusal::other(format!(
+            "cluster {} is not {}",
+            hex(&cluster),
+            hex(&us.cluster)
+        )));
     }
     if to != us.node {
-        return Err(format!("this is node {}, not {to}", us.node));
+        return Err(Refusal::other(format!("this is node {}, not {to}", us.node)));
     }
     if from == us.node {
-        return Err(format!("this is node {from} itself"));
+        return Err(Refusal::other(format!("this is node {from} itself")));
     }
-    let lane = Lane::from(lane).ok_or_else(|| format!("unknown lane {lane}"))?;
+    let lane = Lane::from(lane).ok_or_else(|| Refusal::other(format!("unknown lane {lane}")))?;
     let expected = mac(secret, &us.cluster, from, to, lane, disk);
     if expected.verify_slice(&shown).is_err() {
-        return Err(WRONG_SECRET.into());
+        return Err(Refusal::other(WRONG_SECRET));
     }
     Ok((version, lane, from, disk))
 }
@@ -267,7 +274,7 @@ mod tests {
         let us = node(2, 7);
         let secret = Secret([5; 32]);
         let hello = |us: &Identity, target, lane| hello(us, &secret, target, lane);
-        let refused = |hello: Bytes| check(&us, &secret, hello).expect_err("refused");
+        let refused = |hello: Bytes| check(&us, &secret, hello).expect_err("refused").reason;
         assert_eq!(
             check(&us, &secret, hello(&node(1, 7), 2, Lane::Snapshot)),
             Ok((4, Lane::Snapshot, 1, 1 << 100))
@@ -322,7 +329,7 @@ mod tests {
         downgraded[7] = 4;
         assert_eq!(
             check(&node(2), &secret, downgraded.into()),
-            Err(WRONG_SECRET.into())
+            Err(Refusal::other(WRONG_SECRET))
         );
         let read = TlsOffer::read(offer(true)).expect("an offer");
         assert_eq!((read.from, read.to, read.hints), (1, 2, vec![[3; 8]]));
