@@ -58,7 +58,7 @@ async fn measure(
     let mut replicas = Vec::new();
     for id in 1..=nodes {
         let path = format!("{dir}/{id}");
-        // Left over from an earlier run, if it is there at all.
+        // Remove the data of an earlier run; the directory may not exist.
         let _ = std::fs::remove_dir_all(&path);
         let config = Config::new(id, [1; 32], "127.0.0.1:0", id);
         let disk = Arc::new(FileDisk::new(path));

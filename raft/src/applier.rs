@@ -69,7 +69,7 @@ impl Applied {
     fn restart_interval(&mut self, due: u64) {
         let since = std::mem::take(&mut self.bytes);
         let extra_work = std::mem::take(&mut self.extra_work);
-        // It is urgent if the previous one took so long that this one is overdue, or if it saves a restart much extra work.
+        // The next snapshot is urgent if twice the threshold has accumulated, or if it would save a restart much replay work.
         self.urgent |= since >= due.saturating_mul(2) || extra_work >= due / 2;
         self.awaited = false;
     }
@@ -229,12 +229,12 @@ impl Applier {
             Some(body) => body,
             None => file.load().await.map_err(|e| FatalError::disk(&e))?,
         };
-        // One that covers no entry is the state that every machine begins with.
+        // A snapshot that covers no entry is the initial state, so there is nothing to restore.
         if let Some(position) = Position::of(&meta) {
             let last = position.last;
             let mut applied = self.applied.lock();
             let restore = || applied.machine.restore_at(body, &position);
-            // Before the start nothing goes on beside.
+            // During startup no heartbeats run yet, so the restore may block the executor.
             let restored = block_in_place_if(!starting, restore);
             restored.map_err(|e| FatalError {
                 kind: FatalErrorKind::Machine,
@@ -315,7 +315,7 @@ impl Applier {
         let mut applied = self.applied.lock();
         block_in_place_if(large, || applied.machine.apply(committed));
         applied.last = Some(last);
-        // One expensive batch alone must not make a snapshot overdue, which would not wait until the machine is settled.
+        // Cap the extra work, so that one expensive batch can't make a snapshot overdue. An overdue one ignores `is_settled`.
         let extra_work = applied.machine.take_extra_work();
         applied.bytes += bytes as u64 + extra_work.min(self.due());
         applied.extra_work += extra_work;
@@ -328,7 +328,7 @@ impl Applier {
             applied.restart_interval(self.due());
         }
         let due = match applied.awaited {
-            true => self.is_ripe(&applied),
+            true => self.is_ready_for_snapshot(&applied),
             false => applied.bytes >= self.due() || self.is_checkpoint_due(&applied),
         };
         drop(applied);
@@ -347,7 +347,7 @@ impl Applier {
     }
 
     /// Whether a snapshot may be taken now; see [`StateMachine::is_settled`].
-    fn is_ripe(&self, applied: &Applied) -> bool {
+    fn is_ready_for_snapshot(&self, applied: &Applied) -> bool {
         let covered = next(self.covered());
         applied.machine.is_settled()
             || next(applied.last).saturating_sub(covered) >= PATIENCE_ENTRIES
@@ -406,7 +406,7 @@ impl RaftStateMachine<TypeConfig> for Applier {
             let mut bytes = codec::entry_bytes(&entry);
             let mut batch = vec![entry];
             let mut responders = Vec::from_iter(responder);
-            // What is there already goes to the machine at once; an error waits until that is done.
+            // Add the entries that are ready to this batch. If the stream fails, apply the batch first and return the error afterwards.
             let mut failed = None;
             while bytes < self.batch_bytes
                 && let Some(Some(item)) = entries.next().now_or_never()
@@ -443,7 +443,7 @@ impl RaftStateMachine<TypeConfig> for Applier {
                 let is_newer = certified.meta.last_log_id > self.covered();
                 return is_newer.then(|| self.builder(&mut applied, certified));
             }
-            applied.awaited = !self.is_ripe(&applied);
+            applied.awaited = !self.is_ready_for_snapshot(&applied);
             if applied.awaited {
                 return None;
             }
@@ -479,9 +479,12 @@ impl RaftStateMachine<TypeConfig> for Applier {
             }
         };
         if let Err(fault) = self.restore(meta.clone(), file.clone(), verified, false).await {
-            // What this node had before is still here, and is what it starts with again.
+            // Delete a received snapshot that the state machine rejects, so that a restart uses the previous one.
             if received.is_some() && fault.kind == FatalErrorKind::Machine {
-                self.store.take_back(&file).await.map_err(|e| self.fail(e))?;
+                self.store
+                    .remove_rejected(&file)
+                    .await
+                    .map_err(|e| self.fail(e))?;
             }
             let error = io::Error::other(fault.message.clone());
             self.faults.report(fault);
@@ -522,7 +525,7 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
         let (meta, file) = saved.map_err(|e| self.applier.fail(e))?;
         {
             let mut newest = self.applier.newest.lock();
-            // A newer one may have been received meanwhile.
+            // Don't replace a newer snapshot that was received while this one was being written.
             if newest
                 .as_ref()
                 .is_none_or(|(known, _)| known.last_log_id <= meta.last_log_id)

@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn entries_survive_the_way_there_and_back() {
+    fn entries_round_trip() {
         let membership = Membership::new_with_defaults(vec![BTreeSet::from([1, 2])], [3]);
         for payload in [
             Kind::Blank,
@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn every_cut_and_every_wrong_byte_is_refused_or_reads_as_something_else_without_a_panic() {
+    fn truncated_entries_are_refused_and_flipped_bits_never_panic() {
         let membership = Membership::new_with_defaults(vec![BTreeSet::from([1, 2])], [3]);
         let bytes = whole(&Entry {
             log_id: log_id(3, 2, 9),

@@ -91,20 +91,20 @@ impl Config {
             election_timeout_min: millis(election_min),
             election_timeout_max: millis(election_max),
             snapshot_policy,
-            // The supervisor says what goes.
+            // Disable openraft's own purging; our supervisor decides how much log to keep.
             max_in_snapshot_log_to_keep: u64::MAX,
             max_payload_entries: 1024,
-            // One for each stretch that is committed while the machine waits for room. openraft's core waits when there are more,
-            // and hears no leader meanwhile.
+            // Each range that commits while the state machine is blocked takes a slot. If the queue fills, openraft stops handling
+            // heartbeats.
             state_machine_channel_size: Some(1 << 16),
-            // Only whether a learner counts as caught up when someone waits for that; nobody here does.
+            // openraft uses this only when a caller waits for a learner to catch up, which we never do.
             replication_lag_threshold: u64::MAX,
             install_snapshot_timeout: millis(self.timing.snapshot_chunk),
             backoff: "50ms 100ms 200ms ...1s".into(),
-            // A node that can't win must not depose a leader that serves.
+            // With pre-vote, a node that can't win an election doesn't raise the term and depose a working leader.
             enable_pre_vote: Some(true),
-            // A leader that comes back within its own term may have replicated what it had not synced: one
-            // log id would name two commands. It has to be elected again.
+            // A restarted leader must be elected again. It may have replicated entries that it never synced, and in its old term it would
+            // reuse their log ids for different entries.
             enable_leader_restore: Some(false),
             ..openraft::Config::default()
         };
@@ -153,7 +153,7 @@ impl Timing {
         };
         let round_trip = base.round_trip();
         Timing {
-            // A name lookup, TCP, TLS, the hello, and a retransmission.
+            // Six round trips cover a name lookup, TCP, TLS, the hello and a retransmission.
             connect: base.connect.max(6 * round_trip),
             append: base.append.max(8 * round_trip),
             snapshot_chunk: base.snapshot_chunk.max(40 * round_trip),

@@ -45,7 +45,7 @@ impl DiskPins {
     /// A disk error, or `InvalidData` if a peer has two pins.
     pub(crate) async fn open(disk: Arc<dyn Disk>, faults: FatalReporter) -> io::Result<DiskPins> {
         disk.create_dir(DIR).await?;
-        // A pin that a process made just before it ended must outlast a power cut as well.
+        // The previous process may have exited before syncing a pin, so make all pins durable before using them.
         rewrite_dir(&*disk, DIR, |name| parse(name).is_some()).await?;
         let mut known = BTreeMap::new();
         for name in disk.list(DIR).await? {
@@ -79,7 +79,7 @@ impl DiskPins {
         let mut known = self.known.lock().await;
         if !known.contains_key(&peer)
             && let Some(pinned) = self
-                .begun(peer)
+                .interrupted_pin(peer)
                 .await
                 .inspect_err(|error| self.faults.disk(error))?
         {
@@ -105,7 +105,7 @@ impl DiskPins {
     }
 
     /// The disk id in a pin whose write was interrupted by a handshake timeout.
-    async fn begun(&self, peer: u64) -> io::Result<Option<u128>> {
+    async fn interrupted_pin(&self, peer: u64) -> io::Result<Option<u128>> {
         let names = self.disk.list(DIR).await?;
         let mut pins = names.iter().filter_map(|name| parse(name));
         let Some((_, peer_disk)) = pins.find(|(pinned, _)| *pinned == peer) else {
@@ -174,7 +174,7 @@ mod tests {
 
     /// A handshake may time out while a slow disk writes the pin.
     #[tokio::test]
-    async fn a_peer_that_was_being_pinned_when_its_time_was_up_has_one_disk_all_the_same() {
+    async fn a_cancelled_check_never_pins_a_peer_to_two_disks() {
         for polls in 0..20 {
             let disk = MemoryDisk::default();
             let pins = open(&disk).await.expect("an empty disk");

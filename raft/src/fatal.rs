@@ -45,7 +45,7 @@ impl FatalReporter {
 
     /// Waits for a fault.
     pub(crate) async fn any(&self) {
-        // The sender lives in `self`.
+        // Waiting on the channel can't fail, because `self` owns its sender.
         let _ = self.0.subscribe().wait_for(Option::is_some).await;
     }
 

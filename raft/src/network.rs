@@ -96,14 +96,14 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn both_ends_of_a_connection_ask_whether_the_other_is_there() {
+    async fn both_ends_of_a_connection_enable_tcp_keepalive() {
         let mut listener = TcpNetwork.listen("127.0.0.1:0").await.expect("a free port");
         let addr = listener.local_addr();
         let _dialled = TcpNetwork.dial(&addr).await.expect("it listens");
         let _accepted = listener.accept().await.expect("it was dialled");
         let port: u16 = addr["127.0.0.1:".len()..].parse().expect("a port");
         let addr = format!(" 0100007F:{port:04X} ");
-        // Linux shows the timer that each connection waits for; 02 is that of its keepalive.
+        // /proc/net/tcp lists each socket's active timer; 02 is the keepalive timer.
         let all = std::fs::read_to_string("/proc/net/tcp").expect("Linux has it");
         let asking = all
             .lines()

@@ -55,7 +55,7 @@ impl PortGuard {
 
     fn log(&self, addr: &str, error: &io::Error) {
         use io::ErrorKind::{BrokenPipe, ConnectionReset, UnexpectedEof};
-        // Peers abandon connections that take too long, as when this node is starting.
+        // A closed connection needs no warning: peers give up on slow handshakes, for example while this node starts.
         if matches!(error.kind(), BrokenPipe | ConnectionReset | UnexpectedEof) {
             tracing::debug!(%addr, %error, "a connection ended during its handshake");
         } else if let Some(suppressed) = self.log.lock().note(error.to_string()) {
@@ -84,7 +84,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn repeated_and_countless_reasons_are_counted_instead_of_logged() {
+    async fn repeated_and_excess_refusal_reasons_are_counted_instead_of_logged() {
         let mut log = RefusalLog::default();
         let lines = (0..1000).filter_map(|n| log.note((n / 2).to_string())).count();
         assert_eq!(lines, REASONS);

@@ -203,14 +203,14 @@ impl SnapshotStore {
                 None => {}
             }
         }
-        // A process that ended between a rename and the sync of its directory leaves a name that a power cut can
-        // still take back. The log is purged on the word of this snapshot, so the name must last first.
+        // The previous process may have renamed a snapshot without syncing the directory. Make the name durable before the log that the
+        // snapshot covers is purged.
         store.disk.sync_dir(DIR).await?;
         let Some(newest) = newest else {
             return Ok((store, None));
         };
         let found = store.read_head(&path(newest)).await?;
-        // A power cut brings back what had gone. The next snapshot's sync makes it final.
+        // Deleted snapshots can reappear after a power cut, so delete them again. The next directory sync makes that durable.
         store.remove_before(newest).await?;
         Ok((store, Some(found)))
     }
@@ -336,7 +336,7 @@ impl SnapshotStore {
     ///
     /// # Errors
     /// Returns any I/O error from the disk.
-    pub(crate) async fn take_back(&self, file: &SnapshotFile) -> io::Result<()> {
+    pub(crate) async fn remove_rejected(&self, file: &SnapshotFile) -> io::Result<()> {
         self.disk.remove(&file.path).await?;
         self.disk.sync_dir(DIR).await
     }

@@ -56,9 +56,9 @@ pub struct Status {
 impl Status {
     /// On the leader: the most up-to-date other voter. Ties rotate by term, because the previous choice may be able to reach only
     /// this node.
-    pub(crate) fn heir(&self) -> Option<u64> {
+    pub(crate) fn likely_successor(&self) -> Option<u64> {
         let others = self.voters.iter().flatten().filter(|voter| **voter != self.id);
-        // How much of the log each has, least first.
+        // The other voters, sorted by their matched log index.
         let others: BTreeSet<(Option<u64>, u64)> = others
             .map(|voter| (self.matched.get(voter).copied().flatten(), *voter))
             .collect();
@@ -75,8 +75,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whoever_has_most_of_the_log_leads_next_and_of_equals_another_one_each_term() {
-        let heir = |term, matched: &[(u64, Option<u64>)]| {
+    fn the_successor_is_the_most_up_to_date_voter_and_ties_rotate_by_term() {
+        let likely_successor = |term, matched: &[(u64, Option<u64>)]| {
             let status = Status {
                 id: 4,
                 term,
@@ -85,24 +85,24 @@ mod tests {
                 matched: matched.iter().copied().collect(),
                 ..Status::default()
             };
-            status.heir()
+            status.likely_successor()
         };
         assert_eq!(
-            heir(1, &[(2, Some(7)), (3, Some(8)), (4, Some(9)), (5, None)]),
+            likely_successor(1, &[(2, Some(7)), (3, Some(8)), (4, Some(9)), (5, None)]),
             Some(3)
         );
-        // A learner, 6, can't lead.
+        // Node 6 has the longest log, but is only a learner.
         let equals = [(2, Some(7)), (3, Some(8)), (5, Some(8)), (6, Some(9))];
         assert_eq!(
-            [6, 7, 8].map(|term| heir(term, &equals)),
+            [6, 7, 8].map(|term| likely_successor(term, &equals)),
             [Some(3), Some(5), Some(3)]
         );
-        assert_eq!(heir(1, &[(3, None), (4, Some(9))]), Some(3));
+        assert_eq!(likely_successor(1, &[(3, None), (4, Some(9))]), Some(3));
         let alone = Status {
             id: 4,
             voters: vec![BTreeSet::from([4])],
             ..Status::default()
         };
-        assert_eq!(alone.heir(), None);
+        assert_eq!(alone.likely_successor(), None);
     }
 }

@@ -109,7 +109,7 @@ impl ChunkStream {
         }
         let (give, coming) = mpsc::channel(AHEAD);
         start(priority, move || {
-            // If nobody takes them any more, nobody wants them.
+            // Sending fails only if the stream was dropped, and then the chunks aren't needed.
             compute(&mut |piece| drop(give.blocking_send(Some(piece))));
             drop(give.blocking_send(None));
         })?;
@@ -163,13 +163,13 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn pieces_come_in_order_and_few_are_made_ahead() {
+    async fn chunks_arrive_in_order_and_the_producer_runs_only_a_few_ahead() {
         let given = Arc::new(AtomicUsize::new(0));
         let mut pieces = ChunkStream::of(Priority::Behind, counting(100, &given)).expect("a thread");
         let mut taken = Vec::new();
         while let Some(piece) = pieces.next().await.expect("it goes well") {
             taken.extend(piece);
-            // One more may be waiting for its turn.
+            // Besides the queued chunks, the producer may be blocked on sending one more.
             let given = given.load(Ordering::SeqCst);
             assert!(
                 given <= taken.len() + AHEAD + 1,
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn without_threads_all_is_made_at_once() {
+    async fn a_single_threaded_runtime_computes_all_chunks_up_front() {
         let given = Arc::new(AtomicUsize::new(0));
         let pieces = ChunkStream::of(Priority::Beside, counting(9, &given)).expect("no thread is needed");
         assert_eq!(given.load(Ordering::SeqCst), 9);
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn a_computation_that_panics_is_not_taken_for_one_that_ended() {
+    async fn a_panic_in_the_producer_is_an_error_and_not_the_end_of_the_stream() {
         let mut pieces = ChunkStream::of(Priority::Beside, |give| {
             give(Bytes::from_static(b"half"));
             panic!("on purpose");

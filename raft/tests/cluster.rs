@@ -37,7 +37,7 @@ async fn three_nodes_apply_the_same_payloads_in_the_same_order() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn followers_refuse_to_propose_and_to_vouch_for_reads_and_name_the_leader() {
+async fn followers_refuse_proposals_and_read_barriers_and_name_the_leader() {
     let group = Group::start(1..=3, |_| {}).await;
     let leader = group.leader().await;
     let follower = group
@@ -90,7 +90,7 @@ async fn followers_refuse_to_propose_and_to_vouch_for_reads_and_name_the_leader(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_others_go_on_without_the_leader_and_it_catches_up_when_it_returns() {
+async fn a_stopped_leader_is_replaced_and_catches_up_after_its_restart() {
     let mut group = Group::start(1..=3, |_| {}).await;
     let leader = group.leader().await;
     group.propose("before").await;
@@ -103,7 +103,7 @@ async fn the_others_go_on_without_the_leader_and_it_catches_up_when_it_returns()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn everything_acknowledged_is_there_after_all_nodes_restarted() {
+async fn acknowledged_entries_survive_a_restart_of_all_nodes() {
     let mut group = Group::start(1..=3, |_| {}).await;
     let mut last = 0;
     for n in 0..20 {
@@ -123,7 +123,7 @@ async fn everything_acknowledged_is_there_after_all_nodes_restarted() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_was_away_for_longer_than_the_log_reaches_back_gets_a_snapshot() {
+async fn a_node_that_missed_purged_entries_gets_a_snapshot() {
     let mut group = Group::start(1..=3, |config| {
         config.snapshots.keep_entries = 0;
         config.snapshots.chunk_bytes = 1000;
@@ -159,7 +159,7 @@ async fn a_node_that_was_away_for_longer_than_the_log_reaches_back_gets_a_snapsh
     let status = wait(group.replica(away), |status| status.snapshot >= Some(last)).await;
     assert!(status.purged >= Some(last), "it came by snapshot: {status:?}");
 
-    // And it starts from that snapshot.
+    // The node can also restart from the received snapshot.
     let addr = group.stop(away).await;
     group.spawn(away, &addr).await;
     let more = group.propose("more").await;
@@ -172,7 +172,7 @@ async fn a_leader_that_withholds_its_snapshots_sends_none_and_the_next_one_does(
     let mut group = Group::start(1..=3, |config| config.snapshots.keep_entries = 0).await;
     let leader = group.leader().await;
     let mut others = group.nodes.keys().copied().filter(|id| *id != leader);
-    let (away, heir) = (others.next().expect("three"), others.next().expect("three"));
+    let (away, successor) = (others.next().expect("three"), others.next().expect("three"));
     let addr = group.stop(away).await;
     let last = group.propose("while it is away").await;
     for node in group.nodes.values() {
@@ -188,7 +188,7 @@ async fn a_leader_that_withholds_its_snapshots_sends_none_and_the_next_one_does(
     }
     group.replica(leader).withhold_snapshots();
     group.spawn(away, &addr).await;
-    // The leader has found it: it knows that it lacks what only a snapshot has.
+    // Wait until the leader has contacted the node, which is when it would send a snapshot.
     wait(group.replica(away), |status| status.leader == Some(leader)).await;
     let heard = group
         .replica(away)
@@ -198,9 +198,9 @@ async fn a_leader_that_withholds_its_snapshots_sends_none_and_the_next_one_does(
 
     group
         .replica(leader)
-        .transfer_leader(Some(heir))
+        .transfer_leader(Some(successor))
         .await
-        .expect("the heir is well");
+        .expect("the successor is well");
     group.settle(last).await;
 }
 
@@ -241,7 +241,7 @@ async fn snapshots_are_taken_and_log_is_purged_by_count_and_by_size() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn members_come_vote_and_go() {
+async fn a_member_can_be_added_and_promoted_and_another_removed() {
     let mut group = Group::start(1..=3, |_| {}).await;
     group.propose("first").await;
     group.spawn(4, "127.0.0.1:0").await;
@@ -276,7 +276,7 @@ async fn members_come_vote_and_go() {
         "{status:?}"
     );
 
-    // Three are left of which two suffice.
+    // Three voters remain, so writes succeed with one more stopped.
     let second = left
         .iter()
         .copied()
@@ -290,7 +290,7 @@ async fn members_come_vote_and_go() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn leadership_moves_where_it_is_sent() {
+async fn leadership_is_transferred_to_the_named_voter() {
     let group = Group::start(1..=3, |_| {}).await;
     group.propose("x").await;
     for _ in 0..3 {
@@ -306,8 +306,8 @@ async fn leadership_moves_where_it_is_sent() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn leadership_goes_to_whoever_has_most_of_the_log_if_nobody_is_named() {
-    // Nobody stands for election by itself in time: who leads next was told to.
+async fn a_transfer_without_a_target_picks_the_most_up_to_date_voter() {
+    // Election timeouts are longer than the test, so only the transfer can change the leader.
     let mut group = Group::start(1..=3, |config| {
         config.timing.election_min = 10 * PATIENCE;
         config.timing.election_max = 20 * PATIENCE;
@@ -324,7 +324,7 @@ async fn leadership_goes_to_whoever_has_most_of_the_log_if_nobody_is_named() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nodes_ask_each_other_many_things_at_once() {
+async fn concurrent_calls_to_peers_each_get_their_own_response() {
     let mut group = Group::start(1..=3, |_| {}).await;
     group.leader().await;
     let asker = group.replica(1).clone();
@@ -360,7 +360,7 @@ async fn nodes_ask_each_other_many_things_at_once() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_directory_is_held_by_one_and_refused_to_strangers() {
+async fn a_data_directory_is_locked_while_in_use_and_refused_to_other_nodes() {
     let mut group = Group::start([1], |_| {}).await;
     group.leader().await;
     let start = |config: Config| {
@@ -409,7 +409,7 @@ async fn a_directory_is_held_by_one_and_refused_to_strangers() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nodes_of_another_cluster_are_not_heard() {
+async fn nodes_of_another_cluster_are_refused() {
     let group = Group::start(1..=3, |_| {}).await;
     let strangers = Group::start([4], |config| config.cluster_id = [9; 32]).await;
     let leader = group.leader().await;
@@ -432,7 +432,7 @@ async fn nodes_of_another_cluster_are_not_heard() {
 
 /// Repeats a call until it fails because one of the two nodes has lost its disk; it must never succeed. Earlier calls may fail
 /// because the callee is not a known member yet, or because the connection closed before the reason was read.
-async fn told_of_its_disk(asking: &Replica, asked: u64) {
+async fn wait_for_disk_refusal(asking: &Replica, asked: u64) {
     let told = async {
         loop {
             match asking.call(asked, Bytes::new(), PATIENCE).await {
@@ -448,8 +448,8 @@ async fn told_of_its_disk(asking: &Replica, asked: u64) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_follower_that_lost_its_disk_gets_no_vote_of_another() {
-    // Members that joined have only heard of each other: founders meet when they form the group.
+async fn a_follower_that_lost_its_disk_is_refused_by_another_follower() {
+    // Add the followers later, so that only the greeting pins their disks. Founders would already do so in the first election.
     let mut group = Group::start([1], |_| {}).await;
     let (leader, lost, other) = (group.leader().await, 2, 3);
     for joining in [lost, other] {
@@ -461,7 +461,7 @@ async fn a_follower_that_lost_its_disk_gets_no_vote_of_another() {
     let voters = [leader, lost, other].into();
     let promoted = group.replica(leader).change_voters(voters).await;
     group.settle(promoted.expect("a leader")).await;
-    // One file for each peer that was met.
+    // Wait until the follower has a pin file for each of its two peers.
     let known = group.path(other).join("peers");
     let met = async {
         while std::fs::read_dir(&known).map_or(0, Iterator::count) < 2 {
@@ -473,17 +473,17 @@ async fn a_follower_that_lost_its_disk_gets_no_vote_of_another() {
     std::fs::remove_dir_all(group.path(lost)).expect("its directory");
     group.stop(leader).await;
     group.spawn(lost, &addr).await;
-    // The two are a majority, and one of them has forgotten what was committed.
-    told_of_its_disk(group.replica(other), lost).await;
+    // These two would be a majority although one has lost committed entries, so they must not connect.
+    wait_for_disk_refusal(group.replica(other), lost).await;
     let mut members = group.members();
     members.insert(lost, PeerAddr(addr));
     let begun = group.replica(lost).initialize(members).await;
     begun.expect("an empty log");
-    told_of_its_disk(group.replica(lost), other).await;
+    wait_for_disk_refusal(group.replica(lost), other).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_lost_its_disk_is_refused_until_it_comes_back_as_another() {
+async fn a_node_that_lost_its_disk_is_refused_until_it_rejoins_under_a_new_id() {
     let mut group = Group::start(1..=3, |_| {}).await;
     let leader = group.leader().await;
     let last = group.propose("kept").await;
@@ -497,7 +497,7 @@ async fn a_node_that_lost_its_disk_is_refused_until_it_comes_back_as_another() {
     let addr = group.stop(lost).await;
     std::fs::remove_dir_all(group.path(lost)).expect("its directory");
     group.spawn(lost, &addr).await;
-    // As at a first start: it would vote again, had the others not met it before.
+    // Initialize the node as at its first start. Only the others' disk pins keep it from voting again.
     let mut members = group.members();
     members.insert(lost, PeerAddr(addr));
     group
@@ -505,8 +505,8 @@ async fn a_node_that_lost_its_disk_is_refused_until_it_comes_back_as_another() {
         .initialize(members)
         .await
         .expect("an empty log");
-    told_of_its_disk(group.replica(leader), lost).await;
-    told_of_its_disk(group.replica(lost), leader).await;
+    wait_for_disk_refusal(group.replica(leader), lost).await;
+    wait_for_disk_refusal(group.replica(lost), leader).await;
     assert!(group.nodes[&lost].journal.payloads().is_empty());
 
     group.stop(lost).await;

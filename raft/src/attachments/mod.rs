@@ -126,7 +126,7 @@ const DAMAGED: &str = "corrupt: wrong length or SHA-256";
 const UNREADABLE: &str = "corrupt: the disk can't read it";
 
 /// How long a client's read waits for the repair of a newly detected corrupt file.
-const PATIENCE: Duration = Duration::from_secs(5);
+const REPAIR_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The reader of an attachment, which determines how long the read waits for a repair.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -219,7 +219,7 @@ impl Attachments {
                 names.insert(name);
             }
         }
-        // A name that a power cut can still take back must last before anyone relies on it.
+        // Sync the directory before reporting its files: the previous process may have renamed one without syncing.
         disk.sync_dir(DIR).await?;
         Ok(names)
     }
@@ -289,34 +289,34 @@ impl Attachments {
         reader: AttachmentReader,
     ) -> Result<Bytes, AttachmentError> {
         let path = attachment.path().map_err(|error| self.fail(error))?;
-        let what = match self.read_here(&path, attachment, &range, digest).await? {
+        let what = match self.read_local(&path, attachment, &range, digest).await? {
             Ok(content) => return Ok(content),
             Err(what) => what,
         };
         self.report(attachment, what);
-        let patience = match reader {
-            // Nobody mends for a replica that hasn't started; and of one that has stopped nobody awaits what it applies.
+        let wait = match reader {
+            // The state machine waits for a repair without a timeout, but only once the replica, which runs the repair task, has started.
             AttachmentReader::Machine if self.0.faults.get().is_some() => Duration::MAX,
-            _ => PATIENCE,
+            _ => REPAIR_TIMEOUT,
         };
         if reader == AttachmentReader::Machine {
-            // Whoever could not give it before may be able to by now.
+            // Ask all members again at once: one that failed to supply the file earlier may have it now.
             if let Some(damage) = self.0.damaged.lock().get_mut(&attachment.name) {
                 damage.what = what.to_owned();
                 (damage.tried, damage.needed) = (None, true);
             }
             self.0.changed.send_replace(());
         }
-        let asked = timeout(patience, self.asked_for(attachment)).await;
+        let asked = timeout(wait, self.wait_for_repair(attachment)).await;
         if let Ok(Some(what)) = asked {
             return Err(unreadable(attachment, what));
         }
-        let content = self.read_here(&path, attachment, &range, digest).await?;
+        let content = self.read_local(&path, attachment, &range, digest).await?;
         content.map_err(|what| unreadable(attachment, what.to_owned()))
     }
 
     /// Reads a range of the local file, or returns a description of its defect.
-    async fn read_here(
+    async fn read_local(
         &self,
         path: &str,
         attachment: &Attachment,
@@ -364,7 +364,7 @@ impl Attachments {
     }
 
     /// Waits for a repair. Returns `None` on success, or the error text if no member supplied the file.
-    async fn asked_for(&self, attachment: &Attachment) -> Option<String> {
+    async fn wait_for_repair(&self, attachment: &Attachment) -> Option<String> {
         let mut changed = self.0.changed.subscribe();
         loop {
             match self.0.damaged.lock().get(&attachment.name) {
@@ -372,7 +372,7 @@ impl Attachments {
                 Some(damage) if damage.tried.is_some() => return Some(damage.what.clone()),
                 Some(_) => {}
             }
-            // The sender lives in `self`.
+            // Waiting on the channel can't fail, because `self` owns its sender.
             let _ = changed.changed().await;
         }
     }
@@ -389,7 +389,7 @@ impl Attachments {
                     .min_by_key(|damage| (damage.tried, !damage.needed));
                 next.map(|damage| (damage.attachment.clone(), damage.tried))
             };
-            // The sender lives in `self`.
+            // Waiting on the channel can't fail, because `self` owns its sender.
             match next {
                 Some((attachment, None)) => return attachment,
                 Some((attachment, Some(tried))) => {
@@ -457,7 +457,7 @@ impl Attachments {
         let mut markers = Vec::new();
         for (attachment, draft) in drafts {
             let path = attachment.path()?;
-            // A new file needs no marker: no snapshot refers to it yet, so the next start deletes it.
+            // Only a repaired file is marked as unsynced. No snapshot refers to a new file yet, so a restart deletes it anyway.
             let is_repair = self.0.damaged.lock().contains_key(&attachment.name);
             if is_repair {
                 markers.push(mark_unsynced(&**disk, &draft, &path).await?);
@@ -514,7 +514,7 @@ impl Attachments {
     pub(crate) async fn not_found(&self, attachment: &Attachment, snapshot: &str) -> io::Result<()> {
         match self.0.disk.open(snapshot, false).await {
             Ok(_) => self.report(attachment, MISSING),
-            // A newer one is there to be sent.
+            // A newer snapshot has replaced this one, so its attachment may have been deleted legitimately.
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             Err(error) => return Err(error),
         }
@@ -530,7 +530,7 @@ impl Attachments {
         self.discard_staged().await?;
         let _alone = self.0.sweeping.lock().await;
         let names = self.0.disk.list(DIR).await?;
-        // In this order: what is let go of after the first look is referred to at the second.
+        // Read the guards before calling `keep`. A guard is dropped only after the file is referenced, so one of the two sets has it.
         let held: BTreeSet<String> = self.0.held.lock().keys().cloned().collect();
         let kept = keep();
         self.0

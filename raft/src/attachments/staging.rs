@@ -28,7 +28,7 @@ impl Attachments {
         let staged = self.0.staged.lock().get(attachment).cloned();
         let path = staged.unwrap_or(attachment.path()?);
         match self
-            .read_here(&path, attachment, &(0..attachment.bytes), attachment.digest)
+            .read_local(&path, attachment, &(0..attachment.bytes), attachment.digest)
             .await?
         {
             Ok(content) => Ok(content),

@@ -126,7 +126,7 @@ fn create_durably(path: &Path) -> io::Result<()> {
 
 /// Runs an operation, retrying for a while if file descriptors are exhausted. Only opening fails that way, so a failed sync is
 /// never retried.
-async fn patiently<T: Send + 'static>(
+async fn with_descriptor_retry<T: Send + 'static>(
     path: PathBuf,
     op: impl Fn(&Path) -> io::Result<T> + Copy + Send + 'static,
 ) -> io::Result<T> {
@@ -178,7 +178,7 @@ impl Disk for FileDisk {
             options.mode(0o600).open(path)
         };
         Box::pin(async move {
-            let file = Arc::new(patiently(path.clone(), open).await?);
+            let file = Arc::new(with_descriptor_retry(path.clone(), open).await?);
             let path = path.into();
             Ok(Arc::new(OpenFile { file, path, counted }) as Arc<dyn DiskFile>)
         })
@@ -190,13 +190,13 @@ impl Disk for FileDisk {
             if !path.is_dir() {
                 return create_durably(&path);
             }
-            // The process that created it may have been killed before its sync.
+            // Sync the parent although the directory exists: the process that created it may have been killed before its sync.
             sync_dir(&root).map_err(at(&root))
         }))
     }
 
     fn list<'a>(&'a self, dir: &'a str) -> BoxFuture<'a, io::Result<Vec<String>>> {
-        Box::pin(patiently(self.path(dir), |path| {
+        Box::pin(with_descriptor_retry(self.path(dir), |path| {
             let mut names = Vec::new();
             for entry in fs::read_dir(path)? {
                 let entry = entry?;
@@ -221,7 +221,7 @@ impl Disk for FileDisk {
 
     fn sync_dir<'a>(&'a self, dir: &'a str) -> BoxFuture<'a, io::Result<()>> {
         self.counted.sync();
-        Box::pin(patiently(self.path(dir), sync_dir))
+        Box::pin(with_descriptor_retry(self.path(dir), sync_dir))
     }
 
     fn work(&self) -> DiskWork {
@@ -235,10 +235,10 @@ impl Disk for FileDisk {
         let runtime = Handle::current();
         let run = move || {
             MAY_BLOCK.set(true);
-            // Timers and tasks of the writer's belong to the runtime; only the writer itself runs here.
+            // Only the writer runs on this thread. Its timers and the tasks that it spawns run on the shared runtime.
             runtime.block_on(writer);
         };
-        // It ends with the queue to it.
+        // The thread is detached; it exits when the writer's queue is closed.
         let thread = std::thread::Builder::new().name("log-writer".into());
         thread.spawn(run).map(drop)
     }
@@ -268,7 +268,7 @@ impl DiskFile for OpenFile {
 
     fn read_at(&self, offset: u64, len: usize) -> BoxFuture<'_, io::Result<Bytes>> {
         self.run(move |file| {
-            // A damaged header may claim any length.
+            // Limit a large buffer to the file's size, because the length may come from a corrupt header.
             let len = match len > LARGE_READ {
                 true => file.metadata()?.len().saturating_sub(offset).min(len as u64) as usize,
                 false => len,
@@ -317,8 +317,8 @@ impl DiskFile for OpenFile {
     }
 
     fn allocate(&self, len: u64) -> BoxFuture<'_, io::Result<()>> {
-        // Zeros are written, not merely reserved: a sync after the first write into a reserved extent has to
-        // journal that the extent is in use now (170 µs against 260 at 64 KiB on ext4).
+        // Write zeros instead of only reserving the space. After the first write into a reserved extent, a sync must also commit file
+        // system metadata (260 µs instead of 170 µs for 64 KiB on ext4).
         let counted = Arc::clone(&self.counted);
         self.run(move |file| {
             let zeros = vec![0; ZEROS];
@@ -345,7 +345,7 @@ mod tests {
     /// Uses targets that fail to sync: short of a power failure, only that error shows that a sync was requested.
     #[cfg(target_os = "linux")]
     #[tokio::test]
-    async fn what_is_to_last_is_synced() {
+    async fn every_sync_method_calls_the_operating_system() {
         let disk = FileDisk::new("/");
         let null = disk.open("dev/null", false).await.expect("it is there");
         for synced in [
@@ -359,7 +359,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_directory_is_one_process_own_until_it_lets_go() {
+    async fn the_directory_lock_is_exclusive_until_it_is_dropped() {
         let dir = tempfile::tempdir().expect("a directory");
         let locked = FileDisk::new(dir.path()).lock().await.expect("nobody has it");
         let refused = FileDisk::new(dir.path()).lock().await.map(drop);
@@ -387,12 +387,13 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_descriptor_is_waited_for_where_all_are_taken() {
+    async fn an_operation_is_retried_when_file_descriptors_run_out() {
         static TRIES: AtomicU64 = AtomicU64::new(0);
-        let opening = patiently(PathBuf::new(), |_| match TRIES.fetch_add(1, Ordering::Relaxed) {
-            0 => Err(Errno::MFILE.into()),
-            _ => Ok(()),
-        });
+        let opening =
+            with_descriptor_retry(PathBuf::new(), |_| match TRIES.fetch_add(1, Ordering::Relaxed) {
+                0 => Err(Errno::MFILE.into()),
+                _ => Ok(()),
+            });
         opening.await.expect("one was given back");
     }
 }

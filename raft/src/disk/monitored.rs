@@ -105,7 +105,7 @@ impl Disk for MonitoredDisk {
             if let Some(error) = &*failure {
                 return Err(copy(error));
             }
-            // In a task, so that a failure is remembered even if the caller has given up.
+            // Sync in a separate task, so that a failure is recorded even if the caller drops this future.
             let syncing = tokio::spawn(async move {
                 let synced = unfinished.track(disk.sync_dir(&dir)).await;
                 synced.inspect_err(|error| *failure = Some(copy(error)))

@@ -138,7 +138,7 @@ impl Index {
     /// Records the disk locations of entries, which may then be evicted from the cache.
     pub(super) fn written(&mut self, places: Vec<(LogId, FrameLocation)>) {
         for (log_id, place) in places {
-            // It may have been truncated or purged meanwhile, and replaced.
+            // Compare the log id, because the entry may have been purged, or truncated and replaced, while it was being written.
             let position = self.position(log_id.index());
             if log_id.index() >= self.first()
                 && let Some(slot) = self.slots.get_mut(position)
@@ -180,7 +180,7 @@ impl Index {
             match (&slot.entry, &slot.place) {
                 (Some(entry), _) => found.push(Found::Here(entry.clone())),
                 (None, Some(place)) => found.push(Found::OnDisk(slot.log_id, place.clone())),
-                // Memory is given up only for what is on disk.
+                // An entry is evicted from the cache only after it has been written.
                 (None, None) => unreachable!("entry {} is neither in memory nor on disk", slot.log_id),
             }
         }

@@ -227,7 +227,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
                 };
                 check()?;
                 let entries = log.read(next, end, log.chunk_bytes).await?;
-                // What was read belongs to this leader only if it still leads.
+                // Check again: if the leader changed during the read, the entries may be another leader's.
                 check()?;
                 Ok::<_, LeaderBoundedStreamError<TypeConfig>>(entries)
             }

@@ -43,7 +43,7 @@ async fn attempt(from: &dyn Disk, to: &Arc<dyn Disk>) -> io::Result<Image> {
             to.remove(&format!("{dir}/{name}")).await?;
         }
     }
-    // An open file stays readable when the replica removes it.
+    // Open all segments before copying any: an open file stays readable even if the running replica deletes it.
     let mut segments = Vec::new();
     for path in super::files(from, wal::DIR).await? {
         segments.push((from.open(&path, false).await?, path));
@@ -51,7 +51,7 @@ async fn attempt(from: &dyn Disk, to: &Arc<dyn Disk>) -> io::Result<Image> {
     for (segment, path) in segments {
         let size = usize::try_from(segment.size().await?).map_err(io::Error::other)?;
         let mut bytes = segment.read_at(0, size).await?;
-        // Segments are preallocated with zeros, and no frame ends with one.
+        // Drop the preallocated zeros at the end. This cuts no frame, because a frame's last byte is never zero.
         bytes.truncate(
             bytes
                 .iter()

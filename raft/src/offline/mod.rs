@@ -93,7 +93,7 @@ impl Image {
                 purged.index()
             )));
         }
-        // An entry of an earlier leader after a received snapshot was never committed.
+        // Keep only entries that follow the snapshot. Those with a later index but from an earlier leader were never committed.
         let follows = |id: &LogId| covered.is_none_or(|last| id.index() > last.index() && *id > last);
         let entries: Vec<_> = log.entries.into_iter().filter(|(id, _)| follows(id)).collect();
         let marked = log
@@ -237,7 +237,7 @@ async fn files(disk: &dyn Disk, dir: &str) -> io::Result<Vec<String>> {
 async fn read_attachment(disk: &dyn Disk, attachment: &Attachment) -> io::Result<Bytes> {
     let path = attachment.path()?;
     let file = disk.open(&path, false).await?;
-    // Another party's snapshot may claim any length.
+    // Limit the read to the file's size, because the length comes from a snapshot that may be untrusted.
     let len = usize::try_from(attachment.bytes.min(file.size().await?)).map_err(io::Error::other)?;
     let content = file.read_at(0, len + 1).await?;
     match Attachment::of(attachment.name.clone(), &content) == *attachment {

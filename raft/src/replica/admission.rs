@@ -25,7 +25,7 @@ pub(super) async fn rejoin(
     quarantine.await?;
     raft.runtime_config().elect(true);
     let Some(disk) = incomplete else { return Ok(()) };
-    // Entries are applied before they are synced.
+    // Applied entries may not be synced yet, so flush the log before marking the disk as complete.
     log.flush().await?;
     manifest::mark_complete(disk).await
 }

@@ -37,13 +37,13 @@ impl Barrier {
                 while let Ok(waiter) = queue.try_recv() {
                     waiters.push(waiter);
                 }
-                // A round is a heartbeat, too.
+                // A ReadIndex round acts as a heartbeat, so none is sent while heartbeats are suspended.
                 let result = match check_quorum.is_silent() {
                     true => Err(ReadError::NoQuorum),
                     false => round(&raft, deadline).await,
                 };
                 for waiter in waiters {
-                    // Whoever stopped waiting needs no answer.
+                    // Sending fails only if the reader has stopped waiting.
                     let _ = waiter.send(result.clone());
                 }
             }

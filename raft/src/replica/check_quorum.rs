@@ -55,7 +55,7 @@ impl CheckQuorum {
                 if shared.0.swap(silent, Ordering::Relaxed) != silent {
                     raft.runtime_config().heartbeat(!silent);
                 }
-                // It falls silent and tries again for as long as that lasts, which is said once.
+                // Heartbeats are suspended and resumed repeatedly during an outage; warn only the first time.
                 if silent && !logged {
                     tracing::warn!(
                         "no majority answers: writes are blocked, and other nodes may elect a new leader"

@@ -49,8 +49,8 @@ impl Replica {
     pub(super) async fn hand_over_before_shutdown(&self) {
         let Ok(status) = self.leader_status() else { return };
         let found = timeout(SHUTDOWN_SEARCH, self.find_successor(&status, None)).await;
-        // On slow links, a guess is better than an election timeout.
-        if let Some(successor) = found.map_or_else(|_| self.status().heir(), Result::ok) {
+        // If the search times out, try the most up-to-date voter anyway, rather than leave the others to an election timeout.
+        if let Some(successor) = found.map_or_else(|_| self.status().likely_successor(), Result::ok) {
             let _ = timeout(SHUTDOWN_HANDOVER, self.hand_over(successor)).await;
         }
     }
@@ -171,11 +171,11 @@ impl Replica {
                     leader_id,
                     committed: false,
                 },
-                // Later than any entry of this node.
+                // Claim a log newer than this node's, so that it grants the vote and steps down.
                 last_log_id: Some(LogId::new(leader_id, 0)),
                 leadership_transfer: true,
             };
-            // It fails only if the replica has stopped.
+            // The call fails only if the replica has stopped.
             let _ = raft.vote(request).await;
         });
     }

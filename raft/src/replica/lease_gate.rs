@@ -52,7 +52,7 @@ impl LeaseGate {
             let lease = self.look(&metrics.borrow_and_update(), since);
             match lease {
                 Lease::Open => return Some(turn),
-                // An openraft that is gone says so to whoever proposes.
+                // If openraft has stopped, let the proposal through, so that it gets openraft's own error.
                 Lease::Closed(until) => match timeout_at(until.min(deadline), metrics.changed()).await {
                     Ok(Ok(())) => {}
                     Ok(Err(_)) => return Some(turn),

@@ -45,7 +45,7 @@ impl Replica {
                 .filter_map(|report| report.leader)
                 .chain(heard)
                 .max()?;
-            // Only the leader knows whether a majority still responds to it.
+            // If the supposed leader reports that it doesn't lead, believe it: only it knows whether a majority still responds.
             let denies =
                 matches!(reports.get(&leader.node), Some(Some(report)) if report.leader != Some(leader));
             (leader.node != self.0.config.node_id && !denies).then_some(LeaderLink {
@@ -63,7 +63,7 @@ impl Replica {
         Box::pin(async move {
             let (survey, status, query) = (self.survey(), self.status(), Query::TwoWayLinks);
             let reports = survey.ask_all(&query).await;
-            // Afterwards, so that a member that is just returning doesn't count for the others only.
+            // Test this node's links last. Otherwise a member that has just restarted would make the others look better connected.
             let own = survey.answer(status.id, query).await.reached;
             let mut best = None;
             for (node, report) in reports {

@@ -163,7 +163,7 @@ impl Replica {
             let incomplete = loss.is_some();
             let quarantined = incomplete || quarantine.is_some();
             let loss = loss.filter(|_| quarantine.is_none());
-            // A sole voter would elect itself without any request that the quarantine could block.
+            // Disable elections after a data loss. The quarantine only blocks vote requests, and a sole voter wins without sending any.
             openraft_config.enable_elect = loss.is_none();
             let pins = DiskPins::open(Arc::clone(&disk), faults.clone())
                 .await
@@ -232,7 +232,7 @@ impl Replica {
                 forger,
                 faults: faults.clone(),
             });
-            // Before the log is applied again, which may need what is to be mended.
+            // Start the repair task before the log is replayed, because the replay may need a damaged attachment.
             let members = applier.clone();
             seeds.spawn(transport::repair_attachments(Arc::clone(&context), move || {
                 members.members()
@@ -244,8 +244,8 @@ impl Replica {
                 log.clone(),
                 applier.clone(),
             );
-            // In a task: committed entries are applied again here, and where the caller runs (a `LocalSet`, perhaps) large
-            // ones couldn't be computed aside.
+            // Starting openraft replays the log. Do that in a spawned task: large batches use `block_in_place`, which isn't allowed if
+            // the caller runs on a `LocalSet`.
             let scoped = seeds.clone();
             let started = tokio::spawn(async move { scoped.scope(starting).await }).await;
             let raft = match started {
@@ -384,7 +384,7 @@ impl Replica {
                 let writing = self.0.seeds.scope(self.write(&payloads, turn));
                 match timeout_at(deadline, writing).await {
                     Ok(Some(result)) => return result,
-                    // The door has just closed.
+                    // The lease expired just after the gate was passed. Nothing was appended, so wait for the renewal and retry.
                     Ok(None) => {}
                     Err(_) => return Err(ProposeError::Unknown("not applied before the deadline".into())),
                 }
@@ -463,7 +463,7 @@ impl Replica {
             return Err(CallError::Stopped);
         }
         let addr = self.0.status.borrow().addrs.get(&peer).cloned();
-        // A new node knows no members yet.
+        // A new node has no membership yet, so fall back to the configured addresses.
         let addr = addr.or_else(|| self.0.config.addresses.get(&peer).cloned().map(PeerAddr));
         let Some(addr) = addr else {
             return Err(CallError::UnknownPeer(peer));
@@ -526,7 +526,7 @@ impl Replica {
     }
 
     async fn change(&self, change: impl Future<Output = MembershipResult>) -> Result<u64, ChangeError> {
-        // A change is two entries; each may take as long as a proposal.
+        // A membership change commits two entries (the joint and the final configuration), so allow two proposal timeouts.
         let deadline = 2 * self.0.config.timing.propose;
         match timeout(deadline, self.0.seeds.scope(change)).await {
             Err(_) => Err(ChangeError::Unknown("not committed before the deadline".into())),
@@ -563,7 +563,7 @@ impl Replica {
                         .scope(self.0.raft.trigger().snapshot())
                         .await
                         .map_err(|_| WaitError::Stopped)?;
-                    // openraft doesn't hear this while it is taking one, which may cover less: then it is asked again.
+                    // openraft ignores the trigger while it builds a snapshot. If that one covers too little, the loop triggers another.
                     let taken =
                         status.wait_for(|status| status.snapshot > before || status.role == Role::Stopped);
                     let role = taken.await.map_err(|_| WaitError::Stopped)?.role;
@@ -667,10 +667,10 @@ impl Replica {
             if self.0.faults.watch().borrow().is_none() && !self.0.seeds.is_stopped() {
                 self.hand_over_before_shutdown().await;
             }
-            // A full queue holds the same wish; a closed one means that it is over already.
+            // Sending fails only if a stop was already requested or the supervisor has exited.
             let _ = self.0.stop.try_send(());
             let mut stopped = self.0.stopped.clone();
-            // An error means that the supervisor is gone, and all that it held with it.
+            // An error means that the supervisor has exited and released its resources, which is what we wait for.
             let _ = stopped.wait_for(|stopped| *stopped).await;
             match &*self.0.faults.watch().borrow() {
                 Some(fault) => Err(fault.clone()),

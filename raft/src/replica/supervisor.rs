@@ -68,9 +68,9 @@ impl Purge {
 
     /// Completes a deferred purge. openraft forgets it when the node loses leadership and ignores repeated requests, so this asks
     /// for one more entry.
-    async fn the_rest(&self) -> Result<(), Fatal<TypeConfig>> {
+    async fn finish_deferred(&self) -> Result<(), Fatal<TypeConfig>> {
         match self.asked.load(Ordering::Relaxed) {
-            // Nothing was to go.
+            // No purge was ever requested.
             0 => Ok(()),
             asked => self.raft.trigger().purge_log(asked + 1).await,
         }
@@ -108,13 +108,13 @@ pub(super) fn purge_behind_snapshots(
                 let status = status.borrow_and_update();
                 (status.snapshot, status.purged, status.role == Role::Leader)
             };
-            if std::mem::replace(&mut led, leads) && !leads && purge.the_rest().await.is_err() {
+            if std::mem::replace(&mut led, leads) && !leads && purge.finish_deferred().await.is_err() {
                 return;
             }
             let needed = sending.borrow_and_update().iter().min().copied();
             if let Some(covered) = covered.filter(|covered| Some(*covered) > newest) {
                 newest = Some(covered);
-                // The disk has an end.
+                // Limit the log kept for lagging peers in bytes too, so that it can't fill the disk.
                 let by_bytes = log.beyond(covered, keep_bytes.saturating_mul(HELD_TIMES));
                 floor = covered.saturating_sub(HELD_ENTRIES).max(by_bytes.unwrap_or(0));
                 context.floor.store(floor, Ordering::Relaxed);
@@ -184,7 +184,7 @@ pub(super) fn mirror_status(
                 return;
             }
             if gone {
-                // It ends with a word, be it only that it was told to.
+                // openraft publishes a reason for every orderly stop. A channel that closed without one means a panic.
                 faults.report(FatalError {
                     kind: FatalErrorKind::Core,
                     message: "openraft panicked".to_owned(),
@@ -205,7 +205,7 @@ pub(super) fn mirror_status(
                 changed = server.changed() => changed.is_ok(),
                 alive = progress => alive,
             };
-            // Once more around, for openraft's last words.
+            // If the channel has closed, loop once more to read openraft's final metrics.
             gone = !alive;
         }
     });
@@ -282,7 +282,7 @@ pub(super) fn start(
     let (stopped_tx, stopped) = watch::channel(false);
     tokio::spawn(async move {
         tokio::select! {
-            // Without a handle left nobody can tell; the replica runs on until it faults or the process ends.
+            // If all handles are dropped, this branch is disabled, and the replica runs until a fault or the end of the process.
             Some(()) = stop.recv() => {}
             () = faults.any() => {}
         }
@@ -293,7 +293,7 @@ pub(super) fn start(
         if let Err(error) = log.close().await {
             faults.disk(&error);
         }
-        // After a fault, the disk may be too slow to wait for.
+        // Skip the final sync after a fault, because a failing disk may hang.
         let is_clean = faults.watch().borrow().is_none();
         if is_clean && let Err(error) = log.sync_end().await {
             faults.disk(&error);
@@ -317,7 +317,7 @@ mod tests {
 
     /// A new leader must see an unfinished membership change in order to complete it.
     #[test]
-    fn both_sets_of_voters_are_shown_while_they_change() {
+    fn the_status_lists_both_voter_sets_of_a_joint_configuration() {
         let sets = [BTreeSet::from([1, 2, 3]), BTreeSet::from([2, 3, 4])];
         let joint = Membership::new_with_defaults(sets.to_vec(), [1, 2, 3, 4]);
         let mut metrics = RaftMetrics::new_initial(2);

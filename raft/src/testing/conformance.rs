@@ -63,7 +63,7 @@ async fn conform(builder: Builder) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn in_memory() {
+async fn the_openraft_storage_suite_passes_in_memory() {
     conform(Builder {
         on_files: false,
         policy: LogPolicy::default(),
@@ -72,7 +72,7 @@ async fn in_memory() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn with_nothing_cached_and_tiny_segments() {
+async fn the_openraft_storage_suite_passes_without_a_cache_and_with_tiny_segments() {
     let policy = LogPolicy {
         segment_bytes: 4 << 10,
         cache_bytes: 0,
@@ -87,7 +87,7 @@ async fn with_nothing_cached_and_tiny_segments() {
 }
 
 #[tokio::test]
-async fn on_files() {
+async fn the_openraft_storage_suite_passes_on_real_files() {
     let policy = LogPolicy {
         segment_bytes: 64 << 10,
         ..LogPolicy::default()

@@ -63,7 +63,7 @@ fn newest(disk: &MemoryDisk) -> Option<u64> {
 
 /// On a wide-area link, connecting takes longer than the heartbeat interval.
 #[tokio::test(start_paused = true)]
-async fn a_leader_that_is_far_away_and_has_nothing_to_say_goes_on_leading() {
+async fn an_idle_leader_keeps_its_leadership_over_slow_links() {
     for way_ms in [24, 10] {
         let replicas = founded(
             &Links::slow(Duration::from_millis(way_ms)),
@@ -88,7 +88,7 @@ async fn a_leader_that_is_far_away_and_has_nothing_to_say_goes_on_leading() {
 /// Responses slower than the heartbeat interval are not awaited (see `heartbeat_ms` in cluster.toml). A leader that gets no responses
 /// accepts no more writes, so it must step down although every node hears it.
 #[tokio::test(start_paused = true)]
-async fn nodes_too_far_away_for_their_heartbeats_still_take_what_is_written() {
+async fn writes_succeed_when_the_round_trip_exceeds_the_heartbeat_interval() {
     let replicas = founded(&Links::slow(Duration::from_millis(26)), 3, &Journal::default()).await;
     let replicas: Vec<&Replica> = replicas.iter().collect();
     for _ in 0..3 {
@@ -99,7 +99,7 @@ async fn nodes_too_far_away_for_their_heartbeats_still_take_what_is_written() {
 
 /// Three of five nodes are healthy, but one still hears a leader without a majority and would vote for nobody else.
 #[tokio::test(start_paused = true)]
-async fn a_leader_that_no_majority_answers_lets_go_of_those_who_hear_it() {
+async fn a_leader_without_a_majority_lets_its_remaining_follower_elect_another() {
     let links = Links::default();
     let replicas = founded(&links, 5, &Journal::default()).await;
     let (leader, _) = write(&replicas.iter().collect::<Vec<_>>(), "all are well").await;
@@ -120,7 +120,7 @@ async fn a_leader_that_no_majority_answers_lets_go_of_those_who_hear_it() {
 /// Entries are applied before they are on disk. If a snapshot of them survived a crash and they didn't, the log would end before the
 /// snapshot or conflict with it.
 #[tokio::test(start_paused = true)]
-async fn a_snapshot_is_not_there_before_the_log_that_it_covers() {
+async fn a_snapshot_is_not_saved_before_the_entries_it_covers_are_synced() {
     let network = MemoryNetwork::default();
     let mut group = Vec::new();
     for id in 1..=3 {
@@ -139,7 +139,7 @@ async fn a_snapshot_is_not_there_before_the_log_that_it_covers() {
     for _ in 0..15 {
         write(&replicas, "meanwhile").await;
     }
-    // Enough for a snapshot.
+    // Twelve applied entries are enough to trigger a snapshot.
     slow.wait_applied(before + 12, PATIENCE)
         .await
         .expect("two of three have it");
@@ -155,7 +155,7 @@ async fn a_snapshot_is_not_there_before_the_log_that_it_covers() {
 
 /// The leader may have replicated entries that it had not synced, and would reuse their indexes for other entries.
 #[tokio::test(start_paused = true)]
-async fn a_leader_that_is_started_anew_does_not_go_on_in_its_old_term() {
+async fn a_leader_that_restarts_after_a_crash_leads_only_in_a_new_term() {
     let disk = MemoryDisk::default();
     let replica = alone(config(1), &disk, &Journal::default()).await;
     let term = replica.status().term;
@@ -168,7 +168,7 @@ async fn a_leader_that_is_started_anew_does_not_go_on_in_its_old_term() {
 
 /// Responses that wait for syncs take longer than the lease, so the lease has lapsed most of the time.
 #[tokio::test(start_paused = true)]
-async fn whoever_waits_for_slow_followers_is_let_in_by_the_leader_in_order() {
+async fn proposals_that_wait_for_the_lease_are_applied_in_order() {
     let (network, journal) = (MemoryNetwork::default(), Journal::default());
     let mut group = Vec::new();
     for id in 1..=3 {
@@ -207,7 +207,7 @@ async fn whoever_waits_for_slow_followers_is_let_in_by_the_leader_in_order() {
 
 /// A snapshot can't start while another is in progress.
 #[tokio::test(start_paused = true)]
-async fn whoever_orders_a_snapshot_gets_one_that_covers_what_was_applied() {
+async fn a_requested_snapshot_covers_all_entries_applied_before_the_request() {
     let disk = MemoryDisk::default();
     let replica = alone(config(1), &disk, &Journal::default()).await;
     disk.hold(Some("snapshot"));
@@ -225,7 +225,7 @@ async fn whoever_orders_a_snapshot_gets_one_that_covers_what_was_applied() {
 
 /// Reporting index 0 instead could get it promoted while the log is short.
 #[tokio::test(start_paused = true)]
-async fn a_member_that_never_answered_is_shown_with_nothing() {
+async fn a_member_that_never_responded_has_no_matched_index() {
     let replica = alone(config(1), &MemoryDisk::default(), &Journal::default()).await;
     write(&[&replica], "one voter").await;
     let silent = replica.add_learner(2, PeerAddr("node2".into())).await;
@@ -242,7 +242,7 @@ async fn a_member_that_never_answered_is_shown_with_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_machine_that_never_settles_is_saved_in_the_end() {
+async fn an_overdue_snapshot_is_taken_even_if_the_state_machine_never_settles() {
     let mut config = config(1);
     config.snapshots.every_entries = 0;
     config.snapshots.every_bytes = 1_000;
@@ -256,7 +256,7 @@ async fn a_machine_that_never_settles_is_saved_in_the_end() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_snapshot_by_size_is_no_reason_for_the_next() {
+async fn a_snapshot_resets_the_byte_count_that_triggers_the_next() {
     let mut config = config(1);
     config.snapshots.every_entries = 0;
     config.snapshots.every_bytes = 10_000;
@@ -302,7 +302,7 @@ impl StateMachine for Full {
 
 /// If it stopped responding, one more failure would cost the group its quorum.
 #[tokio::test(start_paused = true)]
-async fn a_member_whose_machine_has_no_room_takes_part_all_the_same() {
+async fn a_member_keeps_committing_while_its_state_machine_is_blocked() {
     let machine = Full {
         journal: Journal::default(),
         full: Arc::new(watch::Sender::new(false)),
@@ -313,7 +313,7 @@ async fn a_member_whose_machine_has_no_room_takes_part_all_the_same() {
         let proposer = replica.clone();
         let payload = vec![Bytes::from(n.to_be_bytes().to_vec())];
         tokio::spawn(async move { proposer.propose(payload).await });
-        // Each is committed by itself.
+        // Pause, so that each entry is committed separately and takes a slot in the state machine's queue.
         sleep(Duration::from_millis(1)).await;
     }
     let committed = replica.read_barrier().await.expect("it still leads");
@@ -325,7 +325,7 @@ async fn a_member_whose_machine_has_no_room_takes_part_all_the_same() {
 
 /// A large snapshot takes hours on a slow link. Only the individual chunks have a deadline.
 #[tokio::test(start_paused = true)]
-async fn a_snapshot_may_take_many_times_as_long_as_a_chunk() {
+async fn a_snapshot_transfer_may_last_longer_than_the_chunk_timeout() {
     let links = Links::slow(Duration::from_millis(1));
     let mut config = config(1);
     config.timing.snapshot_chunk = Duration::from_millis(50);
@@ -347,7 +347,7 @@ async fn a_snapshot_may_take_many_times_as_long_as_a_chunk() {
 #[tokio::test(start_paused = true)]
 async fn a_member_that_needs_a_snapshot_catches_up_though_entries_keep_coming() {
     let links = Links::slow(Duration::from_millis(10));
-    // A snapshot every ten entries, and fifty chunks or more, each of which is answered.
+    // A snapshot is taken every ten entries, and sending one takes at least fifty round trips.
     let (mut config, others) = (config(1), config(2));
     config.snapshots.chunk_bytes = 16;
     let (network, disk) = (Arc::new(links.of("node1")), MemoryDisk::default());
@@ -376,7 +376,7 @@ async fn a_member_that_needs_a_snapshot_catches_up_though_entries_keep_coming() 
         }
     };
     let last = timeout(PATIENCE, catching_up).await.expect("it catches up");
-    // Then nothing stays for it any more.
+    // Once the member has caught up, the leader keeps no extra log for it.
     let covered = leader.trigger_snapshot(PATIENCE).await.expect("a good disk");
     assert!(covered >= Some(last), "{covered:?}");
     let kept = timeout(
@@ -389,9 +389,9 @@ async fn a_member_that_needs_a_snapshot_catches_up_though_entries_keep_coming() 
 
 /// The lagging member never has all entries that the newest snapshot covers.
 #[tokio::test(start_paused = true)]
-async fn log_that_every_member_has_goes_though_one_is_always_some_way_behind() {
+async fn replicated_entries_are_purged_although_one_member_always_lags() {
     let links = Links::slow(Duration::from_millis(50));
-    // A snapshot every ten entries; answers come fifty entries later, or more.
+    // A snapshot is taken every ten entries, and the learner's responses lag by at least fifty.
     let (leader, _learner) = with_learner(&links, config(1)).await;
     let mut last = 0;
     for _ in 0..1_000 {
@@ -404,8 +404,8 @@ async fn log_that_every_member_has_goes_though_one_is_always_some_way_behind() {
 
 /// Otherwise the leader's disk would eventually fill up.
 #[tokio::test(start_paused = true)]
-async fn log_does_not_stay_for_a_member_that_falls_ever_further_behind() {
-    // 16 KiB travel at once: entries come three times as fast.
+async fn the_log_kept_for_a_member_that_falls_ever_further_behind_is_bounded() {
+    // The link has 16 KiB in flight at most, and entries are written three times as fast as it carries them.
     let links = Links::slow(Duration::from_millis(50));
     let mut config = config(1);
     config.snapshots.keep_bytes = 32 << 10;
@@ -422,10 +422,10 @@ async fn log_does_not_stay_for_a_member_that_falls_ever_further_behind() {
 
 /// A timeout during transmission would restart the append forever.
 #[tokio::test(start_paused = true)]
-async fn an_append_may_take_many_times_as_long_as_its_answer() {
+async fn sending_a_large_append_may_last_longer_than_the_append_timeout() {
     let links = Links::slow(Duration::from_millis(5));
     let (leader, learner) = with_learner(&links, impatient()).await;
-    // 16 KiB travel at once: it takes more than 300 ms.
+    // With 16 KiB in flight at most, this entry takes more than 300 ms to send.
     let large = vec![Bytes::from(vec![7; 1 << 20])];
     let index = leader.propose(large).await.expect("alone it is a majority")[0];
     let reached = learner.wait_applied(index, PATIENCE).await;
@@ -434,7 +434,7 @@ async fn an_append_may_take_many_times_as_long_as_its_answer() {
 
 /// This is how a hung process behaves.
 #[tokio::test(start_paused = true)]
-async fn a_member_that_took_a_connection_and_said_nothing_is_dialled_again() {
+async fn a_member_that_accepts_a_connection_but_never_responds_is_dialled_again() {
     let network = MemoryNetwork::default();
     let (disk, journal) = (MemoryDisk::default(), Journal::default());
     let leader = alone_on(Arc::new(network.clone()), config(1), &disk, &journal).await;
@@ -450,10 +450,10 @@ async fn a_member_that_took_a_connection_and_said_nothing_is_dialled_again() {
 
 /// Under a steady load there is always a request that waits for its answer, and never one that waits for long.
 #[tokio::test(start_paused = true)]
-async fn a_connection_on_which_answers_come_is_kept() {
+async fn a_busy_connection_does_not_time_out_while_responses_arrive() {
     let links = Links::slow(Duration::from_millis(5));
     let (leader, learner) = with_learner(&links, impatient()).await;
-    // Whoever dials it from now on hears nothing.
+    // Replace the learner's listener with a silent one, so that a reconnection would fail.
     let _silent = links.of("node1").listen("node2").await.expect("a name");
     let mut last = 0;
     for _ in 0..500 {
@@ -465,9 +465,9 @@ async fn a_connection_on_which_answers_come_is_kept() {
 }
 
 /// A service that responds to a number after that many milliseconds.
-struct InItsTime;
+struct DelayedEcho;
 
-impl Service for InItsTime {
+impl Service for DelayedEcho {
     fn serve(&self, _from: u64, request: Bytes) -> BoxFuture<'_, Bytes> {
         Box::pin(async move {
             let ms = std::str::from_utf8(&request).expect("digits").parse();
@@ -478,12 +478,12 @@ impl Service for InItsTime {
 }
 
 #[tokio::test(start_paused = true)]
-async fn each_question_gets_its_own_answer_whichever_comes_first() {
+async fn responses_that_arrive_out_of_order_reach_the_right_callers() {
     let network: Arc<dyn Network> = Arc::new(MemoryNetwork::default());
     let (disk, journal) = (MemoryDisk::default(), Journal::default());
     let leader = alone_on(Arc::clone(&network), config(1), &disk, &journal).await;
     let (disk, machine) = (Arc::new(MemoryDisk::default()), Box::new(Journal::default()));
-    let other = Replica::start(config(2), disk, network, machine, Arc::new(InItsTime)).await;
+    let other = Replica::start(config(2), disk, network, machine, Arc::new(DelayedEcho)).await;
     let _other = other.expect("an empty disk");
     write(&[&leader], "before").await;
     let added = leader.add_learner(2, PeerAddr("node2".into())).await;
@@ -493,11 +493,11 @@ async fn each_question_gets_its_own_answer_whichever_comes_first() {
         sleep(Duration::from_millis(after)).await;
         leader.call(2, Bytes::from_static(ms.as_bytes()), PATIENCE).await
     };
-    // The last is asked when the first is answered and the second is not.
+    // The third call starts after the first has returned, while the second is still pending.
     let answers = tokio::join!(ask(0, "100"), ask(0, "500"), ask(200, "50"));
     let expected = ["100", "500", "50"].map(|ms| Ok(Bytes::from(ms)));
     assert_eq!(<[_; 3]>::from(answers), expected);
-    // Whoever takes long says that he is there.
+    // A slow call succeeds, because the server sends keep-alive frames while it works.
     assert_eq!(ask(0, "30000").await, Ok(Bytes::from("30000")));
 }
 
@@ -517,7 +517,7 @@ async fn deadlines_derived_from_the_heartbeat_suit_a_round_trip_of_300_ms() {
     leader.initialize(members(1..=3)).await.expect("a member");
     leads(leader).await;
     let term = leader.status().term;
-    // The first call expires while it connects, which must not cost the connection.
+    // The first call times out while connecting. The connection must still be completed for the second.
     assert!(leader.call(2, Bytes::new(), ms(590)).await.is_err());
     leader.call(2, Bytes::new(), ms(590)).await.expect("connected");
     sleep(Duration::from_secs(60)).await;

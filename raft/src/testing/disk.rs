@@ -182,7 +182,7 @@ impl MemoryDisk {
         lose: impl FnOnce(&mut State) + Send + 'a,
     ) -> BoxFuture<'a, io::Result<T>> {
         Box::pin(async move {
-            // The disk takes its time: others run meanwhile.
+            // Yield as real I/O would, so that other tasks can interleave.
             tokio::task::yield_now().await;
             while self.0.lock().held == Some(parent(path)) {
                 tokio::time::sleep(Duration::from_millis(1)).await;
@@ -386,7 +386,7 @@ impl DiskFile for MemoryFile {
             inode.durable = inode.current.clone();
             Ok(())
         };
-        // As Linux does it: the pages are clean now, whatever became of them.
+        // Like Linux, a failed sync drops the dirty pages, so a later sync doesn't write them.
         let lose = |state: &mut State| {
             let inode = &mut state.inodes[self.inode];
             inode.current = inode.durable.clone();

@@ -70,7 +70,7 @@ async fn an_undiallable_leader_stays_and_is_elected_again_if_its_successor_fails
         assert_refused(&replicas[0], None, "votes of nodes [1, 3]").await;
         let link = replicas[1].leader_link().await.expect("a leader");
         assert_eq!((link.leader, link.outbound, link.inbound), (1, false, true));
-        // As if the fault had begun just after the check.
+        // Bypass the successor check, as if the fault had begun just after it.
         for successor in [2, 3] {
             let result = replicas[0].hand_over(successor).await;
             assert!(matches!(result, Err(ChangeError::Unknown(_))), "{result:?}");
@@ -81,7 +81,7 @@ async fn an_undiallable_leader_stays_and_is_elected_again_if_its_successor_fails
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_better_connected_voter_gains_a_member_and_loses_none() {
+async fn a_voter_is_better_connected_only_if_it_reaches_a_superset_of_the_leaders_peers() {
     let links = Links::default();
     let replicas = group(&links, 5).await;
     assert_eq!(replicas[0].better_connected_voter().await, None);
@@ -92,7 +92,7 @@ async fn a_better_connected_voter_gains_a_member_and_loses_none() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_follower_tells_a_broken_link_from_a_lost_majority() {
+async fn a_follower_distinguishes_a_broken_link_from_a_lost_majority() {
     let links = Links::default();
     let replicas = group(&links, 5).await;
     cut(&links, &[(1, 2)]);

@@ -227,7 +227,7 @@ async fn worked() -> (MemoryDisk, Content) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn entries_wait_where_the_disk_has_not_written_those_before() {
+async fn appends_block_once_too_many_bytes_are_unwritten() {
     const LARGE: usize = 16 << 20;
     let disk = MemoryDisk::default();
     let mut run = Run::new(open(&disk).await.expect("an empty disk"), Content::default());
@@ -254,7 +254,7 @@ async fn entries_wait_where_the_disk_has_not_written_those_before() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_was_written_is_read_back() {
+async fn the_log_has_the_same_content_after_reopening() {
     let (disk, expected) = worked().await;
     assert!(
         disk.paths().len() > 2,
@@ -284,7 +284,7 @@ async fn entries_of_many_short_segments_are_read_back() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_entry_larger_than_what_is_read_at_once_is_read_alone() {
+async fn an_entry_larger_than_the_batch_limit_is_read_alone() {
     let policy = LogPolicy {
         max_batch_bytes: 1,
         ..policy()
@@ -335,7 +335,7 @@ async fn a_crash_at_any_operation_loses_nothing_acknowledged() {
                 "crash at {at}, {keep:?}: found {found:?}"
             );
 
-            // And it goes on from there, crashing again at once.
+            // The recovered log accepts writes, and keeps them across a second crash.
             let mut run = Run::new(log, found);
             run.vote().await.expect("a healthy disk");
             run.append(2).await.expect("a healthy disk");
@@ -372,7 +372,7 @@ async fn a_crash_while_recovering_from_a_crash_loses_nothing_either() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_error_of_any_operation_poisons_the_log_for_good() {
+async fn a_disk_error_at_any_operation_fails_the_log_permanently() {
     let total = worked().await.0.operations();
     for at in 1..=total {
         let disk = MemoryDisk::default();
@@ -409,12 +409,12 @@ async fn an_error_of_any_operation_poisons_the_log_for_good() {
 
 /// The next segment is prepared long before it is needed, and space may be free by then. A failed sync, however, is fatal.
 #[tokio::test(start_paused = true)]
-async fn a_segment_that_found_no_room_ahead_of_time_is_prepared_when_it_is_needed() {
+async fn a_failed_preallocation_is_retried_when_the_segment_is_needed() {
     for (nth, step, goes_on) in [(1, "open", true), (2, "allocate", true), (3, "sync", false)] {
         let (disk, mut run) = fresh().await;
         let at = disk.operations() + nth;
         disk.fail_at(at, Failure::Error);
-        // Nothing is written yet: these are steps of the preparation.
+        // No entry is written yet, so these operations belong to the preallocation of the next segment.
         while disk.operations() < at {
             tokio::task::yield_now().await;
         }
@@ -437,7 +437,7 @@ fn last_frame(disk: &MemoryDisk) -> (String, usize, usize) {
         bytes.iter().rposition(|byte| *byte != 0).expect("frames") + 1
     });
     let start = disk.with(&path, |bytes| {
-        // A frame's head ends in its marker, 29 bytes in; its length leads to the end.
+        // Search backwards for a frame header: its 29th byte is the marker, and its length reaches exactly to the end of the data.
         (0..end - 30)
             .rfind(|at| {
                 let len = u32::from_be_bytes(bytes[*at..at + 4].try_into().expect("four bytes")) as usize;
@@ -471,7 +471,7 @@ async fn a_last_frame_torn_at_any_byte_is_cut_off() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_flipped_bit_anywhere_changes_nothing_or_is_refused_with_its_place() {
+async fn a_flipped_bit_anywhere_is_harmless_or_reported_with_its_location() {
     let (disk, mut run) = fresh().await;
     run.work().await.expect("nothing fails");
     let expected = run.now();
@@ -479,9 +479,9 @@ async fn a_flipped_bit_anywhere_changes_nothing_or_is_refused_with_its_place() {
     for path in disk.paths().into_iter().filter(|path| path.ends_with(".wal")) {
         let len = disk.with(&path, |bytes| bytes.len());
         for at in 0..len {
-            let rotten = disk.copy();
-            rotten.with(&path, |bytes| bytes[at] ^= 1 << (at % 8));
-            match open(&rotten).await {
+            let corrupt = disk.copy();
+            corrupt.with(&path, |bytes| bytes[at] ^= 1 << (at % 8));
+            match open(&corrupt).await {
                 Ok(mut log) => {
                     let found = content(&mut log).await.expect("readable");
                     assert_eq!(found, expected, "a bit flipped in {path} at {at} went unnoticed");
@@ -512,7 +512,7 @@ async fn a_missing_segment_is_noticed() {
         hole.delete(path);
         match open(&hole).await {
             Err(error) => assert!(error.to_string().contains("missing"), "{error}"),
-            // It held nothing that is needed any more.
+            // The log may open only if the deleted segment was obsolete.
             Ok(mut log) => assert_eq!(
                 content(&mut log).await.expect("readable"),
                 expected,
@@ -523,7 +523,7 @@ async fn a_missing_segment_is_noticed() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn rot_in_an_entry_that_left_memory_is_found_when_it_is_read() {
+async fn corruption_of_an_uncached_entry_is_detected_when_it_is_read() {
     let (disk, mut run) = fresh().await;
     run.append(8).await.expect("nothing fails");
     let path = disk
@@ -618,7 +618,7 @@ async fn a_purge_of_many_segments_leaves_no_gap_wherever_it_fails() {
 
 /// The evidence that a corrupt entry had been synced may be far after it in the log.
 #[tokio::test(start_paused = true)]
-async fn rot_in_a_large_entry_is_not_taken_for_a_torn_end() {
+async fn corruption_in_a_large_entry_is_not_mistaken_for_a_torn_write() {
     let disk = MemoryDisk::default();
     let policy = LogPolicy {
         segment_bytes: 1 << 20,
@@ -651,7 +651,7 @@ async fn rot_in_a_large_entry_is_not_taken_for_a_torn_end() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_was_purged_leaves_memory() {
+async fn purged_entries_are_dropped_from_the_cache() {
     let (_disk, mut run) = fresh().await;
     for _ in 0..5 {
         run.append(20).await.expect("a healthy disk");

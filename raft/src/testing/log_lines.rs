@@ -50,7 +50,7 @@ impl Lines {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_leader_that_nobody_answers_says_so_once() {
+async fn a_leader_without_a_majority_logs_one_warning() {
     let (lines, _guard) = Lines::capture();
     let links = Links::default();
     let replicas = founded(&links, 3, &Journal::default()).await;

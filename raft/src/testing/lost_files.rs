@@ -94,7 +94,7 @@ async fn a_node_that_lost_the_end_of_its_log_votes_only_after_catching_up() {
         assert_eq!(offline_loss().await, None);
         let path = damage(&group.disks[2], length);
         assert!(offline_loss().await.is_some_and(|loss| loss.contains(&path)));
-        // The first start repairs the log; the second must remember why.
+        // The first start repairs the log; the second must still report the data loss.
         stop(&group.start(3).await).await;
         let (two, three) = (group.start(2).await, group.start(3).await);
         assert_eq!(offline_loss().await.as_deref(), three.data_loss());
@@ -115,7 +115,7 @@ async fn a_node_that_lost_the_end_of_its_log_votes_only_after_catching_up() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_idle_leader_sends_again_what_a_follower_had_acknowledged() {
+async fn an_idle_leader_resends_acknowledged_entries_that_a_follower_has_lost() {
     for with_snapshot in [false, true] {
         let (group, replicas) = Group::restarted().await;
         let (leader, index) = write(&replicas.each_ref(), "acknowledged").await;
@@ -170,7 +170,7 @@ async fn a_sole_voter_waits_until_the_operator_accepts_the_loss() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_zeroed_end_is_a_loss_after_a_clean_stop_and_after_a_kill() {
+async fn a_zeroed_log_tail_is_reported_as_data_loss_after_a_clean_stop_and_after_a_kill() {
     let running = MemoryDisk::default();
     let replica = restart(&running).await.expect("an empty disk");
     replica.initialize(members([1])).await.expect("a member");
@@ -233,7 +233,7 @@ async fn a_missing_snapshot_or_first_segment_is_refused() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_pin_is_restored_and_a_required_file_is_missed() {
+async fn a_deleted_disk_pin_is_recreated_and_a_lost_required_file_is_reported() {
     let (group, [one, ..]) = Group::restarted().await;
     sleep(Duration::from_secs(2)).await;
     stop(&one).await;

@@ -35,7 +35,7 @@ struct Pipe {
 impl Network for MemoryNetwork {
     fn dial<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<BoxStream>> {
         Box::pin(async move {
-            // A way takes time; without it virtual time would stand still between retries.
+            // Dialling must take some time, or a retry loop would keep virtual time from advancing.
             tokio::time::sleep(Duration::from_micros(200)).await;
             let (near, far) = duplex(64 << 10);
             let sent = self.0.lock().get(addr).map(|backlog| backlog.send(Box::new(far)));
@@ -132,7 +132,7 @@ impl Links {
         let arriving = async move {
             while let Some((at, bytes)) = arrives.recv().await {
                 sleep_until(at).await;
-                // The sender lives as long as this task's clone of it.
+                // Hold the bytes back while this direction is closed. The wait can't fail, because this task owns a sender.
                 let _ = closed.wait_for(|closed| !closed.contains(&way)).await;
                 to.write_all(&bytes).await?;
             }
@@ -151,7 +151,7 @@ pub(crate) struct Link {
 impl Network for Link {
     fn dial<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<BoxStream>> {
         Box::pin(async move {
-            // As with TCP: there and back, before anything can be sent.
+            // As with TCP, connecting takes one round trip.
             sleep(2 * self.links.delay).await;
             let far = self.links.network.dial(addr).await?;
             let (near, middle) = duplex(64 << 10);
@@ -161,7 +161,7 @@ impl Network for Link {
                 (self.name.clone(), addr.to_owned()),
                 (addr.to_owned(), self.name.clone()),
             );
-            // They end with the connection, or with the test.
+            // The two forwarding tasks end with the connection, or with the test's runtime.
             tokio::spawn(self.links.clone().carry(there, from_near, to_far));
             tokio::spawn(self.links.clone().carry(back, from_far, to_near));
             Ok(Box::new(near) as BoxStream)

@@ -15,7 +15,7 @@ use crate::FatalErrorKind;
 use crate::network::{BoxStream, Listener, Network};
 
 #[tokio::test(start_paused = true)]
-async fn a_stranger_who_says_nothing_is_not_listened_to_for_long() {
+async fn a_connection_that_sends_no_hello_is_closed() {
     let network = MemoryNetwork::default();
     let replica = start(1, &MemoryDisk::default(), &network, &Journal::default()).await;
     let _replica = replica.expect("an empty disk");
@@ -59,7 +59,7 @@ impl Listener for FlakyListener {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_listener_that_can_not_accept_rests_and_tries_again() {
+async fn a_listener_backs_off_and_retries_when_accept_fails() {
     let network = MemoryNetwork::default();
     let leader = start(1, &MemoryDisk::default(), &network, &Journal::default()).await;
     let leader = leader.expect("an empty disk");
@@ -67,12 +67,12 @@ async fn a_listener_that_can_not_accept_rests_and_tries_again() {
     let began = Instant::now();
     join(&leader, Arc::new(FlakyNetwork(network))).await;
     let took = began.elapsed();
-    // Without a rest it would keep a core busy until there are descriptors again.
+    // Without the backoff, the listener would spin until file descriptors are available again.
     assert!(took > Duration::from_millis(500), "{took:?}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_largest_payload_reaches_the_others() {
+async fn a_payload_of_the_maximum_size_is_replicated() {
     let network = MemoryNetwork::default();
     let mut replicas = Vec::new();
     for id in 1..=2 {
@@ -94,7 +94,7 @@ async fn the_largest_payload_reaches_the_others() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_core_that_panics_is_a_fault() {
+async fn a_panic_in_openraft_is_a_fatal_error() {
     let replica = start(
         1,
         &MemoryDisk::default(),
@@ -111,7 +111,7 @@ async fn a_core_that_panics_is_a_fault() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_machine_or_a_task_that_panics_is_a_fault() {
+async fn a_panic_in_the_state_machine_or_a_task_is_a_fatal_error() {
     for machine in [true, false] {
         let network = MemoryNetwork::default();
         let replica = start(1, &MemoryDisk::default(), &network, &Journal::default()).await;

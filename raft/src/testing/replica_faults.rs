@@ -67,8 +67,8 @@ pub(super) async fn leads(replica: &Replica) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_failing_disk_stops_the_replica_which_says_so_and_keeps_what_it_acknowledged() {
-    // Which operation fails decides where it hurts: in the log, in a snapshot, in a rotation.
+async fn a_disk_error_stops_the_replica_and_loses_no_acknowledged_entry() {
+    // Vary the failing operation, so that it hits log writes, snapshots and segment rotations.
     let mut stopped = 0;
     for at in (30..200).step_by(7) {
         let (disk, journal) = (MemoryDisk::default(), Journal::default());
@@ -128,7 +128,7 @@ async fn a_failing_disk_stops_the_replica_which_says_so_and_keeps_what_it_acknow
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_group_that_has_moved_finds_itself_by_the_addresses_it_is_given() {
+async fn configured_addresses_override_those_in_the_membership() {
     let network = MemoryNetwork::default();
     let disks = [1, 2, 3].map(|_| MemoryDisk::default());
     let mut known = 0;
@@ -142,7 +142,7 @@ async fn a_group_that_has_moved_finds_itself_by_the_addresses_it_is_given() {
             let replica = started.expect("a healthy disk");
             replica.initialize(members(1..=3)).await.expect("a member");
             replicas.push(replica);
-            // The last one comes so late that it needs a snapshot.
+            // Before the third node starts, purge enough log that it needs a snapshot.
             if let [one, other] = &replicas[..] {
                 for _ in 0..30 {
                     write(&[one, other], place).await;
@@ -166,7 +166,7 @@ async fn a_group_that_has_moved_finds_itself_by_the_addresses_it_is_given() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_leader_that_comes_back_has_to_be_elected_again() {
+async fn a_leader_must_be_elected_again_after_a_clean_restart() {
     let (disk, network) = (MemoryDisk::default(), MemoryNetwork::default());
     let mut term = 0;
     for _ in 0..3 {
@@ -203,10 +203,10 @@ async fn a_damaged_snapshot_is_refused_with_its_name() {
         .expect("a snapshot");
     let len = disk.with(&path, |bytes| bytes.len());
     for at in 0..len {
-        let rotten = disk.copy();
-        rotten.with(&path, |bytes| bytes[at] ^= 0x10);
+        let corrupt = disk.copy();
+        corrupt.with(&path, |bytes| bytes[at] ^= 0x10);
         let journal = Journal::default();
-        let refused = start(1, &rotten, &MemoryNetwork::default(), &journal)
+        let refused = start(1, &corrupt, &MemoryNetwork::default(), &journal)
             .await
             .map(drop);
         let refused = refused.expect_err("a bit is wrong").to_string();
@@ -215,9 +215,9 @@ async fn a_damaged_snapshot_is_refused_with_its_name() {
 }
 
 /// A leader's purge is pending because it is still sending those entries to an unresponsive member. It then takes another snapshot,
-/// which would retain more of the log. (Seed 24 of the simulator.)
+/// which would retain more of the log.
 #[tokio::test(start_paused = true)]
-async fn log_that_was_to_go_is_not_taken_back() {
+async fn a_deferred_purge_survives_a_later_snapshot_and_a_change_of_leader() {
     let network = MemoryNetwork::default();
     let mut replicas = Vec::new();
     for id in 1..=2 {
@@ -246,7 +246,7 @@ async fn log_that_was_to_go_is_not_taken_back() {
     assert_eq!(*leader.fault().borrow(), None);
     assert!(leader.status().purged < leader.status().snapshot, "it is in use");
     leader.transfer_leader(None).await.expect("the other one is well");
-    // Once it sends nothing any more, it goes without a new snapshot. (Seed 20049 of the simulator.)
+    // Once the node stops replicating, the deferred purge completes without another snapshot.
     let mut status = leader.watch_status();
     let gone = timeout(
         PATIENCE,
@@ -256,7 +256,7 @@ async fn log_that_was_to_go_is_not_taken_back() {
     gone.expect("nobody needs it").expect("alive");
 }
 
-/// Entries that members must still apply themselves are neither snapshotted nor purged. (Seed 20002 of the simulator.)
+/// Entries that members must still apply themselves are neither snapshotted nor purged.
 #[tokio::test(start_paused = true)]
 async fn a_snapshot_waits_until_the_machine_is_settled() {
     let (disk, journal) = (MemoryDisk::default(), Journal::default());
@@ -277,7 +277,7 @@ async fn a_snapshot_waits_until_the_machine_is_settled() {
 
 /// Entries that a member lacks are read back from disk, long after the start that checked them.
 #[tokio::test(start_paused = true)]
-async fn a_log_that_rots_while_it_is_in_use_stops_the_replica() {
+async fn log_corruption_found_at_run_time_stops_the_replica() {
     let (disk, network) = (MemoryDisk::default(), MemoryNetwork::default());
     let mut config = config(1);
     config.log.cache_bytes = 0;
@@ -311,7 +311,7 @@ async fn a_log_that_rots_while_it_is_in_use_stops_the_replica() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn nobody_writes_to_the_disk_after_a_shutdown() {
+async fn the_disk_is_not_accessed_after_a_shutdown() {
     let (disk, network) = (MemoryDisk::default(), MemoryNetwork::default());
     let replica = start(1, &disk, &network, &Journal::default()).await;
     let replica = replica.expect("an empty disk");
@@ -326,7 +326,7 @@ async fn nobody_writes_to_the_disk_after_a_shutdown() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn only_a_voter_is_handed_leadership() {
+async fn leadership_is_transferred_only_to_voters() {
     let network = MemoryNetwork::default();
     let mut replicas = Vec::new();
     for id in 1..=2 {
@@ -363,7 +363,7 @@ impl Network for Unlisted {
 
 /// Followers pin each other's disks before any vote, even if one was down when the other first tried.
 #[tokio::test(start_paused = true)]
-async fn a_member_that_was_away_is_met_when_it_comes() {
+async fn followers_pin_the_disk_of_a_member_that_starts_late() {
     let network = MemoryNetwork::default();
     let disks = [MemoryDisk::default(), MemoryDisk::default()];
     let mut replicas = Vec::new();
@@ -377,7 +377,7 @@ async fn a_member_that_was_away_is_met_when_it_comes() {
     let mut status = replicas[follower].watch_status();
     let known = timeout(PATIENCE, status.wait_for(|status| status.addrs.len() == 3)).await;
     known.expect("the leader says so").expect("alive");
-    // It looks for the third, in vain.
+    // Let the follower's first attempts to reach node 3 fail.
     tokio::time::sleep(Duration::from_secs(5)).await;
     let unlisted = Unlisted(network, format!("node{}", follower + 1));
     let third = start_on(3, &MemoryDisk::default(), Arc::new(unlisted), &Journal::default()).await;
@@ -427,7 +427,7 @@ pub(super) async fn founded(links: &Links, count: u64, journal: &Journal) -> Vec
 
 /// An appended entry may commit after the caller's timeout, so it must not be reported as failed.
 #[tokio::test(start_paused = true)]
-async fn what_finds_no_majority_in_time_may_still_be_done() {
+async fn a_proposal_that_times_out_has_an_unknown_outcome_and_may_still_commit() {
     let (links, journal) = (Links::default(), Journal::default());
     let replicas = founded(&links, 2, &journal).await;
     let (old, _) = write(&replicas.iter().collect::<Vec<_>>(), "before").await;
@@ -467,7 +467,7 @@ async fn a_partitioned_follower_does_not_raise_its_term() {
 /// When a partition heals, the old leader receives responses sent before the others elected a new leader. These must not confirm
 /// its leadership for a read.
 #[tokio::test(start_paused = true)]
-async fn answers_that_were_on_their_way_vouch_for_no_read() {
+async fn delayed_responses_do_not_confirm_a_deposed_leaders_read() {
     let links = Links::default();
     let name = |id: u64| format!("node{id}");
     let replicas = founded(&links, 3, &Journal::default()).await;
@@ -477,7 +477,7 @@ async fn answers_that_were_on_their_way_vouch_for_no_read() {
     let cut_off = cut_off[0];
     let ids: Vec<u64> = others.iter().map(|other| other.status().id).collect();
 
-    // The others write down what they are sent; their answers wait.
+    // The followers still receive entries, but their responses are held back.
     for other in &ids {
         links.close(&name(*other), &name(old));
     }
@@ -518,7 +518,7 @@ pub(super) async fn join(leader: &Replica, network: Arc<dyn Network>) -> Replica
 }
 
 /// Runs a group through an election, writes, the loss of its leader and more writes, and returns a timeline.
-async fn story() -> Vec<String> {
+async fn history() -> Vec<String> {
     let network = MemoryNetwork::default();
     let mut trace = Vec::new();
     let began = Instant::now();
@@ -558,20 +558,20 @@ async fn story() -> Vec<String> {
 }
 
 #[test]
-fn one_seed_makes_one_story() {
-    let tell = || {
+fn two_runs_with_the_same_seed_produce_the_same_history() {
+    let run = || {
         tokio::runtime::Builder::new_current_thread()
             .enable_all()
             .start_paused(true)
             .build()
             .expect("a runtime")
             .block_on(async {
-                timeout(Duration::from_secs(600), story())
+                timeout(Duration::from_secs(600), history())
                     .await
                     .expect("it comes to an end")
             })
     };
-    let (first, second) = (tell(), tell());
+    let (first, second) = (run(), run());
     for (a, b) in first.iter().zip(&second) {
         assert_eq!(a, b);
     }

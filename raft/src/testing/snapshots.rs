@@ -71,7 +71,7 @@ async fn names(disk: &MemoryDisk) -> Vec<String> {
 
 /// Found by seed 304 of the simulator: every power cut undid the removal of all replaced snapshots.
 #[tokio::test]
-async fn power_cuts_do_not_pile_up_what_was_replaced() {
+async fn replaced_snapshots_do_not_accumulate_across_power_cuts() {
     let mut disk = MemoryDisk::default();
     for index in 1..=5 {
         let (store, newest) = open(&disk).await;
@@ -100,7 +100,7 @@ async fn power_cuts_do_not_pile_up_what_was_replaced() {
 
 /// A node may write its own snapshot while it receives one from a peer, or while a sender restarts a transfer.
 #[tokio::test]
-async fn snapshots_that_are_written_at_once_do_not_mix() {
+async fn concurrently_written_snapshots_keep_their_own_contents() {
     let disk = MemoryDisk::default();
     let (store, _) = open(&disk).await;
     let mut drafts = Vec::new();
@@ -120,7 +120,7 @@ async fn snapshots_that_are_written_at_once_do_not_mix() {
 
 /// A slow local snapshot may finish after a newer one from the leader is installed and the log is purged up to it.
 #[tokio::test]
-async fn one_that_is_finished_late_does_not_replace_a_newer_one() {
+async fn an_older_snapshot_that_finishes_late_does_not_replace_a_newer_one() {
     let disk = MemoryDisk::default();
     let (store, _) = open(&disk).await;
     let mut drafts = Vec::new();
@@ -138,7 +138,7 @@ async fn one_that_is_finished_late_does_not_replace_a_newer_one() {
 
 /// Each epoch has two attachments, so a year of quarter-hours has seventy thousand.
 #[tokio::test]
-async fn a_snapshot_that_refers_to_many_files_is_found_again() {
+async fn a_snapshot_with_thousands_of_attachments_can_be_reopened() {
     let disk = MemoryDisk::default();
     let (store, _) = open(&disk).await;
     let attachments: Vec<Attachment> = (0..2_000)
@@ -158,7 +158,7 @@ async fn a_snapshot_that_refers_to_many_files_is_found_again() {
 
 /// A node that receives a newer snapshot while writing its own continues with the newer one.
 #[tokio::test]
-async fn a_snapshot_that_was_overtaken_is_not_shown() {
+async fn an_installed_snapshot_stays_current_when_an_older_local_one_finishes() {
     let disk = MemoryDisk::default();
     let (store, _) = open(&disk).await;
     let (_log, mut applier) = applier(&disk, &store).await;
@@ -175,7 +175,7 @@ async fn a_snapshot_that_was_overtaken_is_not_shown() {
 
 /// A crash must not leave the snapshot next to a conflicting log.
 #[tokio::test(start_paused = true)]
-async fn a_snapshot_that_was_received_is_not_there_before_the_log_gave_way() {
+async fn a_received_snapshot_is_not_saved_before_the_log_truncation_is_synced() {
     let disk = MemoryDisk::default();
     let (store, _) = open(&disk).await;
     let (mut log, mut applier) = applier(&disk, &store).await;
@@ -245,7 +245,7 @@ async fn a_snapshot_that_ends_during_a_long_batch_blocks_no_other_task() {
         {
             tokio::task::yield_now().await;
         }
-        // The builder's next step is to ask the machine for its attachments.
+        // Let the builder reach its next step, in which it waits for the state machine's lock to list the attachments.
         for _ in 0..100 {
             tokio::task::yield_now().await;
         }

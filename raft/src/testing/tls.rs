@@ -92,7 +92,7 @@ impl Network for Tapped {
     fn dial<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<BoxStream>> {
         Box::pin(async move {
             let (mut from_far, mut to_far) = split(self.0.dial(addr).await?);
-            // Narrow, so that TLS is left with records that it couldn't write.
+            // A small pipe causes backpressure, so that TLS has to buffer records.
             let (near, middle) = duplex(1 << 10);
             let ((mut from_near, mut to_near), seen) = (split(middle), Arc::clone(&self.1));
             tokio::spawn(async move { tokio::io::copy(&mut from_far, &mut to_near).await });
@@ -114,7 +114,7 @@ impl Network for Tapped {
 }
 
 #[tokio::test(start_paused = true)]
-async fn entries_are_unreadable_on_the_wire_and_their_sizes_repeat() {
+async fn tls_hides_entries_and_sends_the_same_number_of_bytes_in_every_run() {
     let mut sizes = Vec::new();
     for encrypted in [false, true, true] {
         let (network, keys) = (Tapped::default(), [1, 2].map(|seed| tls(seed, &[1, 2])));
@@ -175,7 +175,7 @@ async fn wrong_keys_are_refused_in_both_directions_logged_once_and_pin_no_disk()
         let is_it = |line: &&String| line.contains("refused a connection") && line.contains(reason);
         assert_eq!(logged.iter().filter(is_it).count(), 1, "{logged:#?}");
     }
-    // With a disk that none of them had.
+    // The real node 2 has a different disk id than the impostors, and must still be accepted.
     let mut other_disk = config(2);
     other_disk.seed = 77;
     let options = StartOptions {
@@ -199,7 +199,7 @@ async fn wrong_keys_are_refused_in_both_directions_logged_once_and_pin_no_disk()
 async fn a_revoked_key_loses_its_open_connections_and_a_spare_key_restores_them() {
     let keys = [1, 2, 3].map(|seed| tls(seed, &[1, 2, 3]));
     let replicas = group(&keys.each_ref().map(Some), &MemoryNetwork::default()).await;
-    // Node 2 lags behind the replacement, and still expects the old key.
+    // Only node 1 learns that node 3's key was replaced; node 2 still expects the old one.
     keys[0].set_registry(registry(&[1, 2, 13], &[3]));
     let (_, index) = write(&[&replicas[0]], "not for the old key").await;
     let waited = replicas[2].wait_applied(index, Duration::from_secs(5)).await;
@@ -218,7 +218,7 @@ async fn a_node_that_is_behind_learns_the_key_of_its_leader_from_a_peer_or_a_pin
         let network = MemoryNetwork::default();
         let keys = [11, 2].map(|seed| tls(seed, &[11, 2, 3]));
         let mut replicas = group(&keys.each_ref().map(Some), &network).await;
-        // With the pin, it knows no peer that it could ask.
+        // In the pinned case, node 3 has a wrong key for node 2 too, so it can't learn the leader's key from there.
         let behind = tls(3, if pinned { &[1, 22] } else { &[1, 2] });
         behind.pin(BTreeMap::from_iter(pinned.then_some((1, key(11)))));
         replicas.push(start(3, Some(&behind), network).await);
@@ -249,14 +249,14 @@ async fn a_removed_node_votes_on_its_removal_and_is_then_told_of_it() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn stalled_handshakes_are_bounded_and_keep_no_peer_out() {
+async fn stalled_handshakes_are_bounded_and_do_not_block_real_peers() {
     let (lines, _guard) = Lines::capture();
     let network = Tapped::default();
     let _node = start(1, Some(&tls(1, &[1, 2])), network.0.clone()).await;
     let peer = start(2, Some(&tls(2, &[1, 2])), network.clone()).await;
     peer.greet(1, "node1").await.expect("accepted");
     let recorded = network.1.lock().clone();
-    // A replayed handshake that stops anywhere, or goes on with garbage.
+    // Each connection replays a prefix of a recorded handshake, and every tenth appends garbage.
     let dial = async |n: usize| {
         let mut stranger = network.0.dial("node1").await.expect("it listens");
         let garbage: &[u8] = if n.is_multiple_of(10) { &[0xAB; 100] } else { &[] };
@@ -293,7 +293,7 @@ async fn an_election_between_distant_nodes_takes_no_more_round_trips_with_tls() 
         for other in ["node2", "node3"] {
             links.close("node1", other);
         }
-        // From the end of the pre-vote, which takes one round trip more, to the end of the vote.
+        // Time only the vote. The pre-vote opens the connection, which does take one more round trip with TLS.
         let term = replicas[1].status().term;
         let elected = replicas[1..].iter().map(|replica| {
             Box::pin(async move {

@@ -179,7 +179,7 @@ impl PeerTls {
             stream: Box::new(tokio::io::empty()),
             unread: BytesMut::new(),
         };
-        // The name is neither sent nor checked.
+        // rustls requires a server name, but this one is neither sent nor checked: peers are identified by their keys.
         let name = ServerName::from(Ipv4Addr::UNSPECIFIED);
         let (mut client_hello, mut written) = (Vec::new(), Ok(0));
         let handshake = connector.connect_with(name, unconnected, |connection| {
@@ -220,7 +220,7 @@ impl PeerTls {
         let presented = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
         let presented = presented.ok_or_else(|| io::Error::other("the peer presented no key"))?;
         let key = raw_keys::public_key(presented).map_err(io::Error::other)?;
-        // Under one lock, so that no revocation falls between the check and the registration.
+        // Check the key and register the connection under one lock, so that a concurrent revocation can't miss it.
         let mut state = self.0.state.lock();
         let verdict = state.trust.check(peer, &key);
         let revoked = match verdict {

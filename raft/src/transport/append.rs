@@ -144,7 +144,7 @@ where
             return None;
         }
         if self.frames.is_none() {
-            // openraft waits inside this stream before it tries an unreachable peer again.
+            // Wait for the first request before dialling, because openraft's retry backoff sleeps inside the request stream.
             let first = self.requests.next().await?;
             match self.lane.connect().await {
                 Ok(frames) => self.frames = Some(frames),
@@ -164,7 +164,7 @@ where
                 None
             }
             Ok(Event::Response(answer)) => {
-                // After a refusal the follower closes its end.
+                // The follower closes the connection after it rejects an append, so the session ends.
                 self.ended = answer.is_err();
                 Some((Ok(answer), self))
             }
@@ -211,7 +211,7 @@ where
 
     fn restart_deadline(&mut self) {
         let timing = &self.lane.context.config.timing;
-        // The whole request may still be in the buffers of the kernel or a proxy.
+        // Allow for the transfer time too: the whole request may still be in the buffers of the kernel or a proxy.
         let transfer = timing.transfer(self.open.front().map_or(0, |oldest| oldest.bytes));
         self.deadline
             .as_mut()
@@ -255,13 +255,13 @@ where
         if let Poll::Ready(Err(error)) = frames.poll_flush(cx) {
             return Poll::Ready(Err(error.into()));
         }
-        let goes_on = stuck_at.is_some_and(|at| frames.written() > at);
+        let has_progressed = stuck_at.is_some_and(|at| frames.written() > at);
         if self.requests_ended && self.open.is_empty() && frames.is_flushed() {
             return Poll::Ready(Ok(Event::Done));
         }
-        if goes_on {
-            // On a slow way a large request takes longer than its answer may. Only what had to wait counts: the rest is taken
-            // though nobody reads it.
+        if has_progressed {
+            // A large request on a slow link may outlast the timeout, so progress extends it. Only a previously blocked write counts as
+            // progress, because the kernel buffers the others even if the peer is dead.
             self.restart_deadline();
         }
         while let Some(Poll::Ready(frame)) = self.frames.as_mut().map(|frames| frames.poll_next(cx)) {
@@ -359,11 +359,11 @@ where
         }
         let flushed = writing.poll_flush(cx)?;
         if last {
-            // The leader closes in its turn, which ends the reading half.
+            // Close the write half after the last response. The leader then closes too, which ends the read half.
             std::task::ready!(flushed);
             return writing.poll_shutdown(cx);
         }
-        // The leader is gone: nobody waits for the answers that are still due.
+        // If the leader has closed the connection, stop without sending the outstanding responses.
         Pin::new(&mut end).poll(cx).map(|end| end.unwrap_or(Ok(())))
     })
     .await
@@ -404,7 +404,7 @@ impl Stream for Requests {
             Err(error) => Err(error),
         };
         if let Some(ended) = ended.take() {
-            // The other task may have gone first.
+            // Sending fails only if the task that writes the responses has already ended.
             let _ = ended.send(end);
         }
         Poll::Ready(None)

@@ -152,7 +152,7 @@ async fn run_connection(
     requests.close();
     let queued = std::iter::from_fn(|| requests.try_recv().ok());
     for request in open.into_values().map(|(request, _)| request).chain(queued) {
-        // A caller whose deadline has passed is gone.
+        // Sending fails only if the caller has already timed out.
         let _ = request
             .answer
             .send(Err(io::Error::new(error.kind(), error.to_string())));
@@ -217,8 +217,8 @@ async fn ask_all(
             }
             while !open.is_empty() && review.as_mut().poll(cx).is_ready() {
                 let now = Instant::now();
-                // The peer is gone, or the way to it is. Questions may be overdue before that shows by itself.
-                // One that spent its time waiting for the connection still gets a round trip.
+                // The connection counts as dead if nothing has arrived for `silence`, or between sending a request and its deadline. A
+                // request that used up its time while connecting still gets a quarter of `silence`.
                 let is_silent = |(request, asked): &(Request, Instant)| {
                     let overdue = request.deadline.max(*asked + silence / 4) <= now;
                     (overdue && *asked >= heard) || heard.max(*asked) + silence <= now
@@ -232,7 +232,7 @@ async fn ask_all(
                 open.retain(|_, (request, asked)| request.deadline > now || *asked >= heard);
                 review.as_mut().reset(now + REVIEW);
             }
-            // Who waited for a place was not asked yet, so nobody would wake this.
+            // If the window was full, `requests` has no waker registered. So loop again if a slot has become free.
             if !(full && open.len() < WINDOW) {
                 return Poll::Pending;
             }
@@ -279,7 +279,7 @@ pub(super) async fn serve(
             if let Poll::Ready(Err(error)) = frames.poll_flush(cx) {
                 return Poll::Ready(Err(error));
             }
-            // Whoever asks and doesn't listen is not asked what else he wants.
+            // Backpressure: read no more requests while too many are running, or while the peer doesn't read its responses.
             if working.len() >= WINDOW || frames.queued() >= WINDOW {
                 return Poll::Pending;
             }
@@ -310,7 +310,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn whoever_waits_for_a_place_is_asked_as_soon_as_there_is_one() {
+    async fn a_queued_call_is_sent_as_soon_as_the_window_has_a_free_slot() {
         let (near, far) = tokio::io::duplex(1 << 20);
         let (asking, mut requests) = mpsc::channel(2 * WINDOW);
         let mut answers = Vec::new();
@@ -324,7 +324,7 @@ mod tests {
             asking.try_send(request).expect("room");
             answers.push(answered);
         }
-        // The peer answers all at once.
+        // The peer answers a full window of requests in one write.
         let peer = async move {
             let mut frames = Frames::new(Box::new(far), 64);
             for asked in [WINDOW, 1] {
@@ -336,7 +336,7 @@ mod tests {
             }
         };
         let since = Instant::now();
-        // Tasks of their own: nobody is polled for another's sake.
+        // Use separate tasks, so that one future's wake-up can't hide a missing wake-up of another.
         tokio::spawn(peer);
         let frames = Frames::new(Box::new(near), 64);
         tokio::spawn(async move { ask_all(frames, &mut requests, &mut InFlight::new(), SILENCE).await });
@@ -346,13 +346,13 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_connection_on_which_nobody_says_a_word_is_given_up() {
-        // Some may wait for a second only, and others for longer than a dead connection is to be held.
+    async fn a_connection_to_a_silent_peer_times_out() {
+        // Test one request deadline below the silence timeout and one above it.
         for within in [1, 60].map(Duration::from_secs) {
             let (near, _far) = tokio::io::duplex(64 << 10);
             let frames = Frames::new(Box::new(near), 1 << 10);
             let (asking, mut requests) = mpsc::channel(1);
-            // Whoever goes on asking puts nothing off.
+            // New requests must not extend the timeout.
             let many = async {
                 loop {
                     let (answer, _) = oneshot::channel();
@@ -388,9 +388,9 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_connection_on_which_a_question_or_an_answer_is_on_its_way_is_kept() {
+    async fn a_connection_does_not_time_out_during_a_slow_transfer() {
         const LARGE: usize = 256 << 10;
-        // Bytes pass at a kilobyte in 25 ms, so that each takes more than six seconds.
+        // The link carries 1 KiB per 25 ms, so the request and the response each take more than six seconds.
         let ((near, here), (there, far)) = (tokio::io::duplex(1 << 10), tokio::io::duplex(1 << 10));
         let ((from_near, to_near), (from_far, to_far)) = (tokio::io::split(here), tokio::io::split(there));
         for (mut from, mut to) in [(from_near, to_far), (from_far, to_near)] {

@@ -89,7 +89,7 @@ impl PeerClient {
                 "this node is in quarantine",
             )));
         }
-        // openraft itself gives up at the hard limit.
+        // Use openraft's own timeout for this request; it would ignore a later response.
         let deadline = option.hard_ttl();
         let mut body = BytesMut::new();
         body.put_u8(kind);
@@ -121,7 +121,7 @@ impl PeerClient {
                 }
             })?;
         if kind == PRE_VOTE && frames.peer_key.is_some() {
-            // The peer waits twice as long for another request.
+            // Keep the TLS connection for the vote that follows, but only for half as long as the peer keeps it open.
             let until = Instant::now() + self.context.config.timing.connect / 2;
             self.context
                 .pre_voted

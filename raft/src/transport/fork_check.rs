@@ -21,7 +21,7 @@ pub(super) fn check(
     let (vote, Some(committed)) = log.vote_and_committed() else {
         return true;
     };
-    // A deposed leader may have anything; openraft rejects it.
+    // A deposed leader's entries may conflict without a fork. Pass its request on to openraft, which rejects it.
     let newest = vote.map_or(committed.leader_id, |vote| {
         vote.leader_id.max(committed.leader_id)
     });
@@ -63,7 +63,7 @@ mod tests {
     use crate::types::LeaderId;
 
     #[test]
-    fn an_entry_contradicts_if_its_leader_is_out_of_order() {
+    fn an_entry_conflicts_with_a_committed_one_if_their_leaders_are_out_of_order() {
         let id = |node_id, index| LogId::new(LeaderId { term: 2, node_id }, index);
         let at = |index| [1, 2, 3].map(|leader| contradicts(&id(leader, index), &id(2, 10)));
         assert_eq!(at(9), [false, false, true]);

@@ -180,7 +180,7 @@ impl<S: AsyncRead + Unpin> Frames<S> {
                 Err(missing) => missing,
             };
             self.inbox.reserve(missing.max(READ_BYTES));
-            // The future holds nothing: dropped and made anew it goes on where it was.
+            // `read_buf` is cancel-safe, so its future can be created anew on every poll.
             let read = ready!(pin!(self.stream.read_buf(&mut self.inbox)).poll(cx))?;
             if read == 0 {
                 return Poll::Ready(if self.inbox.is_empty() {
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn frames_arrive_whole_through_a_pipe_narrower_than_they_are() {
+    async fn frames_larger_than_the_pipes_buffer_arrive_intact() {
         let (near, far) = tokio::io::duplex(7);
         let (mut near, mut far) = (
             Frames::new(Box::new(near), 4096),
@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_small_body_keeps_no_more_memory_than_its_own() {
+    async fn a_small_frame_does_not_keep_the_read_buffer_alive() {
         let (near, far) = tokio::io::duplex(1 << 10);
         let (mut near, mut far) = (Frames::new(Box::new(near), 64), Frames::new(Box::new(far), 64));
         for _ in 0..3 {
@@ -291,7 +291,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_length_beyond_the_limit_is_refused_without_room_being_made_for_it() {
+    async fn an_oversized_frame_is_refused_before_memory_is_allocated() {
         use tokio::io::AsyncWriteExt;
         let (mut frames, mut raw) = pair(100);
         raw.write_all(&[0xFF, 0xFF, 0xFF, 0xFF, 0, 0, 0, 0])
@@ -303,7 +303,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_changed_bit_is_noticed() {
+    async fn a_flipped_bit_fails_the_frames_checksum() {
         use tokio::io::AsyncWriteExt;
         let (mut frames, mut raw) = pair(100);
         let mut bytes = vec![0, 0, 0, 1];

@@ -34,7 +34,7 @@ pub(crate) async fn run(context: Arc<Context>, mut status: watch::Receiver<Statu
         };
         met.retain(|peer| members.contains_key(peer) || *peer == context.identity.node);
         for (peer, addr) in &members {
-            // The hello is all that is wanted.
+            // The handshake alone pins the peer's disk, so no request is sent.
             if !met.contains(peer)
                 && (context.pins.knows(*peer).await || greet(&context, *peer, &addr.0).await.is_ok())
             {

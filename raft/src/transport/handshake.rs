@@ -168,7 +168,8 @@ pub(super) async fn accept(context: &Context, stream: BoxStream) -> io::Result<(
         if let Some(tls) = &context.tls {
             checked = match TlsOffer::read(hello) {
                 Some(offer) if offer.allows_plain && checked.is_err() => checked,
-                // Another generation is told so inside TLS, where it can believe it.
+                // Refuse only other clusters here. Another generation of this cluster is refused inside TLS, where the refusal is
+                // authenticated.
                 Some(offer) if generation_of(&offer.cluster, &us.cluster).is_none() => {
                     Err(Refusal::other("the two nodes belong to different clusters"))
                 }

@@ -46,7 +46,7 @@ pub(super) async fn answer(
     request: AppendEntriesRequest<TypeConfig>,
 ) -> io::Result<StreamAppendResult<TypeConfig>> {
     let (vote, entry) = (request.vote, request.prev_log_id);
-    // That the leader was heard counts from here on, whoever waits for the answer.
+    // Always pass the heartbeat to openraft, so that it resets its election timer even if we answer without waiting for it.
     let mut answers = pin!(raft.stream_append(stream::iter([request])));
     if acknowledged.covers(vote, entry) {
         let follows = raft.with_raft_state(move |state| *state.vote_ref() == vote);
@@ -68,7 +68,7 @@ mod tests {
     use crate::types::LeaderId;
 
     #[test]
-    fn only_what_the_same_leader_was_told_needs_no_asking() {
+    fn only_entries_acknowledged_to_the_same_leader_are_answered_at_once() {
         let leader = |term, node_id| LeaderId { term, node_id };
         let vote = |term, node_id| Vote {
             leader_id: leader(term, node_id),

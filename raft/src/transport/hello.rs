@@ -65,7 +65,7 @@ pub(super) fn mac(
     lane: Lane,
     disk: u128,
 ) -> Hmac<Sha256> {
-    // A key is as long as a block, filled up with zeros.
+    // Pad the secret with zeros to the block size, as HMAC specifies.
     let mut key = Key::<Hmac<Sha256>>::default();
     key[..secret.0.len()].copy_from_slice(&secret.0);
     Hmac::new(&key)
@@ -106,7 +106,7 @@ pub(super) fn tls_hello(hello: &[u8], required: bool, hints: &[KeyHint], client_
     out.put_u16(TLS_VERSION);
     out.put_slice(&hello[out.len()..]);
     if required {
-        // An eavesdropper could replay the disk and the MAC to a node that still accepts plain text.
+        // Blank the disk id and the MAC, which an eavesdropper could replay to a node that still accepts plain text.
         let len = out.len();
         out[len - PROOF_BYTES..].fill(0);
     }
@@ -211,7 +211,7 @@ pub(super) fn check(us: &Identity, secret: &Secret, hello: Bytes) -> Result<(u16
         Ok(oldest..=newest)
     };
     let theirs = versions().map_err(|e: Malformed| Refusal::other(e))?;
-    // What follows may be laid out in another way by those who don't speak this version.
+    // Check the version before parsing the rest, whose layout may differ in other versions.
     let version = common(&theirs, &SUPPORTED).map_err(|reason| Refusal {
         code: Code::NoCommonVersion,
         reason,
@@ -265,7 +265,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_another_node_of_the_cluster_that_means_this_one_is_let_in() {
+    fn a_hello_is_accepted_only_with_the_right_cluster_recipient_and_secret() {
         let node = |node, cluster| Identity {
             cluster: [cluster; 32],
             node,
@@ -294,7 +294,7 @@ mod tests {
         assert_eq!(refused(with(0, b'g')), "not a peer");
         assert_eq!(refused(with(7, 3)), "peer protocol 3; this node speaks 4");
         assert_eq!(refused(with(10, 9)), "unknown lane 9");
-        // It is for this lane between these two, from that disk.
+        // Changing the lane, the sender, the disk id or the MAC itself invalidates the MAC.
         for at in [10, 50, 74, good.len() - 1] {
             assert_eq!(refused(with(at, 4)), WRONG_SECRET, "byte {at}");
         }
@@ -305,7 +305,7 @@ mod tests {
         for len in 0..good.len() {
             refused(good.slice(..len));
         }
-        // One that speaks the next version too is let in, and spoken to in this one.
+        // A peer that also supports the next version is accepted, and the current version is chosen.
         assert_eq!(
             check(&us, &secret, with(9, 5)),
             Ok((4, Lane::Control, 1, 1 << 100))
@@ -313,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tls_offer_is_a_plain_hello_only_if_it_allows_that_and_damage_never_panics() {
+    fn a_tls_offer_allows_plain_text_only_if_tls_is_optional_and_corrupt_offers_never_panic() {
         use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
         let node = |node| Identity {
             cluster: [7; 32],
@@ -351,7 +351,7 @@ mod tests {
     }
 
     #[test]
-    fn two_builds_speak_the_newest_version_that_both_know() {
+    fn the_newest_common_protocol_version_is_chosen() {
         let common = |theirs, ours| super::common(&theirs, &ours);
         assert_eq!(common(4..=4, 4..=5), Ok(4));
         assert_eq!(common(4..=6, 5..=5), Ok(5));

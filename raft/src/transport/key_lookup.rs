@@ -51,7 +51,7 @@ pub(crate) async fn look_up(context: Arc<Context>, tls: PeerTls, status: watch::
             .iter()
             .map(|(peer, addr)| ask(&context, &tls, *peer, addr))
             .collect();
-        // Failures to connect are logged where they are dialled.
+        // Errors are ignored here, because `dial` logs failed connections.
         while asked.next().await.is_some() {}
         sleep(PAUSE).await;
     }

@@ -45,8 +45,8 @@ pub(super) async fn lost(context: &Context, raft: &Raft<TypeConfig, Applier>, pe
         return;
     }
     tracing::info!(leader = peer, "connection to the leader refused");
-    // The leader's own word that it may be replaced, had it come to say it: gives up the lease, no more,
-    // because it names another node than this one.
+    // Expire the dead leader's lease by handling a leadership transfer in its name. The transfer's target is not this node, so it starts
+    // no election.
     let released = raft
         .handle_transfer_leader(TransferLeaderRequest::new(vote, peer, None))
         .await;
@@ -68,7 +68,7 @@ fn leads(raft: &Raft<TypeConfig, Applier>, peer: u64) -> Option<(Vote, String)> 
     if metrics.current_leader != Some(peer) || metrics.id == peer {
         return None;
     }
-    // The vote that is shown is the one on disk, which may lag behind.
+    // Build the vote from the current term, because the vote in the metrics is the persisted one and may be older.
     let leader_id = LeaderId {
         term: metrics.current_term,
         node_id: peer,

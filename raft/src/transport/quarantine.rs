@@ -65,11 +65,11 @@ pub(super) async fn answer(context: &Context, raft: &Raft<TypeConfig, Applier>, 
             None => ProbeResponse::Copy,
         };
     }
-    // The copy's log may be shorter than this leader remembers. Fails if this node doesn't lead.
+    // Tell openraft that the peer's log may have become shorter. This fails if this node isn't the leader.
     if !matches!(raft.trigger().allow_next_revert(&from, true).await, Ok(Ok(()))) {
         return ProbeResponse::Other;
     }
-    // What it acknowledged before may still count towards a commit.
+    // The peer must also regain the entries that it acknowledged earlier, because they may still count towards a commit.
     let acknowledged = raft
         .metrics()
         .borrow_watched()
@@ -125,7 +125,7 @@ pub(crate) async fn run(
             context.advance(Stage::Trusted);
             break;
         }
-        // The entries that added the current leader may be among the lost ones.
+        // Ask the configured peers too: the entry that added the current leader to the membership may be among the lost ones.
         let mut peers: BTreeMap<u64, String> = context.config.addresses.clone();
         peers.extend(addrs.into_iter().map(|(peer, addr)| (peer, addr.0)));
         let others = peers.iter().filter(|(peer, _)| **peer != me);

@@ -45,7 +45,7 @@ impl Reachability {
             since: Instant::now(),
             logged: None,
         });
-        // A refusal stays one until somebody does something about it.
+        // A refusal lasts until an operator acts, so it is logged at once. Other errors are logged only if they persist.
         let refused = error.kind() == io::ErrorKind::PermissionDenied;
         let why = error.to_string();
         let is_news = match &outage.logged {
@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_peer_that_stays_away_is_told_of_once_and_its_return_too() {
+    async fn a_long_outage_and_its_end_are_each_logged_once() {
         let reachability = Reachability::default();
         let unknown = io::Error::other("failed to lookup address information: Name or service not known");
         let refusal = |why: &str| io::Error::new(io::ErrorKind::PermissionDenied, why.to_owned());
@@ -77,7 +77,7 @@ mod tests {
         assert_eq!(heard, Vec::from_iter(logged(&unknown)));
         assert_eq!(reachability.news(3, None), Some(Change::Over));
         assert_eq!(reachability.news(3, None), None);
-        // Back before anybody was told.
+        // A short outage is not logged, and neither is its end.
         assert_eq!(reachability.news(3, Some(&unknown)), None);
         assert_eq!(reachability.news(3, None), None);
         for why in ["this is node 2, not 3", "peer protocol 3; this node speaks 4"] {

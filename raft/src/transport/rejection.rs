@@ -69,7 +69,7 @@ mod tests {
     use crate::transport::refusal::Refusal;
 
     #[test]
-    fn only_a_peer_with_the_secret_supersedes_and_only_from_a_later_generation() {
+    fn a_node_is_superseded_only_by_a_later_generation_with_a_valid_mac() {
         let rejections = Rejections::default();
         rejections.refused(2, Refusal::of_generation((1, 0), (2, 1), [9; 32]).code, &[7; 32]);
         rejections.refused(3, Refusal::of_generation((1, 1), (3, 0), [7; 32]).code, &[7; 32]);
@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lost_disk_counts_unless_the_peer_has_accepted_this_one() {
+    fn a_lost_disk_refusal_is_ignored_from_a_peer_that_has_accepted_this_disk() {
         let code = Code::LostDisk { known: 6 };
         let rejections = Rejections::default();
         rejections.accepted(2);

@@ -85,7 +85,7 @@ impl Server {
     }
 
     async fn appends(&self, mut frames: Frames) -> io::Result<()> {
-        // Heartbeats have a connection of their own.
+        // Answer heartbeats one by one until another request arrives. They have their own connection, which never leaves this loop.
         let first = loop {
             let Some(request) = append::next(&mut frames).await? else {
                 return Ok(());
@@ -127,7 +127,7 @@ impl Server {
         while let Some((kind, content)) = split_control(&request) {
             frames.queue(self.answer(kind, content, from).await?)?;
             within(deadline, "sending the response", frames.flush()).await?;
-            // The asker closes or asks again; waiting for it keeps the answer from being cut off by a reset.
+            // Wait for the client's next request or its close. Closing first could reset the connection before the response is read.
             match within(deadline, "waiting for the peer to close", frames.next()).await {
                 Ok(next) => request = next,
                 Err(_) => break,

@@ -117,7 +117,7 @@ impl Survey<'_> {
         let addr = self.peers().remove(&peer).ok_or(io::ErrorKind::NotFound)?;
         let request = Bytes::from([&[SURVEY], &codec::encode_postcard(&query)[..]].concat());
         let mut frames = dial_with(self.context, peer, &addr, Lane::Control, request).await?;
-        // Each level of nesting adds a dial and a response.
+        // Some queries make the peer query further nodes. Each such level adds a dial and a response to the timeout.
         let steps = match query {
             Query::State => 1,
             Query::DialBack | Query::Majority(_) => 3,

@@ -35,7 +35,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_receiver_that_falls_silent_is_given_up() {
+    async fn a_transfer_to_a_silent_receiver_times_out() {
         let (near, _far) = tokio::io::duplex(1 << 10);
         let mut frames = Frames::new(Box::new(near), 1 << 10);
         let asking = ask(

@@ -37,15 +37,15 @@ pub(super) fn decode_append(frame: Bytes) -> Result<AppendEntriesRequest<TypeCon
     let mut reader = Reader::new(frame);
     let vote = reader.vote()?;
     let prev_log_id = reader.opt_log_id()?;
-    // No leader knows of commits by later ones. One that was deposed while it wrote this may have read such a commit: this log need not have
-    // the entries that it stands for, but others in their place.
+    // Ignore a commit id from a later leader than the sender. A sender that was deposed while building the request may have read one, and
+    // this log may hold different entries up to that index.
     let leader_commit = reader
         .opt_log_id()?
         .filter(|commit| commit.leader_id <= vote.leader_id);
     let count = reader.u32("entry count")?;
     let mut entries: Vec<Entry> = Vec::new();
     for _ in 0..count {
-        // The payload lies behind its length; head and payload are one slice once the length is cut out.
+        // On the wire, the payload's length sits between the entry's header and its payload.
         let head = reader.take(codec::ENTRY_HEAD_BYTES, "entry head")?;
         let len = reader.u32("payload length")? as usize;
         entries.push(codec::entry_from_parts(head, reader.take(len, "payload")?)?);
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn a_commit_by_a_later_leader_is_not_believed() {
+    fn a_commit_id_from_a_later_leader_than_the_sender_is_ignored() {
         let decoded = |term, node_id| {
             let mut request = append();
             request.leader_commit = Some(LogId::new(LeaderId { term, node_id }, 4));
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn an_append_comes_out_as_it_went_in() {
+    fn an_append_request_round_trips() {
         let request = append();
         let frame: Bytes = encode_append(&request).concat().into();
         let back = decode_append(frame).expect("what was written can be read");
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_append_is_refused_wherever_it_was_cut() {
+    fn an_append_request_truncated_at_any_byte_is_refused() {
         let frame: Bytes = encode_append(&append()).concat().into();
         for cut in 0..frame.len() {
             assert!(decode_append(frame.slice(..cut)).is_err(), "cut at {cut}");
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_come_out_as_they_went_in() {
+    fn append_responses_round_trip() {
         let log_id = LogId::new(LeaderId { term: 7, node_id: 2 }, 4);
         let vote = Vote {
             leader_id: LeaderId { term: 8, node_id: 3 },

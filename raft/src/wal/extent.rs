@@ -44,10 +44,10 @@ impl Extent {
     async fn read(disk: &dyn Disk) -> io::Result<Option<Extent>> {
         let names = disk.list(manifest::DIR).await?;
         let mut all: Vec<Extent> = names.iter().filter_map(|name| Extent::parse(name)).collect();
-        // Of two lengths for one segment, only the smaller is certain.
+        // If two records give different lengths for one segment, use the smaller, which is certainly synced.
         all.sort_unstable_by_key(|extent| (extent.newest, extent.oldest, Reverse(extent.bytes)));
         let latest = all.pop();
-        // An interrupted rename, a failed sync or a copy over an older directory leaves several.
+        // Remove outdated records, left by an interrupted rename, a failed sync or a copy over an older directory.
         for older in all {
             disk.remove(&older.path()).await?;
         }
@@ -115,7 +115,7 @@ impl ExtentCheck {
         };
         // The record is outdated after a crash during a rotation, or a run of an older release.
         let Some(extent) = recorded.filter(|extent| ids.last() <= Some(&extent.newest)) else {
-            // Only the record shows that the sync of the newest segment's name succeeded.
+            // Without a current record, the newest segment's directory entry may not be durable, so rewrite and sync it.
             if let Some(newest) = ids.last() {
                 rewrite_file(disk, DIR, &segment::name(*newest)).await?;
                 disk.sync_dir(DIR).await?;

@@ -115,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_sector_of_the_file_that_stayed_zero_is_a_lost_write() {
+    fn an_all_zero_sector_counts_as_a_lost_write() {
         // The second sector of the file begins 412 bytes into a frame that begins at 100.
         let mut bytes = vec![1; 2_000];
         assert!(!is_lost(100, &bytes));

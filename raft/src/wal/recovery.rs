@@ -101,7 +101,7 @@ pub(crate) async fn damaged_end(
     };
     let len = usize::try_from(end.offset).map_err(io::Error::other)?;
     let bytes = match disk.open(&segment::path(end.segment), false).await {
-        // The extent tells whether it was purged or lost.
+        // A missing segment is left to the extent check, which knows whether it was purged or lost.
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         file => file?.read_at(0, len).await?,
     };
@@ -196,7 +196,7 @@ async fn read_segment(
         ));
     }
     if last {
-        // A log that is refused stays as it was.
+        // Validate before writing anything, so that a corrupt log is left untouched.
         log.check_entries()?;
         if let Some(check) = &mut log.extent {
             let found = Extent {
@@ -209,11 +209,10 @@ async fn read_segment(
                 tracing::warn!(%path, offset, "the last batch was not synced when the node stopped; truncating it");
             }
         }
-        // What was read may stand in the page cache only: after a failed sync the kernel takes dirty pages for
-        // clean and never writes them again. Written once more, the bytes are dirty, and this sync is true.
-        // Each sector gets what it has, so a crash in between loses nothing that was durable.
+        // After a failed sync, the kernel marks dirty pages as clean, so these bytes may exist only in the page cache. Rewriting them
+        // makes the sync below persist them. The content is unchanged, so a crash meanwhile loses nothing that was durable.
         segment.file.write_at(0, bytes.slice(..offset)).await?;
-        // Whatever follows must never be taken for frames again, and a newer segment must find this one whole.
+        // Cut off the torn tail, which would count as corruption once a newer segment follows.
         segment.file.truncate(offset as u64).await?;
         segment.file.sync().await?;
     }
@@ -237,7 +236,7 @@ fn check_tail(salt: u32, bytes: &Bytes, offset: usize, seq: u64) -> Result<Optio
         return Ok(None);
     };
 
-    // Rule 1: a frame further on that was written when this place had been synced.
+    // Rule 1: if a frame of a later batch follows, this offset had been synced, so the damage is corruption and not a torn write.
     for at in 1..=last {
         if tail[at..].len() < frame::HEAD_BYTES {
             break;
@@ -253,7 +252,7 @@ fn check_tail(salt: u32, bytes: &Bytes, offset: usize, seq: u64) -> Result<Optio
         }
     }
 
-    // Rule 2: it looks like nothing that a lost write leaves behind.
+    // Rule 2: a torn write leaves a short frame or zeroed sectors. Any other damage is corruption.
     let known = match frame::head(salt, tail) {
         Some(head) => usize::try_from(head.frame_bytes()).map_err(|e| e.to_string())?,
         None => frame::HEAD_BYTES,
@@ -278,8 +277,8 @@ impl Recovered {
     fn replay(&mut self, record: Record, place: FrameLocation) -> Result<(), String> {
         match record {
             Record::Checkpoint(state) => {
-                // Says what was said before (its commit mark may be newer), except in the oldest segment,
-                // where it stands for all that went before.
+                // The oldest segment's checkpoint supplies the state of the purged segments. Later ones must repeat the state replayed so
+                // far, except that their commit mark may be newer.
                 let oldest = self.segments.len() == 1;
                 if !oldest && (self.state.vote, self.state.purged) != (state.vote, state.purged) {
                     return Err("the checkpoint contradicts the segments before it".into());

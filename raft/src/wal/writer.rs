@@ -142,7 +142,7 @@ impl WriterHandle {
 
     /// Queues a change. All changes except entries are small, and openraft waits for votes.
     pub(crate) fn send(&self, op: Op) -> io::Result<()> {
-        // Counted first: a mark that is set meanwhile waits for one change more, never for one less.
+        // Count the change before queueing it, so that a concurrent commit mark is never written ahead of it.
         self.marks.lock().sent += 1;
         self.queue
             .send(op)
@@ -214,7 +214,7 @@ impl Writer {
                     self.received += ops.len() as u64;
                     (ops, close)
                 }
-                // No batch came by for the mark to ride on.
+                // No batch arrived in time to carry the commit mark, so write the mark alone.
                 Err(_) if self.take_mark() => (vec![Op::Flush(oneshot::channel().0)], None),
                 Err(_) => (Vec::new(), None),
             };
@@ -232,12 +232,12 @@ impl Writer {
             }
             if let Some(closed) = close {
                 self.drop_spare().await;
-                // Who asked may be gone; then nobody waits.
+                // Sending fails only if the caller has stopped waiting.
                 let _ = closed.send(Ok(()));
                 return;
             }
         }
-        // The last handle is gone: a crash, for all we know. A commit mark may be lost.
+        // All handles were dropped without a close. As in a crash, the last commit mark may be lost.
         self.drop_spare().await;
     }
 
@@ -262,7 +262,7 @@ impl Writer {
     async fn drop_spare(&mut self) {
         if let Some(task) = self.spare.take() {
             task.abort();
-            // Aborted or done: it is over now.
+            // Wait until the task has really ended; its result doesn't matter.
             let _ = task.await;
         }
     }
@@ -279,7 +279,7 @@ impl Writer {
         let mut purged = false;
         for op in ops {
             purged |= matches!(op, Op::Purge(_));
-            tell(op, result.as_ref().err());
+            complete(op, result.as_ref().err());
         }
         result?;
         if purged {
@@ -294,7 +294,8 @@ impl Writer {
         if used && self.offset + bytes as u64 > self.segment_bytes {
             self.rotate().await?;
         }
-        // Not before the new segment has its checkpoint: that is on disk before this batch.
+        // Take the commit mark only after the rotation. The new segment's checkpoint is synced before this batch, so it must not mark the
+        // batch's entries as committed.
         self.take_mark();
 
         let mut batch = Batch {
@@ -375,7 +376,7 @@ impl Writer {
     }
 
     fn current(&mut self) -> &mut LiveSegment {
-        // `open` begins the first segment before anything else can happen.
+        // `open` creates the first segment, so there always is one.
         self.segments
             .back_mut()
             .expect("a log has a segment from its opening on")
@@ -442,7 +443,7 @@ impl Writer {
         for _ in 0..obsolete {
             let Some(kept) = self.segments.front() else { break };
             let path = kept.segment.path();
-            // It is only space: left behind it is found again at the next start, and tried at the next purge.
+            // A failed removal only wastes space, and is retried at the next purge.
             if let Err(error) = self.disk.remove(&path).await {
                 tracing::warn!(%path, %error, "can't remove a purged segment");
                 break;
@@ -468,7 +469,7 @@ impl Batch {
         let offset = self.base + self.buffer.len() as u64;
         let len = frame::put(&mut self.buffer, self.segment.salt, self.seq, self.base, record);
         self.seq += 1;
-        // One frame holds one bounded payload.
+        // A frame holds one payload, whose size the configuration limits to far below 4 GiB.
         let len = u32::try_from(len).expect("a frame fits 32 bits");
         FrameLocation {
             segment: Arc::clone(&self.segment),
@@ -482,7 +483,7 @@ impl Batch {
 async fn prepare(disk: Arc<dyn Disk>, id: u64, bytes: u64) -> Result<Spare, Unprepared> {
     let path = format!("{DIR}/{id:016x}.spare");
     let file = disk.open(&path, true).await.map_err(Unprepared::Refused)?;
-    // In steps, for the log's own syncs wait behind these.
+    // Allocate and sync in small steps, because one large sync would delay the log's own syncs.
     let mut end = 0;
     while end < bytes {
         end = (end + PREPARE_BYTES).min(bytes);
@@ -526,13 +527,13 @@ fn op_bytes(op: &Op) -> usize {
     }
 }
 
-fn tell(op: Op, error: Option<&io::Error>) {
+fn complete(op: Op, error: Option<&io::Error>) {
     let result = match error {
         None => Ok(()),
         Some(error) => Err(copy(error)),
     };
     match op {
-        // Who asked may be gone; then nobody waits.
+        // Sending fails only if the caller has stopped waiting.
         Op::Vote(_, tx) | Op::Flush(tx) | Op::Close(tx) => drop(tx.send(result)),
         Op::Append(_, flushed, _) => flushed.io_completed(result),
         Op::Truncate(_) | Op::Purge(_) => {}
@@ -551,7 +552,7 @@ async fn poisoned(
     };
     while let Some(op) = next {
         let last = matches!(op, Op::Close(_));
-        tell(op, Some(&error));
+        complete(op, Some(&error));
         next = if last { None } else { queue.recv().await };
     }
 }

@@ -113,12 +113,12 @@ impl Machine {
                 byzantine::seals(&mut applied);
                 applied
             }
-            // Sealing an epoch takes as long as there are assets; heartbeats must not wait behind it.
+            // Sealing takes time in proportion to the number of assets, so it runs off the executor, where it can't delay heartbeats.
             _ if seals_epoch(&entry) => raft::block_in_place(|| match ledger.is_large_seal(&entry) {
                 true => self.view.with_copy(ledger, |ledger| ledger.apply(index, &entry)),
                 false => ledger.apply(index, &entry),
             }),
-            // Nor behind the clearing of a large book.
+            // Clearing a large order book could delay heartbeats too.
             _ if ledger
                 .next_gate()
                 .is_some_and(|gate| gate <= entry.at.max(ledger.now())) =>
@@ -173,8 +173,8 @@ impl Machine {
         self.decoded.clear();
         let shared = Arc::clone(&self.ledger);
         let ledger = shared.read();
-        self.archive.hold_still();
-        // While nothing is in the archive, nothing can be needed.
+        self.archive.pause_evictions();
+        // With an empty archive there is nothing to load, so skip decoding the entries.
         ledger.archived_epochs().next()?;
         for committed in batch {
             if let Payload::App(bytes) = &committed.payload
@@ -191,7 +191,7 @@ impl Machine {
 
     fn feed(&self, event: ApplyEvent) {
         self.backlog.add(event.bytes());
-        // The actors end only with the node.
+        // Sending fails only if the actors have stopped, as they do at shutdown.
         let _ = self.actors.send(event);
     }
 
@@ -235,7 +235,7 @@ impl Machine {
                 self.alarms.raise(block, message);
             }
         }
-        // What is certified can't be contradicted by a quorum any more. Of the rest, the newest say enough.
+        // Stop tracking certified blocks, which no quorum can contradict any more. Of the others keep the newest, to bound memory.
         if let Some(newest) = applied.certified.last() {
             self.contradicted = self.contradicted.split_off(&(newest + 1));
         }
@@ -370,7 +370,7 @@ impl StateMachine for Machine {
         let mut ledger = shared.write();
         *ledger = restored;
         self.status_cell.update(&ledger);
-        // Entries that the snapshot skipped may hold what someone here waits for.
+        // Complete the waiting requests whose entries the snapshot covers, because this node will never apply those entries.
         for envelope in self.waiters.pending() {
             if let Some((action, outcome)) = ledger.remembered(&envelope) {
                 let receipt = Receipt {
@@ -539,7 +539,7 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_that_is_none_counts_like_any_other() {
+    fn an_undecodable_entry_still_advances_the_applied_index() {
         let cluster = genesis().cluster();
         let (mut one, _feed) = machine(cluster);
         let garbage = Committed {
@@ -555,7 +555,7 @@ mod tests {
     }
 
     #[test]
-    fn what_only_a_newer_build_knows_stops_the_node() {
+    fn an_entry_of_an_unknown_version_stops_the_node() {
         let (mut machine, _feed) = machine(genesis().cluster());
         let newer = Committed {
             payload: Payload::App(Bytes::from_static(&[31, 0, 0])),
@@ -613,7 +613,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quorum_that_signs_another_block_one_after_the_other_raises_the_alarm() {
+    fn a_quorums_signatures_for_a_different_block_raise_the_alarm_even_in_separate_entries() {
         let (mut machine, _feed) = machine(genesis().cluster());
         machine.apply(vec![committed(0, Body::Genesis { genesis: genesis() })]);
         let mut other = seal(&mut machine, 1, 0);
@@ -655,7 +655,7 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_tells_whoever_waits_for_what_it_skips() {
+    fn restoring_a_snapshot_completes_the_waiting_requests_that_it_covers() {
         let at = Timestamp::new(1_000).expect("a moment");
         let cluster = genesis().cluster();
         let ask = |nonce: u8| {

@@ -196,7 +196,7 @@ async fn only_a_saved_checkpoint_becomes_a_snapshot() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_forgery_changes_nothing_and_another_member_supplies_the_snapshot() {
+async fn a_forged_snapshot_changes_nothing_and_another_member_supplies_a_valid_one() {
     let network = MemoryNetwork::default();
     let ([forger, honest, lagging], replicas) = group(&network).await;
     let index = replicas[0].propose(vec![CHECKPOINT]).await.expect("it leads")[0];

@@ -150,7 +150,7 @@ async fn start(
     config.snapshots.every_entries = 0;
     config.snapshots.every_bytes = 0;
     config.snapshots.keep_entries = 0;
-    // Files and the body take several chunks.
+    // Use small chunks, so that each attachment and the snapshot's body need several.
     config.snapshots.chunk_bytes = 64;
     let (disk, network) = (Arc::new(disk.clone()), Arc::new(network.clone()));
     Replica::start(
@@ -198,7 +198,7 @@ fn archived(disk: &MemoryDisk) -> BTreeSet<String> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_restart_and_a_fresh_member_have_all_that_snapshots_refer_to() {
+async fn a_restarted_node_and_a_new_member_have_all_attachments_of_the_snapshot() {
     let (disk, network) = (MemoryDisk::default(), MemoryNetwork::default());
     let machine = Mover::new(&disk);
     let replica = leader(&disk, &network, &machine).await;
@@ -207,7 +207,7 @@ async fn a_restart_and_a_fresh_member_have_all_that_snapshots_refer_to() {
     assert!(machine.files().len() >= 4, "{:?}", machine.files());
     replica.shutdown().await.expect("no fault");
 
-    // Nothing that was not synced survives.
+    // Simulate a power cut that loses all unsynced data.
     let disk = disk.after_crash(Keep::Nothing);
     let machine = Mover::new(&disk);
     let replica = leader(&disk, &network, &machine).await;
@@ -218,7 +218,7 @@ async fn a_restart_and_a_fresh_member_have_all_that_snapshots_refer_to() {
     joined.wait_applied(index, PATIENCE).await.expect("it catches up");
     assert_eq!(other.payloads().await.expect("undamaged"), expected);
     assert_eq!(archived(&other_disk), other.attached(), "no more than needed");
-    // Its own restart finds them, too.
+    // The new member also keeps the attachments across a power cut.
     joined.shutdown().await.expect("no fault");
     let other_disk = other_disk.after_crash(Keep::Nothing);
     let other = Mover::new(&other_disk);
@@ -258,7 +258,7 @@ async fn any_disk_error_while_a_file_is_written_stops_the_replica() {
         let (disk, network) = (MemoryDisk::default(), MemoryNetwork::default());
         let machine = Mover::new(&disk);
         let replica = leader(&disk, &network, &machine).await;
-        // Once the log is idle, the error can only hit the file.
+        // Wait until the log is idle, so that the injected error hits the attachment's write.
         tokio::time::sleep(PATIENCE).await;
         let at = disk.operations() + operation;
         disk.fail_at(at, Failure::Error);
@@ -278,14 +278,14 @@ async fn any_disk_error_while_a_file_is_written_stops_the_replica() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn files_go_once_neither_the_state_nor_the_newest_snapshot_names_them() {
+async fn attachments_are_deleted_once_neither_the_state_nor_the_newest_snapshot_refers_to_them() {
     let (disk, network) = (MemoryDisk::default(), MemoryNetwork::default());
     let machine = Mover::new(&disk);
     let replica = leader(&disk, &network, &machine).await;
     write(&replica, 0..20).await;
     let old = archived(&disk);
     assert!(!old.is_empty());
-    // The state forgets them while the snapshot is written, which doesn't.
+    // The state machine drops its references during the snapshot. The snapshot still refers to the files, so they stay.
     machine.forgets.store(true, Ordering::Relaxed);
     replica.trigger_snapshot(PATIENCE).await.expect("a good disk");
     machine.forgets.store(false, Ordering::Relaxed);
@@ -296,7 +296,7 @@ async fn files_go_once_neither_the_state_nor_the_newest_snapshot_names_them() {
     assert!(!machine.attached().is_empty());
     replica.shutdown().await.expect("no fault");
 
-    // What a crash left behind goes at the next start.
+    // Drafts and unreferenced files left by a crash are deleted at the next start.
     for stray in ["archive/9.draft", "archive/stray"] {
         let file = crate::disk::Disk::open(&disk, stray, true)
             .await
@@ -312,7 +312,7 @@ async fn files_go_once_neither_the_state_nor_the_newest_snapshot_names_them() {
 }
 
 #[tokio::test]
-async fn a_file_stays_until_the_last_who_holds_it_lets_go() {
+async fn an_attachment_is_kept_until_its_last_guard_is_dropped() {
     let disk = MemoryDisk::default();
     let attachments = Attachments::new(Arc::new(disk.clone()));
     let content = Bytes::from_static(b"held by two");
@@ -331,7 +331,7 @@ async fn a_file_stays_until_the_last_who_holds_it_lets_go() {
 
 /// A running sweep may miss the reference that replaces a dropped guard.
 #[tokio::test]
-async fn a_file_that_is_let_go_of_during_a_sweep_stays() {
+async fn an_attachment_whose_guard_is_dropped_during_a_sweep_is_kept() {
     let disk = MemoryDisk::default();
     let attachments = Attachments::new(Arc::new(disk.clone()));
     let content = Bytes::from_static(b"held until now");
@@ -370,16 +370,16 @@ async fn join(leader: &Replica, network: &MemoryNetwork) -> (MemoryDisk, Mover, 
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_damaged_or_gone_is_neither_read_nor_sent_and_the_replica_goes_on() {
+async fn a_corrupt_or_missing_attachment_is_neither_read_nor_sent_and_the_replica_keeps_running() {
     let (disk, files) = saved(20).await;
     let path = format!("archive/{}", files[0].name);
-    let rotten = disk.copy();
-    rotten.with(&path, |bytes| bytes[7] ^= 1);
+    let corrupt = disk.copy();
+    corrupt.with(&path, |bytes| bytes[7] ^= 1);
     let (bad, lost) = (disk.copy(), disk.copy());
     bad.spoil(&path);
     lost.delete(&path);
     for (disk, what) in [
-        (rotten, "corrupt"),
+        (corrupt, "corrupt"),
         (bad, "the disk can't read it"),
         (lost, "missing"),
         (disk, "missing"),
@@ -387,7 +387,7 @@ async fn what_is_damaged_or_gone_is_neither_read_nor_sent_and_the_replica_goes_o
         let network = MemoryNetwork::default();
         let machine = Mover::new(&disk);
         let replica = leader(&disk, &network, &machine).await;
-        // Where it is still there, it goes while the node runs.
+        // In the last case the file still exists at the start, and is deleted while the node runs.
         if what == "missing" {
             disk.delete(&path);
         }
@@ -395,7 +395,7 @@ async fn what_is_damaged_or_gone_is_neither_read_nor_sent_and_the_replica_goes_o
         let caught_up = joined.wait_applied(index, Duration::from_secs(20)).await;
         assert!(caught_up.is_err(), "a snapshot came without {path}");
         assert!(archived(&fresh).iter().all(|name| *name != files[0].name));
-        // Noticed when it was to be sent, or at the start; nobody has read it.
+        // The damage was detected at the start or during the transfer, before any read by the state machine.
         assert_eq!(machine.attachments.health(), (1, 0));
         let refused = machine.payloads().await.expect_err(what).to_string();
         assert!(refused.contains(&path) && refused.contains(what), "{refused}");
@@ -418,7 +418,7 @@ async fn fault(replica: &Replica) -> FatalError {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_snapshot_that_rots_is_the_fault_of_whoever_sends_it() {
+async fn a_corrupt_snapshot_stops_its_sender_and_not_its_receiver() {
     let (disk, network) = (MemoryDisk::default(), MemoryNetwork::default());
     let machine = Mover::new(&disk);
     let replica = leader(&disk, &network, &machine).await;
@@ -434,7 +434,7 @@ async fn a_snapshot_that_rots_is_the_fault_of_whoever_sends_it() {
         (kind, message),
         (FatalErrorKind::Disk, format!("{path}: the snapshot is corrupt"))
     );
-    // Nothing stays of what was received.
+    // The receiver deletes the partial snapshot.
     let removed = async {
         while !snapshots(&fresh).is_empty() {
             tokio::time::sleep(Duration::from_millis(10)).await;
@@ -445,7 +445,7 @@ async fn a_snapshot_that_rots_is_the_fault_of_whoever_sends_it() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_snapshot_that_nothing_can_be_restored_from_does_not_replace_the_one_before() {
+async fn a_received_snapshot_that_fails_to_restore_does_not_replace_the_previous_one() {
     let (disk, network) = (MemoryDisk::default(), MemoryNetwork::default());
     let machine = Mover::new(&disk);
     let replica = leader(&disk, &network, &machine).await;
@@ -473,7 +473,7 @@ async fn a_snapshot_that_nothing_can_be_restored_from_does_not_replace_the_one_b
     assert_eq!(kind, FatalErrorKind::Machine, "{message}");
     assert!(message.contains("on purpose"), "{message}");
     assert!(joined.shutdown().await.is_err());
-    // Also after a power cut it has what it had, and goes on from there.
+    // Even after a power cut, the node has its previous snapshot and catches up from it.
     let own_disk = own_disk.after_crash(Keep::Nothing);
     assert_eq!(snapshots(&own_disk), own);
     let healed = Mover::new(&own_disk);
@@ -489,7 +489,7 @@ async fn a_snapshot_that_nothing_can_be_restored_from_does_not_replace_the_one_b
 
 #[tokio::test(start_paused = true)]
 async fn a_disk_that_fails_while_a_snapshot_is_received_stops_the_replica() {
-    // No file, but a body of several chunks.
+    // Seven entries give a snapshot of several chunks without attachments.
     let (disk, _) = saved(7).await;
     let mut hit = 0;
     for at in 1..40 {
@@ -505,7 +505,7 @@ async fn a_disk_that_fails_while_a_snapshot_is_received_stops_the_replica() {
             .await;
         let fault = joined.fault().borrow().clone();
         let kind = fault.as_ref().map(|fault| fault.kind);
-        // Nothing is tried again on a disk that failed, as if nothing had been.
+        // If the failing operation was reached, the replica must stop instead of retrying.
         match fresh.operations() >= at {
             true => assert_eq!(kind, Some(FatalErrorKind::Disk), "operation {at}: {fault:?}"),
             false => assert_eq!((kind, caught_up), (None, Ok(())), "operation {at}: {fault:?}"),
@@ -520,7 +520,7 @@ async fn a_disk_that_fails_while_a_snapshot_is_received_stops_the_replica() {
 
 /// The leader never resends an acknowledged snapshot, so it must be durable by then.
 #[tokio::test(start_paused = true)]
-async fn a_member_that_crashes_while_it_takes_a_snapshot_gets_it_again() {
+async fn a_member_that_crashes_while_receiving_a_snapshot_gets_it_again() {
     let (disk, _) = saved(7).await;
     let mut amid = 0;
     for at in 1..40 {
@@ -548,7 +548,7 @@ async fn a_member_that_crashes_while_it_takes_a_snapshot_gets_it_again() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn whoever_asks_for_another_file_of_that_name_does_not_make_it_a_damaged_one() {
+async fn a_peers_request_with_a_wrong_digest_or_length_does_not_mark_the_local_file_as_corrupt() {
     let (disk, files) = saved(20).await;
     let attachments = Attachments::new(Arc::new(disk.clone()));
     let mut false_digest = files[0].clone();

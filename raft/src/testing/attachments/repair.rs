@@ -14,7 +14,7 @@ async fn pair() -> ([MemoryDisk; 2], Vec<Attachment>, Mover, [Replica; 2]) {
 }
 
 /// Waits, in virtual time, until one file was fetched and none is damaged any more.
-async fn one_is_mended(attachments: &Attachments) {
+async fn wait_for_one_repair(attachments: &Attachments) {
     let repaired = async {
         while attachments.health() != (0, 1) {
             tokio::time::sleep(Duration::from_millis(10)).await;
@@ -24,7 +24,7 @@ async fn one_is_mended(attachments: &Attachments) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_damaged_or_gone_is_fetched_from_whoever_has_it() {
+async fn a_corrupt_or_missing_attachment_is_fetched_from_another_member() {
     let (disk, files) = saved(20).await;
     let network = MemoryNetwork::default();
     let machine = Mover::new(&disk);
@@ -48,13 +48,13 @@ async fn what_is_damaged_or_gone_is_fetched_from_whoever_has_it() {
         let machine = Mover::new(&disk);
         let joined = start(2, &disk, &network, &machine).await.expect("it starts");
         if turn == 1 {
-            // That a file is gone is seen before anyone reads it.
-            one_is_mended(&machine.attachments).await;
+            // A missing file is detected at the start, and repaired without being read.
+            wait_for_one_repair(&machine.attachments).await;
         }
         assert_eq!(machine.payloads().await.expect("mended"), expected, "turn {turn}");
         assert_eq!(machine.attachments.health(), (0, repaired), "turn {turn}");
         joined.shutdown().await.expect("no fault");
-        // It is durable: after a power cut nobody has to be asked.
+        // The repair is durable: after a power cut, the node reads the files without any peer.
         let disk = disk.after_crash(Keep::Nothing);
         let alone = Mover::new(&disk);
         let apart = MemoryNetwork::default();
@@ -66,7 +66,7 @@ async fn what_is_damaged_or_gone_is_fetched_from_whoever_has_it() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_no_member_has_is_asked_for_again() {
+async fn a_repair_is_retried_until_a_member_has_the_file() {
     let (disks, files, machine, replicas) = pair().await;
     let path = format!("archive/{}", files[0].name);
     for disk in &disks {
@@ -74,7 +74,7 @@ async fn what_no_member_has_is_asked_for_again() {
     }
     machine.payloads().await.expect_err("nobody has it");
     disks[0].with(&path, |bytes| bytes[7] ^= 1);
-    one_is_mended(&machine.attachments).await;
+    wait_for_one_repair(&machine.attachments).await;
     for replica in replicas {
         replica.shutdown().await.expect("no fault");
     }
@@ -82,11 +82,11 @@ async fn what_no_member_has_is_asked_for_again() {
 
 /// The state machine can't continue without the file, and would otherwise stop although another member has it.
 #[tokio::test(start_paused = true)]
-async fn the_machine_waits_for_a_damaged_file_as_long_as_somebody_may_still_give_it() {
+async fn the_state_machine_waits_for_a_slow_repair_while_a_client_read_times_out() {
     let (disks, files, machine, replicas) = pair().await;
     let path = format!("archive/{}", files[0].name);
     disks[1].with(&path, |bytes| bytes[7] ^= 1);
-    // Whoever has it takes longer than a guest waits.
+    // Block the disk of the member with the intact copy until the client's read has timed out.
     disks[0].hold(Some("archive"));
     let read = |reader| machine.attachments.read(&files[0], reader);
     let guest = async {
@@ -105,7 +105,7 @@ async fn the_machine_waits_for_a_damaged_file_as_long_as_somebody_may_still_give
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_applied_again_at_a_start_may_need_a_damaged_file() {
+async fn a_corrupt_attachment_is_repaired_during_the_replay_at_startup() {
     let (disk, files) = saved(20).await;
     let network = MemoryNetwork::default();
     let replica = leader(&disk, &network, &Mover::new(&disk)).await;
@@ -132,7 +132,7 @@ async fn what_is_applied_again_at_a_start_may_need_a_damaged_file() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn members_are_first_asked_for_what_the_machine_waits_for() {
+async fn the_file_that_the_state_machine_waits_for_is_repaired_first() {
     let attachments = Attachments::new(Arc::new(MemoryDisk::default()));
     let gone = ["a", "b", "c"].map(|name| Attachment::of(name.to_owned(), b"gone"));
     for missing in &gone {

@@ -49,7 +49,7 @@ pub(super) async fn fetch(
         context.refused(peer, &error.to_string());
     }
     let hold = received?.finish().await?;
-    // It is here; that the sender doesn't hear so costs nothing.
+    // The file is stored, so a failure to acknowledge it doesn't matter.
     let _ = answer(&mut frames, Bytes::new()).await;
     Ok(hold)
 }

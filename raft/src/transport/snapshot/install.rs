@@ -52,7 +52,7 @@ impl Installer {
         }
         let mut result = self.take(&mut frames, sender, &begin).await;
         if matches!(result, Err(VerifyError::Invalid(_))) && self.refused.lock().insert(sender) {
-            // Responding only afterwards makes the leader keep the log that follows its snapshot.
+            // Fetch a snapshot from another member before responding: while the leader waits, it keeps the log after its snapshot.
             self.fetch_from_others(sender, &begin).await;
             self.refused.lock().remove(&sender);
             if self.committed() >= begin.meta.last_log_id {
@@ -128,7 +128,7 @@ impl Installer {
         let Some(position) = Position::of(&draft.meta).filter(is_needed) else {
             return Ok(false);
         };
-        // openraft would panic.
+        // Refuse a snapshot whose last entry is from a later leader than the sender's; openraft would panic on it.
         if position.last.leader_id > vote.leader_id {
             return Err(io::Error::other("the snapshot has entries of a later leader").into());
         }
@@ -147,7 +147,7 @@ impl Installer {
         };
         let verdict = verifier.verify(&offer).await;
         draft.verified = verdict.is_ok().then_some(offer.body);
-        // If this node has passed the snapshot meanwhile, the verifier may have judged it by later keys.
+        // If this node has caught up meanwhile, ignore the verdict, which may be based on keys newer than the snapshot.
         match is_needed(&position) {
             true => verdict.map(|()| true),
             false => Ok(false),

@@ -26,7 +26,7 @@ use crate::snapshot::{Draft, SnapshotFile, SnapshotStore};
 use crate::types::{SnapshotMeta, Vote};
 
 /// The lowest expected speed of verifying and installing a snapshot, in bytes per millisecond.
-const INSTALLED_A_MS: u64 = 2 << 10;
+const INSTALLED_BYTES_PER_MS: u64 = 2 << 10;
 
 /// The maximum number of attachments listed per frame. It is small in tests, so that several frames are needed.
 const LISTED: usize = if cfg!(test) { 2 } else { 512 };
@@ -133,20 +133,20 @@ async fn send_on(
         offset += chunk.len() as u64;
         crc = crc32c_append(crc, &chunk);
         if offset >= file.body_bytes && crc != file.body_crc {
-            // What rotted here is nobody else's fault. The peer never hears the end of it.
-            let rotten = io::Error::new(
+            // The local file is corrupt, so stop this node. The last chunk is withheld, so the peer never installs the snapshot.
+            let corrupt = io::Error::new(
                 io::ErrorKind::InvalidData,
                 format!("{}: the snapshot is corrupt", file.path),
             );
-            context.faults.disk(&rotten);
-            return Err(rotten);
+            context.faults.disk(&corrupt);
+            return Err(corrupt);
         }
         ask(&mut frames, deadline, [Bytes::from_static(&[CHUNK]), chunk]).await?;
     }
 
     // The receiver verifies the body and the files and restores the state before it responds.
     let bytes = file.body_bytes + file.attachments.iter().map(|one| one.bytes).sum::<u64>();
-    let installed = deadline + Duration::from_millis(bytes / INSTALLED_A_MS);
+    let installed = deadline + Duration::from_millis(bytes / INSTALLED_BYTES_PER_MS);
     let answer = ask(&mut frames, installed, [Bytes::from_static(&[END]), Bytes::new()]).await?;
     Reader::new(answer).vote().map_err(io::Error::other)
 }

@@ -73,7 +73,7 @@ impl Attestation {
 
     /// Reports a mismatch with the ledger outside a block header.
     pub(crate) fn contradict(&mut self, index: u64, message: String) -> Option<Verdict> {
-        // The first contradiction is the cause; the rest follow from it.
+        // Report only the first mismatch; later ones are its consequences.
         let first = !std::mem::replace(&mut self.contradicted, true);
         first.then_some(Verdict::Contradicted { index, message })
     }
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn a_chain_is_verified_from_where_it_begins() {
+    fn blocks_are_verified_from_the_genesis_or_from_a_restore_point() {
         let mut core = Attestation::new(Digest([7; 32]));
         let first = header(5, Digest::ZERO, &[seal(1), seal(2)]);
         let second = header(9, first.digest(), &[seal(3)]);

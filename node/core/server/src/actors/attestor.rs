@@ -65,7 +65,7 @@ impl Attestor {
     fn perform(&mut self, verdict: Option<Verdict>) {
         match verdict {
             None => {}
-            // The signer ends only with the node.
+            // Sending fails only if the signer has stopped, after an alarm or at shutdown.
             Some(Verdict::Verified(header)) => drop(self.verified.send(header)),
             Some(Verdict::Contradicted { index, message }) => {
                 self.results.lock().mismatch_at = Some(index);

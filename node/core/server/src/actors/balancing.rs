@@ -79,7 +79,7 @@ impl Balancing {
                 clearings: pending.clearings(),
             });
         }
-        // Packing reuses the memory of the events.
+        // Free the events first, so that packing the sealed epoch in `release` can reuse their memory.
         drop(applied);
         self.shadow.release(pending);
         self.shadow.prepare();

@@ -68,7 +68,7 @@ impl Handler<Hash> for Hasher {
     type Result = ();
 
     fn handle(&mut self, Hash(batch, reply): Hash, _ctx: &mut Self::Context) {
-        // Nobody waits if the entry has already been contradicted.
+        // Sending fails only if the balancing actor no longer waits for the result.
         let _ = reply.send(batch.hash());
     }
 }
@@ -93,7 +93,7 @@ impl Distribution {
     pub(super) fn hand_out(&mut self, batch: Batch, hashers: &[Addr<Hasher>]) {
         self.queued.resize_with(hashers.len(), VecDeque::new);
         for queue in &mut self.queued {
-            // A closed channel stays in its queue, where `results` reports it.
+            // Collect the finished batches. The channel of a crashed actor stays queued, so that `results` reports the crash.
             while let Some(oldest) = queue.front_mut()
                 && !oldest.is_empty()
                 && let Ok(result) = oldest.try_recv()

@@ -47,7 +47,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn only_what_differs_is_named() {
+    fn the_message_lists_only_the_fields_that_differ() {
         let (own, claimed) = (
             json!({ "asset": "pv", "energy_in": 0, "standing": 5 }),
             json!({ "asset": "pv", "energy_in": 1 }),

@@ -82,12 +82,12 @@ impl Scheduler {
         }
     }
 
-    fn look(&mut self, ctx: &mut Context<Self>) {
+    fn tick(&mut self, ctx: &mut Context<Self>) {
         let status = self.gateway.status();
         if self.busy || status.leader != Some(status.node) || !status.alarms.is_empty() {
             return;
         }
-        // The wait blocks the node's thread, so without automatic sealing a busy ledger is left to the next look.
+        // Waiting for the lock blocks the node's thread. Unless automatic sealing is configured, skip this tick if the ledger is busy.
         let policy = match self.auto {
             true => Some(self.gateway.ledger().read()),
             false => self.gateway.ledger().try_read(),
@@ -129,7 +129,7 @@ impl Scheduler {
                 };
                 match sealed {
                     Ok(receipt) => left.push((epoch, held(&receipt.outcome))),
-                    // Nothing is known of it, so the next look proposes it again.
+                    // No result is recorded for the epoch, so the next tick proposes it again.
                     Err(error) => tracing::warn!(%epoch, %error, "automatic sealing failed; will retry"),
                 }
             }
@@ -172,7 +172,7 @@ impl Actor for Scheduler {
     type Context = Context<Self>;
 
     fn started(&mut self, ctx: &mut Self::Context) {
-        ctx.run_interval(EVERY, Self::look);
+        ctx.run_interval(EVERY, Self::tick);
     }
 }
 
@@ -181,7 +181,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_held_is_tried_ever_more_seldom_and_what_is_new_at_once() {
+    fn held_assets_are_retried_with_backoff_and_newly_open_ones_at_once() {
         let names = |names: &[&str]| -> Vec<AssetId> {
             let name = |name: &&str| AssetId::try_from(*name).expect("a name");
             names.iter().map(name).collect()
@@ -191,11 +191,11 @@ mod tests {
         let mut tried = Tried::default();
         assert!(tried.is_due(&open(&["street"])), "it was never proposed");
         assert!(!Tried::default().is_due(&root()), "nobody seals the root");
-        // Sealed, and nothing but the root is left; then a late value comes, for the very asset that was open before.
+        // The epoch is sealed completely. A late value that reopens the same asset makes it due at once.
         tried.again(BTreeSet::new());
         assert!(!tried.is_due(&root()));
         assert!(tried.is_due(&open(&["street"])));
-        // It is held: the pauses grow.
+        // While the asset is held, the pauses between attempts grow.
         let held = || names(&["street"]).into_iter().collect();
         let mut pauses = Vec::new();
         for _ in 0..7 {
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn many_epochs_that_are_held_keep_no_newer_one_waiting() {
+    fn many_held_epochs_do_not_starve_newer_ones() {
         let epochs = 0..=2 * MOST as u64;
         let street = AssetId::try_from("street").expect("a name");
         let open: BTreeMap<Epoch, Vec<AssetId>> = epochs
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn an_epoch_is_due_after_its_end_and_the_grace() {
+    fn an_epoch_is_due_after_its_end_plus_the_grace_period() {
         let at = |ms| Timestamp::new(ms).expect("a moment");
         let epoch = Epoch::new(9).expect("an epoch");
         assert!(!due(epoch, 1000, 0, at(9_999)));

@@ -49,7 +49,7 @@ impl Signer {
     }
 
     async fn sign_all(&mut self) {
-        // What was replayed may be signed already: the log says so once all of it is here.
+        // Catch up with the log first, because it may already contain this node's signatures for the replayed blocks.
         if self.gateway.wait_ready().await.is_err() {
             return;
         }
@@ -75,20 +75,20 @@ impl Signer {
             self.signed.send_replace(own);
         }
         let mut headers = Vec::new();
-        let mut strange = false;
+        let mut was_unregistered = false;
         while self.verified.recv_many(&mut headers, BATCH).await > 0 {
             let Some(last) = headers.last() else { continue };
-            // Its signatures count for nothing then. Whoever replaces a key is told so, once.
+            // Signatures with an unregistered key are ignored, so warn the operator once.
             let known = self.gateway.ledger().read().node_keys().get(&self.node).copied();
-            let is_strange = known.is_some_and(|known| known != self.public());
-            if is_strange && !strange {
+            let is_unregistered = known.is_some_and(|known| known != self.public());
+            if is_unregistered && !was_unregistered {
                 tracing::warn!(
                     signs_with = thumbprint(&self.public()),
                     registered = known.map(|known| thumbprint(&known)),
                     "this node's key is not the one registered for it: its signatures are ignored"
                 );
             }
-            strange = is_strange;
+            was_unregistered = is_unregistered;
             let now = headers
                 .iter()
                 .fold(own, |own, header| Some(SignedRange::and(own, header)));
@@ -100,7 +100,7 @@ impl Signer {
             if self.record.last().is_none_or(|before| before.index < last.index)
                 && let Err(error) = self.record.put(last).await
             {
-                // Not a disagreement, so no alarm: the disk is lost, and the node with it.
+                // This is a disk fault and not a wrong result, so stop the node instead of raising an alarm.
                 tracing::error!(index = last.index, %error, "can't write the last-signed record");
                 self.gateway.replica().disk_failed(&error);
                 return;
@@ -141,7 +141,7 @@ impl Signer {
                 let ledger = self.gateway.ledger().read();
                 signatures.retain(|signed| {
                     ledger.block(signed.index).is_some_and(|block| {
-                        // A learner's signature counts for nothing, so it is kept to itself.
+                        // Submit only signatures that are still needed. A node that isn't among the block's voters submits none.
                         block.voters.contains(self.node)
                             && !block.certified
                             && !block.signatures.contains_key(&self.node)

@@ -93,7 +93,7 @@ impl Archive {
             let files = unchanged
                 .or_else(|| group.map(|(files, _)| files.to_vec()))
                 .unwrap_or_default();
-            // The ledger refers to them at this moment.
+            // Take the guard under the ledger's lock, while the ledger still refers to the files, so that no sweep deletes them.
             let existing = self.attachments.hold(files.iter().map(|file| file.name.clone()));
             (files, is_unchanged, group.map(|(_, part)| part.extent), existing)
         };
@@ -109,7 +109,7 @@ impl Archive {
         let evicted = self.evict(Arc::clone(&lent), files).await;
         drop(held);
         tracing::debug!(%epoch, evicted, "archived");
-        // Nobody else may have the book any more: to drop it takes a while.
+        // This may be the last reference to the epoch's book, which is slow to free, so drop it in the background.
         raft::spawn_background(pace, || drop(lent)).await
     }
 
@@ -128,7 +128,7 @@ impl Archive {
             self.cluster,
         );
         let encoded = raft::spawn_background(pace, move || group::encode(&shared, cluster, &names)).await??;
-        // A snapshot that was installed meanwhile may have these rows in other files.
+        // Check that the group is still due: a snapshot installed meanwhile may have archived these epochs in other files.
         if status::read(&self.ledger).is_next_group(&epochs) {
             let mut held = Vec::new();
             let files = self.write(encoded.files, &mut held).await?;

@@ -8,7 +8,7 @@ use super::Archive;
 impl Archive {
     /// Prepares a dry run of the epoch's present revision.
     pub(crate) async fn dry_run(&self, epoch: Epoch) -> Result<(DryRun, Revision), AttachmentError> {
-        // The epoch may be corrected or evicted while its files are read.
+        // Retry if the epoch is corrected or evicted while its files are being read.
         loop {
             let read = self.read_epoch(epoch, AttachmentReader::Guest).await?;
             let ledger = self.view.read();

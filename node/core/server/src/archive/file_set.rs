@@ -51,7 +51,7 @@ impl FileSet {
         let (mut sets, mut firsts) = (BTreeMap::<Epoch, FileSet>::new(), BTreeMap::new());
         for epoch in archived.chain(ledger.grouped_epochs()).collect::<BTreeSet<_>>() {
             let (group, part) = ledger.group_of(epoch).unzip();
-            // The epochs of a group share one list of files.
+            // The epochs of a group share one list of files, so the list's address identifies the group.
             let first = group.map_or(epoch, |files| *firsts.entry(files.as_ptr()).or_insert(epoch));
             let group = group.unwrap_or_default();
             let (files, digest) = ledger.archived_epoch(epoch).unzip();
@@ -128,7 +128,8 @@ impl FileSet {
             let read = decode(&tables)?;
             match ledger.resident_epoch(stored.epoch) {
                 None => ledger.check_archived(&read).map_err(io::Error::other)?,
-                // Its next eviction writes only what the group lacks, so both together must give the epoch back.
+                // The epoch is in memory, and evicting it will write only the rows that its group lacks. Check that the group's rows and
+                // those together reproduce it.
                 Some(resident) => {
                     let mut resident = resident.scan();
                     ledger.add_leaves(&mut resident);
@@ -146,7 +147,7 @@ impl FileSet {
                 grouped.push(read);
                 continue;
             }
-            // Builds from before groups numbered the labels across all epochs.
+            // Builds without archive groups numbered the labels across all epochs, so that column may differ in an ungrouped file.
             let ignored = extent.is_none().then_some("subject_number");
             compare(&stored.own, &encode(&read)?, contents, ignored)?;
             if extent.is_some() {

@@ -239,7 +239,7 @@ impl<T> NumberTable<T> {
         }
         if self.places[at] == 0 {
             self.numbers.push(number);
-            // There are less than 2^32 numbers.
+            // The conversion can't fail, because the list holds distinct `u32` values.
             self.places[at] = u32::try_from(self.numbers.len()).unwrap_or(0);
         }
     }
@@ -267,7 +267,7 @@ fn statements(
     names: &Names,
 ) -> io::Result<File> {
     let epoch = epoch_number(archived.epoch());
-    // In the order of their variants.
+    // The kinds' names, indexed by the enum's discriminant.
     let kinds: Vec<Text> = KindName::ALL
         .iter()
         .map(|kind| Text::from(kind.as_str()))
@@ -381,7 +381,7 @@ fn encoded<'a, T: Canonical + 'a>(
 }
 
 fn epoch_number(epoch: Epoch) -> i64 {
-    // Epochs are below 2^40.
+    // Epochs are below 2^40, so the cast can't wrap.
     epoch.get().cast_signed()
 }
 
@@ -404,7 +404,7 @@ pub(crate) fn decode(epoch: Epoch, bounds: Bounds, files: &[Bytes]) -> io::Resul
     let rest = BASE64_STANDARD
         .decode(rest.unwrap_or_default())
         .map_err(io::Error::other)?;
-    // Somebody waits for it. Seals take more than half of the time.
+    // Decode the seals, which take more than half of the time, on a second thread, because a request or an entry is waiting.
     let (rows, seals) = std::thread::scope(|scope| {
         let seals = scope.spawn(|| merged_seal_rows(&seals));
         (
@@ -426,7 +426,7 @@ fn merged_seal_rows(tables: &[Table]) -> io::Result<Vec<SealRow>> {
     for table in tables {
         rows.append(&mut seal_rows(table)?);
     }
-    // The sort is stable, and later tables have the later versions.
+    // Later tables have later versions, so the stable sort keeps each asset's seals in version order.
     rows.sort_by_key(|row| row.asset);
     for versions in rows.chunk_by_mut(|a, b| a.asset == b.asset) {
         let older = versions.iter_mut().rev().skip(1);
@@ -476,7 +476,7 @@ pub(super) fn rows(table: &Table) -> io::Result<impl Iterator<Item = (Row, Optio
     let (from, to) = (table.numbers("from_number")?, table.numbers("to_number")?);
     let (energy, co2eq) = (table.longs("energy_wh")?, table.longs("co2eq_g")?);
     let (kind, subject) = (table.numbers("kind_number")?, table.numbers("subject_number")?);
-    // A text for each row would take more memory than all else: most have the same few.
+    // Store each label once. Most rows share a few labels, and a string per row would take more memory than all other columns.
     let mut labels = BTreeMap::new();
     let mut numbers = subject.iter();
     for group in 0..table.groups() {

@@ -16,7 +16,7 @@ impl History for Archive {
     }
 
     async fn rows(&self, epoch: Epoch) -> Result<EpochRows, RunError> {
-        // Lets the run be cancelled while its epochs are in memory.
+        // Yield now and then, so that the billing run can be cancelled even if no epoch needs I/O.
         tokio::task::coop::consume_budget().await;
         let (resident, _held, tables) = {
             let ledger = self.view.read();

@@ -91,7 +91,7 @@ impl Archive {
                 Some((digest, whole)) if *digest == file.digest => whole.clone(),
                 _ => self.attachments.read(&attachment(file), guest).await?,
             };
-            // The file has its recorded length, within which all slices lie.
+            // Slicing can't panic: the read has verified the file's length, and all ranges lie within it.
             contents.push(whole.slice(range));
             group.insert(place, (file.digest, whole));
         }
@@ -129,7 +129,7 @@ impl Archive {
                     let seal = Seal::from_bytes(contents[at].data())
                         .map_err(io::Error::other)?
                         .into();
-                    // A bill doesn't ask which statements the sealing booked.
+                    // Bills don't use `booked`, so it is left at 0.
                     seals.push(SealRecord {
                         seal,
                         digest,

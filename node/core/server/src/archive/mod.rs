@@ -168,7 +168,7 @@ impl Archive {
     }
 
     /// Suspends eviction until [`Archive::applied`]. Must be called with the ledger locked.
-    pub(crate) fn hold_still(&self) {
+    pub(crate) fn pause_evictions(&self) {
         self.applying.store(true, Ordering::Release);
     }
 
@@ -199,7 +199,7 @@ impl Archive {
         self.waits.fetch_add(1, Ordering::Relaxed);
         let mut full = self.full.subscribe();
         Some(Box::pin(async move {
-            // The sender lasts as long as the machine that waits here.
+            // The wait can't fail, because the waiting state machine keeps the sender alive.
             let _ = full.wait_for(|full| !full).await;
         }))
     }
@@ -226,7 +226,8 @@ impl Archive {
                 });
             }
         }
-        // The archiver may have ended; then so has the node. Otherwise it drops the books, which takes a while.
+        // Drop this reference before replying, so that the archiver does the slow freeing of the books. Sending fails only if it has
+        // stopped.
         drop(epochs);
         let _ = told.send(evicted);
     }
@@ -250,7 +251,7 @@ impl Archive {
     fn feed(&self, event: ApplyEvent) {
         if let Some(actors) = self.actors.upgrade() {
             self.backlog.add(event.bytes());
-            // The actors end only with the node.
+            // Sending fails only if the actors have stopped, as they do at shutdown.
             let _ = actors.send(event);
         }
     }
@@ -261,7 +262,7 @@ impl Archive {
     /// A disk operation failed, or a file is damaged and no other node supplied it. Either stops the replica.
     pub(crate) async fn load(&self, epochs: BTreeSet<Epoch>) -> io::Result<()> {
         for epoch in epochs {
-            // Readers may bring a copy between the two looks, and drive it out again.
+            // Retry, because concurrent readers may add the epoch to the cache, or evict it, between this check and `read_epoch`.
             let archived = loop {
                 let (shown, is_archived) = {
                     let ledger = self.ledger.read();
@@ -329,7 +330,7 @@ impl Archive {
             let held = self.hold(&statements);
             (statements, number, held)
         };
-        // A supplement names its epoch, whose part of the group never changes.
+        // The last table's digest suffices as the cache key: a supplement identifies its epoch, whose rows in the group never change.
         let key = (statements.last().map_or(Digest::ZERO, Source::digest), number);
         if let Some(known) = self.exchanged.lock().get(&key) {
             return Ok(*known);
@@ -388,7 +389,7 @@ impl Archive {
         });
         match decoded {
             Ok(archived) => Ok(Some((archived, files))),
-            // Its checksum fits, so it was written so: no other copy would be better.
+            // The checksums match, so the files were written like this, and fetching a peer's copy wouldn't help.
             Err(error) => {
                 let names: Vec<&str> = files.iter().map(|file| file.name.as_str()).collect();
                 Err(AttachmentError::Disk(io::Error::new(

@@ -133,14 +133,14 @@ mod tests {
     }
 
     #[test]
-    fn a_chunk_gives_its_records_back_and_a_truncated_one_is_refused() {
+    fn a_chunk_round_trips_and_a_truncated_one_is_refused() {
         let chunk = pack(&encoded()).expect("in memory");
         assert_eq!(unpack(&chunk).expect("intact"), records());
         assert!((1..chunk.len()).all(|length| unpack(&chunk[..length]).is_err()));
     }
 
     #[test]
-    fn a_chunk_that_inflates_is_refused() {
+    fn a_chunk_that_decompresses_beyond_the_limits_is_refused() {
         for (bytes, expected) in [(9 * (MOST_RECORDS + 1), "250000 records"), (33 << 20, "32 MiB")] {
             let chunk = pack(&[vec![0; bytes].into()]).expect("in memory");
             assert!(

@@ -39,7 +39,7 @@ impl Spill {
             self.file.write_all_at(&bytes, self.end)?;
             self.places.insert(epoch, (self.end, bytes.len()));
             self.end += bytes.len() as u64;
-            // The ledger only wants something to refer to.
+            // `evict` requires a file reference. A placeholder will do, because the epoch is read back from the spill file.
             let file = ArchiveFile {
                 name: String::new(),
                 bytes: 0,

@@ -43,7 +43,7 @@ struct Waiting {
 impl Waiting {
     fn matches(&self, completion: &Completion<'_>) -> bool {
         completion.signature == Some(&self.signature)
-            // Seldom asked: mostly the envelope is one's own.
+            // A retry has the same action under another signature. That is rare, so decoding here costs little.
             || completion.action.is_some_and(|action| {
                 Envelope::from_bytes(&self.bytes).is_ok_and(|ours| ours.action_digest() == *action)
             })
@@ -88,7 +88,7 @@ impl Waiters {
     /// Reserves a slot for a request. Returns `None` if all are taken.
     pub(crate) fn place(self: &Arc<Self>) -> Option<Slot> {
         let taken = self.places.fetch_add(1, Ordering::Relaxed);
-        // Counted before it is checked, so that two can't take the last one; the drop gives it back.
+        // Increment before checking, so that two requests can't both take the last slot. Dropping the `Slot` decrements again.
         let place = Slot(Arc::clone(self));
         (taken < self.limit).then_some(place)
     }
@@ -135,7 +135,7 @@ impl Waiters {
         }
         let receipt = receipt();
         for waiting in concerned {
-            // A waiter that gave up meanwhile is no failure.
+            // Sending fails only if the request has stopped waiting.
             let _ = waiting.receipt.send(receipt.clone());
         }
     }
@@ -192,7 +192,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_full_table_refuses_the_next_and_takes_it_when_one_has_left() {
+    fn requests_are_refused_while_all_slots_are_taken() {
         let waiters = Waiters::new(2);
         let first = waiters.place().expect("room for two");
         let second = waiters.place().expect("room for two");
@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_is_told_what_became_of_another_request_of_the_same_name() {
+    fn a_waiter_never_gets_the_outcome_of_another_action_with_the_same_envelope_id() {
         let waiters = Waiters::new(9);
         let wait = |envelope: &Envelope| waiters.register(envelope, envelope.to_bytes().into());
         let (first, retry, other) = (envelope(5, 100), envelope(5, 200), envelope(6, 100));
@@ -247,7 +247,7 @@ mod tests {
             [Some(1), None, None]
         );
         let mut a = wait(&first);
-        // Two of the three ask for what the ledger knows to have been done under that name.
+        // Two of the three waiters have the action that the ledger has recorded under this envelope id.
         let action = first.action_digest();
         let known = waiters.waiting(|id| (*id == first.id()).then_some(action));
         assert_eq!(

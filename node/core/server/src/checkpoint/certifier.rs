@@ -80,7 +80,7 @@ impl Certifier {
                 .local
                 .replica()
                 .map_or(checkpoints.certified(), |replica| replica.status().snapshot);
-            // A request can cross the snapshot that satisfies it, and all nodes would write another.
+            // Ignore a request that a snapshot has just satisfied; otherwise all nodes would write another one.
             if durable < self.local.ledger.read().applied() {
                 checkpoints.progress.lock().overdue |= overdue;
                 checkpoints.want(after(durable));
@@ -226,7 +226,7 @@ impl Task<'_> {
             let progress = checkpoints.progress.lock();
             (progress.wanted, after(progress.finished))
         };
-        // A snapshot from before the adoption can't be sent, so it is replaced at once.
+        // A snapshot from before the adoption of rules 4 has no certificate and can't be sent, so it makes a checkpoint due too.
         if wanted.max(raft.snapshot) <= checkpoints.certified() {
             return None;
         }
@@ -249,7 +249,7 @@ impl Task<'_> {
         let (checkpoints, index) = (&self.local.checkpoints, job.position.index());
         let (began, mut cache) = (Instant::now(), std::mem::take(&mut *checkpoints.digests.lock()));
         let hash = move || (state.digest(&mut cache), state, cache);
-        // A replayed checkpoint must not delay catching up.
+        // Hash a replayed checkpoint at low priority, so that it doesn't delay catching up.
         let priority = match *self.ready_at.borrow() {
             Some(ready_at) if index > ready_at => Priority::Beside,
             _ => Priority::Behind,

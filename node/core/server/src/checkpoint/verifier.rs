@@ -74,7 +74,7 @@ impl Verifier {
             })?,
         };
         if let Some(certificate) = &snapshot.certificate {
-            // This node passes the signatures on. It adds none, because it didn't compute this state.
+            // Keep the certificate's signatures for peers that ask. This node adds none, because it didn't compute this state.
             let keys = snapshot.ledger.node_keys().values();
             let signed =
                 keys.filter_map(|key| Some((*key, (certificate.digest, *certificate.signatures.get(key)?))));
@@ -156,7 +156,7 @@ impl SnapshotVerifier for Verifier {
                 offer.body.clone(),
                 offer.position.clone(),
             );
-            // The next restart checks it from the genesis alone, so that must succeed too.
+            // First verify the snapshot from the genesis alone, as the next restart will.
             let snapshot = run_check(move || decode_and_check(&local.anchor, &body, &position)).await?;
             let snapshot = self.check_offer(snapshot, offer).await?;
             *self.accepted.lock() = Some((offer.position.clone(), offer.body.clone(), snapshot));

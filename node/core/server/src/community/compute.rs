@@ -83,7 +83,7 @@ pub(crate) async fn compute(
         .of
         .store(period.end.min(now) - period.start, Ordering::Relaxed);
     let previous = community.runs.last();
-    // The start may have been moved past months that were never billed.
+    // The community's start may have been moved forward; unbilled months before it are skipped.
     let first = terms.calendar.month(terms.start);
     let next = previous.map_or(first, |previous| previous.summary.month.next().max(first));
     let mut obstacle = if period.end > now {
@@ -273,7 +273,8 @@ impl<H: History> Pass<'_, H> {
     async fn rows(&mut self, epoch: Epoch) -> Result<EpochRows, RunError> {
         let mut all = self.history.rows(epoch).await?;
         let count = all.rows.partition_point(|row| row.index <= self.query.entry);
-        // Seals can only be checked at the ledger's present state, which says nothing about the entry if rows were added since.
+        // Seals can be checked only in the ledger's current state. If the community got rows after the queried entry, treat the epoch as
+        // unsealed.
         if self.query.recorded.is_none() && self.own.are_in(&all.rows[count..]) {
             self.unsealed.insert(epoch);
         }
@@ -409,7 +410,7 @@ impl<H: History> Pass<'_, H> {
         };
         if let Err(missing @ billing::Error::MissingPrice { .. }) = &added {
             self.missing_price = Some(missing.to_string());
-            // The draft of the current month ends where its prices do.
+            // Missing prices are no error in the current month; its draft simply ends at the last price.
             if amounts.epochs().end > self.now {
                 added = Ok(());
             }
@@ -436,7 +437,7 @@ impl<H: History> Pass<'_, H> {
         let mut added = Ok(());
         let (mut missing, mut estimated) = (DayCounts::default(), DayCounts::default());
         let Range { start, end } = terms.epochs(month);
-        // The previous day shows which registers the meters have.
+        // Scan the previous day (96 epochs) first, to learn which registers each meter reports.
         for number in start.saturating_sub(96).max(terms.start)..start {
             let rows = self.rows(epoch(number)).await?;
             meters.check(&terms, number, &rows, &mut Quantities::new(&terms));

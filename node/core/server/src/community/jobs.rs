@@ -135,7 +135,7 @@ impl Job {
                 .as_ref()
                 .is_ok_and(|invoices| invoices.run.digest() == recorded);
         }
-        // Signatures are collected anew, since voters may have changed or come back.
+        // A final run is never reused: its signatures are collected again, because voters may have changed or come back.
         is_same && !is_final && self.inputs.are_current(ledger, &self.query, &finished.computed)
     }
 }

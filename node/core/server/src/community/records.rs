@@ -173,7 +173,7 @@ impl Community {
 
     /// The terms that apply to a month, and its last epoch.
     pub(crate) fn terms(&self, month: Month) -> Result<(Terms, Epoch), RunError> {
-        // A newer version's calendar must not decide whether that version applies to a billed month.
+        // For a month that is already billed, ignore terms that took effect after its run. Their calendar could move the month's end.
         let billed = self.runs.iter().find(|recorded| recorded.summary.month >= month);
         let candidates = self
             .versions()

@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn other_labels_for_the_same_energy_leave_no_gap() {
+    fn switching_to_other_labels_does_not_count_as_missing_values() {
         assert_eq!(after(BOTH, &[&[("net", 3)], &[("net", 0)]]), [true; 2]);
         assert_eq!(after(&[("day", 5)], &[&[("night", 0)], &[("day", 0)]]), [true; 2]);
         let replaced = [("old", 5), ("old", -5), ("new", 6)];

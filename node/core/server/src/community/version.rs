@@ -100,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_community_keeps_the_two_decimals_of_version_1() {
+    fn a_community_billed_under_version_1_keeps_two_currency_decimals() {
         let old = Summary {
             month: billing::Month::default(),
             secret: ledger::Digest::ZERO,

@@ -218,7 +218,7 @@ mod tests {
     use crate::testing;
 
     #[test]
-    fn who_withholds_signatures_shows_none_from_then_on() {
+    fn a_withholding_node_signs_nothing_from_the_configured_index_on() {
         let header = |index| Header {
             cluster: ClusterId::default(),
             index,
@@ -237,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_will_be_booked_is_falsified() {
+    fn only_settlements_that_the_ledger_will_accept_are_falsified() {
         let ((key, _), genesis) = (testing::key(), testing::genesis());
         let at = Timestamp::new(1_000).expect("a moment");
         let (mut ledger, cluster) = (Ledger::new(), genesis.cluster());

@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn each_byte_and_the_end_arrive_one_delay_later() {
+    async fn each_byte_and_the_end_of_the_stream_arrive_after_the_configured_delay() {
         let (mut near, mut far) = tokio::io::duplex(64);
         let (started, mut queue, mut arrivals) = (Instant::now(), DelayQueue::default(), Vec::new());
         tokio::spawn(async move {

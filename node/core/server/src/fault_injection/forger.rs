@@ -76,7 +76,7 @@ impl raft::Forger for Forger {
             (Misbehaviour::TwoLogs | Misbehaviour::DropsWrites, Body::Envelopes { envelopes }) => {
                 envelopes.retain(|envelope| !matches!(envelope.action, Action::Settle { .. }));
             }
-            // The other side's signatures would raise the alarm.
+            // Odd nodes get the forged log. Hide the even nodes' signatures from them, which would reveal the fork.
             (Misbehaviour::TwoLogs, Body::Attestations { attestations }) => {
                 attestations.retain(|attestation| !attestation.node.is_multiple_of(2));
             }

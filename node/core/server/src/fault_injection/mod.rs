@@ -137,7 +137,7 @@ impl ActiveFaults {
         let node = self.node;
         let is_open = |broken: &FaultState| broken.is_open(node, way, other);
         if self.broken.wait_for(is_open).await.is_err() {
-            // The parent is gone, and the node ends.
+            // The parent process has exited, so this node is about to stop. Keep the link closed until then.
             std::future::pending().await
         }
     }

@@ -28,7 +28,7 @@ impl<N: Network> Network for CutNetwork<N> {
     fn dial<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<BoxStream>> {
         Box::pin(async move {
             let other = self.peers.get(addr).copied();
-            // A connection takes a word from either side.
+            // Like a TCP handshake, connecting needs both directions to be open.
             self.suffered.clone().open(Direction::In, other).await;
             self.suffered.clone().open(Direction::Out, other).await;
             let stream = self.inner.dial(addr).await?;
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_sent_while_the_network_is_cut_arrives_when_it_is_mended() {
+    async fn data_sent_over_a_cut_link_arrives_when_the_link_is_restored() {
         let (breaking, broken) = watch::channel(FaultState::default());
         let mut listener = TcpNetwork.listen("127.0.0.1:0").await.expect("a free port");
         let addr = listener.local_addr();
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn whoever_dials_a_node_that_is_cut_off_hears_nothing_either() {
+    async fn a_cut_also_blocks_connections_that_the_node_has_accepted() {
         let (breaking, broken) = watch::channel(FaultState::default());
         let network = CutNetwork {
             inner: TcpNetwork,

@@ -61,7 +61,7 @@ impl ParentChannel {
         node: NodeId,
     ) -> io::Result<(ParentChannel, ActiveFaults, impl Future<Output = ()>)> {
         let socket = Blocking::from(io::stdin().as_fd().try_clone_to_owned()?);
-        // Whatever isn't one has no address.
+        // This call fails if standard input is not a socket.
         socket.local_addr()?;
         socket.set_nonblocking(true)?;
         let (read, out) = UnixStream::from_std(socket)?.into_split();
@@ -102,7 +102,7 @@ impl ParentChannel {
 
     async fn exchange(&self, request: ParentRequest) -> Option<ParentMessage> {
         let line = Arc::clone(&self.0);
-        // To the end, though nobody waits any more: the next question must not get this one's answer.
+        // A separate task finishes the exchange even if the caller is cancelled. Otherwise the next request would get this response.
         let asked = tokio::spawn(async move {
             let mut line = line.lock().await;
             line.out.write_all(&json_line(&request)).await.ok()?;
@@ -114,7 +114,7 @@ impl ParentChannel {
 
 /// Encodes a message as one line of JSON.
 pub fn json_line(what: &impl Serialize) -> Vec<u8> {
-    // Whatever is said here can be written.
+    // Serializing the messages of this channel can't fail.
     let mut line = serde_json::to_vec(what).unwrap_or_default();
     line.push(b'\n');
     line

@@ -106,7 +106,7 @@ impl Account {
         let ([requests, bytes, refused], size) = (self.levels_at(now), size as f64);
         let [request_rate, byte_rate, refused_rate] = self.rate.of_buckets();
         let for_requests = (requests + self.open_requests as f64 + 1.0) / request_rate - BURST_SECONDS;
-        // A write of any size passes eventually, and leaves a debt.
+        // Require at most half a burst, so that even an oversized write is admitted eventually. It is still charged in full.
         let needed = size.min(byte_rate * BURST_SECONDS / 2.0);
         let for_bytes = (bytes + self.open_bytes as f64 + needed) / byte_rate - BURST_SECONDS;
         let for_refused = (refused + size.min(REFUSED_BYTES) - REFUSED_BYTES) / refused_rate;
@@ -208,7 +208,7 @@ impl RateLimiter {
             return;
         }
         let stored = match outcome {
-            // Stored outcomes share their lists of seals.
+            // Count only the held assets: the list of seals is shared, so storing the outcome doesn't copy it.
             Outcome::EpochSealed { held, .. } => size_of_val(&held[..]),
             _ => outcome.to_bytes().len(),
         };
@@ -216,7 +216,7 @@ impl RateLimiter {
             (1 + stored / OUTCOME_BYTES) as f64,
             envelope.to_bytes().len() as f64,
         );
-        // A write that lost a race for the rest of a budget is not the client's mistake.
+        // Temporary refusals, as when another write took the rest of a budget, are not the client's mistake and carry no penalty.
         let is_wasted = refusal.is_some_and(|refusal| refusal.retry_after_seconds().is_none());
         let cost = [requests, bytes, if is_wasted { bytes } else { 0.0 }];
         self.charge(envelope.signer, rate, cost, ledger.now());
@@ -260,8 +260,8 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_client_that_waits_as_told_gets_its_rate_after_a_burst() {
-        // The last write is admitted before its cost has drained.
+    async fn a_client_that_honours_retry_after_gets_its_full_rate_after_a_burst() {
+        // The expected times end when the last write is admitted, not when its cost has drained from the bucket.
         for (bytes, seconds) in [(1, 40), (2_000, 190), (50_000, 4_945)] {
             let (limiter, began) = (RateLimiter::default(), Instant::now());
             for _ in 0..100 {
@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn writes_in_flight_count_until_they_end() {
+    async fn writes_in_flight_count_against_the_limit_until_they_finish() {
         for (rate, bytes, most) in [
             (SLOW, 1, 20),
             (ADMIN_RATE, 1, OPEN_REQUESTS),

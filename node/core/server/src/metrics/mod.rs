@@ -347,16 +347,16 @@ impl Metrics {
     /// The current metrics in the OpenMetrics text format.
     pub fn text(&self, backend: &dyn Backend, ready: bool) -> String {
         let health = backend.health();
-        self.look(backend, &health, ready);
+        self.update_gauges(backend, &health, ready);
         let site = self.site.lock();
         site.update(&health);
         let mut text = String::new();
-        // Writing to a string doesn't fail; a scrape without lines would be seen.
+        // Writing to a `String` can't fail.
         let _ = encode(&mut text, &self.registry);
         text
     }
 
-    fn look(&self, backend: &dyn Backend, health: &Health, ready: bool) {
+    fn update_gauges(&self, backend: &dyn Backend, health: &Health, ready: bool) {
         let status = backend.status();
         let len = |list: &[u64]| list.len() as u64;
         let gauges = &self.gauges;

@@ -28,7 +28,7 @@ pub(super) async fn check_disk(
             };
         }
         Ok(owner) if owner.is_none_or(|owner| owner.node == id) => owner,
-        // Opening the log reports damaged and foreign disks, with file and offset.
+        // A damaged disk, or another node's, is reported later when the log is opened, with the file and offset.
         _ => return Ok(()),
     };
     match record.read().await.map_err(StartError::Provenance)? {

@@ -169,7 +169,7 @@ impl Node {
         let foreign = async {
             match foreign.wait_for(Option::is_some).await {
                 Ok(message) => message.clone().unwrap_or_default(),
-                // The machine ends with the replica, whose fault says more.
+                // The channel closes when the replica stops. Let the other branch report the replica's error.
                 Err(_) => std::future::pending().await,
             }
         };
@@ -185,7 +185,7 @@ impl Node {
     /// Returns the fatal error that stopped the replica, if any.
     pub async fn shutdown(self) -> Result<(), raft::FatalError> {
         self.supervisor.stop();
-        // Without a leader they would take longer, and learn nothing more.
+        // Limit the wait for open requests: without a leader they would only run into their timeouts.
         let _ = tokio::time::timeout(SHUTDOWN_GRACE, self.http).await;
         self.gateway.replica().shutdown().await
     }

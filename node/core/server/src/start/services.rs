@@ -241,10 +241,10 @@ async fn resign_when_alarmed(replica: Replica, alarms: Alarms) {
     {
         if let Err(error) = replica.transfer_leader(None).await {
             tracing::warn!(%error, "can't hand leadership over");
-            // Each attempt tests the voters' links.
+            // Back off, because each attempt probes the links of all voters.
             tokio::time::sleep(replica.timing().election_max).await;
         }
-        // The role may lag behind the transfer; asking again at once would only spin.
+        // The status may still show this node as the leader just after a transfer, so pause to avoid a busy loop.
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
 }

@@ -123,10 +123,10 @@ impl Account {
         let flow = if comes_in { mix.energy } else { -mix.energy };
         if by != asset {
             match (line.subject, comes_in) {
-                // Others' contracts and fills always count in what came in.
+                // Contracts and fills that other assets booked are netted in the inflow, whichever way they run.
                 (Subject::Contract(_) | Subject::Market, true) => self.got += mix,
                 (Subject::Contract(_) | Subject::Market, false) => self.got -= mix,
-                // These undo another flow.
+                // Counter-bookings and netted residuals reverse an earlier flow, so they reduce the opposite direction's total.
                 (Subject::Counter(_) | Subject::Residual { net: true }, true) => self.gave -= mix,
                 (Subject::Counter(_) | Subject::Residual { net: true }, false) => self.got -= mix,
                 (_, true) => self.got += mix,

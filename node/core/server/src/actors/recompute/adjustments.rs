@@ -73,7 +73,7 @@ impl ShadowLedger {
                 let Subject::Metered(_) = line.subject else {
                     continue;
                 };
-                // Where its upstream is no longer that of the epoch, it moves.
+                // Metered energy belongs on the line to the upstream that now applies to the epoch, even if it was booked with another.
                 let [from, to] = match line.from == asset {
                     true => [asset, upstream_to],
                     false => [upstream_from, asset],

@@ -30,7 +30,7 @@ pub(crate) struct Allocation {
 impl Allocation {
     /// A contract's delivery; zero if the contract isn't valid.
     pub(crate) fn get(&self, age: u32) -> Delivered {
-        // Mostly all are valid.
+        // Usually all contracts are valid, and then a contract's age is its index. Otherwise search for it.
         let place = match self.ages.get(age as usize) {
             Some(known) if *known == age => Some(age as usize),
             _ => self.ages.binary_search(&age).ok(),
@@ -236,7 +236,7 @@ impl AllocationCache {
         for asset in all_terms.with_upstreams() {
             columns.place(asset);
         }
-        // With everything above them.
+        // Add each asset's upstreams. `place` appends new assets to the list, so the loop reaches all ancestors.
         let mut place = 0;
         while let Some(asset) = columns.assets.get(place).copied() {
             let [from, to] = Rules::Two

@@ -41,7 +41,7 @@ impl AssetNumbers {
         let number = if is_expected {
             self.expected
         } else if !self.names.is_empty() && self.name(ROOT_NUM) == name {
-            // The root alternates with the meters in restored statements, and must not interrupt their order.
+            // Leave `expected` unchanged: in restored statements the root alternates with the meters, which come in order.
             return ROOT_NUM;
         } else {
             self.look_up(name)

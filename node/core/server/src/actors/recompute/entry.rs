@@ -140,7 +140,7 @@ impl ShadowLedger {
                     sealed.entry(self.seal(cursor, claim)?);
                 }
                 self.check_nothing_omitted(*epoch, under.as_ref(), &sealed, cursor.next())?;
-                // The ledger has no book of an empty epoch, so it would never be archived and forgotten.
+                // Drop an empty book. The ledger has none for this epoch, so no eviction would ever remove it.
                 if self.books.get(epoch).is_some_and(|book| book.is_empty()) {
                     self.books.remove(epoch);
                 } else if let Some(book) = self.books.get_mut(epoch) {

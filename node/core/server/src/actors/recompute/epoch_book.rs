@@ -87,7 +87,7 @@ impl Journal {
     fn of(number: Option<u32>) -> Journal {
         let mut journal = Journal::default();
         if let Some(number) = number {
-            // One number is no long list.
+            // The callbacks are only used for long lists, so they can be empty for the first statement.
             journal.open.0.push(number, |_| {}, |_| Tally::default());
         }
         journal
@@ -144,7 +144,7 @@ impl EpochBook {
         if let Some(known) = self.label_numbers.get(label) {
             return *known;
         }
-        // Labels of 2^30 statements at most.
+        // This can't overflow: an epoch has fewer than 2^30 statements, and no more labels than that.
         let number = u32::try_from(count).unwrap_or(u32::MAX);
         self.statements.labels.push(label.clone());
         if number > 0 {
@@ -336,7 +336,7 @@ mod tests {
     /// Incremental hashing gives the same frontier and balance as hashing at once, for any journal length and whenever the hashes of the
     /// last seal arrive.
     #[test]
-    fn a_journal_is_hashed_as_it_grows_like_all_at_once() {
+    fn incremental_hashing_of_a_journal_equals_hashing_it_at_once() {
         let mut names = AssetNumbers::default();
         let [street, meter] = ["street", "meter"].map(|name| names.number(&name.try_into().expect("a name")));
         let mut book = EpochBook::default();

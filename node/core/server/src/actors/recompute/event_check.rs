@@ -18,14 +18,14 @@ pub(super) fn contradiction(entry: &Entry, applied: &Applied) -> Option<String> 
         ));
     }
     for (Envelope { action, signer, .. }, _) in accepted(entry, applied) {
-        // A batch emits the events of its items, and none of its own. So do a proposal and a confirmation.
+        // A batch emits the events of its items, and a contract's proposal or confirmation those of its effect, so expand them first.
         let items: Vec<Action> = action.items().chain(action.contract_effect()).collect();
         let actions = items.iter().chain([action]);
         for (action, place) in actions.flat_map(|action| (0..event_count(action)).map(move |n| (action, n))) {
             let matches = claimed
                 .next_if(|event| describes(action, place, signer, event))
                 .is_some();
-            // Nothing is said of what was so already.
+            // Adding a known roster or adopting the rules in force changes nothing, so these actions may emit no event.
             if !matches && !matches!(action, Action::AddRoster { .. } | Action::AdoptRules { .. }) {
                 let claimed = claimed.peek();
                 return Some(format!("the ledger accepted {action:?}, but emitted {claimed:?}"));
@@ -144,7 +144,7 @@ pub(super) fn describes(action: &Action, place: usize, signer: &PublicKey, event
             },
             Event::ContractSet { contract } | Event::ContractSetFrom { contract, .. },
         ) => {
-            // Under rules 2 one that doesn't say from when on it is valid is given that.
+            // From rules 2 on, the ledger fills in a missing `valid_from`, so take it from the event.
             let given = match event {
                 Event::ContractSetFrom { valid_from, .. } => terms.valid_from.or(Some(*valid_from)),
                 _ => terms.valid_from,
@@ -320,7 +320,7 @@ mod tests {
                 asset: asset("pv"),
                 contracts: vec![id("b"), id("a")],
             },
-            // As the merit order left it, but for its status.
+            // This changes only the status; the contract keeps the priority that the merit order gave it.
             Action::ChangeContract {
                 contract: id("b"),
                 change: Change::Suspend,
@@ -360,7 +360,7 @@ mod tests {
             sign_envelope(&key, cluster, nonce, life, action)
         });
         let mut envelopes: Vec<_> = envelopes.collect();
-        // A retry agrees on nothing more.
+        // Repeat one envelope: a retry must emit no further events.
         envelopes.extend_from_within(1..2);
         let entry = entry(Body::Envelopes { envelopes });
         let applied = ledger.apply(2, &entry);
@@ -376,7 +376,7 @@ mod tests {
             }],
             Event::ContractSet { contract } => {
                 let mut all = vec![contract.clone()];
-                // What changes in one thing only stays as it was in all others: that is the memory's to watch.
+                // Alter only fields that the action sets. The shadow ledger, not this check, verifies that the others stay unchanged.
                 let is_new = contract.status == Status::Active && contract.priority == 3;
                 match contract.status {
                     Status::Suspended if contract.priority != 2 => all[0].status = Status::Active,
@@ -418,7 +418,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_log_has_is_believed_and_nothing_else() {
+    fn events_are_accepted_only_if_they_match_the_logged_actions() {
         let (entry, applied) = applied();
         let of = |events: &[Event]| {
             let applied = Applied {

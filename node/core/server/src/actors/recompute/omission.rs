@@ -37,7 +37,8 @@ impl ShadowLedger {
             }
         }
         if deal.is_some() {
-            // Under rules 2 an asset is also due if its lines differ from their targets. Those of an asset that was just sealed don't.
+            // From rules 2 on, an asset without open statements is also due if its bookings differ from the allocation. So check all that
+            // this entry didn't seal.
             let without_journal = self.terms.owners().filter(|owner| book.past(*owner).is_none());
             let others = book.assets().chain(without_journal);
             suspects.extend(others.filter(|asset| !sealed.contains(*asset) && !book.has_open(*asset)));
@@ -46,7 +47,7 @@ impl ShadowLedger {
             if waiting.contains(asset) || !scope.contains(asset, &self.terms) {
                 continue;
             }
-            // Both fail if approvals are missing or a figure is out of range.
+            // Drafting fails if approvals are missing or a figure is out of range. The ledger was then right not to seal the asset.
             let can_be_sealed = match &deal {
                 Some(deal) => matches!(self.draft_v2(deal, asset, epoch), Ok(Some(_))),
                 None => self.draft_v1(asset, epoch, next).is_ok(),

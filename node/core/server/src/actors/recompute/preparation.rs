@@ -13,7 +13,8 @@ impl ShadowLedger {
         if self.in_force < Rules::Two || contracts == 0 {
             return;
         }
-        // Terms may change again and again, so choosing an epoch must be paid for by values.
+        // Selecting an epoch takes time in proportion to the contracts and assets, and each change of terms undoes it. To amortize that
+        // cost, do it only after enough new values.
         let is_paid = self
             .allocations
             .pay(contracts.max(self.names.all().len()).div_ceil(2));
@@ -34,7 +35,7 @@ impl ShadowLedger {
             book.map_or(0, |(_, book)| book.statements.numbers().len())
         });
         let accounts = self.books.get(&epoch).and_then(|book| book.accounts.as_ref());
-        // Sealing meets the same error, and reports it.
+        // An error can be ignored here, because sealing the epoch hits it again and reports it.
         let is_selected = self
             .allocations
             .select(epoch, self.in_force, &self.terms, &self.markets, accounts)

@@ -42,7 +42,7 @@ impl ShadowLedger {
     ) -> Result<(), String> {
         let number = self.names.number(meter);
         let known = self.readings.get(&number).copied();
-        // Of a reading that changed nothing it says nothing, and the next one may be of another.
+        // A reading that changes nothing emits no event, so consume the next event only if it belongs to this reading.
         let is_asked = |event: &&Event| match event {
             Event::Read {
                 meter: of, reading, ..

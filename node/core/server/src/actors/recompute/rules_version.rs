@@ -26,7 +26,7 @@ impl Rules {
         match number {
             1 => Some(Rules::One),
             2 => Some(Rules::Two),
-            // Rules 4 seal like rules 3, given the markets' fills.
+            // Rules 4 only add the markets' fills as an input, and otherwise seal like rules 3.
             3 | 4 => Some(Rules::Three),
             _ => None,
         }
@@ -46,7 +46,7 @@ impl Rules {
         let fed = links.to.is_some() == (consumption >= 0);
         match self {
             Rules::One => {
-                // A meter has one upstream, whichever way it flows.
+                // Under rules 1, a meter has the same upstream for both directions.
                 let upstream = links.to.or(links.from).unwrap_or(ROOT_NUM);
                 (if fed { MeterSide::From } else { MeterSide::To }, upstream)
             }

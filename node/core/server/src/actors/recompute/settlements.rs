@@ -68,7 +68,7 @@ impl ShadowLedger {
             sums_of(batch),
         );
         match cursor.claimed.next() {
-            // Checked now, because a difference between the journals would otherwise appear only when they are sealed.
+            // Compare the batch's sums now; otherwise a wrong booking would be noticed only when the epoch is sealed.
             Some(Event::RosterBooked {
                 epoch,
                 first,

@@ -314,7 +314,7 @@ impl ShadowLedger {
             && let Some(change) = change(statement, book, &mut self.names, &self.terms)
             && let Some(accounts) = &mut book.accounts
         {
-            // As the line runs.
+            // A reversal runs against the direction of its account line, so swap the two sides' flags.
             let open = if statement.back { [open[1], open[0]] } else { open };
             accounts.add(&change, open);
             self.allocations.changed(epoch, &change);
@@ -333,7 +333,7 @@ impl ShadowLedger {
             }),
         };
         let book = self.book_of(image.epoch);
-        // Sealed parts come first, so its accounts are empty yet.
+        // The first restored seal shows the epoch's rules. Seals are restored before statements, so the accounts start empty.
         if book.rules.is_none() {
             book.rules = Some(seal.standing.map_or(Rules::One, |_| Rules::Two));
             book.accounts = seal.standing.map(|_| Accounts::default());

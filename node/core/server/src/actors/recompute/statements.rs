@@ -43,7 +43,7 @@ impl KindTag {
     const NUMBERS: u32 = 1 << Self::BITS;
 
     fn new(kind: u32, number: usize) -> KindTag {
-        // 2^30 statements of one epoch would take 40 GB.
+        // The number fits into 30 bits: 2^30 statements in one epoch would take 40 GB.
         let number = u32::try_from(number)
             .ok()
             .filter(|number| *number < Self::NUMBERS);

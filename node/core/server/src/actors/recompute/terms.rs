@@ -113,7 +113,7 @@ impl ContractState {
         (self.contract.status, self.contract.priority) = (status, priority);
         self.priority = ByEpoch::always(priority);
         (self.status, self.end) = match status {
-            // Should its end ever be moved, it isn't served before that either.
+            // Mark a cancelled contract as suspended too, so that it delivers nothing even if its end is moved later.
             Status::Cancelled => (ByEpoch::always(Status::Suspended), Some(Epoch::default())),
             _ => (ByEpoch::always(status), None),
         };

@@ -63,7 +63,7 @@ impl ShadowLedger {
             made.extend(self.adjustment(meter, epoch, &line, has, should)?);
         }
         if known.is_empty() && should == EnergyCo2::default() {
-            // That a meter reports nothing is information.
+            // Book a first total of zero too, so that it can be distinguished from a missing value.
             made.push(self.made(meter, epoch, &line, should)?);
         }
         for made in made {
@@ -84,7 +84,7 @@ impl ShadowLedger {
     fn book_made(&mut self, Adjustment { statement, change }: &Adjustment) {
         let (epoch, line) = (statement.epoch, change.line);
         if let Subject::Metered(label) = line.subject {
-            // These are kept as settlements are.
+            // Adjustments of metered values are stored like settlements: as compact rows, unless they are reversals.
             if statement.back {
                 return self.enter(statement, [true; 2]);
             }
@@ -143,7 +143,7 @@ impl ShadowLedger {
             }
             let approvals = self.books.get(&epoch).map(|book| book.approvals(owner));
             let approved = self.terms.counting(owner, &approvals.unwrap_or_default());
-            // What is out of range is held when it is closed.
+            // If a figure is out of range, book nothing here; the asset is held when its turn comes to be sealed.
             let valid = match part {
                 Part::Fill => Ages::new(),
                 _ => self.merit_order(owner, epoch),
@@ -234,7 +234,7 @@ impl ShadowLedger {
             root: Digest::ZERO,
             upstream_from,
             upstream_to,
-            // Its own adjustments change none of these three.
+            // The asset's own adjustments don't affect the residual, position and standing, so these come straight from its account.
             residual: energy(account.open.residual)?,
             position: energy(account.open.residual + account.open.own)?,
             standing: Some(energy(account.figures(asset).standing())?),

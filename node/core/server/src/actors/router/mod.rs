@@ -24,7 +24,7 @@ use crate::runtime::feed::{ApplyEvent, Backlog, RestorePoint};
 const RESTORED_AT_ONCE: usize = 8192;
 
 /// The maximum number of restarts after the actor fails.
-const DEATHS: u32 = 3;
+const MAX_RESTARTS: u32 = 3;
 
 /// The task that routes applied entries to the actors.
 pub(crate) struct Router {
@@ -67,7 +67,7 @@ impl Router {
     /// Runs until the state machine is gone. Must run on a `LocalSet`: it starts actors.
     pub(crate) async fn run(mut self, mut feed: mpsc::UnboundedReceiver<ApplyEvent>) {
         self.backlog.resumed().await;
-        let mut deaths = 0;
+        let mut crashes = 0;
         while let Some(event) = feed.recv().await {
             let bytes = event.bytes();
             let done = match event {
@@ -88,13 +88,13 @@ impl Router {
             };
             self.backlog.done(bytes);
             if let Err(Gone) = done {
-                deaths += 1;
-                if deaths > DEATHS {
+                crashes += 1;
+                if crashes > MAX_RESTARTS {
                     return;
                 }
                 tracing::error!("balancing actor stopped; restarting it from the ledger's journals");
                 let origin = RestorePoint::of(&self.ledger.read());
-                // A second failure in a row would show at the next entry again.
+                // If the restart fails too, the next entry detects that and tries again.
                 let _ = self.begin(origin).await;
             }
         }

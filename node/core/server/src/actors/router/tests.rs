@@ -31,7 +31,7 @@ fn settlement(of: u8, energy: i64) -> Settlement {
 
 /// A failed actor loses its state, so all actors restart. Only the block that reveals the failure is left to other nodes.
 #[tokio::test]
-async fn a_node_verifies_on_after_an_actor_has_failed() {
+async fn verification_resumes_after_the_balancing_actor_crashes() {
     let verifying = async {
         let ((key, _), genesis) = (testing::key(), testing::genesis());
         let cluster = genesis.cluster();
@@ -75,12 +75,12 @@ async fn a_node_verifies_on_after_an_actor_has_failed() {
             assert_eq!(verified.recv().await.map(|header| header.index), Some(round + 3));
             backlog.add(ApplyEvent::Death.bytes());
             assert!(feed.send(ApplyEvent::Death).is_ok(), "the actors are there");
-            // Noticed by this one.
+            // The router detects the crash when it forwards this entry.
             let settlements = vec![settlement(of, 7)];
             act(round + 4, Action::Settle { settlements }).await;
         }
         assert_eq!(alarms.list(), vec![]);
-        // That it goes on so is no accident.
+        // One more crash exceeds the restart limit, which raises an alarm.
         backlog.add(ApplyEvent::Death.bytes());
         assert!(feed.send(ApplyEvent::Death).is_ok(), "the actors are there");
         let settlements = vec![settlement(0, 9)];
@@ -154,7 +154,7 @@ async fn seal_large_epochs(rules: u32, actors: usize) {
 
     send(ApplyEvent::HasherDeath).await;
     seal(3).await;
-    // That block is left to other nodes. The router has taken its restore point once it has handled another event.
+    // This node skips the block that revealed the crash. Send another event, to wait until the router has restarted the actors.
     send(ApplyEvent::Applied {
         entry: Arc::new(Entry {
             at: Timestamp::ZERO,
@@ -196,6 +196,6 @@ async fn several_actors_verify_large_blocks_on_one_thread() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn several_actors_verify_large_blocks_on_their_own_arbiters() {
+async fn several_actors_verify_large_blocks_on_separate_threads() {
     with_all_teams().await;
 }

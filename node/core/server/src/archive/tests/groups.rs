@@ -165,13 +165,13 @@ async fn the_memory_limit_ends_a_group_early() {
         keep_seals: 5,
         ..Archiving::default()
     });
-    // Two seals each.
+    // Each epoch has two seals, so three epochs exceed the limit.
     node.live(1..8).await;
     assert_eq!(node.layout(), ["1-3", "4-6"]);
 }
 
 #[tokio::test]
-async fn room_is_made_for_a_large_epoch_before_it_is_sealed() {
+async fn older_epochs_are_archived_before_a_large_epoch_is_sealed() {
     let mut node = Node::new(Archiving {
         keep_seals: 10_000,
         ..Archiving::default()
@@ -183,7 +183,7 @@ async fn room_is_made_for_a_large_epoch_before_it_is_sealed() {
         node.archive().await;
         assert_eq!(archived(&node), expected);
     }
-    // A value for a later epoch doesn't hide it.
+    // The large epoch still counts when a later epoch has a value too.
     node.act(vec![settle("pv", 1, 5), seal(1), settle("pv", 3, 5)])
         .await;
     let policy = node.archive.limits.policy();
@@ -192,7 +192,7 @@ async fn room_is_made_for_a_large_epoch_before_it_is_sealed() {
 }
 
 #[tokio::test]
-async fn the_size_bound_ends_a_group_and_large_epochs_stay_alone() {
+async fn the_size_limit_ends_a_group_and_large_epochs_are_not_grouped() {
     let mut node = Node::new(Archiving::default());
     for (at, statements) in [(1, 90_000), (2, 90_000), (3, 130_000), (4, 1)] {
         let Action::Settle { settlements } = settle("pv", at, 1) else {
@@ -215,7 +215,7 @@ async fn the_size_bound_ends_a_group_and_large_epochs_stay_alone() {
 }
 
 #[tokio::test]
-async fn a_late_value_adds_its_rows_and_leaves_the_group_alone() {
+async fn a_late_value_goes_into_a_supplement_and_leaves_the_groups_files_unchanged() {
     let mut node = Node::small();
     let mut plain = Node::new(Archiving::default());
     node.live(4..13).await;
@@ -229,7 +229,7 @@ async fn a_late_value_adds_its_rows_and_leaves_the_group_alone() {
 
     for node in [&mut node, &mut plain] {
         node.act(vec![settle("pv", 5, 11), settle("new", 5, 3)]).await;
-        // The snapshot has the epoch in memory, and must remember that its group has most of it.
+        // Restart while the epoch is in memory. The snapshot must record which of its rows the group's files already have.
         node.restart();
         node.act(vec![seal(5)]).await;
         node.archive().await;
@@ -258,7 +258,7 @@ async fn a_late_value_adds_its_rows_and_leaves_the_group_alone() {
         plain.archive.ledger.read().exchanged(epoch(5), &asset("pv"))
     );
     assert_ne!(after, before);
-    // Tools read whole files.
+    // The public `decode` takes a group's whole files, and must find each epoch in them.
     for at in [4, 5, 7].map(epoch) {
         let ledger = node.archive.ledger.read();
         let files = ledger.uncached_files(at).expect("it is archived");
@@ -282,7 +282,7 @@ async fn a_late_value_adds_its_rows_and_leaves_the_group_alone() {
 }
 
 #[tokio::test]
-async fn an_epoch_that_was_loaded_for_nothing_gets_no_supplement() {
+async fn an_epoch_that_was_loaded_but_not_changed_gets_no_supplement() {
     let mut node = Node::small();
     node.live(4..13).await;
     node.archive.load([epoch(5)].into()).await.expect("a disk");
@@ -374,7 +374,7 @@ async fn files_pass_their_check_only_with_the_epochs_that_the_ledger_recorded() 
 }
 
 #[test]
-fn a_file_is_refused_for_a_column_that_only_other_tools_read() {
+fn a_file_with_wrong_names_is_refused_although_the_node_reads_only_the_numbers() {
     let mut ledger = super::story().ledger;
     let lent = super::lent(&ledger, 7);
     // The numbers are right, but the names of assets and contracts are missing.

@@ -211,7 +211,7 @@ fn lent(ledger: &Ledger, at: u64) -> ledger::state::archive::ArchivedEpoch {
 }
 
 #[test]
-fn what_goes_into_files_comes_out_again() {
+fn an_epoch_round_trips_through_its_archive_files() {
     let Solo { mut ledger, .. } = story();
     let whole = ledger.snapshot();
     assert_eq!(ledger.evictable(&EAGER), Some(epoch(7)));
@@ -265,7 +265,7 @@ fn long(figure: impl TryInto<i64>) -> Field {
 }
 
 #[test]
-fn the_files_say_in_words_what_the_ledger_says() {
+fn the_parquet_columns_have_the_ledgers_names_and_figures() {
     let Solo { ledger, .. } = story();
     let all = |id: &str| {
         let journal = ledger.journal(&asset(id), epoch(7)).expect("a journal");
@@ -360,7 +360,7 @@ fn the_files_say_in_words_what_the_ledger_says() {
 }
 
 #[test]
-fn what_was_taken_back_does_not_count_as_delivered() {
+fn reversed_energy_does_not_count_as_delivered_in_the_files() {
     let mut solo = Solo::new();
     let rules = ledger::state::rules_version::NEWEST;
     solo.act_as(&key(1), vec![Action::KnowRules { node: 1, rules }]);
@@ -424,7 +424,7 @@ fn archive_of(
     mut ledger: Ledger,
     directory: &std::path::Path,
 ) -> (Archive, mpsc::UnboundedReceiver<crate::runtime::feed::ApplyEvent>) {
-    // One epoch at a time.
+    // This policy archives each epoch separately instead of in groups.
     ledger.plan_archive(&EAGER);
     let cluster = ledger.cluster();
     let (fed, feed) = mpsc::unbounded_channel();
@@ -473,7 +473,7 @@ fn applied(archive: &Archive, ledger: &mut Ledger) -> bool {
 }
 
 #[tokio::test]
-async fn an_epoch_is_archived_when_a_newer_one_begins_though_nothing_is_sealed() {
+async fn a_value_for_a_new_epoch_triggers_archiving_without_a_new_seal() {
     let directory = tempfile::tempdir().expect("a directory");
     let mut solo = story();
     let (mut archive, _feed) = archive_of(Ledger::new(), directory.path());
@@ -491,7 +491,7 @@ async fn an_epoch_is_archived_when_a_newer_one_begins_though_nothing_is_sealed()
 }
 
 #[tokio::test]
-async fn an_epoch_that_came_back_for_nothing_leaves_again() {
+async fn an_epoch_that_was_loaded_but_not_changed_is_evicted_again() {
     let directory = place();
     let (_ready_at, ready) = watch::channel(Some(0));
     let (archive, _feed) = archive_of(story().ledger, directory.path());
@@ -527,7 +527,7 @@ async fn an_entry_that_needs_a_damaged_epoch_is_not_applied() {
 }
 
 #[tokio::test]
-async fn entries_wait_until_enough_has_left_memory() {
+async fn entries_wait_until_the_archiver_has_freed_enough_memory() {
     let directory = place();
     let (_ready_at, ready) = watch::channel(Some(0));
     let (archive, _feed) = archive_of(story().ledger, directory.path());
@@ -553,9 +553,9 @@ async fn entries_wait_until_enough_has_left_memory() {
 }
 
 #[tokio::test]
-async fn nobody_waits_for_an_archivist_that_has_ended() {
+async fn entries_do_not_wait_for_an_archiver_that_has_failed() {
     let directory = tempfile::tempdir().expect("a directory");
-    // There is no place for its files.
+    // The directory `archive` is missing, so the archiver's first write fails.
     let (_ready_at, ready) = watch::channel(Some(0));
     let (archive, _feed) = archive_of(story().ledger, directory.path());
     archive.applied(&mut archive.ledger.write(), true);
@@ -566,7 +566,7 @@ async fn nobody_waits_for_an_archivist_that_has_ended() {
 }
 
 #[test]
-fn archiving_gives_way_until_it_is_late_and_while_a_node_starts_until_memory_is_full() {
+fn archiving_has_low_priority_until_it_lags_or_during_startup_until_memory_is_full() {
     let directory = tempfile::tempdir().expect("a directory");
     let (mut archive, _feed) = archive_of(story().ledger, directory.path());
     let MemoryUsage { seals, .. } = archive.ledger.read().memory_usage();
@@ -575,7 +575,7 @@ fn archiving_gives_way_until_it_is_late_and_while_a_node_starts_until_memory_is_
         archive.limits.most_seals = most_seals;
         archive.next(ready).map(|(_, pace)| pace)
     };
-    // Late from a quarter of the most on, of which as many are held.
+    // Archiving lags once more than a quarter of `most_seals` is in memory.
     assert_eq!(pace(4 * seals, &ready), Some(Priority::Behind));
     assert_eq!(pace(4 * seals - 4, &ready), Some(Priority::Beside));
     assert_eq!(pace(4 * seals - 4, &starting), Some(Priority::Behind));
@@ -584,7 +584,7 @@ fn archiving_gives_way_until_it_is_late_and_while_a_node_starts_until_memory_is_
 
 /// Names are looked up a thousand at a time, and these files have two row groups.
 #[test]
-fn each_of_thousands_of_meters_has_its_own_name() {
+fn names_are_archived_correctly_for_thousands_of_meters() {
     let mut solo = Solo::new();
     let meters: Vec<String> = (0..17_000).map(|n| format!("m{n}")).collect();
     solo.act(vec![settle_many(0..17_000, 7), seal(7)]);
@@ -609,7 +609,7 @@ fn each_of_thousands_of_meters_has_its_own_name() {
 }
 
 #[tokio::test]
-async fn those_who_want_the_same_epoch_wait_for_one_load() {
+async fn concurrent_readers_of_an_epoch_share_one_load() {
     let directory = place();
     let (archive, _feed) = archived(directory.path()).await;
     for shown in futures::future::join_all((0..9).map(|_| archive.show(epoch(7)))).await {
@@ -619,7 +619,7 @@ async fn those_who_want_the_same_epoch_wait_for_one_load() {
 }
 
 #[tokio::test]
-async fn what_an_asset_exchanged_is_read_alone_and_is_the_same() {
+async fn an_assets_exchanged_energy_is_read_without_loading_the_whole_epoch() {
     let directory = place();
     let (archive, _feed) = archived(directory.path()).await;
     for at in [7, 8] {
@@ -630,7 +630,7 @@ async fn what_an_asset_exchanged_is_read_alone_and_is_the_same() {
                 .collect()
         };
         let mut found = Vec::new();
-        // The second time it is remembered.
+        // Query each asset twice; the second result comes from the cache.
         for asset in assets.iter().chain(&assets) {
             found.push(archive.exchanged(epoch(at), asset).await.expect("a whole file"));
         }
@@ -647,7 +647,7 @@ async fn what_an_asset_exchanged_is_read_alone_and_is_the_same() {
 }
 
 #[tokio::test]
-async fn an_epoch_that_was_read_makes_way_for_the_next_if_no_more_may_stay() {
+async fn reading_an_epoch_evicts_the_previous_one_from_a_full_cache() {
     let directory = place();
     let (archive, _feed) = archived(directory.path()).await;
     for at in [7, 8] {

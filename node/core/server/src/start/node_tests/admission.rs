@@ -78,7 +78,7 @@ async fn send(node: &Node, envelope: &Envelope) -> (&'static str, bool) {
 }
 
 #[tokio::test]
-async fn a_reader_gets_nothing_into_the_log_and_a_stale_node_refuses_nothing_wrongly() {
+async fn unauthorized_writes_stay_out_of_the_log_and_a_lagging_node_refuses_no_valid_write() {
     on_local_set(async {
         let (three, [one, two, last]) = start(3).await;
         for (action, code) in [
@@ -113,7 +113,7 @@ async fn a_reader_gets_nothing_into_the_log_and_a_stale_node_refuses_nothing_wro
 }
 
 #[tokio::test]
-async fn a_rate_holds_on_all_nodes_for_one_key_until_the_admins_raise_it() {
+async fn a_keys_rate_limit_applies_on_all_nodes_until_the_admins_raise_it() {
     on_local_set(async {
         let (_three, nodes) = start(4).await;
         let [one, two, _] = &nodes;
@@ -143,11 +143,11 @@ async fn a_full_budget_is_temporary_if_the_cluster_file_turns_on_sealing() {
     on_local_set(async {
         let (_three, nodes) = start_with(4, "[seal]\nauto = true\n").await;
         let one = &nodes[0];
-        // Room for one open epoch.
+        // This memory budget is enough for only one open epoch.
         act(one, set_limit(Limit::MemoryBytes, 5_000)).await;
         let [first, second, third] = [1u8, 2, 3].map(|n| sign(one, METERING, n, settle("flat", n.into(), 5)));
         assert_eq!(send(one, &first).await.0, "ok");
-        // The scheduler may have been faster.
+        // The write is accepted if the scheduler has already sealed the first epoch.
         assert!(matches!(send(one, &second).await.0, "budget_busy" | "ok"));
         reached("a seal", || !one.gateway().query().has_unsealed(epoch(1))).await;
         assert_eq!(send(one, &second).await.0, "ok");
@@ -163,7 +163,7 @@ async fn the_budget_for_outcomes_drains_while_the_log_is_idle() {
     on_local_set(async {
         let (_three, nodes) = start(4).await;
         let one = &nodes[0];
-        // Two outcomes fill it for a second.
+        // Two stored outcomes use up this budget for one second.
         act(one, set_limit(Limit::OutcomeBytes, 1024)).await;
         for (nonce, wait) in [(1, 0), (2, 0), (3, 2)] {
             tokio::time::sleep(Duration::from_secs(wait)).await;

@@ -44,7 +44,7 @@ async fn a_member_that_is_down_blocks_batches_only_if_it_was_never_seen() {
         let nodes = [three.start(1, None).await, three.start(2, None).await];
         act(&nodes[0], batch(["c", "pv"])).await;
         act(&nodes[1], batch(["pv", "d"])).await;
-        // The actors have followed the batches: they compute the same seals.
+        // A certificate shows that the actors processed the batches too, and computed the same seals.
         act(&nodes[0], settle("pv", 7, 5)).await;
         let (epoch, under) = (epoch(7), None);
         act(&nodes[0], Action::SealEpoch { epoch, under }).await;

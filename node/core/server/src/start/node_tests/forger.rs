@@ -13,7 +13,7 @@ use crate::gateway::{Backend as _, sign_envelope};
 use crate::start::{Home, Node};
 
 #[tokio::test]
-async fn a_file_protects_a_node_that_missed_the_adoption_and_reaches_only_the_forger() {
+async fn the_certified_only_file_makes_a_node_under_old_rules_refuse_an_uncertified_snapshot() {
     on_local_set(async {
         let three = Three::new("");
         let forges = ByzantineConfig {

@@ -26,11 +26,11 @@ async fn two_of(three: &Three) -> (Node, Node, Envelope) {
 }
 
 #[tokio::test]
-async fn the_leader_checks_what_an_older_build_forwards() {
+async fn the_leader_checks_a_removal_that_an_older_build_forwards() {
     on_local_set(async {
         let three = Three::new("");
         let (leader, follower, removal) = two_of(&three).await;
-        // As released: version 1, `Propose`, one envelope, no attestations.
+        // Encode the request as older releases do: version 1, `Propose`, one envelope, no attestations.
         let supervisor = (0u8, vec![Bytes::from(removal.to_bytes())], Vec::<Bytes>::new());
         let request = postcard::to_extend(&supervisor, vec![1]).expect("bytes");
         let to = leader.gateway().status().node;
@@ -38,7 +38,7 @@ async fn the_leader_checks_what_an_older_build_forwards() {
             .gateway()
             .replica()
             .call(to, request.into(), Duration::from_secs(30));
-        // `Busy`, or `NotLeader` on a loaded machine: certainly not proposed.
+        // Expect `Busy`, or `NotLeader` on a loaded machine. Both mean that nothing was proposed.
         let answer = answer.await.expect("an answer");
         assert!(matches!(answer[..], [1, 2 | 3]), "{answer:?}");
         act(&leader, settle("pv", 7, 5)).await;
@@ -49,7 +49,7 @@ async fn the_leader_checks_what_an_older_build_forwards() {
 }
 
 #[tokio::test]
-async fn a_harmful_removal_that_is_in_the_log_waits_until_it_is_harmless() {
+async fn a_logged_removal_is_deferred_while_it_would_leave_no_live_majority() {
     on_local_set(async {
         let three = Three::new("");
         let (leader, follower, removal) = two_of(&three).await;
@@ -64,7 +64,7 @@ async fn a_harmful_removal_that_is_in_the_log_waits_until_it_is_harmless() {
             .propose(vec![entry.encode().into()])
             .await
             .expect("it leads")[0];
-        // Beside the nodes' own few entries, only roll calls are written.
+        // The leader writes entries (roll calls) to see which voters respond. Little else is written, so wait for the log to grow.
         reached("some roll calls", || replica.status().applied >= Some(index + 4)).await;
         act(&leader, settle("pv", 7, 5)).await;
         assert_eq!(leader.gateway().status().configs, [[1, 2, 3].into()]);
@@ -76,7 +76,7 @@ async fn a_harmful_removal_that_is_in_the_log_waits_until_it_is_harmless() {
 }
 
 #[tokio::test]
-async fn simultaneous_removals_at_leader_and_follower_are_both_told_why_not() {
+async fn simultaneous_unsafe_removals_at_leader_and_follower_are_both_refused_with_the_reason() {
     on_local_set(async {
         let three = Three::new("");
         let (leader, follower, _) = two_of(&three).await;

@@ -75,7 +75,7 @@ fn cluster() -> Three {
 }
 
 #[tokio::test]
-async fn a_write_stays_in_doubt_when_its_retries_find_no_leader() {
+async fn a_writes_outcome_stays_unknown_when_its_retries_find_no_leader() {
     on_local_set(async {
         let three = cluster();
         let is_write = |request: &Request| matches!(request, Request::Propose { envelopes, .. } if !envelopes.is_empty());

@@ -58,7 +58,7 @@ async fn three_nodes_certify_what_their_actors_recomputed() {
 
 /// Sealing a large epoch locks the ledger for seconds.
 #[tokio::test]
-async fn how_a_node_is_and_what_time_it_is_can_be_asked_while_the_ledger_is_held() {
+async fn health_status_and_metrics_respond_while_the_ledger_is_locked() {
     on_local_set(async {
         let three = Three::new("");
         let nodes = [three.start(1, None).await, three.start(2, None).await];
@@ -96,7 +96,7 @@ async fn how_a_node_is_and_what_time_it_is_can_be_asked_while_the_ledger_is_held
 }
 
 #[tokio::test]
-async fn a_node_that_no_majority_answers_says_so_and_names_no_leader() {
+async fn a_node_without_a_majority_reports_that_and_names_no_leader() {
     on_local_set(async {
         let three = Three::new("");
         for leads in [true, false] {
@@ -115,7 +115,7 @@ async fn a_node_that_no_majority_answers_says_so_and_names_no_leader() {
             .await;
             let left = nodes.remove(nodes.iter().position(is_left).expect("there is one"));
             for node in nodes {
-                // It ends at once, and hands nothing over.
+                // A disk fault stops the node at once, without a leadership transfer.
                 node.gateway()
                     .replica()
                     .disk_failed(&std::io::Error::other("gone"));
@@ -169,9 +169,9 @@ async fn a_node_that_no_majority_answers_says_so_and_names_no_leader() {
 }
 
 #[tokio::test]
-async fn a_node_listens_where_it_is_told_to_and_not_where_others_reach_it() {
+async fn a_node_listens_on_its_bind_addresses_and_not_on_its_advertised_ones() {
     on_local_set(async {
-        // These are options of the last node.
+        // These lines are appended to the cluster file, so they belong to the table of node 3.
         let three = Three::new("bind_api = \"127.0.0.1:2003\"\nbind_peer = \"127.0.0.1:3003\"\n");
         let node = three.start(3, None).await;
         assert_eq!(node.api_addr(), "127.0.0.1:2003");
@@ -183,7 +183,7 @@ async fn a_node_listens_where_it_is_told_to_and_not_where_others_reach_it() {
 
 /// Found by a simulated run: such a reader kept a whole thread busy until its timeout.
 #[tokio::test]
-async fn whoever_reads_at_a_node_whose_replica_has_stopped_is_told_so() {
+async fn a_read_fails_at_once_if_the_replica_has_stopped() {
     on_local_set(async {
         let three = Three::new("");
         let node = three.start(1, None).await;
@@ -195,7 +195,7 @@ async fn whoever_reads_at_a_node_whose_replica_has_stopped_is_told_so() {
 }
 
 #[tokio::test]
-async fn a_node_that_knows_nothing_yet_refuses_nothing_for_that() {
+async fn a_node_without_the_genesis_does_not_refuse_a_valid_envelope() {
     on_local_set(async {
         let three = Three::new("");
         let (one, two) = (three.start(1, None).await, three.start(2, None).await);
@@ -207,10 +207,10 @@ async fn a_node_that_knows_nothing_yet_refuses_nothing_for_that() {
         let (cluster, not_after) = (three.genesis.cluster(), now.plus(LIFETIME_MS / 2));
         let envelope = sign_envelope(&key(100), cluster, [7; 16], not_after, upsert("home", None, None));
         let submitted = within("an answer", fresh.submit_envelope(envelope));
-        // It has looked at the envelope before anyone tells it of the ledger.
+        // `join!` polls the submission first, so the node checks the envelope before it receives any log entry.
         let (done, ()) = futures::join!(submitted, async { three.show(3) });
         assert_eq!(done.expect("an answer").outcome.refusal(), None);
-        // What nobody signed needs no leader to be refused.
+        // An envelope with a bad signature is refused locally, without the leader.
         let mut forged = sign_envelope(&key(100), cluster, [8; 16], not_after, upsert("x", None, None));
         forged.signature.0[3] ^= 1;
         let refused = within("a refusal", fresh.submit_envelope(forged))
@@ -224,13 +224,13 @@ async fn a_node_that_knows_nothing_yet_refuses_nothing_for_that() {
 
 /// An envelope signed before the node knows the ledger's time has expired when it arrives.
 #[tokio::test]
-async fn a_node_that_was_away_for_long_signs_once_more_when_it_knows_the_time() {
+async fn a_node_with_stale_time_signs_an_expired_envelope_again() {
     on_local_set(async {
         let three = Three::new("");
         let (one, two) = (three.start(1, None).await, three.start(2, None).await);
         act(&one, upsert("pv", None, None)).await;
         three.pass(&one, LIFETIME_MS + 60_000).await;
-        // It has heard of nothing yet.
+        // Node 3 starts with an empty log, so it doesn't know the ledger's time.
         let three_of_three = three.start(3, None).await;
         act(&three_of_three, settle("pv", 7, 5)).await;
         stop([one, two, three_of_three]).await;
@@ -240,7 +240,7 @@ async fn a_node_that_was_away_for_long_signs_once_more_when_it_knows_the_time() 
 
 /// An envelope signed with such a node's stale time would make the idempotency key expire early.
 #[tokio::test]
-async fn a_key_is_remembered_as_long_if_a_node_that_was_away_takes_it() {
+async fn an_idempotency_key_keeps_its_full_lifetime_when_sent_to_a_lagging_node() {
     const MINUTE: u64 = 60_000;
     on_local_set(async {
         let three = Three::new("");
@@ -263,7 +263,7 @@ async fn a_key_is_remembered_as_long_if_a_node_that_was_away_takes_it() {
 
 /// Failed requests leave no state behind that would delay later ones.
 #[tokio::test]
-async fn a_node_that_was_alone_for_longer_than_its_clients_waited_serves_once_others_are_there() {
+async fn a_node_whose_requests_timed_out_without_a_leader_serves_once_one_is_elected() {
     on_local_set(async {
         let three = Three::new("[timing]\nrequest_ms = 100\n");
         let one = three.start(1, None).await;
@@ -280,7 +280,7 @@ async fn a_node_that_was_alone_for_longer_than_its_clients_waited_serves_once_ot
         within("a start", gateway.wait_ready())
             .await
             .expect("the node runs");
-        // Clients wait but a moment here, so some may go in vain still.
+        // The request timeout is only 100 ms, so the first attempts may still fail.
         let served = async { while gateway.submit(settle("pv", 7, 5), None).await.is_err() {} };
         within("a settlement", served).await;
         stop(others.into_iter().chain([one])).await;
@@ -297,7 +297,7 @@ async fn no_more_requests_wait_than_the_cluster_file_allows() {
         let gateway = one.gateway();
         let not_after = gateway.ledger().read().now().plus(LIFETIME_MS / 2);
         let cluster = three.genesis.cluster();
-        // Requests go three ways, and must take a place on each.
+        // Merged, idempotent and client-signed requests take different code paths, and each must reserve a slot.
         let merged = || gateway.submit(settle("pv", 7, 5), None);
         let alone = |nonce| gateway.submit(settle("pv", 7, 5), Some([nonce; 16]));
         let signed = |nonce| {
@@ -315,7 +315,7 @@ async fn no_more_requests_wait_than_the_cluster_file_allows() {
 }
 
 #[tokio::test]
-async fn leadership_that_nobody_took_over_is_not_said_to_be_handed_over() {
+async fn a_leadership_transfer_to_a_stopped_node_is_not_reported_as_done() {
     on_local_set(async {
         let three = Three::new("");
         let mut nodes = vec![three.start(1, None).await, three.start(2, None).await];
@@ -343,7 +343,7 @@ async fn leadership_that_nobody_took_over_is_not_said_to_be_handed_over() {
 
 /// Each request may load only a bounded number of archived epochs. Merging them would bypass that bound.
 #[tokio::test]
-async fn late_values_of_many_archived_epochs_do_not_travel_together() {
+async fn late_values_for_many_archived_epochs_are_not_merged_into_one_envelope() {
     on_local_set(async {
         let three = Three::new("[archive]\nafter_epochs = 0\nkeep_seals = 0\n");
         let nodes = [three.start(1, None).await, three.start(2, None).await];
@@ -371,7 +371,7 @@ async fn late_values_of_many_archived_epochs_do_not_travel_together() {
 }
 
 #[tokio::test]
-async fn a_production_cluster_seals_by_itself_as_well() {
+async fn automatic_sealing_works_in_a_production_cluster() {
     on_local_set(async {
         let mut three = Three::new("[seal]\nauto = true\n");
         three.genesis.development = false;
@@ -390,12 +390,12 @@ async fn a_production_cluster_seals_by_itself_as_well() {
 }
 
 #[tokio::test]
-async fn only_a_development_cluster_signs_for_whoever_asks() {
+async fn only_a_development_cluster_accepts_unsigned_requests() {
     on_local_set(async {
         let mut three = Three::new("");
         three.genesis.development = false;
         let (one, two) = (three.start(1, None).await, three.start(2, None).await);
-        // What could be merged with others', and what can't.
+        // Test both code paths: settlements are merged with other requests, and upserts are not.
         for action in [settle("pv", 7, 5), upsert("pv", None, None)] {
             let refused = within("a refusal", one.gateway().submit(action, None)).await;
             assert_eq!(refused, Err(RequestError::UnsignedRefused));
@@ -414,9 +414,9 @@ async fn only_a_development_cluster_signs_for_whoever_asks() {
 }
 
 #[tokio::test]
-async fn nodes_go_on_after_all_stopped_from_logs_and_from_snapshots() {
+async fn a_restarted_cluster_resumes_from_its_logs_and_snapshots() {
     on_local_set(async {
-        // A snapshot every few entries, so that the actors begin from one.
+        // Take a snapshot every few entries, so that the actors are restored from one after each restart.
         let three = Three::new("[log]\nsnapshot_after_entries = 10\nkeep_entries = 2\n");
         let mut blocks = 0;
         for round in 0..3 {
@@ -446,7 +446,7 @@ async fn nodes_go_on_after_all_stopped_from_logs_and_from_snapshots() {
 }
 
 #[tokio::test]
-async fn nodes_start_with_more_log_to_apply_than_may_wait_for_the_actors() {
+async fn a_node_starts_although_its_log_exceeds_the_actors_backlog_limit() {
     on_local_set(async {
         let three = Three::new("[limits]\nbody_bytes = 40\n");
         for round in 1..=2 {
@@ -454,7 +454,7 @@ async fn nodes_start_with_more_log_to_apply_than_may_wait_for_the_actors() {
             for id in 1..=3 {
                 nodes.push(within("a start", three.start(id, None)).await);
             }
-            // A start applies 64 entries at a time, and waits before each time.
+            // The replay checks the backlog before each batch of 64 entries, so write more than one batch.
             for n in 0..80 {
                 act(&nodes[0], settle("loose", round, n)).await;
             }
@@ -466,7 +466,7 @@ async fn nodes_start_with_more_log_to_apply_than_may_wait_for_the_actors() {
 
 /// Otherwise memory would be unbounded: the log may hold millions of seals.
 #[tokio::test]
-async fn what_a_start_seals_again_goes_into_the_archive_while_it_starts() {
+async fn epochs_are_archived_during_the_replay_at_startup() {
     on_local_set(async {
         let three = Three::new("[archive]\nafter_epochs = 0\nkeep_seals = 0\nmost_seals = 5\n");
         let nodes = [three.start(1, None).await, three.start(2, None).await];
@@ -493,17 +493,17 @@ async fn what_a_start_seals_again_goes_into_the_archive_while_it_starts() {
 }
 
 #[tokio::test]
-async fn a_node_whose_ledger_books_wrongly_falls_out_and_the_others_go_on() {
-    falls_out(Misbehaviour::Books).await;
+async fn a_node_whose_ledger_books_wrongly_stops_signing_and_the_others_continue() {
+    assert_stops_signing(Misbehaviour::Books).await;
 }
 
 #[tokio::test]
-async fn a_node_whose_ledger_seals_wrongly_falls_out_and_the_others_go_on() {
-    falls_out(Misbehaviour::Seals).await;
+async fn a_node_whose_ledger_seals_wrongly_stops_signing_and_the_others_continue() {
+    assert_stops_signing(Misbehaviour::Seals).await;
 }
 
 #[tokio::test]
-async fn a_node_whose_signer_panics_is_not_ready_and_hands_over() {
+async fn a_node_whose_signer_panics_becomes_unready_and_gives_up_leadership() {
     on_local_set(async {
         let three = Three::new("");
         let dies = Some(ByzantineConfig {
@@ -547,14 +547,14 @@ async fn a_node_whose_signer_panics_is_not_ready_and_hands_over() {
 }
 
 #[tokio::test]
-async fn what_a_node_signs_falsely_counts_for_nothing_and_alarms_nobody() {
+async fn one_nodes_signatures_of_wrong_headers_are_ignored_and_raise_no_alarm() {
     on_local_set(async {
         let three = Three::new("");
         let lies = Some(ByzantineConfig {
             from: 0,
             what: Misbehaviour::Signs,
         });
-        // As long as these two are alone, no block is certified without the one that lies.
+        // Until node 3 starts, a certificate needs the signature of the faulty node 2.
         let (one, two) = (three.start(1, None).await, three.start(2, lies).await);
         for action in (7..10).flat_map(story) {
             act(&one, action).await;
@@ -575,10 +575,10 @@ async fn what_a_node_signs_falsely_counts_for_nothing_and_alarms_nobody() {
 }
 
 #[tokio::test]
-async fn a_node_signs_anew_what_it_had_written_down_and_the_log_does_not_have() {
+async fn a_restarted_node_signs_a_recorded_block_again_if_the_log_lacks_its_signature() {
     on_local_set(async {
         let three = Three::new("");
-        // It writes down what it computed, and a signature that counts for nothing gets into the log: as if power had failed between.
+        // Node 2 records the right header but logs a wrong signature. That has the effect of a power cut between recording and sending.
         let lies = Some(ByzantineConfig {
             from: 0,
             what: Misbehaviour::Signs,
@@ -589,7 +589,7 @@ async fn a_node_signs_anew_what_it_had_written_down_and_the_log_does_not_have() 
             for action in story(at) {
                 act(&one, action).await;
             }
-            // Of some blocks it signs the right header as well.
+            // For some blocks the faulty node signs the right header too. Continue until the newest block isn't one of them.
             let header = newest().header;
             if !byzantine::signed(lies, header.clone()).contains(&header) {
                 break;
@@ -607,7 +607,7 @@ async fn a_node_signs_anew_what_it_had_written_down_and_the_log_does_not_have() 
     .await;
 }
 
-async fn falls_out(what: Misbehaviour) {
+async fn assert_stops_signing(what: Misbehaviour) {
     on_local_set(async {
         let three = Three::new("");
         let nodes = [
@@ -629,7 +629,7 @@ async fn falls_out(what: Misbehaviour) {
         within("the alarm", alarmed.wait_for(|raised| *raised))
             .await
             .expect("the node runs");
-        // Before it could sign what is wrong, not when the next block did not fit.
+        // The alarm must come no later than the first wrong block, before the node could sign it.
         let alarm = &nodes[1].gateway().alarms().list()[0];
         let block = nodes[0]
             .gateway()

@@ -22,7 +22,7 @@ async fn stalled(three: &Three) -> Vec<Node> {
     }
     for node in &nodes {
         act(node, upsert("pv", None, None)).await;
-        // This is the last entry that a node writes unasked, ticks aside.
+        // Wait until all nodes have announced the rules that they support. After that they write only ticks on their own.
         reached("known builds", || node.gateway().glance().unaware.is_empty()).await;
     }
     for node in &nodes {
@@ -60,7 +60,7 @@ async fn assert_waits(node: &Node) {
 }
 
 #[tokio::test]
-async fn a_read_passes_a_committed_entry_only_until_a_member_has_applied_it() {
+async fn a_read_may_miss_a_committed_entry_only_until_any_member_has_applied_it() {
     on_local_set(async {
         let three = Three::new("");
         let nodes = stalled(&three).await;
@@ -89,7 +89,7 @@ async fn a_read_waits_if_a_member_that_may_have_applied_the_entry_is_down() {
 }
 
 #[tokio::test]
-async fn only_a_large_seal_makes_a_copy() {
+async fn only_a_large_seal_copies_the_ledger_for_readers() {
     on_local_set(async {
         let three = Three::new("");
         let nodes = [three.start(1, None).await, three.start(2, None).await];
@@ -124,7 +124,7 @@ fn ask_blocking(edge: &axum::Router, path: &str) -> (u16, String) {
 }
 
 #[tokio::test]
-async fn queries_get_the_same_answers_from_the_copy() {
+async fn queries_get_the_same_answers_from_the_ledgers_read_only_copy() {
     on_local_set(async {
         let three = Three::new("");
         let nodes = [three.start(1, None).await, three.start(2, None).await];

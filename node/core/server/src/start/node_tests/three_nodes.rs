@@ -147,7 +147,7 @@ impl Three {
         while now() < then {
             let next = now().plus(20_000);
             self.shift_clocks(&[1, 2, 3], 20_000);
-            // The nodes read each other's clocks once a second.
+            // Skip a second, which is the interval at which the nodes read each other's clocks.
             tokio::time::pause();
             tokio::time::advance(Duration::from_secs(1)).await;
             tokio::time::resume();
@@ -353,7 +353,7 @@ impl Held {
         let holder = std::thread::spawn(move || {
             let _held = ledger.write();
             began.send(()).expect("the test runs");
-            // Over, or too long.
+            // Hold the lock until the test releases it, but for ten seconds at most.
             let _ = wait.recv_timeout(Duration::from_secs(10));
         });
         begun.recv().expect("the thread runs");

@@ -47,7 +47,7 @@ async fn keyed(node: &Node) -> Receipt {
 }
 
 #[tokio::test]
-async fn after_three_days_off_time_is_right_at_once_and_retries_book_once() {
+async fn after_a_three_day_outage_the_ledger_time_catches_up_at_once_and_retries_book_once() {
     on_local_set(async {
         let three = Three::new("[seal]\nauto = true\n");
         let nodes = start_all(&three).await;
@@ -66,7 +66,7 @@ async fn after_three_days_off_time_is_right_at_once_and_retries_book_once() {
         certified(&nodes[0], 1).await;
         stop(nodes).await;
 
-        // One node stays down.
+        // Restart only two of the three nodes, three days later.
         three.shift_clocks(&ALL, 3 * DAY);
         let nodes = [three.start(1, None).await, three.start(2, None).await];
         let reading = Action::UpdateReading {
@@ -105,11 +105,11 @@ async fn after_three_days_off_time_is_right_at_once_and_retries_book_once() {
 #[tokio::test]
 async fn an_idle_leader_advances_the_time() {
     on_local_set(async {
-        // Node 3 was never seen, so no jump can take the place of a tick.
+        // Node 3 never starts, which rules out time jumps, so only ticks can advance the time.
         let three = Three::new("");
         let nodes = [three.start(1, None).await, three.start(2, None).await];
         let mut now = act(&nodes[0], upsert("pv", None, None)).await.now;
-        // The nodes' own entries after a start may advance it once.
+        // Check twice, because the entries that nodes write at startup may advance the time once without a tick.
         for _ in 0..2 {
             three.shift_clocks(&ALL, 21_000);
             reached("a tick", || nodes[0].gateway().glance().now >= now.plus(20_000)).await;
@@ -121,7 +121,7 @@ async fn an_idle_leader_advances_the_time() {
 }
 
 #[tokio::test]
-async fn the_clock_that_made_the_genesis_does_not_matter() {
+async fn a_wrong_creation_time_in_the_genesis_does_not_affect_the_ledger_time() {
     on_local_set(async {
         for ahead_ms in [-3 * DAY, DAY] {
             let mut three = Three::new("");
@@ -137,7 +137,7 @@ async fn the_clock_that_made_the_genesis_does_not_matter() {
 }
 
 #[tokio::test]
-async fn the_leaders_wrong_clock_moves_nothing_and_shows_as_skew() {
+async fn a_leaders_wrong_clock_does_not_move_the_ledger_time_and_is_reported_as_skew() {
     on_local_set(async {
         let three = Three::new("");
         let nodes = start_all(&three).await;
@@ -171,7 +171,7 @@ async fn the_leaders_wrong_clock_moves_nothing_and_shows_as_skew() {
             assert!(whole_seconds("gridseal_ledger_lag_seconds ").abs() < 30);
             assert_eq!(whole_seconds("gridseal_key_registered "), 1);
         }
-        // A majority's clocks do move it.
+        // The ledger time does follow when a majority's clocks move.
         three.shift_clocks(&ALL, 2 * DAY);
         reached("a jump", || is_about(wrong.gateway().glance().now, 2 * DAY)).await;
         stop(nodes).await;

@@ -81,7 +81,7 @@ fn sparse_epochs_take_little_memory_per_value_and_still_seal() {
             let epoch = value(0, used[0]).epoch;
             both.apply(signed(Action::SealEpoch { epoch, under: None }))
                 .expect("no alarm");
-            let book = both.memory.books.get(&epoch).expect("a book");
+            let book = both.shadow.books.get(&epoch).expect("a book");
             assert!(book.packed.is_some(), "epoch {epoch} is completely sealed");
         }
     }
@@ -119,14 +119,14 @@ fn apply_and_archive(both: &mut Both, at: Timestamp, action: Action) {
         assert!(both.ledger.add_group(&epochs, Vec::new(), parts.collect()));
         for one in &epochs {
             assert!(both.ledger.evict(one, Vec::new()));
-            both.memory.forget(one.epoch());
+            both.shadow.forget(one.epoch());
         }
     }
 }
 
 /// The bytes that each epoch leaves behind with an auction, with seals, or with both.
 fn bytes_per_epoch(trades: bool, seals: bool) -> usize {
-    // A whole number of archive groups and of compactions.
+    // Measure a whole number of archive groups and compaction cycles, so that partial ones don't distort the average.
     const MEASURED: u64 = 1536;
     const WARM_UP: u64 = 288;
     let (mut both, market, mut before) = (founded(4).0, asset(9), 0);
@@ -163,10 +163,10 @@ fn bytes_per_epoch(trades: bool, seals: bool) -> usize {
 }
 
 #[test]
-fn an_auction_leaves_less_than_a_kilobyte_whether_or_not_its_epoch_is_sealed() {
+fn an_auction_retains_less_than_a_kilobyte_of_memory_whether_or_not_its_epoch_is_sealed() {
     let [auction, seals, both] =
         [(true, false), (false, true), (true, true)].map(|(trades, seals)| bytes_per_epoch(trades, seals));
     eprintln!("bytes per epoch: {auction} with an auction, {seals} with seals, {both} with both");
-    // Three nodes store a second signature, of 72 bytes.
+    // The limit leaves room for the second signature (72 bytes) that a cluster of three nodes stores.
     assert!(auction <= 850 && (100..=500).contains(&(both - seals)));
 }

@@ -98,8 +98,8 @@ fn random_trading_is_recomputed_across_restarts_and_evictions() {
                     &mut backed
                 }) += 1;
             }
-            both.memory.forget(of);
-            assert_eq!(both.memory.markets.fills(of).count(), 0);
+            both.shadow.forget(of);
+            assert_eq!(both.shadow.markets.fills(of).count(), 0);
         }
     }
     assert!(
@@ -109,7 +109,7 @@ fn random_trading_is_recomputed_across_restarts_and_evictions() {
 }
 
 #[test]
-fn books_beyond_the_limit_of_one_entry_wait_for_the_next() {
+fn order_books_beyond_one_entrys_clearing_limit_are_cleared_by_the_next_entry() {
     let mut both = ordered();
     for of in 1..=100 {
         let mut lists = vec![list(1, of, 5)];
@@ -128,7 +128,7 @@ fn a_missing_early_or_wrong_clearing_is_an_alarm() {
     let alarm = |mut both: Both, logged: u64, done: u64, change: fn(&mut [Event])| {
         let mut applied = both.ledger.apply(99, &tick(done));
         change(&mut applied.events);
-        let alarm = both.memory.entry(&tick(logged), &applied).expect_err("an alarm");
+        let alarm = both.shadow.entry(&tick(logged), &applied).expect_err("an alarm");
         assert!(alarm.starts_with("clearing of a21/1: "), "{alarm}");
         alarm
     };
@@ -141,14 +141,14 @@ fn a_missing_early_or_wrong_clearing_is_an_alarm() {
     };
     assert!(alarm(ordered(), QUARTER, QUARTER, overcharge).contains("other orders or fills"));
 
-    // The ledger stores another order than the log has.
+    // Make the ledger apply a different order than the logged one.
     let mut both = ordered();
     let [logged, stored] = [-10, -11].map(|energy| {
         let lists = vec![list(1, 1, energy)];
         both.signed(0, Action::SetOrders { lists })
     });
     let applied = both.ledger.apply(50, &stored);
-    both.memory
+    both.shadow
         .entry(&logged, &applied)
         .expect("orders have no event");
     assert!(

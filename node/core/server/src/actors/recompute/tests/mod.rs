@@ -227,7 +227,7 @@ impl ShadowLedger {
 /// A ledger and a shadow ledger that follows it.
 struct Both {
     ledger: Ledger,
-    memory: ShadowLedger,
+    shadow: ShadowLedger,
     index: u64,
 }
 
@@ -243,8 +243,8 @@ impl Both {
     fn apply_entry(&mut self, entry: &Entry) -> Result<(), String> {
         self.index += 1;
         let applied = self.ledger.apply(self.index, entry);
-        let seals = self.memory.entry(entry, &applied)?;
-        self.memory.prepare();
+        let seals = self.shadow.entry(entry, &applied)?;
+        self.shadow.prepare();
         match applied.block {
             Some(header) if header.root != merkle::root(&seals) => Err(format!("{header:?} of {seals:?}")),
             None if !seals.is_empty() => Err(format!("no block of {seals:?}")),
@@ -254,19 +254,19 @@ impl Both {
 
     /// Rebuilds the shadow ledger.
     fn restore(&mut self) -> Result<(), String> {
-        self.memory = ShadowLedger::new(self.ledger.cluster());
+        self.shadow = ShadowLedger::new(self.ledger.cluster());
         let mut export = self.ledger.export();
         for (epoch, sealed) in export.split_off_sealed() {
-            self.memory.defer(epoch, sealed);
+            self.shadow.defer(epoch, sealed);
         }
-        export.events().try_for_each(|event| self.memory.take(event))
+        export.events().try_for_each(|event| self.shadow.take(event))
     }
 
     /// Archives an epoch and loads it again.
     fn load(&mut self, epoch: Epoch) -> Result<(), String> {
-        self.memory.forget(epoch);
+        self.shadow.forget(epoch);
         let export = self.ledger.export_epoch(epoch);
-        export.events().try_for_each(|event| self.memory.take(event))
+        export.events().try_for_each(|event| self.shadow.take(event))
     }
 }
 
@@ -276,10 +276,10 @@ fn follow(choices: &[(u8, u8, u8)], adopted: usize) -> Result<(), String> {
     let cluster = genesis.cluster();
     let mut both = Both {
         ledger: Ledger::new(),
-        memory: ShadowLedger::new(cluster),
+        shadow: ShadowLedger::new(cluster),
         index: 0,
     };
-    // Some are founded under rules 2, and adopt them a second time.
+    // Some runs are founded under rules 2, so the adoption below also tests adopting the rules in force.
     both.apply(Body::founding(genesis))?;
     let drawn = choices
         .iter()
@@ -295,7 +295,7 @@ fn follow(choices: &[(u8, u8, u8)], adopted: usize) -> Result<(), String> {
         nonce[..8].copy_from_slice(&n.to_be_bytes());
         let life = Timestamp::ZERO.plus(60_000);
         envelopes.push(sign_envelope(&key, cluster, nonce, life, action));
-        // Some come together, in one entry.
+        // Put about half of the envelopes into the same entry as the next one.
         if *more >= 128 {
             continue;
         }
@@ -316,7 +316,7 @@ fn founded(rules: u32) -> (Both, impl FnMut(Action) -> Body) {
     let cluster = genesis.cluster();
     let mut both = Both {
         ledger: Ledger::new(),
-        memory: ShadowLedger::new(cluster),
+        shadow: ShadowLedger::new(cluster),
         index: 0,
     };
     let mut nonce = 0;
@@ -340,14 +340,14 @@ fn trading() -> (Both, impl FnMut(Action) -> Body) {
 }
 
 #[test]
-fn an_allocation_that_fails_in_the_memory_is_an_alarm() {
+fn an_allocation_that_fails_in_the_shadow_ledger_raises_an_alarm() {
     let (mut both, mut signed) = trading();
     for (below, above) in [(0, 1), (1, 0)] {
         let rule = Rule {
             from: Some(asset(above)),
             to: None,
         };
-        both.memory
+        both.shadow
             .take(ledger::Event::RuleSet {
                 asset: asset(below),
                 rule,
@@ -385,7 +385,7 @@ fn an_allocation_that_fails_in_the_ledger_is_an_alarm() {
     }
     .into();
     (applied.events, applied.block) = (Vec::new(), None);
-    let alarm = both.memory.entry(&entry, &applied);
+    let alarm = both.shadow.entry(&entry, &applied);
     assert!(
         alarm
             .as_ref()
@@ -398,7 +398,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 300, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn the_memory_agrees_with_the_ledger_whatever_comes(
+    fn the_shadow_ledger_agrees_with_the_ledger_on_random_actions(
         choices in proptest::collection::vec(any::<(u8, u8, u8)>(), 1..150),
         adopted in 0usize..150,
     ) {

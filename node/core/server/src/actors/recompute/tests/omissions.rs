@@ -20,7 +20,7 @@ fn entry(body: Body) -> Entry {
 fn alarm(both: &mut Both, logged: Body, done: Body, change: impl FnOnce(&mut Applied)) -> String {
     let mut applied = both.ledger.apply(both.index + 1, &entry(done));
     change(&mut applied);
-    both.memory.entry(&entry(logged), &applied).expect_err("an alarm")
+    both.shadow.entry(&entry(logged), &applied).expect_err("an alarm")
 }
 
 fn seal_under(top: u8) -> Action {
@@ -43,9 +43,9 @@ fn link(below: u8, above: u8) -> Action {
 }
 
 #[test]
-fn an_open_asset_that_is_left_out_is_an_alarm() {
+fn omitting_the_seal_of_an_open_asset_raises_an_alarm() {
     for rules in [1, 2, 3] {
-        // Another meter, an upstream that only the seal of its meter makes due, and the whole block.
+        // The ledger omits, in turn: a second meter, an upstream that becomes due when its meter is sealed, and the whole block.
         for (meters, done, missing) in [
             (vec![1, 2], seal_under(1), "a2/0"),
             (vec![3], seal_under(3), "a4/0"),
@@ -63,7 +63,7 @@ fn an_open_asset_that_is_left_out_is_an_alarm() {
 }
 
 #[test]
-fn an_asset_that_is_due_without_an_open_statement_is_missed_too() {
+fn omitting_a_due_asset_without_open_statements_raises_an_alarm() {
     let (mut both, mut signed) = founded(2);
     let moved = Action::UpsertAssetFrom {
         asset: asset(1),
@@ -114,7 +114,7 @@ fn a_missing_block_or_a_missing_seal_of_one_asset_is_an_alarm() {
 }
 
 #[test]
-fn assets_that_are_held_for_each_reason_are_no_alarm() {
+fn assets_left_unsealed_for_a_valid_reason_raise_no_alarm() {
     for rules in [1, 2, 3] {
         let (mut both, mut signed) = founded(rules);
         let mut largest = settlement(3, 0, 1);
@@ -147,7 +147,7 @@ fn assets_that_are_held_for_each_reason_are_no_alarm() {
             "{held:?}"
         );
         assert_eq!(
-            both.memory.entry(&entry, &applied).map(|seals| seals.len()),
+            both.shadow.entry(&entry, &applied).map(|seals| seals.len()),
             Ok(1)
         );
     }

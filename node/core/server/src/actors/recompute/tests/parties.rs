@@ -11,7 +11,7 @@ fn the_shadow_ledger_follows_logs_of_several_parties() {
         let log = Log::parties(seed, 120);
         let mut both = Both {
             ledger: Ledger::new(),
-            memory: ShadowLedger::new(log.cluster.ledger.cluster()),
+            shadow: ShadowLedger::new(log.cluster.ledger.cluster()),
             index: 0,
         };
         for entry in log.decoded() {
@@ -32,7 +32,7 @@ fn the_shadow_ledger_follows_auctions_and_markets_that_adopt_newer_rules() {
     for (seed, log) in (0..24).flat_map(logs) {
         let mut both = Both {
             ledger: Ledger::new(),
-            memory: ShadowLedger::new(log.cluster.ledger.cluster()),
+            shadow: ShadowLedger::new(log.cluster.ledger.cluster()),
             index: 0,
         };
         for entry in log.decoded() {

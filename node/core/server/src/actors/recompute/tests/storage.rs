@@ -4,7 +4,7 @@ use super::{Both, epoch, founded, seal_epoch, settle};
 
 /// Whether an epoch has a book, and if so, whether that is packed.
 fn packed(both: &Both, of: u8) -> Option<bool> {
-    both.memory
+    both.shadow
         .books
         .get(&epoch(of))
         .map(|book| book.packed.is_some())
@@ -16,7 +16,7 @@ fn a_sealed_epoch_is_packed_and_unpacked_for_a_correction() {
         let (mut both, mut signed) = founded(rules);
         both.apply(signed(settle(0..20, 0))).expect("no alarm");
         assert!(
-            both.memory
+            both.shadow
                 .books
                 .get(&epoch(0))
                 .expect("a book")
@@ -27,7 +27,7 @@ fn a_sealed_epoch_is_packed_and_unpacked_for_a_correction() {
         for (action, expected) in [
             (seal_epoch(0), true),
             (settle([3], 0), false),
-            // One correction doesn't pay for packing twenty assets.
+            // After only one correction, packing all twenty assets again isn't worth the work.
             (seal_epoch(0), false),
             (settle(0..10, 0), false),
             (seal_epoch(0), true),
