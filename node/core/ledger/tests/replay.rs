@@ -309,7 +309,7 @@ fn damaged(mut bytes: Vec<u8>, damage: &[(prop::sample::Index, u8, u8)]) -> Vec<
     bytes
 }
 
-/// The state that a set of balancing actors would hold.
+/// The state that a set of actors would hold.
 #[derive(Debug, Default, PartialEq)]
 struct Memory {
     rules: BTreeMap<AssetId, Rule>,

@@ -1,4 +1,4 @@
-//! Events: the changes that an entry made, in execution order. The balancing actors rebuild their own journals from them
+//! Events: the changes that an entry made, in execution order. The actors rebuild their own journals from them
 //! and never read the ledger's.
 
 use crate::base::units::Epoch;

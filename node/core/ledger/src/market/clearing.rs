@@ -209,7 +209,7 @@ canonical_struct!(ClearingSummary {
     block
 });
 
-/// A book whose gate has passed. The ledger and the balancing actors each build their own.
+/// A book whose gate has passed. The ledger and the actors each build their own.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[allow(missing_docs, reason = "self-explanatory fields")]
 pub struct ClosedBook {

@@ -1,6 +1,6 @@
 //! The merit order: the order in which an asset's contracts are served, and how much each takes under rules 1.
 //!
-//! These are pure functions, shared by the ledger and the balancing actors.
+//! These are pure functions, shared by the ledger and the actors.
 
 use crate::base::canonical::{canonical_enum, string_enum};
 use crate::base::units::round_div;

@@ -1,7 +1,7 @@
 //! Seals: the immutable balance of `(asset, epoch)` over a prefix of its journal.
 //!
 //! [`close`] implements the six steps of sealing under rules 1 as a pure function that returns the statements to book. The
-//! ledger and the balancing actors each call it on their own state.
+//! ledger and the actors each call it on their own state.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical_struct};
 use crate::base::units::{Epoch, GramsCo2, MicroCurrency, OutOfRange, Wh};

@@ -1,4 +1,4 @@
-//! Exports: the state as a stream of events, from which the balancing actors rebuild their shadow ledger.
+//! Exports: the state as a stream of events, from which the actors rebuild their shadow ledger.
 //!
 //! Actors that start from an export have the same state as actors that saw every event. An export shares its data with the
 //! ledger and yields events lazily, because the events of ten million open statements would take gigabytes.
