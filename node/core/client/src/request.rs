@@ -77,9 +77,10 @@ impl ApiRequest {
         Write::find(&self.name()).is_some()
     }
 
-    /// Whether the request may change anything. A key marks a write even if this build doesn't know the action.
+    /// Whether the request may change anything. An action that this build doesn't know counts if it has an idempotency key.
     pub(crate) fn is_write(&self) -> bool {
-        self.key.is_some() || is_write(&self.name())
+        let name = self.name();
+        is_write(&name) || (self.key.is_some() && protocol::request::find(&name).is_none())
     }
 
     /// `service.action`, also if the request names it by its path.

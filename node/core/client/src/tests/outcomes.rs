@@ -62,6 +62,19 @@ async fn a_success_counts_only_if_it_is_a_nodes_and_complete() {
 }
 
 #[tokio::test]
+async fn a_read_may_return_text_even_if_it_has_an_idempotency_key() {
+    let client = Client::new(
+        [serving(reply("200 OK", "Bill for roof")).await.0],
+        Duration::ZERO,
+    );
+    let request = ApiRequest::once("balancing.bill", &json!({}), "k");
+    assert_eq!(
+        client.call(0, &request).await.expect("a bill").body,
+        "Bill for roof"
+    );
+}
+
+#[tokio::test]
 async fn a_refused_connection_leaves_no_doubt() {
     let (down, _socket) = closed_port();
     let (low, _) = serving(refusal(507, "low_resources")).await;
