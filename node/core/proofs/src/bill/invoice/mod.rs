@@ -10,14 +10,15 @@ mod tests;
 
 use std::collections::BTreeMap;
 
+use billing::Stored as _;
 use billing::money::decimal;
-use billing::{Invoice, Proof, Stored as _};
 use ledger::crypto::jws::{base64url, base64url_decode};
 use serde::{Deserialize, Serialize};
 
 use super::render::html::{HEAD, elements, escape};
 use super::render::layout::Block;
 
+pub use billing::{Invoice, Proof};
 pub use table::{csv, lines_csv};
 
 /// The name of the [`csv`] file in a folder of invoices.
