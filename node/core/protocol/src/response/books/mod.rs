@@ -20,3 +20,6 @@ pub mod run;
 pub mod seal;
 pub mod statement;
 pub mod write;
+
+#[cfg(test)]
+mod tests;
