@@ -81,6 +81,8 @@ pub const ASSETS: &str = r#"{"type":"array","items":{"type":"string"},"minItems"
 pub const MERIT_ORDER: &str = r#"{"type":"array","items":{"oneOf":[{"type":"string"},{"type":"object","required":["contractId"],"properties":{"contractId":{"type":"string"}}}]}}"#;
 /// The `direction` of `metering.setDirection`.
 pub const METER_DIRECTION: &str = r#"{"type":"string","enum":["drawn","fed_in"]}"#;
+/// The `flow` of `balancing.setSettlement`.
+pub const FLOW: &str = r#"{"type":"string","enum":["drawn","fed_in","net"]}"#;
 /// The `role` of `access.grant`.
 pub const ROLE: &str = r#"{"type":"string","enum":["operator","metering","member","reader","auditor"]}"#;
 /// The `admins` of `access.setAdmins`.

@@ -265,6 +265,8 @@ request! {
     }
     optional {
         co2eq: i64 = ("co2eq", SETTLED in Co2, "grams of CO2 equivalent of the amount given; default 0"),
+        flow: String = ("flow", FLOW,
+            "marks the total as the meter's own flow in this direction, which register readings then can't book again; needs rules 5"),
     }
 }
 
