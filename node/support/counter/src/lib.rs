@@ -219,7 +219,7 @@ impl<T: Copy> Counter<T> {
             } else {
                 (Link::Bridged, None)
             }
-        } else if let Some(first) = self.run_ahead(&reading) {
+        } else if let Some(first) = self.run_ahead(&reading).filter(|_| self.behind_ms.is_none()) {
             self.truncate(first);
             (Link::Bridged, Some(Event::RanAhead))
         } else if last.value - reading.value <= last.value.abs() / 10
