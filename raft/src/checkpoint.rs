@@ -128,6 +128,8 @@ pub trait SnapshotVerifier: Send + Sync + 'static {
 #[doc(hidden)]
 #[non_exhaustive]
 pub struct Outgoing {
+    /// The digest of its [`Position`], which is sent unchanged.
+    pub position: [u8; 32],
     /// The state machine's bytes.
     pub body: Bytes,
     /// The files to list.

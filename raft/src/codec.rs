@@ -211,8 +211,11 @@ pub(crate) fn encode_postcard<T: serde::Serialize>(value: &T) -> Bytes {
 mod tests {
     use std::collections::BTreeSet;
 
+    use sha2::{Digest as _, Sha256};
+
     use super::*;
-    use crate::types::PeerAddr;
+    use crate::checkpoint::Position;
+    use crate::types::{PeerAddr, SnapshotMeta};
 
     type Membership = openraft::Membership<u64, PeerAddr>;
 
@@ -223,6 +226,21 @@ mod tests {
     fn whole(entry: &Entry) -> Bytes {
         let (head, payload) = entry_parts(entry);
         [&head[..], &payload].concat().into()
+    }
+
+    /// openraft defines how these types are serialized, so an upgrade could change them.
+    #[test]
+    fn memberships_and_snapshot_positions_have_the_bytes_of_release_0_4_0() {
+        let membership = [2, 1, 1, 2, 1, 2, 3, 1, 1, b'a', 2, 1, b'b', 3, 1, b'c'];
+        let stored = [&[1, 3, 2, 9, 1, 2, 1, 5][..], &membership, &[0]].concat();
+        let meta: SnapshotMeta = postcard::from_bytes(&stored).expect("well-formed");
+        assert_eq!(encode_postcard(&meta), stored);
+        assert_eq!(*encode_postcard(meta.last_membership.membership()), membership);
+        let position = Position::of(&meta).expect("it covers entries");
+        assert_eq!(position.voters(), [BTreeSet::from([1]), BTreeSet::from([1, 2])]);
+        let [last, changed] = [[3, 2, 9], [2, 1, 5]].map(|id| id.map(u64::to_be_bytes).concat());
+        let signed = [&b"gridseal/position/v1\0"[..], &last, &[1], &changed, &membership].concat();
+        assert_eq!(position.digest(), <[u8; 32]>::from(Sha256::digest(signed)));
     }
 
     #[test]

@@ -100,11 +100,10 @@ impl Config {
             // openraft uses this only when a caller waits for a learner to catch up, which we never do.
             replication_lag_threshold: u64::MAX,
             install_snapshot_timeout: millis(self.timing.snapshot_chunk),
-            backoff: "50ms 100ms 200ms ...1s".into(),
+            backoff: Some("50ms 100ms 200ms ...1s".into()),
             // With pre-vote, a node that can't win an election doesn't raise the term and depose a working leader.
             enable_pre_vote: Some(true),
-            // A restarted leader must be elected again. It may have replicated entries that it never synced, and in its old term it would
-            // reuse their log ids for different entries.
+            // Otherwise a restarted leader would campaign at once, without a pre-vote and even in quarantine.
             enable_leader_restore: Some(false),
             ..openraft::Config::default()
         };

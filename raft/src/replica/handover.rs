@@ -55,7 +55,7 @@ impl Replica {
         }
     }
 
-    fn leader_status(&self) -> Result<Status, ChangeError> {
+    pub(super) fn leader_status(&self) -> Result<Status, ChangeError> {
         let status = self.status();
         match status.role {
             Role::Leader => Ok(status),
@@ -173,7 +173,7 @@ impl Replica {
                 },
                 // Claim a log newer than this node's, so that it grants the vote and steps down.
                 last_log_id: Some(LogId::new(leader_id, 0)),
-                leadership_transfer: true,
+                leadership_transfer_from: Some(metrics.vote),
             };
             // The call fails only if the replica has stopped.
             let _ = raft.vote(request).await;

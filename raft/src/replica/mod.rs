@@ -20,9 +20,10 @@ mod check_quorum;
 mod handover;
 mod lease_gate;
 mod links;
+mod membership;
 mod supervisor;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
@@ -31,9 +32,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::StreamExt;
 use futures::future::BoxFuture;
+use openraft::Raft;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{ClientWriteError, Fatal, ForwardReason, InitializeError, RaftError};
-use openraft::{ChangeMembers, Raft};
+use openraft::raft::WriteOption;
 use tokio::sync::{MutexGuard, mpsc, watch};
 use tokio::time::{Instant, timeout, timeout_at};
 
@@ -249,7 +251,9 @@ impl Replica {
             let scoped = seeds.clone();
             let started = tokio::spawn(async move { scoped.scope(starting).await }).await;
             let raft = match started {
-                Ok(started) => started.map_err(|fatal| fault_of(&fatal))?,
+                Ok(Ok(raft)) => raft,
+                Ok(Err(RaftError::APIError(invalid))) => return Err(StartError::Config(invalid.to_string())),
+                Ok(Err(RaftError::Fatal(fatal))) => return Err(fault_of(&fatal).into()),
                 Err(ended) => match ended.try_into_panic() {
                     Ok(panic) => std::panic::resume_unwind(panic),
                     Err(cancelled) => return Err(FatalError::disk(&io::Error::other(cancelled)).into()),
@@ -399,7 +403,7 @@ impl Replica {
         turn: MutexGuard<'_, ()>,
     ) -> Option<Result<Vec<u64>, ProposeError>> {
         let data = payloads.iter().cloned().map(AppData);
-        let Ok(mut results) = self.0.raft.client_write_many(data).await else {
+        let Ok(mut results) = self.0.raft.client_write_many(data, WriteOption::default()).await else {
             return Some(Err(ProposeError::Stopped));
         };
         drop(turn);
@@ -486,62 +490,6 @@ impl Replica {
     /// Watches whether snapshots are withheld.
     pub fn watch_withheld(&self) -> watch::Receiver<bool> {
         self.0.context.withheld.subscribe()
-    }
-
-    /// On the leader: adds a learner and returns the entry's index. The learner may still be catching up.
-    pub fn add_learner(&self, id: u64, addr: PeerAddr) -> BoxFuture<'_, Result<u64, ChangeError>> {
-        Box::pin(async move {
-            self.change(async { self.0.raft.add_learner(id, addr, false).await })
-                .await
-        })
-    }
-
-    /// On the leader: makes exactly these members the voters, by joint consensus; voters that are not among
-    /// them become learners. Returns the index of the final configuration.
-    ///
-    /// # Errors
-    /// See [`ChangeError`]; a joint configuration may be left behind, which the next change completes.
-    pub fn change_voters(&self, voters: BTreeSet<u64>) -> BoxFuture<'_, Result<u64, ChangeError>> {
-        Box::pin(async move {
-            self.change(async { self.0.raft.change_membership(voters, true).await })
-                .await
-        })
-    }
-
-    /// On the leader: removes a member, voter or learner. Returns the index of the final configuration. A
-    /// leader that removes itself hands leadership over a moment later.
-    pub fn remove(&self, id: u64) -> BoxFuture<'_, Result<u64, ChangeError>> {
-        Box::pin(async move {
-            let status = self.status();
-            let change = if status.voters.iter().any(|voters| voters.contains(&id)) {
-                ChangeMembers::RemoveVoters(BTreeSet::from([id]))
-            } else if status.learners.contains(&id) {
-                ChangeMembers::RemoveNodes(BTreeSet::from([id]))
-            } else {
-                return Err(ChangeError::Refused(format!("node {id} is not a member")));
-            };
-            self.change(async { self.0.raft.change_membership(change, false).await })
-                .await
-        })
-    }
-
-    async fn change(&self, change: impl Future<Output = MembershipResult>) -> Result<u64, ChangeError> {
-        // A membership change commits two entries (the joint and the final configuration), so allow two proposal timeouts.
-        let deadline = 2 * self.0.config.timing.propose;
-        match timeout(deadline, self.0.seeds.scope(change)).await {
-            Err(_) => Err(ChangeError::Unknown("not committed before the deadline".into())),
-            Ok(Ok(done)) => Ok(done.log_id.index()),
-            Ok(Err(RaftError::APIError(ClientWriteError::ForwardToLeader(forward)))) => {
-                Err(ChangeError::NotLeader {
-                    leader: forward.leader_id,
-                })
-            }
-            Ok(Err(RaftError::APIError(unknown @ ClientWriteError::LogEntryDiscarded(_)))) => {
-                Err(ChangeError::Unknown(unknown.to_string()))
-            }
-            Ok(Err(RaftError::APIError(refused))) => Err(ChangeError::Refused(refused.to_string())),
-            Ok(Err(RaftError::Fatal(_))) => Err(ChangeError::Stopped),
-        }
     }
 
     /// Takes a snapshot of everything applied so far, once [`StateMachine::is_settled`] allows it. Returns the last index of the newest
@@ -679,11 +627,6 @@ impl Replica {
         })
     }
 }
-
-type MembershipResult = Result<
-    openraft::raft::ClientWriteResponse<TypeConfig>,
-    RaftError<TypeConfig, ClientWriteError<TypeConfig>>,
->;
 
 /// Converts openraft's fatal error.
 fn fault_of(fatal: &Fatal<TypeConfig>) -> FatalError {

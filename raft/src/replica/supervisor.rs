@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::Fatal;
+use openraft::metrics::RaftServerMetrics;
 use openraft::{Raft, RaftMetrics, ServerState};
 use tokio::sync::{mpsc, watch};
 
@@ -85,9 +86,6 @@ const HELD_TIMES: usize = 4;
 /// Purges the log after each new snapshot. Keeps the entries retained by count and size, and those needed by peers that are receiving
 /// an older snapshot.
 ///
-/// openraft could purge by count itself, but it would then retract an earlier purge that is pending because the leader is still
-/// sending those entries to a follower. With debug assertions this panics (0.10.0-alpha.37, `LogHandler::update_purge_upto`).
-///
 /// On a leader, openraft purges the whole requested range, or nothing while a follower lacks part of it. The range is therefore extended
 /// only after it is purged; otherwise a constantly lagging follower would retain the whole log.
 pub(super) fn purge_behind_snapshots(
@@ -165,6 +163,7 @@ pub(super) fn mirror_status(
     seeds.spawn(async move {
         let mut gone = false;
         loop {
+            let shown = without_contact(&server.borrow_and_update());
             let (seen, stopped) = {
                 let metrics = metrics.borrow_and_update();
                 (
@@ -172,15 +171,15 @@ pub(super) fn mirror_status(
                     metrics.running_state.clone().err(),
                 )
             };
+            if let Some(fatal) = stopped.as_ref().filter(|fatal| !matches!(fatal, Fatal::Stopped)) {
+                faults.report(fault_of(fatal));
+            }
             status.send_if_modified(|known| {
                 let changed = *known != seen;
                 *known = seen;
                 changed
             });
-            if let Some(fatal) = stopped {
-                if !matches!(fatal, Fatal::Stopped) {
-                    faults.report(fault_of(&fatal));
-                }
+            if stopped.is_some() {
                 return;
             }
             if gone {
@@ -200,15 +199,30 @@ pub(super) fn mirror_status(
                 tokio::time::sleep(PROGRESS).await;
                 alive
             };
+            let server_change = async {
+                while server.changed().await.is_ok() {
+                    if without_contact(&server.borrow_watched()) != shown {
+                        return true;
+                    }
+                }
+                false
+            };
             let alive = tokio::select! {
                 biased;
-                changed = server.changed() => changed.is_ok(),
+                alive = server_change => alive,
                 alive = progress => alive,
             };
             // If the channel has closed, loop once more to read openraft's final metrics.
             gone = !alive;
         }
     });
+}
+
+/// The metrics without the time of the leader's last request, which changes with every append.
+fn without_contact(metrics: &RaftServerMetrics<TypeConfig>) -> RaftServerMetrics<TypeConfig> {
+    let mut metrics = metrics.clone();
+    metrics.last_leader_contact = None;
+    metrics
 }
 
 /// Removes the disk pins of removed members, so that their ids can be reused.
@@ -258,7 +272,7 @@ pub(super) fn to_status(metrics: &RaftMetrics<TypeConfig>, applied: Option<u64>)
         purged: index(&metrics.purged),
         membership_at: index(metrics.membership_config.log_id()),
         voters: membership.get_joint_config().clone(),
-        learners: membership.learner_ids().collect(),
+        learners: membership.non_write_voter_ids().collect(),
         addrs: membership.nodes().map(|(id, addr)| (*id, addr.clone())).collect(),
         matched: metrics
             .replication
@@ -280,11 +294,15 @@ pub(super) fn start(
 ) -> (mpsc::Sender<()>, watch::Receiver<bool>) {
     let (stop_tx, mut stop) = mpsc::channel(1);
     let (stopped_tx, stopped) = watch::channel(false);
+    let mut shown = status.subscribe();
     tokio::spawn(async move {
         tokio::select! {
+            biased;
             // If all handles are dropped, this branch is disabled, and the replica runs until a fault or the end of the process.
             Some(()) = stop.recv() => {}
             () = faults.any() => {}
+            // If the task of its state machine has panicked, openraft stops as if it had been asked to.
+            _ = shown.wait_for(|status| status.role == Role::Stopped) => faults.panic("a task of openraft"),
         }
         if let Err(error) = raft.shutdown().await {
             tracing::error!(%error, "openraft failed to shut down");

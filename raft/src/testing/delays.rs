@@ -85,15 +85,22 @@ async fn an_idle_leader_keeps_its_leadership_over_slow_links() {
     }
 }
 
-/// Responses slower than the heartbeat interval are not awaited (see `heartbeat_ms` in cluster.toml). A leader that gets no responses
-/// accepts no more writes, so it must step down although every node hears it.
+/// A heartbeat is awaited for two intervals. A leader that gets no responses by then accepts no more writes, so it must step down
+/// although every node hears it.
 #[tokio::test(start_paused = true)]
 async fn writes_succeed_when_the_round_trip_exceeds_the_heartbeat_interval() {
-    let replicas = founded(&Links::slow(Duration::from_millis(26)), 3, &Journal::default()).await;
-    let replicas: Vec<&Replica> = replicas.iter().collect();
-    for _ in 0..3 {
-        write(&replicas, "now and then").await;
-        sleep(Duration::from_secs(30)).await;
+    for way_ms in [26, 52] {
+        let replicas = founded(
+            &Links::slow(Duration::from_millis(way_ms)),
+            3,
+            &Journal::default(),
+        )
+        .await;
+        let replicas: Vec<&Replica> = replicas.iter().collect();
+        for _ in 0..3 {
+            write(&replicas, "now and then").await;
+            sleep(Duration::from_secs(30)).await;
+        }
     }
 }
 
@@ -385,6 +392,47 @@ async fn a_member_that_needs_a_snapshot_catches_up_though_entries_keep_coming() 
     )
     .await;
     kept.expect("it needs none of it").expect("alive");
+}
+
+/// openraft drops the transfer when the member is removed.
+#[tokio::test(start_paused = true)]
+async fn an_abandoned_snapshot_transfer_retains_no_log() {
+    let links = Links::slow(Duration::from_millis(10));
+    let (mut config, others) = (config(1), config(2));
+    config.snapshots.chunk_bytes = 1;
+    let (network, disk) = (Arc::new(links.of("node1")), MemoryDisk::default());
+    let leader = alone_on(network, config, &disk, &Journal::default()).await;
+    let write_until_purged = async || {
+        let (_, first) = write(&[&leader], "entry").await;
+        for _ in 0..50 {
+            write(&[&leader], "entry").await;
+        }
+        let mut status = leader.watch_status();
+        let purged = timeout(PATIENCE, status.wait_for(|status| status.purged > Some(first))).await;
+        purged.expect("nothing retains the log").expect("alive");
+    };
+    write_until_purged().await;
+    let (network, disk) = (Arc::new(links.of("node2")), MemoryDisk::default());
+    let learner = start_with(others, &disk, network, &Journal::default()).await;
+    let _learner = learner.expect("an empty disk");
+    leader.add_learner(2, "node2".into()).await.expect("it leads");
+    let receiving = async {
+        while !disk.paths().iter().any(|path| path.starts_with("snapshot/")) {
+            sleep(Duration::from_millis(10)).await;
+        }
+    };
+    timeout(PATIENCE, receiving).await.expect("the transfer begins");
+    leader.remove(2).await.expect("it leads");
+    write_until_purged().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn even_a_single_voter_is_added_and_removed_through_a_joint_configuration() {
+    let (leader, _learner) = with_learner(&Links::default(), config(1)).await;
+    let (_, before) = write(&[&leader], "before").await;
+    assert_eq!(leader.change_voters([1, 2].into()).await, Ok(before + 2));
+    assert_eq!(leader.remove(2).await, Ok(before + 4));
+    assert_eq!(leader.status().addrs, members([1]));
 }
 
 /// The lagging member never has all entries that the newest snapshot covers.

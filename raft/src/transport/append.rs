@@ -7,12 +7,13 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::task::{Context as Task, Poll};
+use std::time::Duration;
 
 use futures::future::BoxFuture;
 use futures::{Stream, StreamExt};
 use openraft::errors::{NetworkError, RPCError, Timeout, Unreachable};
 use openraft::network::RPCTypes;
-use openraft::raft::{AppendEntriesRequest, StreamAppendResult};
+use openraft::raft::{AppendEntriesRequest, AppendResult};
 use tokio::io::ReadHalf;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, Sleep, sleep};
@@ -30,13 +31,15 @@ const WINDOW: usize = 32;
 /// The maximum payload bytes in flight to one peer, unless a single request is larger.
 const WINDOW_BYTES: usize = 8 << 20;
 
-pub(super) type AppendResult = Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>;
+type Answer = Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>;
 
 /// The append connection to one peer, which outlives the sessions that use it.
 pub(super) struct AppendLane {
     context: Arc<Context>,
     target: u64,
     addr: PeerAddr,
+    /// The timeout for the response to the oldest request, not counting its transmission.
+    timeout: Duration,
     idle: Option<IdleConnection>,
     /// A connection attempt that an earlier session started. openraft abandons a heartbeat after one interval, and connecting between
     /// cities takes longer: if each heartbeat started over, none would arrive.
@@ -51,11 +54,12 @@ struct IdleConnection {
 }
 
 impl AppendLane {
-    pub(super) fn new(context: Arc<Context>, target: u64, addr: PeerAddr) -> Self {
+    pub(super) fn new(context: Arc<Context>, target: u64, addr: PeerAddr, timeout: Duration) -> Self {
         Self {
             context,
             target,
             addr,
+            timeout,
             idle: None,
             dialing: None,
         }
@@ -101,7 +105,7 @@ struct InFlight {
 
 /// The result of polling a session.
 enum Event {
-    Response(StreamAppendResult<TypeConfig>),
+    Response(AppendResult<TypeConfig>),
     /// All requests were answered and no more will come.
     Done,
 }
@@ -125,7 +129,7 @@ where
 {
     pub(super) fn new(lane: &'s mut AppendLane, requests: S) -> Self {
         let idle = lane.idle.take();
-        let deadline = Box::pin(sleep(lane.context.config.timing.append));
+        let deadline = Box::pin(sleep(lane.timeout));
         Session {
             lane,
             requests,
@@ -139,7 +143,7 @@ where
     }
 
     /// Returns the next response, and the session for receiving further ones.
-    pub(super) async fn next(mut self) -> Option<(AppendResult, Self)> {
+    pub(super) async fn next(mut self) -> Option<(Answer, Self)> {
         if self.ended {
             return None;
         }
@@ -174,7 +178,7 @@ where
                     action: RPCTypes::AppendEntries,
                     id: self.lane.context.identity.node,
                     target: self.lane.target,
-                    timeout: self.lane.context.config.timing.append,
+                    timeout: self.lane.timeout,
                 };
                 Some((Err(RPCError::Timeout(timeout)), self))
             }
@@ -215,14 +219,14 @@ where
         let transfer = timing.transfer(self.open.front().map_or(0, |oldest| oldest.bytes));
         self.deadline
             .as_mut()
-            .reset(Instant::now() + timing.append + transfer);
+            .reset(Instant::now() + self.lane.timeout + transfer);
     }
 
     /// Whether a later in-flight request ends at the same entry as the answered one. Such a request carries the commit index, and its
     /// response, which comes next, repeats this one. openraft treats a response as acknowledging all requests that end no later, as
     /// of the time the newest was sent. With a delayed response, a deposed leader could then confirm a read long after a new leader
     /// was elected.
-    fn is_answered_again(&self, answer: &StreamAppendResult<TypeConfig>) -> bool {
+    fn is_answered_again(&self, answer: &AppendResult<TypeConfig>) -> bool {
         let next = self.open.front();
         next.is_some_and(|next| matches!(answer, Ok(matching) if next.end <= *matching))
     }
@@ -333,7 +337,7 @@ pub(super) async fn serve<A, F>(
 ) -> io::Result<()>
 where
     F: FnOnce(Requests) -> A,
-    A: Stream<Item = io::Result<StreamAppendResult<TypeConfig>>> + Send,
+    A: Stream<Item = io::Result<AppendResult<TypeConfig>>> + Send,
 {
     let (reading, mut writing) = frames.split();
     let (ended, mut end) = oneshot::channel();

@@ -12,8 +12,8 @@ use futures::stream::{self, BoxStream};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
 use openraft::network::{RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult, TransferLeaderRequest,
-    TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
+    VoteRequest, VoteResponse,
 };
 use parking_lot::Mutex;
 use serde::Serialize;
@@ -57,11 +57,23 @@ impl RaftNetworkFactory<TypeConfig> for ClientFactory {
     type Network = PeerClient;
 
     async fn new_client(&mut self, target: u64, addr: &PeerAddr) -> PeerClient {
+        self.client(target, addr, self.0.config.timing.append)
+    }
+
+    /// openraft sends no heartbeat while one is in flight, so a silent connection must be replaced well before the election timeout.
+    async fn new_heartbeat_client(&mut self, target: u64, addr: &PeerAddr) -> PeerClient {
+        self.client(target, addr, 2 * self.0.config.timing.heartbeat)
+    }
+}
+
+impl ClientFactory {
+    fn client(&self, target: u64, addr: &PeerAddr, append_timeout: Duration) -> PeerClient {
+        let appends = AppendLane::new(Arc::clone(&self.0), target, addr.clone(), append_timeout);
         PeerClient {
             context: Arc::clone(&self.0),
             target,
             addr: addr.clone(),
-            appends: Mutex::new(AppendLane::new(Arc::clone(&self.0), target, addr.clone())),
+            appends: Mutex::new(appends),
         }
     }
 }
@@ -89,7 +101,7 @@ impl PeerClient {
                 "this node is in quarantine",
             )));
         }
-        // Use openraft's own timeout for this request; it would ignore a later response.
+        // openraft leaves it to the transport to enforce this timeout.
         let deadline = option.hard_ttl();
         let mut body = BytesMut::new();
         body.put_u8(kind);
@@ -142,12 +154,12 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         &mut self,
         request: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, RpcError> {
+    ) -> Result<AppendResult<TypeConfig>, RpcError> {
         use futures::StreamExt;
         let requests = Box::pin(stream::once(std::future::ready(request)));
         let mut answers = RaftNetworkV2::stream_append(self, requests, option).await?;
         match answers.next().await {
-            Some(answer) => answer.map(AppendEntriesResponse::from),
+            Some(answer) => answer,
             None => Err(RPCError::Network(NetworkError::from_string("no answer"))),
         }
     }
@@ -156,7 +168,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         &'s mut self,
         requests: S,
         _option: RPCOption,
-    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<StreamAppendResult<TypeConfig>, RpcError>>, RpcError>>
+    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<AppendResult<TypeConfig>, RpcError>>, RpcError>>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin + 'static,
     {
@@ -170,7 +182,8 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
-        self.control(VOTE, &request, &option).await
+        self.control(VOTE, &wire::VoteRequest::from(request), &option)
+            .await
     }
 
     async fn pre_vote(
@@ -178,7 +191,8 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
-        self.control(PRE_VOTE, &request, &option).await
+        self.control(PRE_VOTE, &wire::VoteRequest::from(request), &option)
+            .await
     }
 
     async fn transfer_leader(
@@ -202,9 +216,9 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
             )));
         };
         let covered = snapshot.meta.last_log_id.map_or(0, |last| last.index());
-        self.context.sending.send_modify(|sending| sending.push(covered));
+        let _retained = RetainedLog::after(covered, &self.context);
         let mut withheld = self.context.withheld.subscribe();
-        let sent = tokio::select! {
+        tokio::select! {
             biased;
             _ = withheld.wait_for(|withheld| *withheld) => {
                 let why = "this node withholds its snapshots";
@@ -215,8 +229,30 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
                 sent.map(SnapshotResponse::new)
                     .map_err(|e| StreamingError::Unreachable(Unreachable::new(&e)))
             }
-        };
-        let context = Arc::clone(&self.context);
+        }
+    }
+}
+
+/// Retains the log after a snapshot that is being sent. It is a guard because openraft may drop the transfer at any point.
+struct RetainedLog<'a> {
+    covered: u64,
+    context: &'a Arc<Context>,
+}
+
+impl<'a> RetainedLog<'a> {
+    fn after(covered: u64, context: &'a Arc<Context>) -> Self {
+        context.sending.send_modify(|sending| sending.push(covered));
+        RetainedLog { covered, context }
+    }
+}
+
+impl Drop for RetainedLog<'_> {
+    fn drop(&mut self) {
+        // No task can be spawned once the runtime is gone.
+        if tokio::runtime::Handle::try_current().is_err() {
+            return;
+        }
+        let (covered, context) = (self.covered, Arc::clone(self.context));
         self.context.seeds.spawn(async move {
             tokio::time::sleep(LOG_RETENTION).await;
             context.sending.send_modify(|sending| {
@@ -225,7 +261,6 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
                 }
             });
         });
-        sent
     }
 }
 

@@ -7,9 +7,9 @@
 use std::io;
 use std::pin::pin;
 
-use futures::{StreamExt, stream};
+use futures::FutureExt as _;
 use openraft::Raft;
-use openraft::raft::{AppendEntriesRequest, StreamAppendResult};
+use openraft::raft::{AppendEntriesRequest, AppendResult};
 use parking_lot::Mutex;
 
 use crate::applier::Applier;
@@ -44,17 +44,21 @@ pub(super) async fn answer(
     raft: &Raft<TypeConfig, Applier>,
     acknowledged: &Acknowledged,
     request: AppendEntriesRequest<TypeConfig>,
-) -> io::Result<StreamAppendResult<TypeConfig>> {
+) -> io::Result<AppendResult<TypeConfig>> {
     let (vote, entry) = (request.vote, request.prev_log_id);
     // Always pass the heartbeat to openraft, so that it resets its election timer even if we answer without waiting for it.
-    let mut answers = pin!(raft.stream_append(stream::iter([request])));
+    let mut answers = pin!(raft.append_entries(request));
+    let early = answers.as_mut().now_or_never();
     if acknowledged.covers(vote, entry) {
         let follows = raft.with_raft_state(move |state| *state.vote_ref() == vote);
         if follows.await.map_err(io::Error::other)? {
             return Ok(Ok(entry));
         }
     }
-    let answer = answers.next().await.ok_or(io::ErrorKind::BrokenPipe)?;
+    let answer = match early {
+        Some(answer) => answer,
+        None => answers.await,
+    };
     let answer = answer.map_err(io::Error::other)?;
     if let Ok(matching) = &answer {
         acknowledged.note(vote, *matching);

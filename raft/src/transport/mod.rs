@@ -4,10 +4,9 @@
 //!
 //! - A connection starts with a hello that names the cluster, both nodes, the sender's disk (see `disk_pins`) and the lane, and
 //!   proves knowledge of the peers' secret. On a mismatch the receiver refuses with a reason and closes.
-//! - Responses come in request order or carry the request's number. A connection abandoned with a request outstanding is closed
-//!   (after a heartbeat, its response is skipped instead), so a response is never matched to the wrong request.
-//! - Every wait has a timeout, starting with the dial. Retries back off: openraft's replication sleeps inside its request
-//!   stream, which is therefore polled before dialling.
+//! - Responses come in request order or carry the request's number. A connection abandoned with a request outstanding is closed,
+//!   so a response is never matched to the wrong request.
+//! - Every wait has a timeout, starting with the dial. Retries back off.
 //! - Frame lengths are limited, to a few hundred bytes before the handshake.
 //!
 //! # Format, version 4 (integers big-endian)

@@ -7,6 +7,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::StreamExt;
 use openraft::Raft;
+use openraft::errors::RaftError;
+use openraft::raft::VoteResponse;
 use serde::Serialize;
 
 use super::client::{PRE_VOTE, TRANSFER, VOTE, split_control};
@@ -121,6 +123,18 @@ impl Server {
         .await
     }
 
+    async fn vote(
+        &self,
+        kind: u8,
+        request: wire::VoteRequest,
+    ) -> Result<VoteResponse<TypeConfig>, RaftError<TypeConfig>> {
+        let own = self.raft.with_raft_state(|state| *state.vote_ref()).await?;
+        match kind {
+            PRE_VOTE => self.raft.pre_vote(request.into_openraft(own)).await,
+            _ => self.raft.vote(request.into_openraft(own)).await,
+        }
+    }
+
     async fn control(&self, mut frames: Frames, from: u64) -> io::Result<()> {
         let deadline = self.context.config.timing.connect;
         let mut request = within(deadline, "waiting for the request", frames.next()).await?;
@@ -154,16 +168,10 @@ impl Server {
             }
             KEYS => key_lookup::answer(&self.context),
             _ if self.context.stage() < Stage::Voting => wire::failed("this node is in quarantine"),
-            VOTE => encode(
-                self.raft
-                    .vote(postcard::from_bytes(&content).map_err(malformed)?)
-                    .await,
-            ),
-            PRE_VOTE => encode(
-                self.raft
-                    .pre_vote(postcard::from_bytes(&content).map_err(malformed)?)
-                    .await,
-            ),
+            VOTE | PRE_VOTE => {
+                let request = postcard::from_bytes(&content).map_err(malformed)?;
+                encode(self.vote(kind, request).await)
+            }
             TRANSFER => encode(
                 self.raft
                     .handle_transfer_leader(postcard::from_bytes(&content).map_err(malformed)?)

@@ -1,13 +1,44 @@
 //! Encodes and decodes requests and responses.
 
 use bytes::{BufMut, Bytes, BytesMut};
-use openraft::raft::{AppendEntriesRequest, StreamAppendError, StreamAppendResult};
+use openraft::raft::{AppendEntriesRequest, AppendError, AppendResult};
+use serde::{Deserialize, Serialize};
 
 use crate::codec::{self, Malformed, Reader};
-use crate::types::{Entry, TypeConfig};
+use crate::types::{Entry, LogId, TypeConfig, Vote};
 
 /// Payloads up to this size in bytes are copied into one buffer; larger ones are sent without copying.
 const COPY_BYTES: usize = 2 << 10;
+
+/// A request for a vote or a pre-vote. Unlike openraft's, it doesn't name the leader that has transferred its leadership.
+#[derive(Serialize, Deserialize)]
+pub(super) struct VoteRequest {
+    vote: Vote,
+    last_log_id: Option<LogId>,
+    is_transfer: bool,
+}
+
+impl From<openraft::raft::VoteRequest<TypeConfig>> for VoteRequest {
+    fn from(request: openraft::raft::VoteRequest<TypeConfig>) -> Self {
+        VoteRequest {
+            vote: request.vote,
+            last_log_id: request.last_log_id,
+            is_transfer: request.leadership_transfer_from.is_some(),
+        }
+    }
+}
+
+impl VoteRequest {
+    /// Converts the request for a receiver whose vote is `own`. A transfer overrides the lease of a leader from an earlier term.
+    pub(super) fn into_openraft(self, own: Vote) -> openraft::raft::VoteRequest<TypeConfig> {
+        let overrides_lease = self.is_transfer && own.leader_id.term < self.vote.leader_id.term;
+        openraft::raft::VoteRequest {
+            vote: self.vote,
+            last_log_id: self.last_log_id,
+            leadership_transfer_from: overrides_lease.then_some(own),
+        }
+    }
+}
 
 /// Encodes an append in parts that share the entries' payloads.
 pub(super) fn encode_append(request: &AppendEntriesRequest<TypeConfig>) -> Vec<Bytes> {
@@ -37,8 +68,8 @@ pub(super) fn decode_append(frame: Bytes) -> Result<AppendEntriesRequest<TypeCon
     let mut reader = Reader::new(frame);
     let vote = reader.vote()?;
     let prev_log_id = reader.opt_log_id()?;
-    // Ignore a commit id from a later leader than the sender. A sender that was deposed while building the request may have read one, and
-    // this log may hold different entries up to that index.
+    // Ignore a commit id from a later leader than the sender. Releases up to 0.4.0 may send one if they are deposed while building the
+    // request, and this log may hold different entries up to that index.
     let leader_commit = reader
         .opt_log_id()?
         .filter(|commit| commit.leader_id <= vote.leader_id);
@@ -59,18 +90,19 @@ pub(super) fn decode_append(frame: Bytes) -> Result<AppendEntriesRequest<TypeCon
     })
 }
 
-pub(super) fn encode_append_answer(answer: &StreamAppendResult<TypeConfig>) -> Bytes {
+pub(super) fn encode_append_answer(answer: &AppendResult<TypeConfig>) -> Bytes {
     let mut out = BytesMut::with_capacity(32);
     match answer {
         Ok(matching) => {
             out.put_u8(0);
             codec::put_opt_log_id(&mut out, matching.as_ref());
         }
-        Err(StreamAppendError::Conflict(log_id)) => {
+        // The protocol has no field for the hint, so the leader finds the last matching entry by binary search.
+        Err(AppendError::Conflict { log_id, hint: _ }) => {
             out.put_u8(1);
             codec::put_log_id(&mut out, log_id);
         }
-        Err(StreamAppendError::HigherVote(vote)) => {
+        Err(AppendError::HigherVote(vote)) => {
             out.put_u8(2);
             codec::put_vote(&mut out, vote);
         }
@@ -78,12 +110,15 @@ pub(super) fn encode_append_answer(answer: &StreamAppendResult<TypeConfig>) -> B
     out.freeze()
 }
 
-pub(super) fn decode_append_answer(frame: Bytes) -> Result<StreamAppendResult<TypeConfig>, Malformed> {
+pub(super) fn decode_append_answer(frame: Bytes) -> Result<AppendResult<TypeConfig>, Malformed> {
     let mut reader = Reader::new(frame);
     let answer = match reader.u8("append answer")? {
         0 => Ok(reader.opt_log_id()?),
-        1 => Err(StreamAppendError::Conflict(reader.log_id()?)),
-        2 => Err(StreamAppendError::HigherVote(reader.vote()?)),
+        1 => Err(AppendError::Conflict {
+            log_id: reader.log_id()?,
+            hint: None,
+        }),
+        2 => Err(AppendError::HigherVote(reader.vote()?)),
         _ => return Err(Malformed("append answer")),
     };
     reader.end("append answer")?;
@@ -113,9 +148,11 @@ pub(super) fn open(answer: Bytes) -> Result<Bytes, String> {
 #[cfg(test)]
 mod tests {
     use openraft::EntryPayload as Kind;
+    use openraft::raft::{TransferLeaderError, TransferLeaderRequest, TransferLeaderResponse, VoteResponse};
 
     use super::*;
-    use crate::types::{AppData, LeaderId, LogId, Vote};
+    use crate::codec::encode_postcard;
+    use crate::types::{AppData, LeaderId};
 
     fn append() -> AppendEntriesRequest<TypeConfig> {
         let leader = LeaderId { term: 7, node_id: 2 };
@@ -135,6 +172,50 @@ mod tests {
                 entry(6, Kind::Normal(AppData(Bytes::from(vec![1; 10])))),
                 entry(7, Kind::Normal(AppData(Bytes::from(vec![2; 10_000])))),
             ],
+        }
+    }
+
+    #[test]
+    fn control_messages_have_the_bytes_of_release_0_4_0() {
+        let (leader, last) = (append().vote, append().prev_log_id);
+        let candidate = Vote::new(8, 3);
+        let mut request = openraft::raft::VoteRequest::<TypeConfig>::new(candidate, last);
+        assert_eq!(
+            *encode_postcard(&VoteRequest::from(request.clone())),
+            [8, 3, 0, 1, 7, 2, 4, 0]
+        );
+        request.leadership_transfer_from = Some(leader);
+        assert_eq!(
+            *encode_postcard(&VoteRequest::from(request)),
+            [8, 3, 0, 1, 7, 2, 4, 1]
+        );
+        let granted = VoteResponse::<TypeConfig>::new(candidate, last, true);
+        assert_eq!(*encode_postcard(&granted), [8, 3, 0, 1, 1, 7, 2, 4]);
+        let transfer = TransferLeaderRequest::<TypeConfig>::new(leader, 3, last);
+        assert_eq!(*encode_postcard(&transfer), [7, 2, 1, 3, 1, 7, 2, 4]);
+        let response = |response: TransferLeaderResponse<TypeConfig>| encode_postcard(&response);
+        assert_eq!(*response(Ok(())), [0]);
+        let changed = TransferLeaderError::VoteChanged {
+            expected: leader,
+            actual: candidate,
+        };
+        assert_eq!(*response(Err(changed)), [1, 0, 7, 2, 1, 8, 3, 0]);
+        let behind = TransferLeaderError::LogNotFlushed {
+            expected: last,
+            actual: None,
+        };
+        assert_eq!(*response(Err(behind)), [1, 1, 1, 7, 2, 4, 0]);
+    }
+
+    #[test]
+    fn a_transfer_overrides_only_the_lease_of_an_earlier_term() {
+        for (is_transfer, term, overrides) in [(1, 7, true), (1, 8, false), (0, 7, false)] {
+            let request: VoteRequest = postcard::from_bytes(&[8, 3, 0, 0, is_transfer]).expect("well-formed");
+            let own = Vote::new_committed(term, 2);
+            assert_eq!(
+                request.into_openraft(own).leadership_transfer_from,
+                overrides.then_some(own)
+            );
         }
     }
 
@@ -181,8 +262,8 @@ mod tests {
         for answer in [
             Ok(None),
             Ok(Some(log_id)),
-            Err(StreamAppendError::Conflict(log_id)),
-            Err(StreamAppendError::HigherVote(vote)),
+            Err(AppendError::Conflict { log_id, hint: None }),
+            Err(AppendError::HigherVote(vote)),
         ] {
             assert_eq!(decode_append_answer(encode_append_answer(&answer)), Ok(answer));
         }

@@ -88,7 +88,7 @@ impl Node {
         let filter = match std::env::var("GRIDSEAL_LOG") {
             Ok(directives) => EnvFilter::try_new(log_filter::translate(&directives))
                 .map_err(|error| Failure::Usage(format!("GRIDSEAL_LOG={directives:?}: {error}")))?,
-            // openraft warns of each heartbeat that a missing peer didn't get: ten lines a second.
+            // openraft warns of every failed attempt to replicate to a missing peer.
             Err(_) => EnvFilter::new("info,openraft=error"),
         };
         let lines = tracing_subscriber::fmt()

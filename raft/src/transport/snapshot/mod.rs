@@ -20,7 +20,7 @@ use super::hello::Lane;
 use super::transfer::{BEGIN, CHUNK, END, LIST, answer, ask};
 use super::{Context, attachment, within};
 use crate::attachments::{Attachment, AttachmentGuard, Attachments, Requester};
-use crate::checkpoint::Outgoing;
+use crate::checkpoint::{Outgoing, Position};
 use crate::codec::{self, Reader};
 use crate::snapshot::{Draft, SnapshotFile, SnapshotStore};
 use crate::types::{SnapshotMeta, Vote};
@@ -48,11 +48,12 @@ pub(super) async fn send(
 }
 
 /// The changed snapshot that a simulated dishonest node sends instead of `file`.
-async fn forge(context: &Context, file: &SnapshotFile) -> io::Result<Option<Outgoing>> {
-    let Some(forger) = &context.forger else {
+async fn forge(context: &Context, meta: &SnapshotMeta, file: &SnapshotFile) -> io::Result<Option<Outgoing>> {
+    let (Some(forger), Some(position)) = (&context.forger, Position::of(meta)) else {
         return Ok(None);
     };
     let mut outgoing = Outgoing {
+        position: position.digest(),
         body: file
             .load()
             .await
@@ -80,7 +81,7 @@ async fn send_on(
     {
         return Err(io::Error::other("the newest snapshot is not certified"));
     }
-    let mut forged = forge(context, &file).await?;
+    let mut forged = forge(context, &meta, &file).await?;
     if let Some(forged) = &forged {
         (file.body_bytes, file.body_crc) = (forged.body.len() as u64, crc32c(&forged.body));
         file.attachments = forged.attachments.clone().into();

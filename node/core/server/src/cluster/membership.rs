@@ -32,8 +32,7 @@ pub(crate) enum Step {
 
 /// The next step towards the desired membership; `None` once it is reached, or while `wanted` may be outdated.
 pub(crate) fn next(wanted: &Members, status: &Status) -> Option<Step> {
-    // A leader that is no member any more only waits until its removal is committed. openraft 0.10.0-alpha.37 would take
-    // another change from it, and then fail an internal assertion.
+    // A leader that is no member any more only waits until its removal is committed. Each further change would delay its handover.
     if !status.addrs.contains_key(&status.id) {
         return None;
     }
