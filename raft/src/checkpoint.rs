@@ -10,7 +10,7 @@ use std::io;
 use bytes::{BufMut, Bytes, BytesMut};
 use futures::future::BoxFuture;
 use openraft::Membership;
-use sha2::{Digest as _, Sha256};
+use sha256::Sha256;
 
 use crate::attachments::{Attachment, Attachments};
 use crate::codec;
@@ -70,7 +70,7 @@ impl Position {
         codec::put_opt_log_id(&mut out, self.membership.log_id().as_ref());
         let members: Vec<(&u64, &PeerAddr)> = self.membership.nodes().collect();
         out.put_slice(&codec::encode_postcard(&(self.voters(), members)));
-        Sha256::digest(&out).into()
+        Sha256::digest(&out)
     }
 }
 

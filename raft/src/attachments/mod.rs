@@ -25,7 +25,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use sha2::{Digest as _, Sha256};
+use sha256::Sha256;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout, timeout_at};
 
@@ -61,7 +61,7 @@ impl Attachment {
         Attachment {
             name,
             bytes: content.len() as u64,
-            digest: Sha256::digest(content).into(),
+            digest: Sha256::digest(content),
         }
     }
 
@@ -336,7 +336,7 @@ impl Attachments {
             if file.size().await? != attachment.bytes {
                 return Ok(Err(DAMAGED));
             }
-            let whole = content.len() == len && Sha256::digest(&content)[..] == digest;
+            let whole = content.len() == len && Sha256::digest(&content) == digest;
             Ok(whole.then_some(content).ok_or(DAMAGED))
         };
         reading.await.map_err(|error| self.fail(error))

@@ -17,7 +17,7 @@ use market::auction::{self, Auction, Pricing};
 use parquet::file::reader::{FileReader as _, SerializedFileReader};
 use parquet::record::Field;
 use serde_json::{Value, json};
-use sha2::{Digest as _, Sha256};
+use sha256::Sha256;
 
 /// The ledger that every node runs.
 pub(crate) struct Product(pub(crate) Ledger);
@@ -47,7 +47,7 @@ impl Subject for Product {
             for archive_file in &files {
                 let content = file(&archive_file.name)
                     .ok_or_else(|| format!("archive/{} is not durable", archive_file.name))?;
-                if Sha256::digest(&content)[..] != archive_file.digest.0 {
+                if Sha256::digest(&content) != archive_file.digest.0 {
                     return Err(format!(
                         "archive/{} does not match the digest in the snapshot",
                         archive_file.name

@@ -19,7 +19,7 @@ use ledger::{Epoch, RosterBatch};
 use raft::Network;
 use serde_json::Value;
 use server::client::stream::StreamClient;
-use sha2::{Digest, Sha256};
+use sha256::Sha256;
 
 use crate::env::host::ip;
 use crate::support::history_file;

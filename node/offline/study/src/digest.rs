@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{self, Read as _};
 use std::path::Path;
 
-use sha2::{Digest as _, Sha256};
+use sha256::Sha256;
 
 /// A digest that is being computed.
 #[derive(Default)]

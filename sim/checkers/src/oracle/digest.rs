@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use ed25519_dalek::{Signature, VerifyingKey};
-use sha2::{Digest as _, Sha256};
+use ring::digest::{Context, SHA256};
 
 use super::model::{Seal, Statement, Terms};
 
@@ -14,27 +14,36 @@ pub type Hash = [u8; 32];
 /// An Ed25519 public key.
 pub type Key = [u8; 32];
 
+/// SHA-256 over the concatenation of `parts`.
+pub(crate) fn sha256(parts: &[&[u8]]) -> Hash {
+    let mut context = Context::new(&SHA256);
+    for part in parts {
+        context.update(part);
+    }
+    let mut hash = [0; 32];
+    hash.copy_from_slice(context.finish().as_ref());
+    hash
+}
+
 /// SHA-256 over the domain prefix for `kind`, followed by `bytes`.
 pub fn digest(kind: &str, bytes: &[u8]) -> Hash {
     digest_of_version(kind, 1, bytes)
 }
 
 pub(super) fn digest_of_version(kind: &str, version: u8, bytes: &[u8]) -> Hash {
-    let mut hash = Sha256::new();
-    hash.update(format!("gridseal/{kind}/v{version}\0"));
-    hash.update(bytes);
-    hash.finalize().into()
+    sha256(&[
+        b"gridseal/",
+        kind.as_bytes(),
+        &[b'/', b'v', b'0' + version, 0],
+        bytes,
+    ])
 }
 
 /// The RFC 6962 Merkle root. The root of an empty list is the hash of the empty string.
 pub fn root(leaves: &[Hash]) -> Hash {
     match leaves {
-        [] => Sha256::digest([]).into(),
-        [leaf] => Sha256::new()
-            .chain_update([0])
-            .chain_update(leaf)
-            .finalize()
-            .into(),
+        [] => sha256(&[]),
+        [leaf] => sha256(&[&[0], leaf]),
         _ => {
             let left = leaves.len().next_power_of_two() / 2;
             let (a, b) = leaves.split_at(left);
@@ -45,12 +54,7 @@ pub fn root(leaves: &[Hash]) -> Hash {
 
 /// The RFC 6962 root over two subtrees.
 pub fn node(left: &Hash, right: &Hash) -> Hash {
-    Sha256::new()
-        .chain_update([1])
-        .chain_update(left)
-        .chain_update(right)
-        .finalize()
-        .into()
+    sha256(&[&[1], left, right])
 }
 
 thread_local! {
@@ -61,12 +65,7 @@ thread_local! {
 
 /// Whether `key` signed `message`, by the strict Ed25519 verification that all nodes must use.
 pub fn verifies(key: &Key, message: &[u8], signature: &[u8; 64]) -> bool {
-    let cache_key: Hash = Sha256::new()
-        .chain_update(key)
-        .chain_update(signature)
-        .chain_update(message)
-        .finalize()
-        .into();
+    let cache_key = sha256(&[key, signature, message]);
     if VERIFIED.with_borrow(|cache| cache.contains(&cache_key)) {
         return true;
     }
@@ -125,7 +124,7 @@ pub fn from_base64url(text: &str) -> Option<Vec<u8>> {
 /// The thumbprint of a key (RFC 7638, RFC 8037).
 pub fn thumbprint(key: &Key) -> String {
     let jwk = format!(r#"{{"crv":"Ed25519","kty":"OKP","x":"{}"}}"#, base64url(key));
-    base64url(&Sha256::digest(jwk))
+    base64url(&sha256(&[jwk.as_bytes()]))
 }
 
 /// The JWS protected header for a node's signature of type `typ`.
@@ -309,6 +308,8 @@ fn to_i128(n: usize) -> i128 {
 
 #[cfg(test)]
 mod tests {
+    use sha2::{Digest as _, Sha256};
+
     use super::*;
 
     #[test]

@@ -8,10 +8,9 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use serde_json::{Value, json};
-use sha2::{Digest as _, Sha256};
 
 use crate::oracle::book::Book;
-use crate::oracle::digest::{Hash, hex};
+use crate::oracle::digest::{Hash, hex, sha256};
 use crate::oracle::model::{Seal, Statement};
 use crate::wal::DiskView;
 use crate::wording::list;
@@ -32,7 +31,7 @@ pub fn at_rest(node: u64, disk_view: &dyn DiskView, needed: &BTreeMap<String, Ha
     // Missing files are reported by the retention checker.
     let present = needed.iter().filter(|(name, _)| durable.contains(name));
     let violations = present.filter_map(|(name, recorded)| {
-        let digest: Hash = Sha256::digest(disk_view.read(&format!("archive/{name}"), 0, usize::MAX)).into();
+        let digest: Hash = sha256(&[&disk_view.read(&format!("archive/{name}"), 0, usize::MAX)]);
         let actual = hex(&digest);
         let matches_name = name
             .strip_suffix(".parquet")

@@ -44,7 +44,6 @@ use crate::state::ledger::{Applied, ApplyContext, EnvelopeResult, Ledger};
 use crate::state::nonce::NonceEntry;
 use crate::state::rules_version::Rules;
 use authorization::Decision;
-use sha2::Digest as _;
 use std::collections::BTreeSet;
 
 /// How consent for the future affects an execution.

@@ -1,8 +1,7 @@
 //! SHA-256 digests with a domain prefix, so that values of different kinds never share a digest.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
-use sha2::block_api::compress256;
-use sha2::{Digest as _, Sha256};
+use sha256::Sha256;
 use std::fmt;
 
 /// A SHA-256 value. Written in lower-case hexadecimal everywhere.
@@ -60,35 +59,7 @@ pub(crate) fn digest_of_version(kind: &str, version: u8, fill: impl FnOnce(&mut 
     let length = bytes.len();
     bytes.resize((length + 9).next_multiple_of(64), 0);
     let (blocks, _) = bytes.as_chunks_mut();
-    hash_padded(blocks, length)
-}
-
-/// SHA-256's initial hash value.
-const BEGINNING: [u32; 8] = [
-    0x6a09_e667,
-    0xbb67_ae85,
-    0x3c6e_f372,
-    0xa54f_f53a,
-    0x510e_527f,
-    0x9b05_688c,
-    0x1f83_d9ab,
-    0x5be0_cd19,
-];
-
-/// SHA-256 over the first `length` bytes of `blocks`, which must be followed by at least nine zeros. Most inputs are one to three blocks
-/// long, and for those the overhead of the usual interface equals the cost of hashing.
-pub(crate) fn hash_padded(blocks: &mut [[u8; 64]], length: usize) -> Digest {
-    let bytes = blocks.as_flattened_mut();
-    bytes[length] = 0x80;
-    let bits = bytes.len() - 8;
-    bytes[bits..].copy_from_slice(&(8 * length as u64).to_be_bytes());
-    let mut state = BEGINNING;
-    compress256(&mut state, blocks);
-    let mut digest = Digest::ZERO;
-    for (bytes, word) in digest.0.chunks_exact_mut(4).zip(state) {
-        bytes.copy_from_slice(&word.to_be_bytes());
-    }
-    digest
+    Digest(sha256::digest_in_place(blocks, length))
 }
 
 /// Creates a hasher initialized with the domain prefix of `kind`.
@@ -102,7 +73,7 @@ pub(crate) fn hasher(kind: &str) -> Sha256 {
 
 /// Finalizes a hasher and returns its digest.
 pub(crate) fn finish(hash: Sha256) -> Digest {
-    Digest(hash.finalize().into())
+    Digest(hash.finalize())
 }
 
 impl fmt::Display for Digest {

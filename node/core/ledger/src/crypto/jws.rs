@@ -5,7 +5,7 @@
 use crate::crypto::key::PublicKey;
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
-use sha2::{Digest as _, Sha256};
+use sha256::Sha256;
 
 /// The `typ` of a signature over a block header.
 pub const TYP_BLOCK: &str = "gridseal-block+jws";

@@ -4,16 +4,16 @@
 //! statements appended since the last.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
-use crate::crypto::digest::{Digest, hash_padded};
+use crate::crypto::digest::Digest;
 use serde::{Deserialize, Serialize};
-use sha2::{Digest as _, Sha256};
+use sha256::Sha256;
 use smallvec::SmallVec;
 
 /// The hash of a leaf.
 pub fn leaf(data: &Digest) -> Digest {
     let mut blocks = [[0; 64]];
     blocks[0][1..33].copy_from_slice(&data.0);
-    hash_padded(&mut blocks, 33)
+    Digest(sha256::digest_in_place(&mut blocks, 33))
 }
 
 /// The hash of a node.
@@ -23,7 +23,7 @@ pub fn node(left: &Digest, right: &Digest) -> Digest {
     bytes[0] = 1;
     bytes[1..33].copy_from_slice(&left.0);
     bytes[33..65].copy_from_slice(&right.0);
-    hash_padded(&mut blocks, 65)
+    Digest(sha256::digest_in_place(&mut blocks, 65))
 }
 
 /// The Merkle root of a list. The root of an empty list is the hash of the empty string.
@@ -77,7 +77,7 @@ impl Frontier {
     pub fn root(&self) -> Digest {
         let mut peaks = self.peaks.iter().rev().copied();
         match peaks.next() {
-            None => Digest(Sha256::digest([]).into()),
+            None => Digest(Sha256::digest([])),
             Some(smallest) => peaks.fold(smallest, |right, left| node(&left, &right)),
         }
     }
@@ -175,7 +175,7 @@ mod tests {
     /// The definition of RFC 6962 §2.1, word for word.
     fn by_definition(leaves: &[Digest]) -> Digest {
         match leaves {
-            [] => Digest(Sha256::digest([]).into()),
+            [] => Digest(Sha256::digest([])),
             [one] => leaf(one),
             _ => {
                 let mut k = 1;
@@ -190,7 +190,7 @@ mod tests {
     #[test]
     fn leaf_and_node_hashes_match_their_definition() {
         let (left, right) = (Digest([0xab; 32]), Digest([0xcd; 32]));
-        let hash = |parts: &[&[u8]]| Digest(Sha256::digest(parts.concat()).into());
+        let hash = |parts: &[&[u8]]| Digest(Sha256::digest(parts.concat()));
         assert_eq!(leaf(&left), hash(&[&[0], &left.0]));
         assert_eq!(node(&left, &right), hash(&[&[1], &left.0, &right.0]));
     }

@@ -41,7 +41,7 @@ use crate::state::archive_row::Row;
 use crate::state::journal::{Book, SealRecord};
 use crate::state::nonce::CapturedNonces;
 use crate::state::stored::Stored;
-use sha2::{Digest as _, Sha256};
+use sha256::Sha256;
 use std::ops::Range;
 use std::sync::Arc;
 

@@ -12,7 +12,7 @@ use ledger::state::archive::{ArchiveFile, ArchivedEpoch, Extent, GroupPart, Slic
 use ledger::{Digest, Epoch, Ledger};
 use parking_lot::RwLock;
 use raft::Attachment;
-use sha2::{Digest as _, Sha256};
+use sha256::Sha256;
 
 use super::format::{self, Names};
 use super::group;
@@ -179,7 +179,7 @@ impl FileSet {
                 }
                 let content = &contents[&file.digest];
                 let found = table(content, slice);
-                let fits = Sha256::digest(range(content, slice.offset, slice.bytes))[..] == slice.digest.0
+                let fits = Sha256::digest(range(content, slice.offset, slice.bytes)) == slice.digest.0
                     && group::table_of(stored.epoch, content)? == found
                     && same_table(&found, &table(expected_content, expected_slice), None)?;
                 ensure(fits, "the slice of an epoch")?;

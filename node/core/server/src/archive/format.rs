@@ -38,7 +38,7 @@ use ledger::state::snapshot::Bounds;
 use ledger::{ClusterId, Digest, Epoch, Label, Ledger};
 use parking_lot::RwLock;
 use raft::Attachment;
-use sha2::{Digest as _, Sha256};
+use sha256::Sha256;
 
 /// Rows per row group. One group at a time is held in memory twice.
 const GROUP: usize = 1 << 14;
@@ -153,7 +153,7 @@ pub(super) fn tables(
 }
 
 pub(super) fn named(prefix: &str, table: &str, content: Bytes) -> (Attachment, Bytes) {
-    let digest: [u8; 32] = Sha256::digest(&content).into();
+    let digest = Sha256::digest(&content);
     let attachment = Attachment {
         name: format!("{prefix}-{table}-{}.parquet", hex::encode(&digest[..8])),
         bytes: content.len() as u64,

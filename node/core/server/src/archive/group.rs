@@ -13,7 +13,7 @@ use gridseal_table::{Concatenation, Table};
 use ledger::state::archive::{ArchivedEpoch, Extent, GroupPart, Slice};
 use ledger::{ClusterId, Digest, Epoch};
 use raft::Attachment;
-use sha2::{Digest as _, Sha256};
+use sha256::Sha256;
 
 use super::format::{self, Names, TABLES};
 
@@ -76,7 +76,7 @@ fn slices<'a>(content: &'a [u8], tables: &'a [Range<usize>]) -> impl Iterator<It
         offset: table.start as u64,
         bytes: (end - table.start) as u64,
         table_bytes: table.len() as u64,
-        digest: Digest(Sha256::digest(&content[table.start..end]).into()),
+        digest: Digest(Sha256::digest(&content[table.start..end])),
     })
 }
 

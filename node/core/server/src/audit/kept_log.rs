@@ -13,7 +13,7 @@ use ledger::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use ledger::checkpoint::Certificate;
 use parking_lot::Mutex;
 use raft::{Attachment, AttachmentReader, Attachments, BoxFuture};
-use sha2::{Digest as _, Sha256};
+use sha256::Sha256;
 
 use super::record::{self, CHUNK_BYTES, Record};
 
@@ -170,12 +170,13 @@ impl Contents {
 }
 
 fn records_digest(records: impl IntoIterator<Item = impl AsRef<[u8]>>) -> Digest {
-    let mut hash = Sha256::new_with_prefix(b"gridseal/checkpoint-log/v1\0");
+    let mut hash = Sha256::new();
+    hash.update(b"gridseal/checkpoint-log/v1\0");
     for record in records {
         hash.update((record.as_ref().len() as u64).to_be_bytes());
         hash.update(record);
     }
-    Digest(hash.finalize().into())
+    Digest(hash.finalize())
 }
 
 /// The digest of the records in a chunk's file.

@@ -21,9 +21,9 @@ pub(super) fn or_else(
     verify: impl FnOnce() -> bool,
 ) -> bool {
     let mut hash = hasher("verified");
-    sha2::Digest::update(&mut hash, key.0);
-    sha2::Digest::update(&mut hash, signature.0);
-    sha2::Digest::update(&mut hash, message);
+    hash.update(key.0);
+    hash.update(signature.0);
+    hash.update(message);
     let name = finish(hash);
     let place = usize::from(u16::from_be_bytes([name.0[0], name.0[1]])) % PLACES;
     let known = PLACED

@@ -66,7 +66,7 @@ use crate::state::records::Records;
 use crate::state::rules_version::InForce;
 use crate::state::safeguards::Safeguards;
 use crate::state::seal_progress::SealProgress;
-use sha2::{Digest as _, Sha256};
+use sha256::Sha256;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

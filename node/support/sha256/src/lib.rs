@@ -1,0 +1,162 @@
+//! SHA-256 by the library that is faster on this processor.
+//!
+//! With SHA instructions that is `sha2`, which has the least overhead per message. Without them it is `ring`, which has assembly
+//! where `sha2` falls back to portable code.
+//!
+//! This crate is internal to GridSeal, and its interface may change in any release.
+
+use std::fmt;
+
+use ring::digest::{Context, SHA256};
+use sha2::Digest as _;
+
+/// A digest that is being computed.
+#[derive(Clone)]
+pub struct Sha256(Backend);
+
+#[derive(Clone)]
+enum Backend {
+    Sha2(sha2::Sha256),
+    Ring(Context),
+}
+
+impl Sha256 {
+    /// Starts an empty message.
+    pub fn new() -> Sha256 {
+        Sha256(match has_sha_instructions() {
+            true => Backend::Sha2(sha2::Sha256::new()),
+            false => Backend::Ring(Context::new(&SHA256)),
+        })
+    }
+
+    /// The digest of a whole message.
+    pub fn digest(bytes: impl AsRef<[u8]>) -> [u8; 32] {
+        digest(bytes.as_ref())
+    }
+
+    /// Appends to the message.
+    pub fn update(&mut self, bytes: impl AsRef<[u8]>) {
+        self.0.update(bytes.as_ref());
+    }
+
+    /// The digest of all that was appended.
+    pub fn finalize(self) -> [u8; 32] {
+        match self.0 {
+            Backend::Sha2(hash) => hash.finalize().into(),
+            Backend::Ring(hash) => to_array(&hash.finish()),
+        }
+    }
+}
+
+impl Backend {
+    fn update(&mut self, bytes: &[u8]) {
+        match self {
+            Backend::Sha2(hash) => hash.update(bytes),
+            Backend::Ring(hash) => hash.update(bytes),
+        }
+    }
+}
+
+impl Default for Sha256 {
+    fn default() -> Sha256 {
+        Sha256::new()
+    }
+}
+
+impl fmt::Debug for Sha256 {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Sha256").finish_non_exhaustive()
+    }
+}
+
+fn digest(bytes: &[u8]) -> [u8; 32] {
+    match has_sha_instructions() {
+        true => sha2::Sha256::digest(bytes).into(),
+        false => to_array(&ring::digest::digest(&SHA256, bytes)),
+    }
+}
+
+/// The digest of the first `length` bytes of `blocks`, whose remaining 9 to 72 bytes must be zeros.
+///
+/// This is for messages of a few blocks. With SHA instructions, copying those into a hasher costs as much as hashing them.
+#[inline]
+pub fn digest_in_place(blocks: &mut [[u8; 64]], length: usize) -> [u8; 32] {
+    match has_sha_instructions() {
+        true => pad_and_compress(blocks, length),
+        false => digest(&blocks.as_flattened()[..length]),
+    }
+}
+
+/// SHA-256's initial hash value.
+const INITIAL: [u32; 8] = [
+    0x6a09_e667,
+    0xbb67_ae85,
+    0x3c6e_f372,
+    0xa54f_f53a,
+    0x510e_527f,
+    0x9b05_688c,
+    0x1f83_d9ab,
+    0x5be0_cd19,
+];
+
+#[inline]
+fn pad_and_compress(blocks: &mut [[u8; 64]], length: usize) -> [u8; 32] {
+    let bytes = blocks.as_flattened_mut();
+    bytes[length] = 0x80;
+    let bits = bytes.len() - 8;
+    bytes[bits..].copy_from_slice(&(8 * length as u64).to_be_bytes());
+    let mut state = INITIAL;
+    sha2::block_api::compress256(&mut state, blocks);
+    let mut digest = [0; 32];
+    for (bytes, word) in digest.chunks_exact_mut(4).zip(state) {
+        bytes.copy_from_slice(&word.to_be_bytes());
+    }
+    digest
+}
+
+fn to_array(digest: &ring::digest::Digest) -> [u8; 32] {
+    let mut bytes = [0; 32];
+    bytes.copy_from_slice(digest.as_ref());
+    bytes
+}
+
+#[inline]
+fn has_sha_instructions() -> bool {
+    cfg_select! {
+        any(target_arch = "x86", target_arch = "x86_64") => { std::arch::is_x86_feature_detected!("sha") }
+        target_arch = "aarch64" => { std::arch::is_aarch64_feature_detected!("sha2") }
+        _ => { false }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A processor uses only one library, but the nodes of a cluster may have different processors.
+    #[test]
+    fn both_libraries_give_the_same_digest_for_every_length() {
+        for length in 0..300_usize {
+            let message: Vec<u8> = (1..=u8::MAX).cycle().take(length).collect();
+            let expected: [u8; 32] = sha2::Sha256::digest(&message).into();
+            assert_eq!(Sha256::digest(&message), expected, "{length} bytes");
+            for backend in [
+                Backend::Sha2(sha2::Sha256::new()),
+                Backend::Ring(Context::new(&SHA256)),
+            ] {
+                let mut hash = Sha256(backend);
+                message.chunks(37).for_each(|part| hash.update(part));
+                assert_eq!(hash.finalize(), expected, "{length} bytes");
+            }
+            for in_place in [digest_in_place, pad_and_compress] {
+                let mut padded = message.clone();
+                padded.resize((length + 9).next_multiple_of(64), 0);
+                assert_eq!(
+                    in_place(padded.as_chunks_mut().0, length),
+                    expected,
+                    "{length} bytes"
+                );
+            }
+        }
+    }
+}
