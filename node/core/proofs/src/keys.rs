@@ -2,7 +2,7 @@
 
 use ed25519_dalek::SigningKey;
 use ledger::crypto::jws::{base64url, base64url_decode};
-use ledger::{Action, ClusterId, Envelope, Nonce, PublicKey, Signature, Timestamp};
+use ledger::{Action, ClusterId, Envelope, Nonce, PublicKey, Timestamp};
 
 /// The public half of a key.
 #[must_use]
@@ -18,16 +18,7 @@ pub fn sign_envelope(
     not_after: Timestamp,
     action: Action,
 ) -> Envelope {
-    let signer = public(key);
-    let bytes = ledger::log::envelope::signing_bytes(cluster, signer, nonce, not_after, &action);
-    let signature = Signature::create(key, &bytes);
-    Envelope {
-        signer,
-        nonce,
-        not_after,
-        action,
-        signature,
-    }
+    Envelope::sign(key, cluster, nonce, not_after, action)
 }
 
 /// A public key as JWK's `x`: base64url without padding.

@@ -19,6 +19,14 @@ impl Ledger {
     /// # Errors
     /// Returns the refusal that applying the envelope would produce.
     pub fn check_envelope(&self, envelope: &Envelope) -> Result<(), Refusal> {
+        self.check_envelope_with(envelope, || envelope.action_digest())
+    }
+
+    fn check_envelope_with(
+        &self,
+        envelope: &Envelope,
+        action: impl FnOnce() -> Digest,
+    ) -> Result<(), Refusal> {
         if self.genesis.is_none() {
             return Err(Refusal::NoGenesis {});
         }
@@ -28,7 +36,7 @@ impl Ledger {
             return Err(self.refuse_stranger(envelope));
         }
         self.check_rules(&envelope.action)?;
-        if !envelope.verify(self.cluster) {
+        if !envelope.verify_with(self.cluster, action()) {
             return Err(Refusal::BadSignature {});
         }
         let (not_after, now) = (envelope.not_after, self.now);
@@ -57,7 +65,7 @@ impl Ledger {
 
     /// Admits an envelope. Returns `None` if it should be executed, or the original outcome if it is a retry.
     pub(crate) fn admit(&mut self, envelope: &Envelope, action: Digest) -> Result<Option<Outcome>, Refusal> {
-        self.check_envelope(envelope)?;
+        self.check_envelope_with(envelope, || action)?;
         self.nonces.recall(envelope, action)
     }
 }

@@ -6,6 +6,7 @@ use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::crypto::digest::write_hex;
 use ed25519_dalek::{Signer as _, SigningKey};
 use std::fmt;
+pub(crate) use verified::CacheKey;
 
 /// An Ed25519 public key as its 32 bytes. It need not be a valid point; such a key verifies nothing.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -18,10 +19,15 @@ pub struct Signature(pub [u8; 64]);
 impl Signature {
     /// Signs `message`, and caches the signature as valid, so that this process need not verify it.
     pub fn create(key: &SigningKey, message: &[u8]) -> Signature {
+        Signature::create_cached(key, message, CacheKey::Message(message))
+    }
+
+    /// Like [`Signature::create`]. `cache_key` must determine the message.
+    pub(crate) fn create_cached(key: &SigningKey, message: &[u8], cache_key: CacheKey<'_>) -> Signature {
         let signature = Signature(key.sign(message).to_bytes());
         verified::or_else(
             &PublicKey(key.verifying_key().to_bytes()),
-            message,
+            cache_key,
             &signature,
             || true,
         );
@@ -33,10 +39,23 @@ impl PublicKey {
     /// Verifies `signature` over `message` by the strict rules (no small-order keys, no malleable signatures), so that all
     /// implementations accept the same signatures.
     pub fn verify(&self, message: &[u8], signature: &Signature) -> bool {
-        verified::or_else(self, message, signature, || {
+        self.verify_cached(CacheKey::Message(message), || message, signature)
+    }
+
+    /// Like [`PublicKey::verify`], and needs the message only if `cache_key`, which must determine it, is not in the cache.
+    pub(crate) fn verify_cached<M: AsRef<[u8]>>(
+        &self,
+        cache_key: CacheKey<'_>,
+        message: impl FnOnce() -> M,
+        signature: &Signature,
+    ) -> bool {
+        verified::or_else(self, cache_key, signature, || {
             ed25519_dalek::VerifyingKey::from_bytes(&self.0).is_ok_and(|key| {
-                key.verify_strict(message, &ed25519_dalek::Signature::from_bytes(&signature.0))
-                    .is_ok()
+                key.verify_strict(
+                    message().as_ref(),
+                    &ed25519_dalek::Signature::from_bytes(&signature.0),
+                )
+                .is_ok()
             })
         })
     }
@@ -110,7 +129,10 @@ mod tests {
         assert!(!key.verify(b"ours", &made_up));
 
         let real = Signature::create(&secret, b"ours");
-        assert!(verified::or_else(&key, b"ours", &real, || false), "it is cached");
+        assert!(
+            verified::or_else(&key, CacheKey::Message(b"ours"), &real, || false),
+            "it is cached"
+        );
         assert!(secret.verify_strict(b"ours", &real.0.into()).is_ok());
         key.has_signed(b"another", &real);
         assert!(!key.verify(b"another", &real));

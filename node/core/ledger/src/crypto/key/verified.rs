@@ -13,17 +13,29 @@ const PLACES: usize = 1 << 14;
 
 static PLACED: Mutex<Vec<Digest>> = Mutex::new(Vec::new());
 
+/// Identifies a signed message in the cache.
+#[derive(Clone, Copy)]
+pub(crate) enum CacheKey<'a> {
+    /// The message itself.
+    Message(&'a [u8]),
+    /// An envelope's signed fields, with the action's digest in place of the action, so that a batch is not hashed once more.
+    Envelope(&'a [u8]),
+}
+
 /// Calls `verify`, unless the signature is cached as valid.
 pub(super) fn or_else(
     key: &PublicKey,
-    message: &[u8],
+    message: CacheKey<'_>,
     signature: &Signature,
     verify: impl FnOnce() -> bool,
 ) -> bool {
-    let mut hash = hasher("verified");
+    let (mut hash, bytes) = match message {
+        CacheKey::Message(bytes) => (hasher("verified"), bytes),
+        CacheKey::Envelope(bytes) => (hasher("verified-envelope"), bytes),
+    };
     hash.update(key.0);
     hash.update(signature.0);
-    hash.update(message);
+    hash.update(bytes);
     let name = finish(hash);
     let place = usize::from(u16::from_be_bytes([name.0[0], name.0[1]])) % PLACES;
     let known = PLACED
@@ -50,12 +62,15 @@ mod tests {
     #[test]
     fn valid_signatures_are_cached_and_invalid_ones_are_not() {
         let (key, signature) = (PublicKey([1; 32]), Signature([2; 64]));
-        assert!(!or_else(&key, b"a message", &signature, || false));
-        assert!(or_else(&key, b"a message", &signature, || true));
-        assert!(or_else(&key, b"a message", &signature, || unreachable!()));
+        let message = CacheKey::Message(b"a message");
+        assert!(!or_else(&key, message, &signature, || false));
+        assert!(or_else(&key, message, &signature, || true));
+        assert!(or_else(&key, message, &signature, || unreachable!()));
         // A different key, signature or message misses the cache.
-        assert!(!or_else(&PublicKey([3; 32]), b"a message", &signature, || false));
-        assert!(!or_else(&key, b"a message", &Signature([3; 64]), || false));
-        assert!(!or_else(&key, b"another", &signature, || false));
+        assert!(!or_else(&PublicKey([3; 32]), message, &signature, || false));
+        assert!(!or_else(&key, message, &Signature([3; 64]), || false));
+        for other in [CacheKey::Message(b"another"), CacheKey::Envelope(b"a message")] {
+            assert!(!or_else(&key, other, &signature, || false));
+        }
     }
 }
