@@ -254,11 +254,14 @@ impl Attachments {
 
     /// Writes a file durably. Refer to it before dropping the guard, or it may be deleted.
     ///
+    /// `attachment` must be [that of `content`](Attachment::of), which is not hashed again.
+    ///
     /// # Errors
     /// Returns any I/O error from the disk, which also stops the replica.
     pub async fn write(&self, attachment: &Attachment, content: Bytes) -> io::Result<AttachmentGuard> {
         let writing = async {
             let mut draft = self.begin(attachment.clone()).await?;
+            draft.hash = None;
             let mut rest = content;
             while !rest.is_empty() {
                 draft.write(rest.split_to(rest.len().min(PIECE))).await?;
@@ -446,7 +449,7 @@ impl Attachments {
             file,
             written: 0,
             unsynced: 0,
-            hash: Sha256::new(),
+            hash: Some(Sha256::new()),
             hold,
         })
     }
@@ -555,7 +558,8 @@ pub(crate) struct Draft {
     file: Arc<dyn DiskFile>,
     written: u64,
     unsynced: usize,
-    hash: Sha256,
+    /// `None` if this process computed the digest from the same bytes.
+    hash: Option<Sha256>,
     hold: AttachmentGuard,
 }
 
@@ -569,7 +573,9 @@ impl Draft {
         if end > self.attachment.bytes {
             return Err(self.wrong_content());
         }
-        self.hash.update(&piece);
+        if let Some(hash) = &mut self.hash {
+            hash.update(&piece);
+        }
         self.unsynced += piece.len();
         self.file.write_at(self.written, piece).await?;
         self.written = end;
@@ -587,8 +593,10 @@ impl Draft {
 
     /// Checks that the file is complete and has the announced digest.
     pub(crate) fn check(&self) -> io::Result<()> {
-        let digest = self.hash.clone().finalize();
-        match self.written == self.attachment.bytes && digest[..] == self.attachment.digest {
+        let digest = self.hash.clone().map(Sha256::finalize);
+        match self.written == self.attachment.bytes
+            && digest.is_none_or(|digest| digest == self.attachment.digest)
+        {
             true => Ok(()),
             false => Err(self.wrong_content()),
         }
