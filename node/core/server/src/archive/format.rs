@@ -43,6 +43,9 @@ use sha256::Sha256;
 /// Rows per row group. One group at a time is held in memory twice.
 const GROUP: usize = 1 << 14;
 
+/// The size of an epoch's files from which decoding them is worth a second thread.
+const PARALLEL_BYTES: usize = 1 << 20;
+
 const FORMAT: &str = "1";
 
 /// The tables of an epoch, in the order of its files.
@@ -404,14 +407,15 @@ pub(crate) fn decode(epoch: Epoch, bounds: Bounds, files: &[Bytes]) -> io::Resul
     let rest = BASE64_STANDARD
         .decode(rest.unwrap_or_default())
         .map_err(io::Error::other)?;
-    // Decode the seals, which take more than half of the time, on a second thread, because a request or an entry is waiting.
-    let (rows, seals) = std::thread::scope(|scope| {
-        let seals = scope.spawn(|| merged_seal_rows(&seals));
-        (
-            statements.iter().map(rows).collect::<io::Result<Vec<_>>>(),
-            seals.join(),
-        )
-    });
+    let all_rows = || statements.iter().map(rows).collect::<io::Result<Vec<_>>>();
+    let (rows, seals) = match files.iter().map(Bytes::len).sum::<usize>() < PARALLEL_BYTES {
+        true => (all_rows(), Ok(merged_seal_rows(&seals))),
+        // Decode the seals, which take more than half of the time, on a second thread, because a request or an entry is waiting.
+        false => std::thread::scope(|scope| {
+            let seals = scope.spawn(|| merged_seal_rows(&seals));
+            (all_rows(), seals.join())
+        }),
+    };
     let seals = seals.map_err(|_| io::Error::other("reading the seals panicked"))?;
     let rows = rows?.into_iter().flatten();
     ArchivedEpoch::restore(bounds, epoch, rows, seals?.into_iter(), &rest).map_err(io::Error::other)

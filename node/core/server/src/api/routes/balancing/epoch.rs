@@ -22,6 +22,8 @@ const MOST: usize = 1000;
 const NAMED: usize = 100;
 /// The maximum number of epochs read from the archive for one response.
 const READ: usize = 48;
+/// A journal with more statements than this is summed off the async executor.
+const LONG_JOURNAL: usize = 256;
 /// The maximum depth of nested groups to descend into.
 const DEEPEST: usize = 8;
 
@@ -86,7 +88,10 @@ async fn time_series(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         let here = {
             let ledger = request.ledger();
             let is_here = ledger.uncached_files(epoch).is_none();
-            (is_whole && is_here).then(|| raft::block_in_place(|| ledger.exchanged(epoch, &asset)))
+            (is_whole && is_here).then(|| {
+                let is_long = ledger.journal_len(&asset, epoch) > LONG_JOURNAL;
+                raft::block_in_place_if(is_long, || ledger.exchanged(epoch, &asset))
+            })
         };
         let exchanged = match here {
             None if is_whole && read < READ => {
