@@ -1,10 +1,14 @@
 //! The week's figures, read back from the nodes and checked against the data and against each other.
 //!
-//! Nothing here comes from the generator. Consumption and production are the meters' sealed balances; grid exchange and trades are
+//! Nothing here comes from the generator. Consumption and production are what the meters exchanged; grid exchange and trades are
 //! statements in the group's journals. Each is compared with a second source: the data's columns, the sums per quarter-hour, or the
 //! contracts' own totals.
+//!
+//! The week is read in windows, each from one node, so that an archived epoch is loaded only once. Sealed balances are read only for
+//! the plants' CO2, because the node signs a token for each of them.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use billing::money::decimal;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
@@ -13,6 +17,7 @@ use protocol::response::Sum;
 use protocol::response::books::balance::AnyBalance;
 
 use super::super::Failure;
+use super::super::progress::Progress;
 use super::super::table::{thousands, whole_kwh};
 use super::history;
 use super::street::{GRID, GROUP};
@@ -21,8 +26,8 @@ use server::client::Client;
 
 /// Reads under way at once.
 const AT_ONCE: usize = 16;
-/// The largest page of balances that a node returns.
-const PAGE: usize = 100;
+/// The epochs that are read from one node. `balancing.course` has figures for this many, even if all are archived.
+const WINDOW: usize = 48;
 /// With more epochs outside the week than this, the contracts' totals are not compared.
 const MOST_OTHER_EPOCHS: usize = 2_000;
 
@@ -57,18 +62,33 @@ struct Crossing {
     contracts: BTreeSet<String>,
 }
 
+/// What the ledger has for a window of epochs.
+struct Window {
+    /// By epoch.
+    crossings: Vec<Crossing>,
+    /// By meter: Wh, and grams of CO2.
+    meters: Vec<(i64, i64)>,
+}
+
 /// Reads and checks everything.
 ///
 /// # Errors
 /// `Broken` naming the figure that does not fit.
 pub(super) async fn read(client: &Client, week: &Week) -> Result<Figures, Failure> {
     let mut figures = Figures::default();
-    let meters: Vec<(i64, i64)> = stream::iter(week.meters.iter().enumerate())
-        .map(|(turn, meter)| metered(client, turn, meter, week))
-        .buffered(AT_ONCE)
-        .try_collect()
-        .await?;
-    for (position, (meter, (wh, co2))) in week.meters.iter().zip(meters).enumerate() {
+    let progress = Progress::new("quarter-hours read back", week.epochs.len() as u64);
+    let windows = stream::iter(week.epochs.chunks(WINDOW).enumerate())
+        .map(|(turn, rows)| window(client, turn, week, rows[0].0..rows[rows.len() - 1].0 + 1))
+        .buffered(client.len())
+        .inspect_ok(|window| progress.add(window.crossings.len() as u64))
+        .try_collect::<Vec<_>>()
+        .await;
+    progress.finish();
+    let windows = windows?;
+
+    for (position, meter) in week.meters.iter().enumerate() {
+        let parts = windows.iter().map(|window| window.meters[position]);
+        let (wh, co2) = parts.fold((0, 0), |sum, part| (sum.0 + part.0, sum.1 + part.1));
         expect(&format!("the week of {}", meter.id), wh, week.meter_sum(position))?;
         match meter.kind {
             Kind::Load => figures.consumption += wh,
@@ -77,11 +97,7 @@ pub(super) async fn read(client: &Client, week: &Week) -> Result<Figures, Failur
         figures.co2 += co2;
     }
 
-    let crossings: Vec<Crossing> = stream::iter(week.epochs.iter().enumerate())
-        .map(|(turn, (epoch, _))| crossing(client, turn, *epoch))
-        .buffered(AT_ONCE)
-        .try_collect()
-        .await?;
+    let crossings = windows.into_iter().flat_map(|window| window.crossings);
     let mut delivering = BTreeSet::new();
     for ((epoch, readings), crossing) in week.epochs.iter().zip(crossings) {
         let (load, pv) = week.epoch_sums(readings);
@@ -146,29 +162,67 @@ fn expect(what: &str, found: i64, expected: i64) -> Result<(), Failure> {
     )))
 }
 
-/// What a meter's balances of the week add up to: Wh, and grams of CO2.
-async fn metered(client: &Client, turn: usize, meter: &Meter, week: &Week) -> Result<(i64, i64), Failure> {
-    let (Some((first, _)), Some((last, _))) = (week.epochs.first(), week.epochs.last()) else {
-        return Ok((0, 0));
-    };
-    let (mut wh, mut co2, mut before) = (0, 0, last + 1);
-    while before > *first {
-        let request = balancing::LatestBalances::new(&meter.id).n(PAGE).before(before);
-        let page = client.fetch(turn, &request).await?;
-        let balances = page.iter().map(AnyBalance::totals);
-        for balance in balances.filter(|balance| balance.epoch >= *first) {
-            let (into, out) = (exact(balance.r#in)?, exact(balance.out)?);
-            match meter.kind {
-                Kind::Load => wh += into - out,
-                Kind::Pv => {
-                    wh += out - into;
-                    co2 += exact(balance.out_co2eq)?;
-                }
-            }
-        }
-        before = page.last().map_or(0, |balance| balance.totals().epoch);
+async fn window(client: &Client, turn: usize, week: &Week, epochs: Range<u64>) -> Result<Window, Failure> {
+    // The journals come first, because reading them puts the epochs into the node's cache.
+    let crossings = stream::iter(epochs.clone())
+        .map(|epoch| crossing(client, turn, epoch))
+        .buffered(AT_ONCE)
+        .try_collect()
+        .await?;
+    let meters = stream::iter(&week.meters)
+        .map(|meter| metered(client, turn, meter, &epochs))
+        .buffered(AT_ONCE)
+        .try_collect()
+        .await?;
+    Ok(Window { crossings, meters })
+}
+
+/// What a meter consumed or produced in a window: Wh, and grams of CO2.
+async fn metered(
+    client: &Client,
+    turn: usize,
+    meter: &Meter,
+    epochs: &Range<u64>,
+) -> Result<(i64, i64), Failure> {
+    let request = balancing::Course::new(&meter.id).before(epochs.end).limit(WINDOW);
+    let series = client.fetch(turn, &request).await?;
+    let (mut drawn, mut producing) = (0, BTreeSet::new());
+    for entry in series.iter().filter(|entry| epochs.contains(&entry.epoch)) {
+        let (got, gave) = entry.got.zip(entry.gave).ok_or_else(|| {
+            Failure::Broken(format!(
+                "the node gave no figures for {} in epoch {}",
+                meter.id, entry.epoch
+            ))
+        })?;
+        let (got, gave) = (exact(got)?, exact(gave)?);
+        drawn += got - gave;
+        producing.extend((gave > 0).then_some(entry.epoch));
     }
-    Ok((wh, co2))
+    match meter.kind {
+        Kind::Load => Ok((drawn, 0)),
+        Kind::Pv => Ok((-drawn, emitted(client, turn, meter, &producing).await?)),
+    }
+}
+
+/// The grams of CO2 in a plant's balances, from the first of these epochs to the last.
+async fn emitted(
+    client: &Client,
+    turn: usize,
+    plant: &Meter,
+    epochs: &BTreeSet<u64>,
+) -> Result<i64, Failure> {
+    let Some((first, last)) = epochs.first().zip(epochs.last()) else {
+        return Ok(0);
+    };
+    let request = balancing::LatestBalances::new(&plant.id)
+        .n((last - first + 1) as usize)
+        .before(last + 1);
+    let balances = client.fetch(turn, &request).await?;
+    balances
+        .iter()
+        .map(AnyBalance::totals)
+        .map(|totals| exact(totals.out_co2eq))
+        .sum()
 }
 
 async fn crossing(client: &Client, turn: usize, epoch: u64) -> Result<Crossing, Failure> {
