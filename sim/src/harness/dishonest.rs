@@ -6,7 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checkers::Violation;
-use checkers::wording;
+use checkers::signatures::chains::Chains;
+use checkers::{wal, wording};
 use server::gateway::{Backend as _, Gateway};
 
 use crate::case::Case;
@@ -30,6 +31,7 @@ pub(super) struct Dishonest {
     refused: BTreeSet<(u64, u64)>,
     /// The blocks that were compared.
     compared: BTreeSet<u64>,
+    chains: Chains,
     /// The lowest number of uncertified blocks on an honest node, at the last sample of a forged log.
     uncertified: usize,
     reported: BTreeSet<&'static str>,
@@ -69,7 +71,8 @@ impl Dishonest {
                 .into_iter()
                 .filter(|(sender, _)| self.refused.insert((*node, *sender)))
             {
-                if !self.faulty.contains(&sender) {
+                // With a forged log, honest nodes can have different histories, and rightly refuse each other's snapshots.
+                if !self.faulty.contains(&sender) && !self.forges_log {
                     found.push(("forgery", format!("n{sender} is honest, but n{node} {notice}")));
                 }
                 timeline::note_of(*node, EventKind::Refuses { sender, notice });
@@ -116,7 +119,7 @@ impl Dishonest {
             .map(|host| host.clock().now_ms())
             .max()
             .unwrap_or(0);
-        let (mut computed, mut certifiable, mut uncertified) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
+        let (mut computed, mut uncertified) = (BTreeMap::new(), Vec::new());
         for (node, gateway) in honest {
             if let Some(alarm) = gateway.status().alarms.first() {
                 found.push((
@@ -143,9 +146,11 @@ impl Dishonest {
                     .filter(|block| !block.certified)
                     .count(),
             );
+            let mut certifiable = None;
             for block in ledger.blocks(0, usize::MAX) {
                 let (index, own) = (block.header.index, (*node, block.digest));
                 self.compared.insert(index);
+                self.chains.add(index, block.digest.0, block.header.previous.0);
                 let (other, digest) = *computed.entry(index).or_insert(own);
                 if digest != block.digest {
                     found.push((
@@ -155,18 +160,19 @@ impl Dishonest {
                 }
                 // A forger can add its own signature to any header.
                 let signers = block.signatures.keys().chain(&self.forgers).copied().collect();
-                if block.voters.certified_by(&signers)
-                    && *certifiable.entry(index).or_insert(block.digest) != block.digest
-                {
-                    let forgers = wording::nodes(&self.forgers);
-                    found.push((
-                        "one history",
-                        format!(
-                            "with the signature of {forgers}, two different blocks {index} have a quorum"
-                        ),
-                    ));
+                if block.voters.certified_by(&signers) {
+                    certifiable = Some(block.digest.0);
                 }
             }
+            found.extend(certifiable.and_then(|block| self.chains.certified(block)));
+        }
+        for host in world
+            .nodes()
+            .iter()
+            .filter(|host| !self.faulty.contains(&host.id()))
+        {
+            let signed = wal::signed(host.disk());
+            found.extend(signed.and_then(|(_, block)| self.chains.signed(host.id(), block)));
         }
         self.uncertified = uncertified.into_iter().min().unwrap_or(0);
     }
@@ -187,6 +193,7 @@ impl Dishonest {
             report.checked(checker, self.compared.len() as u64, "block(s) compared");
         }
         if self.forges_log {
+            report.checked("one chain", self.chains.signatures(), "signature(s) compared");
             report.count("uncertified blocks", self.uncertified as u64);
         }
     }

@@ -34,6 +34,8 @@ pub(super) const CASES: &[(&str, &[&str])] = &[
     ("scenarios/failed-directory-sync", &["repeated-sync-trusted"]),
     ("scenarios/forged-majority", &["snapshots-believed"]),
     ("forgeries/forged-archive-3", &["archive-files-believed", "only-the-leader-asked"]),
+    ("forgeries/self-signed-3", &["signers-unchecked"]),
+    ("scenarios/snapshot-of-another-history", &["other-history-installed"]),
     ("scenarios/zeroed-log-end", &["zeroed-end-unnoticed"]),
     ("scenarios/hung-disk", &["hung-disk-unnoticed", "hung-leader-stays"]),
     ("scenarios/lost-log-file", &["lost-segment-unnoticed"]),

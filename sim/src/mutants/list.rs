@@ -91,6 +91,8 @@ pub const MUTANTS: &[Mutant] = &[
     mutant(1, "thawed-files-swept", &["panic"], "the files of a loaded epoch are deleted, although it reuses them if it stays unchanged"),
     mutant(1, "restored-never-archived", &["replay"], "sealed epochs restored from a snapshot are never archived"),
     mutant(1, "snapshots-believed", &["forgery"], "a peer's snapshot is installed without checking its certificate or its files"),
+    mutant(1, "signers-unchecked", &["replay", EXPECTATION], "a snapshot is compared with its certificate's digest, but the signatures are not checked"),
+    mutant(1, "other-history-installed", &["one chain"], "a node installs a snapshot that lacks its last signed block, and goes on signing"),
     mutant(1, "archive-files-believed", &["replay", EXPECTATION], "a peer's archive files are not compared with the certified digests"),
     mutant(1, "only-the-leader-asked", &[EXPECTATION], "a node that refuses the leader's snapshot asks no other member"),
     mutant(2, "signed-not-persisted", &["one header"], "the last signed header is not persisted"),

@@ -10,7 +10,7 @@ use std::ops::Range;
 use std::path::Path;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use super::cases;
 use super::list::{EXPECTATION, Mutant};
@@ -108,10 +108,22 @@ pub(super) fn in_case(
     on_verdict: &(impl Fn(&Verdict) + Sync),
 ) -> io::Result<super::Outcome> {
     let file = cases::file(case);
-    let first = seed_of(&file)?;
+    let scenario =
+        crate::case::load(Path::new(&file)).map_err(|error| io::Error::other(error.to_string()))?;
+    let first = scenario.seed;
+    let broken: Vec<&str> = scenario
+        .expect
+        .iter()
+        .filter_map(|expect| expect.broken())
+        .collect();
     let replay = |(seed, _): Run, plant: Option<&str>| {
         let args = ["replay", &file, "--seed", &seed.to_string()].map(Into::into);
-        start(binary, args.into(), plant)
+        let mut outcome = start(binary, args.into(), plant)?;
+        // A violation that the scenario expects occurs with and without a bug.
+        outcome
+            .violations
+            .retain(|violation| !broken.contains(&violation.checker.as_str()));
+        Ok(outcome)
     };
     all(
         replay,
@@ -120,19 +132,6 @@ pub(super) fn in_case(
         options.jobs,
         on_verdict,
     )
-}
-
-/// Reads only the seed of a case file; the child process validates the rest.
-fn seed_of(file: &str) -> io::Result<u64> {
-    #[derive(Deserialize)]
-    struct Seeded {
-        #[serde(default)]
-        seed: u64,
-    }
-    match toml::from_str(&study::toml_file::read(file)?) {
-        Ok(Seeded { seed }) => Ok(seed),
-        Err(error) => Err(io::Error::other(format!("{file}: {error}"))),
-    }
 }
 
 /// Runs one seed in a child process, with the bug `plant` enabled if given.

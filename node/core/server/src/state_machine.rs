@@ -438,7 +438,7 @@ fn seals_epoch(entry: &Entry) -> bool {
 mod tests {
     use ed25519_dalek::Signer as _;
     use ledger::base::canonical::Canonical as _;
-    use ledger::checkpoint::Anchor;
+    use ledger::checkpoint::{Anchor, Certificate};
     use ledger::log::block::{Attestation, Header};
     use ledger::{Genesis, PublicKey, Timestamp};
     use raft::FileDisk;
@@ -447,9 +447,16 @@ mod tests {
     use crate::base::config::Archiving;
     use crate::checkpoint::verifier::Local;
     use crate::gateway::sign_envelope;
+    use crate::keys::last_signed::{LastSigned, Signed};
 
     /// Creates an empty state machine and the receiver of its events.
     fn machine(cluster: Digest) -> (Machine, mpsc::UnboundedReceiver<ApplyEvent>) {
+        machine_on(Arc::new(FileDisk::new("/dev/null")), cluster)
+    }
+
+    /// Like [`machine`], with the disk that records the last signed block.
+    fn machine_on(disk: Arc<FileDisk>, cluster: Digest) -> (Machine, mpsc::UnboundedReceiver<ApplyEvent>) {
+        let alarms = Alarms::default();
         let ledger = Arc::new(RwLock::new(Ledger::new()));
         let view = ReadView::new(Arc::clone(&ledger));
         let backlog = Backlog::new(8 << 20);
@@ -473,7 +480,7 @@ mod tests {
         });
         let machine = Machine {
             certifier: Arc::new(Certifier::new(Arc::clone(&local), archive.attachments().clone())),
-            verifier: Arc::new(Verifier::new(local, BTreeSet::new(), None)),
+            verifier: Arc::new(Verifier::new(local, BTreeSet::new(), None, disk, alarms.clone())),
             forger: None,
             ledger,
             view,
@@ -483,7 +490,7 @@ mod tests {
             rates: Arc::default(),
             actors,
             backlog,
-            alarms: Alarms::default(),
+            alarms,
             archive: Arc::new(archive),
             kept_log: None,
             decoded: VecDeque::new(),
@@ -598,6 +605,74 @@ mod tests {
             .collect();
         machine.apply(vec![committed(index, Body::Envelopes { envelopes })]);
         machine.ledger.read().head().expect("a block").header.clone()
+    }
+
+    /// Applies the genesis, and then one entry for each item: a seal of that epoch, or a tick. Returns the snapshot.
+    fn apply_history(machine: &mut Machine, epochs: &[Option<u64>]) -> Bytes {
+        machine.apply(vec![committed(0, Body::Genesis { genesis: genesis() })]);
+        for (index, epoch) in (1..).zip(epochs) {
+            if let Some(epoch) = epoch {
+                seal(machine, index, *epoch);
+            } else {
+                machine.apply(vec![committed(index, Body::Tick {})]);
+            }
+        }
+        snapshot(machine)
+    }
+
+    #[tokio::test]
+    async fn a_snapshot_without_the_last_signed_block_is_refused_and_alarms_if_it_is_certified() {
+        let (cluster, dir) = (genesis().cluster(), tempfile::tempdir().expect("a directory"));
+        let disk = Arc::new(FileDisk::new(dir.path()));
+        let (mut own, _feed) = machine(cluster);
+        apply_history(&mut own, &[]);
+        let header = seal(&mut own, 1, 1).digest();
+        let mut record = LastSigned::open(Arc::<FileDisk>::clone(&disk))
+            .await
+            .expect("a fresh record");
+        record
+            .put(Signed {
+                index: 1,
+                header,
+                first: 1,
+            })
+            .await
+            .expect("a write");
+        // A longer history, one that ends before the block, one with another block there, and one with none.
+        for (epochs, is_refused) in [
+            (&[Some(1), Some(2)][..], false),
+            (&[], false),
+            (&[Some(2)], true),
+            (&[None, Some(1)], true),
+        ] {
+            let mut offered =
+                Snapshot::decode(&apply_history(&mut machine(cluster).0, epochs)).expect("a snapshot");
+            for is_certified in [false, true] {
+                offered.certificate =
+                    is_certified.then(|| Certificate::new(Digest::ZERO, BTreeMap::new(), Vec::new()));
+                // As after a restart, only the disk knows the block.
+                let (restarted, _feed) = machine_on(Arc::clone(&disk), cluster);
+                let verdict = restarted.verifier.check_history(&offered, 2).await;
+                assert_eq!(verdict.is_err(), is_refused, "{epochs:?}: {verdict:?}");
+                assert_eq!(
+                    restarted.alarms.raised(),
+                    is_refused && is_certified,
+                    "{epochs:?}"
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn installing_a_snapshot_without_the_newest_block_raises_the_alarm() {
+        let cluster = genesis().cluster();
+        for (epochs, alarmed) in [([Some(1), Some(2)], false), ([None, Some(1)], true)] {
+            let (mut own, _feed) = machine(cluster);
+            apply_history(&mut own, &[Some(1)]);
+            let other = apply_history(&mut machine(cluster).0, &epochs);
+            own.restore_at(other, &position(2)).expect("a valid snapshot");
+            assert_eq!(own.alarms.raised(), alarmed, "{epochs:?}");
+        }
     }
 
     /// The entry with a node's signature over a header.

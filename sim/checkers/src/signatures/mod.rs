@@ -2,4 +2,5 @@
 
 pub mod attestation;
 pub mod certificates;
+pub mod chains;
 pub mod tokens;

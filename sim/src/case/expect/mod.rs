@@ -58,6 +58,7 @@ pub(crate) const CHECKERS: &[&str] = &[
     "market",
     "metrics",
     "monotonic",
+    "one chain",
     "one header",
     "one history",
     "oracle",

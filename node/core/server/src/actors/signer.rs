@@ -4,6 +4,7 @@
 //! - The last header of a batch is durable ([`LastSigned`]) before any of its signatures is sent. If that write fails, the node
 //!   stops.
 //! - After a start, the recorded header must be in this node's chain. Otherwise the disk was swapped, and an alarm is raised.
+//! - The ledger leaves its chain only through a snapshot, and only after an alarm, which ends all signing.
 //! - A signature is offered again until the ledger has it or the block is certified without it.
 
 use std::time::Duration;
@@ -76,7 +77,8 @@ impl Signer {
         }
         let mut headers = Vec::new();
         let mut was_unregistered = false;
-        while self.verified.recv_many(&mut headers, BATCH).await > 0 {
+        // Check the alarm after receiving, because the headers may be from after it.
+        while self.verified.recv_many(&mut headers, BATCH).await > 0 && !self.alarms.raised() {
             let Some(last) = headers.last() else { continue };
             // Signatures with an unregistered key are ignored, so warn the operator once.
             let known = self.gateway.ledger().read().node_keys().get(&self.node).copied();

@@ -55,6 +55,10 @@ impl Snapshot {
                 "the snapshot's ledger has applied {reached:?}, not {index}"
             ));
         }
+        // The signer relies on the indexes rising along the chain.
+        if ledger.head().is_some_and(|block| block.header.index > index) {
+            return Err(format!("the snapshot has a block after its last entry, {index}"));
+        }
         if genesis.keeps_log() && self.kept.is_none() {
             return Err("the snapshot lacks the log that this cluster keeps".to_owned());
         }

@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use bytes::Bytes;
 use futures::future::join_all;
 use ledger::checkpoint::Anchor;
-use ledger::{Ledger, NodeId};
+use ledger::{Digest, Ledger, NodeId};
 use parking_lot::{Mutex, RwLock};
 use raft::{BoxFuture, Disk, Offer, Position, Replica, SnapshotVerifier, VerifyError};
 
@@ -17,6 +17,8 @@ use super::snapshot::Snapshot;
 use crate::archive::file_set::FileSet;
 use crate::audit::kept_log::KeptLog;
 use crate::gateway::peer_protocol::{self, Request, Response};
+use crate::keys::last_signed;
+use crate::runtime::alarm::Alarms;
 use crate::runtime::checkpoints::Checkpoints;
 use crate::runtime::status;
 
@@ -47,6 +49,9 @@ pub(crate) struct Verifier {
     listed: BTreeSet<NodeId>,
     /// The directory of the node's key.
     home: Option<Arc<dyn Disk>>,
+    /// The disk with the record of the last signed block.
+    disk: Arc<dyn Disk>,
+    alarms: Alarms,
     /// Whether a peer has said that certificates are required. A forger must not be able to wait until that peer is down.
     told: AtomicBool,
     /// The snapshot that was accepted last, so that installing it doesn't decode it again.
@@ -54,11 +59,19 @@ pub(crate) struct Verifier {
 }
 
 impl Verifier {
-    pub(crate) fn new(local: Arc<Local>, listed: BTreeSet<NodeId>, home: Option<Arc<dyn Disk>>) -> Verifier {
+    pub(crate) fn new(
+        local: Arc<Local>,
+        listed: BTreeSet<NodeId>,
+        home: Option<Arc<dyn Disk>>,
+        disk: Arc<dyn Disk>,
+        alarms: Alarms,
+    ) -> Verifier {
         Verifier {
             local,
             listed,
             home,
+            disk,
+            alarms,
             told: AtomicBool::new(false),
             accepted: Mutex::default(),
         }
@@ -73,6 +86,18 @@ impl Verifier {
                 format!("{why}. Replace this node with `gridseal member`, or recover the cluster")
             })?,
         };
+        // The signer may have signed, or may yet sign, newer blocks than the one that the offer was checked against.
+        let head = self
+            .local
+            .ledger
+            .read()
+            .head()
+            .map(|block| (block.header.index, block.digest));
+        if let Some((index, _)) =
+            head.filter(|(index, header)| lacks_block(&snapshot.ledger, *index, *header))
+        {
+            self.alarms.raise(index, format!("the installed snapshot is of another history: it lacks block {index}, which this node computed"));
+        }
         if let Some(certificate) = &snapshot.certificate {
             // Keep the certificate's signatures for peers that ask. This node adds none, because it didn't compute this state.
             let keys = snapshot.ledger.node_keys().values();
@@ -97,6 +122,7 @@ impl Verifier {
     /// Checks a peer's snapshot against what this node's own state adds to the genesis, and then its files.
     async fn check_offer(&self, snapshot: Snapshot, offer: &Offer<'_>) -> Result<Snapshot, VerifyError> {
         if snapshot.certificate.is_none() && !self.requires_certificates(offer.sender).await? {
+            self.check_history(&snapshot, offer.sender).await?;
             return Ok(snapshot);
         }
         let (anchor, sets) = {
@@ -109,6 +135,7 @@ impl Verifier {
         snapshot
             .check_signers(&anchor, offer.position)
             .map_err(VerifyError::Invalid)?;
+        self.check_history(&snapshot, offer.sender).await?;
         let kept = self
             .local
             .kept_log
@@ -116,6 +143,26 @@ impl Verifier {
             .map(|log| log.contents())
             .unwrap_or_default();
         check_files(snapshot, offer.attachments, offer, &Known { sets, kept }).await
+    }
+
+    /// Refuses a snapshot that lacks the block which this node signed last. Its certificate, if it has one, must have been verified:
+    /// it then proves that a majority is on another history, which raises the alarm.
+    pub(crate) async fn check_history(&self, snapshot: &Snapshot, sender: NodeId) -> Result<(), VerifyError> {
+        let last = last_signed::read(&*self.disk).await?;
+        let Some(last) = last.filter(|last| lacks_block(&snapshot.ledger, last.index, last.header)) else {
+            return Ok(());
+        };
+        let why = format!(
+            "it is of another history, without block {}, which this node signed",
+            last.index
+        );
+        if snapshot.certificate.is_some() && !self.alarms.raised() {
+            self.alarms.raise(
+                last.index,
+                format!("node {sender} sent a certified snapshot, but {why}"),
+            );
+        }
+        Err(VerifyError::Invalid(why))
     }
 
     /// Whether the cluster has adopted rules 4. A new member doesn't know, nor does a node that was down then, so they ask the others.
@@ -172,6 +219,11 @@ impl SnapshotVerifier for Verifier {
         let first = self.local.checkpoints.progress.lock().first_certified;
         !self.local.checkpoints.is_required() || first.is_some_and(|first| first <= index)
     }
+}
+
+/// Whether a ledger has reached `index` without making this block there. A ledger that has it also has all its ancestors.
+fn lacks_block(ledger: &Ledger, index: u64, header: Digest) -> bool {
+    ledger.applied() >= Some(index) && ledger.block(index).is_none_or(|block| block.digest != header)
 }
 
 fn decode_and_check(anchor: &Anchor, body: &[u8], position: &Position) -> Result<Snapshot, String> {

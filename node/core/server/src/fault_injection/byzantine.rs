@@ -73,6 +73,8 @@ pub enum Misbehaviour {
     DropsCheckpoints,
     /// On becoming the leader, it sends a membership in which only it votes.
     DropsVoters,
+    /// The snapshots that the node sends have a higher meter value and an additional grant. It recomputes their digest and signs it.
+    SelfSigned,
     /// The signer panics.
     #[cfg(test)]
     Dies,
@@ -88,6 +90,7 @@ impl Misbehaviour {
         Self::ForgedOrder,
         Self::ForgedArchive,
         Self::NoCertificate,
+        Self::SelfSigned,
     ];
 
     /// Whether this is one of [`Misbehaviour::FORGERIES`].

@@ -5,26 +5,58 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use ledger::checkpoint::{Certificate, forgery};
-use ledger::{Action, Body, Entry, Ledger};
+use ed25519_dalek::SigningKey;
+use ledger::checkpoint::{Certificate, Context, forgery};
+use ledger::{Action, Body, Entry, Ledger, Signature};
 use raft::{Attachments, BoxFuture, Outgoing};
 
 use super::byzantine::{ByzantineConfig, Misbehaviour};
 use crate::archive;
 use crate::audit::kept_log::Contents;
+use crate::keys::identity;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 struct Forger {
     config: ByzantineConfig,
+    key: SigningKey,
     store: Attachments,
 }
 
+impl Forger {
+    /// Gives a forged snapshot's certificate the right digest and this node's signature, so that only the check of its signers fails.
+    /// Returns `None` if this node alone is a majority, against which certificates don't protect.
+    fn sign(&self, body: &[u8], position: [u8; 32]) -> io::Result<Option<Vec<u8>>> {
+        let (Some(mut certificate), rest) = Certificate::split(body).map_err(io::Error::other)? else {
+            return Ok(Some(body.to_vec()));
+        };
+        let (kept, state) = Contents::split(body).map_err(io::Error::other)?;
+        let (ledger, mut cache) = Ledger::restore_unchecked(state).map_err(io::Error::other)?;
+        let (context, own) = (Context::new(&ledger, position), identity::public(&self.key));
+        if context.is_majority(|key| *key == own) {
+            return Ok(None);
+        }
+        let checkpoint = ledger
+            .checkpoint()
+            .ok_or_else(|| io::Error::other("a certified state has no digest"))?;
+        let kept = kept.as_ref().map(Contents::digests).unwrap_or_default();
+        certificate.digest = checkpoint.digest(&kept, &mut cache);
+        let signature = Signature::create(&self.key, &context.message(certificate.digest).0);
+        certificate.signatures.insert(own, signature);
+        Ok(Some([&certificate.to_prefix(), rest].concat()))
+    }
+}
+
 /// Returns the forger that this fault needs, if any.
-pub(crate) fn new(config: Option<ByzantineConfig>, store: &Attachments) -> Option<Arc<dyn raft::Forger>> {
+pub(crate) fn new(
+    config: Option<ByzantineConfig>,
+    key: &SigningKey,
+    store: &Attachments,
+) -> Option<Arc<dyn raft::Forger>> {
     let config = config.filter(|config| config.what.forges_snapshots() || config.what.forges_log())?;
     Some(Arc::new(Forger {
         config,
+        key: key.clone(),
         store: store.clone(),
     }))
 }
@@ -50,6 +82,16 @@ impl raft::Forger for Forger {
                     forgery::grant(&mut ledger);
                     forgery::earlier_rules(&mut ledger);
                     prefix = Certificate::split(prefix).map_err(io::Error::other)?.1;
+                }
+                Misbehaviour::SelfSigned => {
+                    forgery::balance(&mut ledger);
+                    forgery::grant(&mut ledger);
+                    if let Some(signed) =
+                        self.sign(&[prefix, &ledger.snapshot()].concat(), outgoing.position)?
+                    {
+                        outgoing.body = signed.into();
+                    }
+                    return Ok(());
                 }
                 _ => return Ok(()),
             }

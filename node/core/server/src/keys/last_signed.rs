@@ -1,6 +1,6 @@
 //! The last header that this node signed, made durable before the signature is sent.
 //!
-//! It keeps a node from signing two headers for one index after a crash, whatever its log contains. Two slots are written in
+//! It keeps a node from signing blocks of two chains, even after a crash and whatever it is sent. Two slots are written in
 //! turn, each with a checksum and a sequence number, so a torn write never destroys the newest synced slot.
 //!
 //! ```text
@@ -109,16 +109,7 @@ impl LastSigned {
         // only durable slot.
         raft::rewrite_dir(&*disk, DIR, |name| name == "last").await?;
         let file = disk.open(FILE, false).await?;
-        let mut newest: Option<(u64, Signed)> = None;
-        for slot in [0, SLOT] {
-            let bytes = file.read_at(slot, LENGTH).await?;
-            if let Some(found) = parse(&bytes)
-                && newest.is_none_or(|(sequence, _)| found.0 > sequence)
-            {
-                newest = Some(found);
-            }
-        }
-        match newest {
+        match newest_slot(&*file).await? {
             Some((sequence, signed)) => {
                 // Repairs the other slot if it is torn, and records the file in the manifest.
                 let mut record = LastSigned {
@@ -169,6 +160,29 @@ impl LastSigned {
         }
         Ok(())
     }
+}
+
+/// Reads the last signed header without taking over the record, which the signer may be writing.
+pub(crate) async fn read(disk: &dyn Disk) -> io::Result<Option<Signed>> {
+    match disk.open(FILE, false).await {
+        Ok(file) => Ok(newest_slot(&*file).await?.map(|(_, signed)| signed)),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
+/// The sequence number and the content of the newest intact slot.
+async fn newest_slot(file: &dyn DiskFile) -> io::Result<Option<(u64, Signed)>> {
+    let mut newest: Option<(u64, Signed)> = None;
+    for slot in [0, SLOT] {
+        let bytes = file.read_at(slot, LENGTH).await?;
+        if let Some(found) = parse(&bytes)
+            && newest.is_none_or(|(sequence, _)| found.0 > sequence)
+        {
+            newest = Some(found);
+        }
+    }
+    Ok(newest)
 }
 
 /// The first record goes into the first slot, so that a torn one can be told from two damaged ones by the size.
