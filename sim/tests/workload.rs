@@ -54,10 +54,10 @@ fn the_market_trades_in_a_development_cluster_and_between_parties() {
 #[test]
 fn every_service_is_used_under_the_newest_rules() {
     let report = run(include_str!("../planted/cases/services.toml"));
-    assert_eq!((report.counts["rules"], report.counts["a month billed"]), (4, 2));
+    assert_eq!((report.counts["rules"], report.counts["a month billed"]), (5, 2));
     let text = report.to_text();
     for part in [
-        "under rules 4.",
+        "under rules 5.",
         "✓ audit",
         "✓ billing",
         "✓ bills",

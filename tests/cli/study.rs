@@ -125,7 +125,7 @@ fn a_cluster_comes_to_the_same_figures_and_signs_them() {
     };
     cluster.wait_until_rules_are_known();
     let (code, _, said) = certify(&[]);
-    assert!(code == 1 && said.contains("rules adopt 4"), "{said}");
+    assert!(code == 1 && said.contains("rules adopt 5"), "{said}");
     cluster.adopt_rules(2);
     // Contracts of somebody else make those of the study younger.
     for number in 0..3 {

@@ -84,7 +84,7 @@ fn a_cluster_goes_on_under_newer_rules_with_what_it_has() {
         let status = cluster.status(id).expect("it answers");
         assert_eq!(
             status["rules"],
-            json!({"in_force": 2, "newest": 4, "unknown_to": []})
+            json!({"in_force": 2, "newest": 5, "unknown_to": []})
         );
     }
     let back = cluster.call(1, "cluster.adoptRules", &json!({"rules": 1}));
@@ -147,23 +147,23 @@ fn a_cluster_goes_on_under_newer_rules_with_what_it_has() {
 fn an_admin_adopts_rules_from_the_command_line() {
     let cluster = Plan::nodes(3).rules(1).in_production().start();
     let data = cluster.data();
-    let (code, _, error) = cluster.cli(&["rules", "adopt", "5", "--data", &data]);
+    let (code, _, error) = cluster.cli(&["rules", "adopt", "6", "--data", &data]);
     assert_eq!(code, 1, "{error}");
     assert!(
-        error.contains("supports rules 1 to 4, and rules 1 are in force"),
+        error.contains("supports rules 1 to 5, and rules 1 are in force"),
         "{error}"
     );
     // Each node says first what it knows.
     let said = crate::common::eventually("all nodes know the newest rules", Duration::from_secs(60), || {
         let (_, said, _) = cluster.cli(&["rules", "show"]);
-        said.contains("gridseal rules adopt 4").then_some(said)
+        said.contains("gridseal rules adopt 5").then_some(said)
     });
     assert!(said.starts_with("Rules 1 are in force."), "{said}");
     let (_, status, _) = cluster.cli(&["status"]);
-    assert!(status.contains("gridseal rules adopt 4"), "{status}");
-    let (code, said, error) = cluster.cli(&["rules", "adopt", "4", "--data", &data]);
-    assert_eq!((code, said.as_str()), (0, "Rules 4 are in force.\n"), "{error}");
-    let unsigned: Value = cluster.call(1, "cluster.adoptRules", &json!({"rules": 4})).body;
+    assert!(status.contains("gridseal rules adopt 5"), "{status}");
+    let (code, said, error) = cluster.cli(&["rules", "adopt", "5", "--data", &data]);
+    assert_eq!((code, said.as_str()), (0, "Rules 5 are in force.\n"), "{error}");
+    let unsigned: Value = cluster.call(1, "cluster.adoptRules", &json!({"rules": 5})).body;
     assert!(unsigned["error"].is_object(), "{unsigned}");
 }
 
@@ -192,9 +192,9 @@ fn a_new_cluster_works_by_the_newest_rules_from_its_first_write() {
         "balancing.setSettlement",
         &json!({"meterId": "roof", "epoch": 2, "drawn": -7, "label": "day"}),
     );
-    let (code, said, error) = cluster.cli(&["rules", "adopt", "4", "--data", &cluster.data()]);
-    assert_eq!((code, said.as_str()), (0, "Rules 4 are in force.\n"), "{error}");
-    cluster.ok(3, "cluster.adoptRules", &json!({"rules": 4}));
+    let (code, said, error) = cluster.cli(&["rules", "adopt", "5", "--data", &cluster.data()]);
+    assert_eq!((code, said.as_str()), (0, "Rules 5 are in force.\n"), "{error}");
+    cluster.ok(3, "cluster.adoptRules", &json!({"rules": 5}));
     seal(&cluster, 2);
     cluster.certified(&[1, 2, 3], 2);
     has_no_alarm(&cluster);
@@ -206,7 +206,7 @@ fn a_genesis_keeps_the_rules_that_it_was_made_with() {
     let data = cluster.data();
     for (option, expected) in [
         ("--rules=2", "starts the cluster with rules 1"),
-        ("--rules=5", "1..=4"),
+        ("--rules=6", "1..=5"),
     ] {
         let (code, _, error) = cluster.cli(&["keys", "init", "--data", &data, option]);
         assert!(code == 2 && error.contains(expected), "{code} {error}");

@@ -116,8 +116,8 @@ pub(crate) fn opens(archive: &Path) {
     let chain = cluster.certified(&[1, 2], blocks + 5);
     assert_eq!(chain.last().expect("a block")["signatures"], 2);
 
-    // Under rules 4 both nodes sign the same digest of the old data, and the old archive files pass a recovery's check.
-    cluster.adopt_rules(4);
+    // Under the newest rules both nodes sign the same digest of the old data, and the old archive files pass a recovery's check.
+    cluster.adopt_rules(5);
     // One of two voters has a new key, which the other can't endorse alone.
     super::generate::member(&cluster, &["endorse"]);
     for id in [1, 2] {

@@ -29,7 +29,12 @@ impl Log {
         let log = Log::new(genesis, rng, ActionGenerator::community(assets));
         let mut parties = Parties::new(log, assets, EPOCH_MS);
         parties.open_markets();
+        // Rules 5 come never, at once, while orders are open, or between an epoch's seal and its corrections.
+        let rules_5_at = [None, Some(0), Some(0), Some(steps / 2), Some(steps * 5 / 4)][(seed % 5) as usize];
         for step in 0..steps * 3 / 2 {
+            if rules_5_at == Some(step) {
+                parties.log.adopt_rules(5);
+            }
             let now = &mut parties.log.cluster.now;
             *now = (5 * EPOCH_MS + 4 * EPOCH_MS * step / steps).max(*now);
             if step == steps {

@@ -51,7 +51,7 @@ impl Log {
         let mut log = Log::new(genesis, rng, generator);
         // Some logs don't adopt rules 2, some adopt them at the start, and some after much has been booked and sealed.
         let rules_2_at = log.rng.pick(&[None, Some(0), Some(entries / 3)]);
-        // Half of each kind adopt rules 3 or 4.
+        // Half of each kind adopt rules 3 or later.
         let rules_3_at = log
             .rng
             .pick(&[None, None, rules_2_at.or(Some(0)), Some(entries / 2)]);
@@ -60,7 +60,7 @@ impl Log {
                 log.adopt();
             }
             if rules_3_at == Some(step) {
-                log.adopt_rules(if seed.is_multiple_of(3) { 3 } else { 4 });
+                log.adopt_rules(later_rules(seed));
             }
             log.step();
         }
@@ -306,5 +306,14 @@ impl Log {
         self.cluster.apply(Body::Envelopes {
             envelopes: vec![envelope],
         });
+    }
+}
+
+/// The rules, from 3 on, that the log of this seed adopts.
+pub(crate) fn later_rules(seed: u64) -> u32 {
+    match seed % 6 {
+        0 | 3 => 3,
+        1 => 4,
+        _ => 5,
     }
 }

@@ -7,7 +7,7 @@ use ledger::{Action, Genesis};
 
 use crate::actions::ActionGenerator;
 use crate::cluster::genesis;
-use crate::log::Log;
+use crate::log::{Log, later_rules};
 use crate::rng::Rng;
 
 const HOUR_MS: u64 = 3_600_000;
@@ -44,7 +44,7 @@ impl Log {
         let rules_3_at = log.rng.pick(&[None, Some(0), Some(0), Some(entries / 8)]);
         for step in 0..entries {
             if rules_3_at == Some(step) {
-                log.adopt_rules(if seed.is_multiple_of(3) { 3 } else { 4 });
+                log.adopt_rules(later_rules(seed));
             }
             let actions = match log.rng.below(10) {
                 0..4 => vec![log.values(), log.seal_epoch()],

@@ -94,6 +94,9 @@ impl Log {
             if !joint && entry == entries / 2 {
                 parties.log.cluster.adopt(4);
             }
+            if !joint && entry == entries * 2 / 3 {
+                parties.log.cluster.adopt(5);
+            }
             if parties.log.rng.chance(if parties.log.cluster.ledger.rules() > 2 {
                 25
             } else {

@@ -295,7 +295,7 @@ mod tests {
         );
         assert!(!listed.begins_with_newer_rules());
         for (text, line, message) in [
-            ("rules = 5", 2, "`rules` is 5; expected 1 to 4"),
+            ("rules = 6", 2, "`rules` is 6; expected 1 to 5"),
             (
                 "rules = 1\nparties = true",
                 2,
@@ -306,7 +306,7 @@ mod tests {
                 3,
                 "`billing` needs newer rules",
             ),
-            ("[workload]\nsettle = 1\naudit = 1", 2, "write `rules = 4`"),
+            ("[workload]\nsettle = 1\naudit = 1", 2, "write `rules = 5`"),
             ("[workload]\nsettle = 1\nmarket = 1", 2, "`market` needs newer"),
             ("[workload]\nbills = 1", 2, "at least one of settle"),
         ] {

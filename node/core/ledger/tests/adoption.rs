@@ -61,6 +61,32 @@ fn rules_are_adopted_once_all_voters_support_them_and_never_downgraded() {
 }
 
 #[test]
+fn rules_5_are_adopted_from_any_earlier_rules_once_no_voter_runs_an_older_build() {
+    for earlier in 1..=4 {
+        let mut cluster = Cluster::with_rules(earlier);
+        for (node, rules) in [(1, 5), (2, 5), (3, 4)] {
+            let envelope = cluster.signed(&node_key(node), Action::KnowRules { node, rules });
+            assert_eq!(code(&cluster.submit(envelope)), "done");
+        }
+        // The refusal equals that of release 0.4.0, which node 3 runs, and that release reads the snapshot.
+        let figure = "rules".to_owned();
+        assert_eq!(
+            adopt(&mut cluster, 5).refusal(),
+            Some(&Refusal::OutOfRange { figure })
+        );
+        assert!(cluster.ledger.snapshot()[0] <= 11);
+        for line in ["settle load 1 5", "seal load 1"] {
+            assert_eq!(say(&mut cluster, line), "done");
+        }
+        assert_eq!(code(&cluster.adopt(5)), "done");
+        let snapshot = cluster.ledger.snapshot();
+        let restored = Ledger::restore(&snapshot).expect("its own snapshot");
+        assert_eq!((snapshot[0], restored.rules()), (12, 5));
+        assert_eq!(restored.snapshot(), snapshot);
+    }
+}
+
+#[test]
 fn an_epoch_keeps_the_rules_of_its_first_seal() {
     let mut cluster = Cluster::new();
     for line in ["rule load from=grid", "settle load 1 5, load 2 5", "seal load 1"] {

@@ -275,6 +275,7 @@ impl Book {
             2 => self.oracle.in_force = Rules::Two,
             3 => self.oracle.in_force = Rules::Three,
             4 => self.oracle.in_force = Rules::Four,
+            5 => self.oracle.in_force = Rules::Five,
             _ => {}
         }
         self.parties = Parties::of(&genesis);
@@ -347,6 +348,9 @@ impl Book {
             return Err("rules_too_old".into());
         }
         if envelope.action_bytes[0] >= 39 && self.oracle.in_force < Rules::Four {
+            return Err("rules_too_old".into());
+        }
+        if envelope.action_bytes[0] >= 44 && self.oracle.in_force < Rules::Five {
             return Err("rules_too_old".into());
         }
         if !is_signed() {
@@ -789,6 +793,7 @@ impl Book {
             2 => Rules::Two,
             3 => Rules::Three,
             4 => Rules::Four,
+            5 => Rules::Five,
             _ => return Answer::Refused("out_of_range".to_owned()),
         };
         if requested < self.oracle.in_force {
@@ -814,6 +819,7 @@ impl Book {
             Rules::Two => 2,
             Rules::Three => 3,
             Rules::Four => 4,
+            Rules::Five => 5,
         })
     }
 

@@ -411,6 +411,7 @@ impl Reader<'_> {
         let is_batch = |envelope: &Envelope| matches!(envelope.action, Action::Batch { .. });
         let needs_version_4 = |envelope: &Envelope| envelope.action_bytes[0] >= 25;
         let expected = match &body {
+            Body::Envelopes(all) if all.iter().any(|envelope| envelope.action_bytes[0] >= 44) => 7,
             Body::Envelopes(all) if all.iter().any(|envelope| envelope.action_bytes[0] >= 39) => 6,
             Body::Envelopes(all) if all.iter().any(|envelope| envelope.action_bytes[0] >= 34) => 5,
             Body::Envelopes(all) if all.iter().any(needs_version_4) => 4,

@@ -27,6 +27,8 @@ pub enum Rules {
     Three,
     /// Keys with roles have limits.
     Four,
+    /// Energy that a contract delivered backs a fill.
+    Five,
 }
 
 /// One booking.
@@ -374,7 +376,9 @@ impl Oracle {
         let Rule { from, to } = self.rule(asset, epoch);
         let (from, to) = match self.rules_of(epoch) {
             Rules::One => (from, to),
-            Rules::Two | Rules::Three | Rules::Four => (from.clone().or(to.clone()), to.or(from)),
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five => {
+                (from.clone().or(to.clone()), to.or(from))
+            }
         };
         let or_root = |upstream: Option<String>| upstream.unwrap_or_else(|| ROOT.to_owned());
         (or_root(from), or_root(to))
@@ -431,7 +435,7 @@ impl Oracle {
     pub(super) fn valid_from(&self, given: Option<u64>, default: impl FnOnce(&Self) -> u64) -> u64 {
         match self.in_force {
             Rules::One => 0,
-            Rules::Two | Rules::Three | Rules::Four => given.unwrap_or_else(|| default(self)),
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five => given.unwrap_or_else(|| default(self)),
         }
     }
 
@@ -600,7 +604,7 @@ impl Oracle {
         match self.rules_of(epoch) {
             // The sort is stable, so ties stay ordered by id.
             Rules::One => order.sort_by_key(|c| *c.priority.at(epoch)),
-            Rules::Two | Rules::Three | Rules::Four => {
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five => {
                 order.sort_by_key(|c| (c.sells(), *c.priority.at(epoch), c.age))
             }
         }
@@ -719,7 +723,7 @@ impl Oracle {
                 };
                 if consumption < 0 { (to, from) } else { (from, to) }
             }
-            Rules::Two | Rules::Three | Rules::Four => {
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five => {
                 self.flow(meter, epoch, rule.to.is_some() == (consumption >= 0))
             }
         };

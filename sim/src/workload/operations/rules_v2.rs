@@ -22,7 +22,7 @@ impl Client {
     }
 
     pub(super) async fn adopt(&mut self) -> Outcome {
-        let body = json!({"rules": 2 + self.rng.below(3)});
+        let body = json!({"rules": 2 + self.rng.below(4)});
         let outcome = self.operate("cluster.adoptRules", body, Vec::new()).await;
         if outcome == Outcome::Done {
             self.history.lock().count("newer rules adopted");

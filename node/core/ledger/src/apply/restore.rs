@@ -19,14 +19,14 @@ use crate::state::nonce::NonceTable;
 use crate::state::rules_version::Rules;
 use crate::state::snapshot::{
     BEFORE_ACCESS, BEFORE_BUDGETS, BEFORE_GENERATIONS, BEFORE_GROUPS, BEFORE_READINGS, BEFORE_RECORDS,
-    BEFORE_RULES, BEFORE_SAFEGUARDS, Bounds, Captured, OLDEST, SnapshotError, VERSION, decode_stored,
-    inconsistent, restore_clearings, restore_seals,
+    BEFORE_RULES, BEFORE_RULES_5, BEFORE_SAFEGUARDS, Bounds, Captured, OLDEST, SnapshotError, VERSION,
+    decode_stored, inconsistent, restore_clearings, restore_seals,
 };
 use crate::state::stored::Tag;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Receives each book of a snapshot of version 11, with the bytes from which it was decoded.
+/// Receives each book of a snapshot of version 11 or later, with the bytes from which it was decoded.
 type BookVisitor<'a> = &'a mut dyn FnMut(Epoch, &Arc<Book>, &[u8]);
 
 impl Ledger {
@@ -41,7 +41,8 @@ impl Ledger {
     pub fn capture(&self) -> Captured {
         let mut out = Encoder::new();
         let version = match (self.in_force.is_old(), self.readings.is_empty()) {
-            _ if self.has_limits() => VERSION,
+            _ if self.in_force.rules >= Rules::Five => VERSION,
+            _ if self.has_limits() => BEFORE_RULES_5,
             _ if !self.records.is_empty() => BEFORE_BUDGETS,
             _ if *self.safeguards != Default::default() => BEFORE_RECORDS,
             _ if self.access.joint || *self.access != first_rights(self.genesis.as_ref()) => {

@@ -11,6 +11,7 @@ use crate::model::asset::{AssetId, Handle, ROOT, ROOT_HANDLE};
 use crate::model::seal::SealRef;
 use crate::state::ledger::{ApplyContext, Ledger};
 use crate::state::rules_version::Rules;
+use std::collections::BTreeSet;
 
 impl Ledger {
     /// Founds the cluster with these rules in force. No voter is asked: a build that doesn't know them halts at this entry.
@@ -67,18 +68,8 @@ impl Ledger {
                 return Err(Refusal::RulesUnknownTo { rules, nodes });
             }
             let had_safeguards = self.has_safeguards();
-            if !had_safeguards && wanted >= Rules::Three {
-                let in_memory = self
-                    .epochs
-                    .iter()
-                    .filter(|(_, book)| book.sealed > 0)
-                    .map(|(epoch, _)| *epoch);
-                let sealed = in_memory
-                    .chain(self.archived_epochs().map(|(epoch, _)| epoch))
-                    .collect();
-                self.in_force.exempt_from_rules_3(sealed);
-            }
-            self.in_force.rules = wanted;
+            let sealed = self.epochs_with_seals();
+            self.in_force.adopt(wanted, sealed);
             if !had_safeguards && self.has_safeguards() {
                 self.carry_over_proposals();
             }
@@ -89,6 +80,20 @@ impl Ledger {
             work.event(Event::RulesAdopted { rules });
         }
         Ok(self.rules_outcome(work))
+    }
+
+    /// The result must not depend on what this node has archived, so archived epochs that have only clearings don't count.
+    fn epochs_with_seals(&self) -> BTreeSet<Epoch> {
+        let in_memory = self.epochs.iter().filter(|(_, book)| book.sealed > 0);
+        let archived = self
+            .archive
+            .epochs
+            .iter()
+            .filter(|(_, stored)| !stored.bitmap.is_empty());
+        in_memory
+            .map(|(epoch, _)| *epoch)
+            .chain(archived.map(|(epoch, _)| *epoch))
+            .collect()
     }
 
     fn rules_outcome(&self, work: &ApplyContext) -> Outcome {
@@ -115,7 +120,7 @@ impl Ledger {
         let handle = self.sealable(asset)?;
         match self.rules_of(epoch) {
             Rules::One => self.seal_v1(work, handle, epoch),
-            Rules::Two | Rules::Three | Rules::Four => self.seal_v2(work, handle, epoch),
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five => self.seal_v2(work, handle, epoch),
         }
         .inspect(|_| self.seal_progress.sealed_part(epoch, |held| held == asset, &[]))
     }
@@ -130,7 +135,7 @@ impl Ledger {
         let handle = self.sealable(asset)?;
         match self.rules_of(epoch) {
             Rules::One => self.correct_v1(work, handle, epoch),
-            Rules::Two | Rules::Three | Rules::Four => self.correct_v2(work, handle, epoch),
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five => self.correct_v2(work, handle, epoch),
         }
         .inspect(|_| self.seal_progress.sealed_part(epoch, |held| held == asset, &[]))
     }
@@ -152,7 +157,9 @@ impl Ledger {
         };
         let (seals, held) = match self.rules_of(epoch) {
             Rules::One => self.seal_epoch_v1(work, epoch, scope.as_ref()),
-            Rules::Two | Rules::Three | Rules::Four => self.seal_epoch_v2(work, epoch, scope.as_ref())?,
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five => {
+                self.seal_epoch_v2(work, epoch, scope.as_ref())?
+            }
         };
         match &scope {
             None => self.seal_progress.sealed_whole(epoch, &held),

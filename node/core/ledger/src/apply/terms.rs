@@ -19,7 +19,9 @@ impl Ledger {
     ) -> Option<Epoch> {
         match self.in_force.rules {
             Rules::One => None,
-            Rules::Two | Rules::Three | Rules::Four => Some(given.unwrap_or_else(|| usual(self))),
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five => {
+                Some(given.unwrap_or_else(|| usual(self)))
+            }
         }
     }
 

@@ -244,6 +244,9 @@ pub const SAFEGUARDS_VERSION: u8 = 5;
 /// The entry version of the actions of rules 4. Every build that supports those rules reads it.
 pub const LIMITS_VERSION: u8 = 6;
 
+/// The entry version of the actions and entries of rules 5. Every build that supports those rules reads it.
+pub const RULES_5_VERSION: u8 = 7;
+
 impl From<AssetUpsert> for Action {
     fn from(item: AssetUpsert) -> Action {
         let (asset, kind, rule, metadata) = (item.asset, item.kind, item.rule, item.metadata);

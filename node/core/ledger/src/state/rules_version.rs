@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The newest rules version that this build supports.
-pub const NEWEST: u32 = 4;
+pub const NEWEST: u32 = 5;
 
 /// A version of the rules.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -31,6 +31,8 @@ pub(crate) enum Rules {
     /// Like rules 3, but keys with roles have a horizon and budgets, and there are markets. Seals without fills are the same, so
     /// epochs of rules 3 count as these.
     Four,
+    /// Like rules 4, but energy that a contract delivered backs a fill, and orders are protected against changes above their member.
+    Five,
 }
 
 impl Rules {
@@ -40,16 +42,17 @@ impl Rules {
             Rules::Two => 2,
             Rules::Three => 3,
             Rules::Four => 4,
+            Rules::Five => 5,
         }
     }
 
     pub(crate) fn of(number: u32) -> Option<Rules> {
-        [Rules::One, Rules::Two, Rules::Three, Rules::Four]
+        [Rules::One, Rules::Two, Rules::Three, Rules::Four, Rules::Five]
             .into_iter()
             .find(|rules| rules.number() == number)
     }
 
-    /// The rules that introduced a seal's format. [`InForce::of_epoch`] tells rules 2 from rules 3.
+    /// The rules that introduced a seal's format. [`InForce::of_epoch`] tells rules 2 from later ones.
     pub(crate) fn of_seal(seal: &Seal) -> Rules {
         match seal.standing {
             None => Rules::One,
@@ -67,7 +70,7 @@ impl Rules {
         match self {
             Rules::One => links.upstreams(),
             // A missing upstream defaults to the other one.
-            Rules::Two | Rules::Three | Rules::Four => {
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five => {
                 [links.from().or(links.to()), links.to().or(links.from())]
                     .map(|upstream| upstream.unwrap_or(ROOT_HANDLE))
             }
@@ -79,7 +82,7 @@ impl Rules {
         match self {
             Rules::One => settlement::sides(links, meter, consumption),
             // Feed-in goes to the upstream `to`, and drawn energy comes from the upstream `from`.
-            Rules::Two | Rules::Three | Rules::Four => {
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five => {
                 self.flow(links, meter, links.to().is_some() == (consumption >= 0))
             }
         }
@@ -107,7 +110,9 @@ impl Order {
     pub(crate) fn compare(self, a: &contract::Record, b: &contract::Record) -> Ordering {
         match self.rules {
             Rules::One => a.rank_in(self.epoch).cmp(&b.rank_in(self.epoch)),
-            Rules::Two | Rules::Three | Rules::Four => a.place_in(self.epoch).cmp(&b.place_in(self.epoch)),
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five => {
+                a.place_in(self.epoch).cmp(&b.place_in(self.epoch))
+            }
         }
     }
 }
@@ -117,36 +122,50 @@ impl Order {
 pub(crate) struct InForce {
     pub(crate) rules: Rules,
     pub(crate) known: BTreeMap<NodeId, u32>,
-    /// The epochs that had a seal when rules 3 were adopted, as the first and last epoch of each run.
-    before_rules_3: Arc<BTreeMap<Epoch, Epoch>>,
+    /// The epochs that were first sealed under rules 1 or 2, once later rules are in force.
+    before_rules_3: EpochRuns,
+    /// The epochs that had a seal when rules 5 were adopted.
+    before_rules_5: EpochRuns,
 }
+
+/// A set of epochs, as the first and last epoch of each run.
+type EpochRuns = Arc<BTreeMap<Epoch, Epoch>>;
 
 impl InForce {
     /// The rules of an epoch whose seals, if it has any, have this format.
     pub(crate) fn of_epoch(&self, epoch: Epoch, format: Option<Rules>) -> Rules {
-        let is_older = || {
-            self.before_rules_3
-                .range(..=epoch)
+        let is_in = |runs: &EpochRuns| {
+            runs.range(..=epoch)
                 .next_back()
                 .is_some_and(|(_, last)| epoch <= *last)
         };
         match format {
             Some(Rules::One) => Rules::One,
-            Some(_) if is_older() => Rules::Two,
+            Some(_) if is_in(&self.before_rules_3) => Rules::Two,
+            Some(_) if is_in(&self.before_rules_5) => Rules::Four,
             _ => self.rules,
         }
     }
 
-    /// Whether an epoch follows rules 4, whatever seals it has.
+    /// Whether an epoch follows rules 4 or later, whatever seals it has.
     pub(crate) fn allows_markets(&self, epoch: Epoch) -> bool {
         self.of_epoch(epoch, Some(Rules::Two)) >= Rules::Four
     }
 
-    /// Records the epochs that keep their earlier rules when rules 3 are adopted.
-    pub(crate) fn exempt_from_rules_3(&mut self, sealed: BTreeSet<Epoch>) {
+    /// Puts newer rules in force. The `sealed` epochs keep their own.
+    pub(crate) fn adopt(&mut self, rules: Rules, sealed: BTreeSet<Epoch>) {
         let sealed = Vec::from_iter(sealed);
         let runs = sealed.chunk_by(|a, b| a.get() + 1 == b.get());
-        self.before_rules_3 = Arc::new(runs.map(|run| (run[0], run[run.len() - 1])).collect());
+        let runs: EpochRuns = Arc::new(runs.map(|run| (run[0], run[run.len() - 1])).collect());
+        for (version, before) in [
+            (Rules::Three, &mut self.before_rules_3),
+            (Rules::Five, &mut self.before_rules_5),
+        ] {
+            if self.rules < version && version <= rules {
+                *before = Arc::clone(&runs);
+            }
+        }
+        self.rules = rules;
     }
 
     /// Whether no version later than rules 1 was ever announced or adopted.
@@ -162,6 +181,9 @@ impl Canonical for InForce {
         if self.rules >= Rules::Three {
             self.before_rules_3.as_ref().encode(out);
         }
+        if self.rules >= Rules::Five {
+            self.before_rules_5.as_ref().encode(out);
+        }
     }
 
     fn decode(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
@@ -170,6 +192,10 @@ impl Canonical for InForce {
             rules,
             known: Canonical::decode(from)?,
             before_rules_3: match rules >= Rules::Three {
+                true => Arc::new(Canonical::decode(from)?),
+                false => Arc::default(),
+            },
+            before_rules_5: match rules >= Rules::Five {
                 true => Arc::new(Canonical::decode(from)?),
                 false => Arc::default(),
             },

@@ -24,8 +24,9 @@
 //! | 9 | appends the data of rules 3: open proposals, deferred actions, meters' directions and allowances |
 //! | 10 | appends the records |
 //! | 11 | appends the data of rules 4: the digests of archived epochs, the keys' limits and usage, the markets; each book ends with its clearings |
+//! | 12 | adds the data of rules 5; the rules in force end with the epochs that were sealed before them |
 //!
-//! A ledger is written in the oldest of versions 3 to 11 that can represent it.
+//! A ledger is written in the oldest of versions 3 to 12 that can represent it.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::base::chunks::Chunks;
@@ -48,7 +49,9 @@ use std::sync::Arc;
 pub use crate::state::archive_row::Bounds;
 
 /// The newest snapshot format version.
-pub const VERSION: u8 = 11;
+pub const VERSION: u8 = 12;
+/// The version that is written under rules 4.
+pub(crate) const BEFORE_RULES_5: u8 = 11;
 /// The version that is written before rules 4.
 pub(crate) const BEFORE_BUDGETS: u8 = 10;
 /// The version that is written while no asset has records.

@@ -52,7 +52,7 @@ request! {
     /// Admins only, except in a development cluster; `gridseal rules adopt` signs for an admin.
     AdoptRules = "cluster.adoptRules" [Write] -> write::Rules;
     required {
-        rules: u32 = ("rules", COUNT, "the rules version: 2 to 4"),
+        rules: u32 = ("rules", COUNT, "the rules version: 2 to 5"),
     }
 }
 

@@ -9,7 +9,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::stream::{FuturesUnordered, StreamExt as _};
-use ledger::log::action::{ACCESS_VERSION, BATCH_VERSION, LIMITS_VERSION, SAFEGUARDS_VERSION};
+use ledger::log::action::{
+    ACCESS_VERSION, BATCH_VERSION, LIMITS_VERSION, RULES_5_VERSION, SAFEGUARDS_VERSION,
+};
 use ledger::log::entry::{JUMP_VERSION, NEWEST};
 use ledger::{Action, Ledger, NodeId, SealPolicy, Timestamp};
 use parking_lot::{Mutex, RwLock};
@@ -282,14 +284,11 @@ impl PeerProber {
     /// Checks that every member can decode a log entry with this action.
     pub(crate) fn check_readable(&self, action: &Action) -> Result<(), RequestError> {
         // The ledger asks only the voters. A learner of an older build would refuse the adoption, and diverge.
-        if let Action::AdoptRules {
-            rules: rules @ (3 | 4),
-        } = *action
-        {
-            let version = if rules == 3 {
-                SAFEGUARDS_VERSION
-            } else {
-                LIMITS_VERSION
+        if let Action::AdoptRules { rules: rules @ 3..=5 } = *action {
+            let version = match rules {
+                3 => SAFEGUARDS_VERSION,
+                4 => LIMITS_VERSION,
+                _ => RULES_5_VERSION,
             };
             let state = self.state.lock();
             let old = state
@@ -313,7 +312,7 @@ impl PeerProber {
             // In a jointly founded cluster every member reads this version, because the genesis entry has it too.
             ACCESS_VERSION if state.joint => Vec::new(),
             // These actions are refused until their rules are adopted, which requires builds that read the version.
-            SAFEGUARDS_VERSION | LIMITS_VERSION => Vec::new(),
+            SAFEGUARDS_VERSION | LIMITS_VERSION | RULES_5_VERSION => Vec::new(),
             version => state.not_seen_to_read(version, self.node).collect(),
         };
         let (old, unknown): (Vec<_>, Vec<_>) =

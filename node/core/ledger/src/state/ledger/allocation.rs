@@ -116,7 +116,7 @@ impl Ledger {
         let parts = IncrementalAllocation::cached(&mut self.allocations.components, terms, &values);
         let rules = match self.rules_of(epoch) {
             Rules::One | Rules::Two => allocation::Rules::Two,
-            Rules::Three | Rules::Four => allocation::Rules::Three,
+            Rules::Three | Rules::Four | Rules::Five => allocation::Rules::Three,
         };
         let parts = parts.and_then(|parts| parts.under(rules).with_fills(fills));
         allocation.parts = parts.map_err(|fault| Refusal::DealFailed {

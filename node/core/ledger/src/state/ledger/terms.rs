@@ -70,7 +70,7 @@ impl Ledger {
     pub fn check_totals(&self, epoch: Epoch) -> Result<(), Refusal> {
         match self.rules_of(epoch) {
             Rules::One => Err(TOO_OLD),
-            Rules::Two | Rules::Three | Rules::Four => Ok(()),
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five => Ok(()),
         }
     }
 

@@ -250,7 +250,7 @@ impl AllocationCache {
         values.used = values.made.clone();
         let rules = match rules {
             Rules::One | Rules::Two => allocation::Rules::Two,
-            Rules::Three => allocation::Rules::Three,
+            Rules::Three | Rules::Five => allocation::Rules::Three,
         };
         let mut parts = IncrementalAllocation::cached(&mut self.components, terms, &values)
             .and_then(|parts| parts.under(rules).with_fills(fills))

@@ -250,7 +250,7 @@ impl ShadowLedger {
         let number = self.names.number(asset);
         let sealed = match self.touch(epoch)? {
             Rules::One => self.seal_v1(cursor, number, claim),
-            Rules::Two | Rules::Three => self.seal_v2(cursor, number, claim),
+            Rules::Two | Rules::Three | Rules::Five => self.seal_v2(cursor, number, claim),
         };
         sealed.map_err(|what| format!("seal of {asset}/{epoch}: {what}"))?;
         Ok(number)

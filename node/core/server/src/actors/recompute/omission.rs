@@ -23,7 +23,7 @@ impl ShadowLedger {
         let mut scope = Scope::new(under.map(|top| self.names.number(top)), epoch);
         let deal = match self.touch(epoch)? {
             Rules::One => None,
-            Rules::Two | Rules::Three => Some(self.allocation_of(epoch)?),
+            Rules::Two | Rules::Three | Rules::Five => Some(self.allocation_of(epoch)?),
         };
         let Some(book) = self.books.get(&epoch) else {
             return Ok(());

@@ -11,6 +11,7 @@ pub(crate) enum Rules {
     One,
     Two,
     Three,
+    Five,
 }
 
 /// An asset's upstreams as its rule names them.
@@ -28,6 +29,7 @@ impl Rules {
             2 => Some(Rules::Two),
             // Rules 4 only add the markets' fills as an input, and otherwise seal like rules 3.
             3 | 4 => Some(Rules::Three),
+            5 => Some(Rules::Five),
             _ => None,
         }
     }
@@ -36,7 +38,7 @@ impl Rules {
     pub(crate) fn upstreams(self, Links { from, to }: Links) -> [AssetNum; 2] {
         let [from, to] = match self {
             Rules::One => [from, to],
-            Rules::Two | Rules::Three => [from.or(to), to.or(from)],
+            Rules::Two | Rules::Three | Rules::Five => [from.or(to), to.or(from)],
         };
         [from.unwrap_or(ROOT_NUM), to.unwrap_or(ROOT_NUM)]
     }
@@ -50,7 +52,7 @@ impl Rules {
                 let upstream = links.to.or(links.from).unwrap_or(ROOT_NUM);
                 (if fed { MeterSide::From } else { MeterSide::To }, upstream)
             }
-            Rules::Two | Rules::Three => self.flow(links, fed),
+            Rules::Two | Rules::Three | Rules::Five => self.flow(links, fed),
         }
     }
 
