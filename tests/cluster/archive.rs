@@ -209,6 +209,42 @@ fn a_reading_reaches_back_over_more_archived_epochs_than_may_come_back_at_once()
 }
 
 #[test]
+fn a_signed_reading_after_a_long_gap_is_booked_in_stages_or_not_at_all() {
+    const FIRST: u64 = 1_900_000;
+    const COUNT: u64 = 90;
+    let cluster = Plan::nodes(1).options("[archive]\nafter_epochs = 0\n").start();
+    let total =
+        |meter, epoch| json!({"meterId": meter, "epoch": epoch, "drawn": 5, "label": "l", "flow": "drawn"});
+    let others = (FIRST..FIRST + COUNT).map(|epoch| total("other", epoch));
+    let totals = others.chain([total("imported", FIRST + COUNT - 1)]);
+    cluster.ok(1, "balancing.setSettlements", &totals.collect());
+    for epoch in FIRST..FIRST + COUNT {
+        cluster.ok(1, "balancing.sealEpoch", &json!({"epoch": epoch, "brief": true}));
+    }
+    archived(&cluster, &[1], COUNT - 5);
+    let key = cluster.path("data/admin.key").display().to_string();
+    let read = |meter: &str, epochs: u64, reading: u64, expected: &str| {
+        let time = (FIRST + epochs) * 900_000;
+        let command = format!("call metering.updateReading meterId={meter} reading={reading} time={time}");
+        let (_, out, notes) = cluster.cli(&Vec::from_iter(command.split(' ').chain(["--key", &key])));
+        assert!(out.contains(expected) || notes.contains(expected), "{out}{notes}");
+        cluster.ok(1, "metering.lastReading", &json!({"meterId": meter}))["virtual_0"].clone()
+    };
+    for meter in ["flat", "imported"] {
+        read(meter, 0, 1_000, r#""processed": true"#);
+    }
+    assert_eq!(read("imported", COUNT, 10_001, "metering.exchange"), 0);
+    assert_eq!(read("flat", COUNT, 999, r#""reason": "lower""#), 0);
+    assert_eq!(read("flat", COUNT, 10_001, r#""consumption": 9001"#), 9_001);
+    // One log entry can't fill so many epochs.
+    assert_eq!(
+        read("flat", COUNT + 10_001, 20_000, r#""consumption": 9999"#),
+        19_000
+    );
+    assert_eq!(cluster.status(1).expect("it answers")["alarms"], json!([]));
+}
+
+#[test]
 fn archived_epochs_are_read_proved_corrected_restarted_and_handed_on() {
     let mut cluster = Plan::nodes(3).options(OPTIONS).start();
     for (asset, to) in [("pv", "seller"), ("seller", "grid")] {

@@ -3,6 +3,7 @@
 mod corrections;
 mod estimates;
 mod reading;
+mod registers;
 mod sealing;
 
 use serde_json::{Value, json};

@@ -13,6 +13,7 @@ mod auctions;
 mod batches;
 pub mod cluster;
 pub mod log;
+mod marked;
 mod market;
 mod parties;
 mod records;

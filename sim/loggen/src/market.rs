@@ -48,7 +48,11 @@ impl Log {
             }
             let actions = match log.rng.below(10) {
                 0..4 => vec![log.values(), log.seal_epoch()],
-                4..7 => vec![log.reading(epoch_ms), log.reading(epoch_ms)],
+                4..7 => {
+                    let mut actions = Vec::from_iter(log.totals_near_readings(epoch_ms));
+                    actions.extend([log.reading(epoch_ms), log.reading(epoch_ms)]);
+                    actions
+                }
                 7 => {
                     log.resend();
                     continue;
@@ -143,6 +147,8 @@ impl Log {
             1 => Some(now + 24 * HOUR_MS + 1),
             2 | 3 => Some(time.saturating_sub(rng.below(2) * epoch_ms)),
             4..9 => Some((time / epoch_ms + 1) * epoch_ms),
+            // This is the longest gap whose energy is no estimate, or just longer.
+            9 if self.generator.rules >= 5 => Some(time + 4 * epoch_ms + rng.below(2)),
             _ => Some(time + rng.below(2 * epoch_ms)),
         };
         let value = match rng.below(20) {

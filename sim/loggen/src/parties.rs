@@ -230,7 +230,7 @@ impl Parties {
                     meter, time, reading, ..
                 },
             ) => Action::ExchangeMeter { meter, time, reading },
-            (2, reading) => reading,
+            (2, reading) => self.log.totals_near_readings(self.epoch_ms).unwrap_or(reading),
             (3, _) => return self.import_old_totals(),
             (4..7, _) => self.log.rule_change(),
             (7, _) => {
@@ -289,7 +289,7 @@ impl Parties {
                 total.consumption.get() - i64::from(self.log.rng.chance(3)),
             );
         }
-        let (allowances, totals) = (allowances.into_values().collect(), Action::SetTotals { totals });
+        let (allowances, totals) = (allowances.into_values().collect(), self.log.set_totals(totals));
         let request = if self.log.rng.chance(70) {
             Action::AllowValues { allowances }
         } else {

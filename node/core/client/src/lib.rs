@@ -70,6 +70,7 @@ mod response;
 mod retry;
 mod signing;
 mod simulator;
+mod stages;
 pub mod stream;
 #[cfg(test)]
 mod tests;

@@ -17,7 +17,7 @@ const LONGEST_WAIT: Duration = Duration::from_secs(300);
 const LONG: Duration = Duration::from_secs(5);
 
 /// The response that ends a call, and the position of the node that sent it.
-type Answered = Result<(usize, RawResponse), Error>;
+pub(crate) type Answered = Result<(usize, RawResponse), Error>;
 
 /// How a call continues after an attempt.
 enum Next {
@@ -35,8 +35,8 @@ enum Next {
 }
 
 impl Client {
-    /// [`Client::call`] without parsing the body. The future is boxed, so that callers don't each compile and embed it.
-    pub(crate) fn call_raw<'a>(&'a self, first: usize, request: &'a ApiRequest) -> BoxFuture<'a, Answered> {
+    /// Sends one request until a node answers it. The future is boxed, so that callers don't each compile and embed it.
+    pub(crate) fn deliver<'a>(&'a self, first: usize, request: &'a ApiRequest) -> BoxFuture<'a, Answered> {
         Box::pin(async move {
             if self.is_empty() {
                 return Err(Error::Impossible("the client has no node to call".to_owned()));

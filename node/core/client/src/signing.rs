@@ -77,6 +77,11 @@ impl KeySigner {
         public(&self.key)
     }
 
+    /// The cluster's epoch length in milliseconds, once it is known.
+    pub(crate) fn epoch_ms(&self) -> Option<u64> {
+        self.known.lock().cluster.map(|(_, epoch_ms)| epoch_ms)
+    }
+
     /// Makes one attempt of a call at one node.
     pub(crate) async fn attempt(
         &self,

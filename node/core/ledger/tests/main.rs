@@ -12,6 +12,7 @@ mod checkpoints;
 mod common;
 mod consent;
 mod generations;
+mod marked_totals;
 mod market;
 mod preparation;
 mod read_copy;

@@ -124,11 +124,16 @@ impl Write {
         let brief = self.0.declares("brief") && input.params.optional("brief", parse::flag)? == Some(true);
         let query = match &actions[..] {
             _ if brief || self.seals_epochs() => "?brief=true",
-            [(_, Action::Settle { settlements } | Action::SetTotals { totals: settlements })]
-                if settlements.len() == 1 && self.0.body == Body::Batch =>
-            {
-                "?batch=true"
-            }
+            [
+                (
+                    _,
+                    Action::Settle { settlements }
+                    | Action::SetTotals { totals: settlements }
+                    | Action::SetMarkedTotals {
+                        totals: settlements, ..
+                    },
+                ),
+            ] if settlements.len() == 1 && self.0.body == Body::Batch => "?batch=true",
             _ => "",
         };
         Ok(Signable {

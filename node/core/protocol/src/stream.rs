@@ -149,7 +149,7 @@ pub enum StreamRequest {
     Settle {
         /// The idempotency key that deduplicates retries.
         nonce: Option<Nonce>,
-        /// The canonical bytes of an `Action::Settle`, `SettleRoster`, `SetTotals` or `SetRosterTotals`.
+        /// The canonical bytes of an `Action::Settle`, `SettleRoster`, `SetTotals`, `SetMarkedTotals` or `SetRosterTotals`.
         action: Bytes,
     },
     /// The canonical bytes of a signed envelope.

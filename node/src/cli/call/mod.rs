@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use clap::Args;
 use hyper::body::Bytes;
-use protocol::response::books::metering::CounterReading;
+use protocol::response::books::metering::{CounterReading, Ignored};
 use protocol::response::books::write::Written;
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
@@ -130,13 +130,14 @@ fn notes(action: &str, answer: &ApiResponse) -> Vec<String> {
         "asset.upsert" if pending.is_some() && is_dated() => {
             Some("If a meter was installed or has moved, its metering party's approval is enough.".to_owned())
         }
-        "access.revoke" if is_dated() => {
-            Some("The role is revoked already. Only the removal of its assets from the group waits.".to_owned())
+        "access.revoke" if is_dated() => Some(
+            "The role is revoked already. Only the removal of its assets from the group waits.".to_owned(),
+        ),
+        "metering.updateReading"
+            if let Ok(last @ CounterReading { processed: false, .. }) = answer.decode() =>
+        {
+            Some(ignored(&last))
         }
-        "metering.updateReading" if let Ok(CounterReading { processed: false, reading, .. }) = answer.decode() => Some(format!(
-            "warning: the reading was ignored and nothing was booked, because it is lower than the last one ({reading} Wh) or not newer. \
-             If the meter was exchanged, declare that with metering.exchange"
-        )),
         _ => None,
     });
     if let Some(error) = answer.refusal()
@@ -148,6 +149,27 @@ fn notes(action: &str, answer: &ApiResponse) -> Vec<String> {
         ));
     }
     notes
+}
+
+/// The warning for a reading that was ignored in favour of the `last` one.
+fn ignored(last: &CounterReading) -> String {
+    let time = jiff::Timestamp::from_millisecond(last.time.cast_signed());
+    let time = time.map_or_else(|_| last.time.to_string(), |time| time.to_string());
+    let exchange = ". If the meter was exchanged, declare that with metering.exchange";
+    let (why, advice) = match last.reason {
+        Some(Ignored::Repeated) => ("repeats", ""),
+        Some(Ignored::Lower) => ("is lower than", exchange),
+        Some(Ignored::NotNewer) => (
+            "is not newer than",
+            ". To correct the time before that, import the stored readings: gridseal import FILE --counter \
+             --replace-label virtual_1 --replace-label virtual_2",
+        ),
+        None => ("is lower or not newer than", exchange),
+    };
+    format!(
+        "warning: the reading was ignored and nothing was booked, because it {why} the last one ({} Wh at {time}){advice}",
+        last.reading
+    )
 }
 
 /// Whether `--key` names a key file. Anything else is an Idempotency-Key, as it was before clients signed.

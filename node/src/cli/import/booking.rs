@@ -6,6 +6,7 @@ use std::fmt;
 use std::ops::RangeInclusive;
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
+use protocol::request::cluster::Status;
 use serde_json::json;
 
 use super::super::progress::Progress;
@@ -13,7 +14,8 @@ use super::super::table::thousands;
 use super::super::{Failure, text};
 use super::approval::Remainder;
 use super::lookup::{AT_ONCE, Lookup, Stored};
-use super::plan::{Change, Conflicts, Planner, keep_corrections, keep_unseen};
+use super::plan::{Change, Conflicts, Planner, excess_over, keep_corrections, keep_unseen};
+use super::registers::{Spreads, spread_part};
 use super::sending::Sender;
 use super::window::{Entry, Files, Overruled, Window};
 use server::client::Client;
@@ -92,6 +94,7 @@ pub(super) async fn run(
     let mut planner = Planner::new(
         conflicts,
         files.layouts.iter().any(|layout| layout.options.flow.is_some()),
+        rules_in_force(client).await?,
     );
     let mut values_left = values;
     for (place, epochs) in ranges.iter().enumerate() {
@@ -105,7 +108,17 @@ pub(super) async fn run(
             ),
         };
         let lookup = Lookup::new(client, &window, files.assets.is_some()).await?;
-        let changes = plan(&lookup, files, &window, &mut planner, &undone).await?;
+        let (changes, spreads) = plan(&lookup, files, &window, &mut planner, &undone).await?;
+        let other_windows = Vec::from_iter(ranges.iter().filter(|other| *other != epochs));
+        if let Some((meter, epoch, excess)) = spreads.find_cut(&lookup, &window, &other_windows).await? {
+            return Err(Failure::Usage(format!(
+                "the files replace only a part of a register reading of meter {} that was spread over a long gap, so {excess} Wh \
+                 would be billed twice; {undone}. Import the whole gap, which includes {}, or first correct its other epochs with \
+                 balancing.setSettlement",
+                window.meters[meter],
+                files.clock.moment(epoch)
+            )));
+        }
         planner.known += window.repeated;
         // Print the warnings before booking, so that an interruption can't replace values silently.
         overruled
@@ -137,6 +150,16 @@ pub(super) async fn run(
     })
 }
 
+/// The newest rules that any node reports. A status is local, so one node alone may not know of their adoption yet.
+async fn rules_in_force(client: &Client) -> Result<u32, Failure> {
+    let rules = client.fetch(0, &Status::new()).await?.rules_in_force();
+    if rules >= ledger::state::rules_version::NEWEST {
+        return Ok(rules);
+    }
+    let all = client.fetch_all(&Status::new()).await?.into_iter().flatten();
+    Ok(all.map(|status| status.rules_in_force()).fold(rules, u32::max))
+}
+
 /// Sums up what these ranges have yet to book.
 async fn remainder(
     client: &Client,
@@ -150,7 +173,9 @@ async fn remainder(
         let lookup = Lookup::new(client, &window, files.assets.is_some()).await?;
         remainder.add(
             &window,
-            &plan(&lookup, files, &window, planner, "the old values were not booked").await?,
+            &plan(&lookup, files, &window, planner, "the old values were not booked")
+                .await?
+                .0,
         )?;
     }
     Ok(remainder)
@@ -163,11 +188,12 @@ async fn plan<'w>(
     window: &'w Window,
     planner: &mut Planner<'_>,
     undone: &str,
-) -> Result<Vec<Change<'w>>, Failure> {
+) -> Result<(Vec<Change<'w>>, Spreads), Failure> {
     let epochs = window.entries.chunk_by(|one, other| one.epoch == other.epoch);
     let read = |entries| async move { Ok::<_, Failure>((entries, lookup.totals(entries).await?)) };
     let mut epochs = stream::iter(epochs).map(read).buffered(AT_ONCE);
     let (mut changes, nothing) = (Vec::new(), Stored::default());
+    let mut spreads = Spreads::default();
     while let Some((entries, totals)) = epochs.try_next().await? {
         for cell in entries.chunk_by(Entry::is_same_cell) {
             let Entry { meter, epoch, .. } = cell[0];
@@ -187,7 +213,10 @@ async fn plan<'w>(
                         "at {time}, meter {meter} has {what}; {undone}. {options}"
                     ))
                 })?;
+            if let Some(part) = spread_part(totals) {
+                spreads.add(&cell[0], excess_over(&changes[start..], part));
+            }
         }
     }
-    Ok(changes)
+    Ok((changes, spreads))
 }

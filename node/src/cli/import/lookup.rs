@@ -171,23 +171,26 @@ impl<'a> Lookup<'a> {
             }
             meters.retain(|meter| !totals.contains_key(meter));
         }
-        let read = |meter: usize| async move {
-            let id = &*self.window.meters[meter];
-            let journal = self.ask(&Journal::new(id, epoch)).await?;
-            let mut totals = Stored::default();
-            for statement in journal.into_iter().flat_map(|journal| journal.statements) {
-                if metered_by(&statement).is_some_and(|meter| meter == id) {
-                    totals.add(&statement);
-                }
-            }
-            Ok::<_, Failure>((meter, totals))
-        };
+        let read = |meter| async move { Ok::<_, Failure>((meter, self.read_journal(meter, epoch).await?)) };
         let single: Vec<_> = stream::iter(meters)
             .map(read)
             .buffered(AT_ONCE)
             .try_collect()
             .await?;
         totals.extend(single);
+        Ok(totals)
+    }
+
+    /// What one meter has in any epoch, according to its own journal.
+    pub(super) async fn read_journal(&self, meter: usize, epoch: u64) -> Result<Stored, Failure> {
+        let id = &*self.window.meters[meter];
+        let journal = self.ask(&Journal::new(id, epoch)).await?;
+        let mut totals = Stored::default();
+        for statement in journal.into_iter().flat_map(|journal| journal.statements) {
+            if metered_by(&statement).is_some_and(|meter| meter == id) {
+                totals.add(&statement);
+            }
+        }
         Ok(totals)
     }
 

@@ -13,6 +13,7 @@ mod pace;
 mod plan;
 mod precedence;
 mod reading;
+mod registers;
 mod review;
 mod save_layout;
 mod seal_right;

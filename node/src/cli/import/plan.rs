@@ -5,12 +5,13 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::Args;
+use ledger::model::flow::Flow;
 use meters::overlap::{Amount, Channel, Fate, Verdict, compare};
 
 use super::super::table::thousands;
 use super::lookup::{Stored, Total};
-use super::precedence;
 use super::window::{Entry, Window};
+use super::{precedence, registers};
 
 /// Labels that the summary names one by one.
 const NAMED: usize = 20;
@@ -36,9 +37,15 @@ pub(super) struct Change<'a> {
     pub(super) clear: Option<Arc<str>>,
     /// The total that it replaces.
     pub(super) old: i64,
+    /// The mark of a value that is the meter's own flow.
+    pub(super) flow: Option<Flow>,
 }
 
 impl Change<'_> {
+    pub(super) fn label<'a>(&'a self, window: &'a Window) -> &'a str {
+        self.clear.as_deref().unwrap_or(&window.channel(self.entry).label)
+    }
+
     pub(super) fn drawn(&self) -> i64 {
         if self.clear.is_some() { 0 } else { self.entry.drawn }
     }
@@ -55,6 +62,8 @@ pub(super) struct Planner<'a> {
     conflicts: &'a Conflicts,
     /// Whether the direction comes from an option, so that one label may be used for both.
     is_flow_given: bool,
+    /// Whether to mark values as their meters' own flow.
+    marks_flows: bool,
     /// The labels met in the ledger.
     channels: BTreeMap<String, Channel>,
     /// How many values under other labels had which fate, and their watt-hours.
@@ -67,10 +76,15 @@ pub(super) struct Planner<'a> {
 }
 
 impl<'a> Planner<'a> {
-    pub(super) fn new(conflicts: &'a Conflicts, is_flow_given: bool) -> Self {
+    pub(super) fn new(conflicts: &'a Conflicts, is_flow_given: bool, rules: u32) -> Self {
+        let keeps_readings = conflicts
+            .keep_label
+            .iter()
+            .any(|label| registers::is_their_label(label));
         Self {
             conflicts,
             is_flow_given,
+            marks_flows: rules >= 5 && !keeps_readings,
             channels: BTreeMap::new(),
             fates: BTreeMap::new(),
             new: 0,
@@ -90,12 +104,12 @@ impl<'a> Planner<'a> {
     ) -> Result<(), Question> {
         let start = changes.len();
         let confirmed = self.plan_values(window, cell, stored, changes)?;
+        if self.marks_flows {
+            self.mark_flows(window, stored, start, changes);
+        }
         let (mut estimates, mut marks) = (stored.estimates.clone(), Vec::new());
         for change in &changes[start..] {
-            let label = change
-                .clear
-                .as_ref()
-                .unwrap_or(&window.channel(change.entry).label);
+            let label = change.label(window);
             estimates.add(label, change.drawn() - change.old);
             marks.extend(estimates.mark(label, change.clear.is_none() && change.entry.estimated));
         }
@@ -106,8 +120,36 @@ impl<'a> Planner<'a> {
             entry: &cell[0],
             clear: Some(mark.into()),
             old: 0,
+            flow: None,
         }));
         Ok(())
+    }
+
+    /// Marks the values from `start` on, and clears what the readings that they replace have left, such as parts of 0.
+    fn mark_flows(&self, window: &Window, stored: &Stored, start: usize, changes: &mut Vec<Change<'_>>) {
+        for change in changes[start..]
+            .iter_mut()
+            .filter(|change| change.clear.is_none())
+        {
+            change.flow = registers::flow_of(window.channel(change.entry), change.entry.drawn);
+        }
+        for Total { label, drawn, .. } in &stored.totals {
+            if !registers::is_their_label(label) || !self.conflicts.replace_label.contains(label) {
+                continue;
+            }
+            let own = &changes[start..];
+            let replaces = |flow: Flow| *drawn == 0 || flow.includes(*drawn < 0);
+            if own.iter().any(|change| change.flow.is_some_and(replaces))
+                && own.iter().all(|change| change.label(window) != label)
+            {
+                changes.push(Change {
+                    entry: own[0].entry,
+                    clear: Some(label.as_str().into()),
+                    old: *drawn,
+                    flow: None,
+                });
+            }
+        }
     }
 
     /// Appends the changes of energy. Returns the places of the stored estimates that measured values confirm or replace.
@@ -126,6 +168,7 @@ impl<'a> Planner<'a> {
                 entry,
                 clear: None,
                 old: 0,
+                flow: None,
             }));
             return Ok(Vec::new());
         }
@@ -181,6 +224,7 @@ impl<'a> Planner<'a> {
                     entry: cell[0],
                     clear: Some(Arc::clone(&channel.label)),
                     old: total.drawn,
+                    flow: None,
                 });
             }
             let (count, energy) = self.fates.entry((*fate, Arc::clone(&channel.label))).or_default();
@@ -212,6 +256,7 @@ impl<'a> Planner<'a> {
                     entry,
                     clear: None,
                     old: known.map_or(0, |total| total.drawn),
+                    flow: None,
                 });
             }
         }
@@ -243,6 +288,24 @@ impl<'a> Planner<'a> {
         }
         lines
     }
+}
+
+/// How much energy the changes of one meter and epoch add in the direction of a total that they replace; 0 if they keep it.
+pub(super) fn excess_over(changes: &[Change<'_>], (label, drawn): (&str, i64)) -> i64 {
+    let is_replaced = changes
+        .iter()
+        .any(|change| change.clear.as_deref() == Some(label));
+    let counted = |value: i64| {
+        if value.signum() * drawn.signum() < 0 {
+            0
+        } else {
+            value.abs()
+        }
+    };
+    let added = changes
+        .iter()
+        .map(|change| counted(change.drawn()) - counted(change.old));
+    if is_replaced { added.sum() } else { 0 }
 }
 
 /// Refuses changes of one meter and epoch that would bring back a value that has been corrected.
@@ -324,9 +387,13 @@ fn other_direction(total: &Total) -> Question {
 
 fn other_client(total: &Total) -> Question {
     let label = &total.label;
+    let origin = match registers::is_their_label(label) {
+        true => "register readings (metering.updateReading)",
+        false => "another client",
+    };
     Question {
         what: format!(
-            "{} Wh under the label {label:?}, perhaps from another client, and the files have another value",
+            "{} Wh under the label {label:?}, perhaps from {origin}, and the files have another value",
             total.drawn
         ),
         options: format!(

@@ -162,10 +162,11 @@ fn batch_length(changes: &[Change], most: usize) -> usize {
 fn request(window: &Window, batch: &[Change]) -> Result<ApiRequest, Failure> {
     let totals = batch
         .iter()
-        .map(|change @ Change { entry, clear, .. }| {
-            let channel = window.channel(entry);
-            let label = clear.as_deref().unwrap_or(&channel.label);
-            SetSettlement::new(&*channel.meter, entry.epoch, change.drawn(), label)
+        .map(|change @ Change { entry, flow, .. }| {
+            let meter = &*window.channel(entry).meter;
+            let mut total = SetSettlement::new(meter, entry.epoch, change.drawn(), change.label(window));
+            total.flow = flow.map(|flow| flow.as_str().to_owned());
+            total
         })
         .collect();
     Ok(ApiRequest::of(&SetSettlements(totals)).with_key(random_key()?))

@@ -46,7 +46,10 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
         Action::ChangeContract { valid_from, .. } => {
             field_mismatch(request, [("valid_from", json!(valid_from))])
         }
-        Action::Settle { settlements } | Action::SetTotals { totals: settlements } => {
+        Action::Settle { settlements }
+        | Action::SetTotals {
+            totals: settlements, ..
+        } => {
             let single = std::slice::from_ref(request);
             let requests = request.as_array().map_or(single, Vec::as_slice);
             let mut pairs = requests.iter().zip(settlements);

@@ -5,6 +5,7 @@ use std::fmt;
 use super::allocation::Mix;
 use super::entry::{Action, Key, Settlement};
 use super::model::{self, Oracle, Reading, Rule, Rules, Seal};
+use super::reading::marks;
 
 /// The outcome of an action.
 #[derive(Clone, Debug, PartialEq)]
@@ -188,7 +189,20 @@ pub(super) fn answer(oracle: &mut Oracle, action: &Action, signer: &Key) -> Answ
             contracts,
             valid_from,
         } => changed(oracle.set_merit_order(asset, contracts, *valid_from)),
-        Action::SetTotals { totals } => set_totals(oracle, totals),
+        Action::SetTotals { totals, flows: None } => set_totals(oracle, totals),
+        Action::SetTotals {
+            totals,
+            flows: Some(flows),
+        } => {
+            if let Err(code) = oracle.check_marks(totals, flows) {
+                return Answer::Refused(code);
+            }
+            let answer = set_totals(oracle, totals);
+            if answer.code().is_none() {
+                oracle.marked.extend(marks(totals, flows));
+            }
+            answer
+        }
         Action::Settle { settlements } => settle(oracle, settlements),
         Action::AddRoster { roster, meters } => {
             if meters.iter().any(|meter| meter == model::ROOT) {

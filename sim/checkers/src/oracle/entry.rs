@@ -160,6 +160,8 @@ pub enum Action {
     /// Each total's `consumption` holds the amount drawn.
     SetTotals {
         totals: Vec<Settlement>,
+        /// Each total's mark, if the action has marks: `drawn`, `fed_in` or `net`.
+        flows: Option<Vec<Option<String>>>,
     },
     Seal {
         asset: String,
@@ -543,8 +545,12 @@ impl Reader<'_> {
                 })?,
                 totals: tag == 21,
             },
-            18 => Action::SetTotals {
+            18 | 45 => Action::SetTotals {
                 totals: self.list(Self::settlement)?,
+                flows: match tag {
+                    18 => None,
+                    _ => Some(self.list(|reader| reader.option(Self::flow))?),
+                },
             },
             19 => Action::KnowRules {
                 node: self.uint()?,
@@ -747,6 +753,11 @@ impl Reader<'_> {
             valid_until: self.option(Self::uint)?,
             price: self.int()?,
         })
+    }
+
+    fn flow(&mut self) -> Option<String> {
+        self.name()
+            .filter(|word| ["drawn", "fed_in", "net"].contains(&word.as_str()))
     }
 
     fn settlement(&mut self) -> Option<Settlement> {

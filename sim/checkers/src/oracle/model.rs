@@ -334,6 +334,8 @@ pub struct Oracle {
     pub rosters: BTreeMap<[u8; 32], Vec<String>>,
     /// The last reading of each meter.
     pub(super) readings: BTreeMap<String, Reading>,
+    /// The meter, direction and epoch of each marked total so far.
+    pub(super) marked: BTreeSet<(String, &'static str, u64)>,
     /// For a meter whose direction is fixed: a rule that has this direction.
     pub(super) directions: BTreeMap<String, Rule>,
     /// Whether a meter's first value fixes its direction.

@@ -71,6 +71,7 @@ pub(super) fn histories() -> u64 {
 #[test]
 fn the_oracle_and_the_product_agree_on_generated_logs() {
     let mut seen: BTreeMap<&'static str, u64> = BTreeMap::new();
+    let mut codes = BTreeSet::new();
     let logs = |seed| [Log::draw(seed, ENTRIES), Log::market(seed, ENTRIES)].map(|log| (seed, log));
     for (seed, generated) in (0..histories()).flat_map(logs) {
         let comparison = Compared::of(&generated.entries);
@@ -79,6 +80,15 @@ fn the_oracle_and_the_product_agree_on_generated_logs() {
         for (state, times) in comparison.seen {
             *seen.entry(state).or_default() += times;
         }
+        codes.extend(
+            comparison
+                .first_answers
+                .into_iter()
+                .filter_map(|first| first.code),
+        );
+    }
+    for code in ["covered_by_readings", "covered_by_totals"] {
+        assert!(codes.contains(code), "no log has the refusal {code}");
     }
     // Fail if the generated logs stop reaching one of these states.
     for state in [

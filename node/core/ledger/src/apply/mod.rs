@@ -371,6 +371,9 @@ impl Ledger {
             Action::SetTotals { totals } => self
                 .set_totals(work, totals)
                 .inspect(|_| self.spend_allowances(totals)),
+            Action::SetMarkedTotals { totals, flows } => self
+                .set_marked_totals(work, totals, flows)
+                .inspect(|_| self.spend_allowances(totals)),
             Action::SetRosterTotals { batch } => self.set_roster_totals(work, batch),
             Action::UpdateReading {
                 meter,

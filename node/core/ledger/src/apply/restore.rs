@@ -99,6 +99,9 @@ impl Ledger {
             self.budgets.encode(&mut behind);
             self.markets.encode(&mut behind);
         }
+        if version > BEFORE_RULES_5 {
+            self.marked.encode(&mut behind);
+        }
         Captured {
             out,
             assets: self.assets.capture(),
@@ -235,6 +238,12 @@ fn decode(version: u8, from: &mut Decoder<'_>, visit: BookVisitor<'_>) -> Result
         }
         *ledger.budgets = Canonical::decode(from)?;
         *ledger.markets = Canonical::decode(from)?;
+    }
+    if version > BEFORE_RULES_5 {
+        *ledger.marked = Canonical::decode(from)?;
+        if ledger.marked.keys().any(|(meter, _)| *meter >= bounds.assets) {
+            return Err(inconsistent("marked epochs"));
+        }
     }
     if ledger.epochs.keys().any(|epoch| ledger.archive.contains(*epoch)) {
         return Err(inconsistent("archived epochs"));

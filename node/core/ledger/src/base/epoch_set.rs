@@ -53,6 +53,15 @@ impl EpochSet {
         self.0.iter().map(|(start, end)| *start..*end)
     }
 
+    /// The set's epochs within a range, descending.
+    pub(crate) fn within(&self, range: Range<u64>) -> impl Iterator<Item = Epoch> {
+        let Range { start, end } = range;
+        let ranges = self.0.range(..end).rev().take_while(move |(_, to)| **to > start);
+        ranges
+            .flat_map(move |(from, to)| (start.max(*from)..end.min(*to)).rev())
+            .flat_map(Epoch::new)
+    }
+
     /// The set's epochs, ascending.
     pub(crate) fn into_epochs(self) -> impl Iterator<Item = Epoch> {
         let numbers = self.0.into_iter().flat_map(|(start, end)| start..end);
@@ -105,6 +114,7 @@ mod tests {
                 }
                 prop_assert!(set.ranges().flatten().eq(model.iter().copied()));
                 prop_assert_eq!(set.contains(Epoch::new(end).expect("small")), model.contains(&end));
+                prop_assert!(set.within(4..11).map(Epoch::get).eq(model.range(4..11).rev().copied()));
                 prop_assert_eq!(EpochSet::from_bytes(&set.to_bytes()), Ok(set.clone()));
             }
         }

@@ -11,6 +11,7 @@ use crate::model::allowance::Allowance;
 use crate::model::asset::AssetId;
 use crate::model::balancing_rule::Rule;
 use crate::model::contract::{Change, ContractId, Status, Terms};
+use crate::model::flow::Flow;
 use crate::model::limit::Limit;
 use crate::model::record::Record;
 use crate::model::role::Grant;
@@ -136,6 +137,13 @@ pub enum Action {
     SetRosterTotals {
         /// The totals; `consumption` is the energy drawn.
         batch: RosterBatch,
+    },
+    /// Under rules 5: [`Action::SetTotals`], some of which are marked as their meters' own flow.
+    SetMarkedTotals {
+        /// The totals, in booking order; `consumption` is the energy drawn.
+        totals: Vec<Settlement>,
+        /// The mark of each total, in the same order.
+        flows: Vec<Option<Flow>>,
     },
     /// Records a meter reading and books the energy since the previous one.
     UpdateReading {
@@ -357,4 +365,5 @@ canonical_enum!(Action {
     41 => CloseMarket { market },
     42 => AdmitMembers { market, assets },
     43 => SetOrders { lists },
+    45 => SetMarkedTotals { totals, flows },
 });

@@ -1,6 +1,8 @@
 //! The properties of each action, in one table without a wildcard, so that a new action doesn't compile until it has a row.
 
-use crate::log::action::{ACCESS_VERSION, Action, BATCH_VERSION, LIMITS_VERSION, SAFEGUARDS_VERSION};
+use crate::log::action::{
+    ACCESS_VERSION, Action, BATCH_VERSION, LIMITS_VERSION, RULES_5_VERSION, SAFEGUARDS_VERSION,
+};
 use crate::model::contract::{Delivery, LAST_PRIORITY};
 
 /// One row of the table.
@@ -38,6 +40,7 @@ impl Action {
             Action::SetTotals { .. } | Action::SetRosterTotals { .. } | Action::UpdateReading { .. } => {
                 (2, 2, true)
             }
+            Action::SetMarkedTotals { .. } => (RULES_5_VERSION, 5, true),
             Action::UpsertAssetFrom { .. }
             | Action::ChangeContractFrom { .. }
             | Action::SetMeritOrderFrom { .. } => (2, 2, false),

@@ -2,14 +2,16 @@
 
 use crate::base::canonical::canonical_enum;
 use crate::base::id::NodeId;
-use crate::base::units::{Epoch, Timestamp};
+use crate::base::units::{Epoch, Timestamp, Wh};
 use crate::crypto::digest::Digest;
 use crate::market::MarketRefusal;
 use crate::model::asset::{AssetId, Assets, Handle};
 use crate::model::contract::{ContractId, Contracts, Status};
+use crate::model::flow::Flow;
 use crate::model::role::{Role, Scope};
 use crate::model::roster::RosterId;
 use crate::model::seal::SealRef;
+use crate::model::statement::Label;
 use std::sync::Arc;
 
 /// The reason why an action was refused.
@@ -359,6 +361,35 @@ pub enum Refusal {
     /// The rules of markets forbid the action.
     #[error("{refusal}")]
     Market { refusal: MarketRefusal },
+    /// A reading spans epochs with marked totals of its direction.
+    #[error(
+        "`{meter}` already has imported or forwarded totals from epoch {first} to {last}, which this reading would bill again. To continue from this reading, run `gridseal call metering.exchange meterId={} time={time} reading={reading}`. That books nothing, so import any time before it that has no totals",
+        shell_word(meter)
+    )]
+    CoveredByTotals {
+        meter: AssetId,
+        first: Epoch,
+        last: Epoch,
+        /// The time of the refused reading.
+        time: Timestamp,
+        reading: Wh,
+    },
+    /// A marked total is for an epoch that readings of its direction have booked.
+    #[error(
+        "register readings (`metering.updateReading`) have already booked epoch {epoch} of `{meter}`, so this total would bill the same energy again. To replace them, import with `--replace-label {label}`, or first run `gridseal call balancing.setSettlement meterId={} epoch={epoch} label={label} drawn=0 flow={flow}`, for each epoch that the reading was spread over",
+        shell_word(meter)
+    )]
+    CoveredByReadings {
+        meter: AssetId,
+        epoch: Epoch,
+        label: Label,
+        flow: Flow,
+    },
+    /// A marked total is for the rest of a reading of which only some stages are booked.
+    #[error(
+        "a register reading of `{meter}` is only partly booked, and its rest may include epoch {epoch}. Send it again with `gridseal call metering.updateReading`, or give it up with `gridseal call metering.exchange`"
+    )]
+    ReadingUnfinished { meter: AssetId, epoch: Epoch },
 }
 
 canonical_enum!(Refusal {
@@ -439,6 +470,9 @@ canonical_enum!(Refusal {
     74 => TooManyOutcomes { seconds },
     75 => KeyWithoutLimits {},
     76 => Market { refusal },
+    77 => CoveredByTotals { meter, first, last, time, reading },
+    78 => CoveredByReadings { meter, epoch, label, flow },
+    79 => ReadingUnfinished { meter, epoch },
 });
 
 impl Refusal {
@@ -510,6 +544,8 @@ impl Refusal {
             Refusal::ProposalLapsed { .. } => "proposal_lapsed",
             Refusal::ForeignId { .. } => "foreign_id",
             Refusal::NoReading { .. } => "no_reading",
+            Refusal::CoveredByTotals { .. } => "covered_by_totals",
+            Refusal::CoveredByReadings { .. } | Refusal::ReadingUnfinished { .. } => "covered_by_readings",
             Refusal::AlreadyDeferred { .. } => "already_deferred",
             Refusal::UndisclosedSupply { .. } => "undisclosed_supply",
             Refusal::DocumentConflict { .. } | Refusal::RunConflict { .. } | Refusal::RunOutdated {} => {
@@ -568,6 +604,18 @@ impl Contracts {
     pub(crate) fn known(&self, id: &ContractId) -> Result<u32, Refusal> {
         self.number(id.as_str())
             .ok_or_else(|| Refusal::UnknownContract { contract: id.clone() })
+    }
+}
+
+/// An id as it must be typed in a shell.
+fn shell_word(id: &AssetId) -> String {
+    match id
+        .as_str()
+        .chars()
+        .all(|c| c.is_alphanumeric() || "-_./:".contains(c))
+    {
+        true => id.to_string(),
+        false => format!("'{}'", id.as_str().replace('\'', r"'\''")),
     }
 }
 

@@ -1,4 +1,4 @@
-//! Tracks which of a meter's values are estimates. This is a convention among clients and has no effect on seals.
+//! Tracks which of a meter's values are estimates. Clients mark their totals, and the ledger marks readings after a long gap.
 //!
 //! An estimate is booked under its usual label, so that any client can correct it. A *mark* follows it: a total of 0 labelled `estimated#1
 //! LABEL`. The value is an estimate while it is unchanged since that mark, and until a mark `measured#2 LABEL`. Marks are numbered because

@@ -9,6 +9,7 @@ pub(crate) mod booked;
 pub mod by_epoch;
 pub mod contract;
 pub mod estimate;
+pub mod flow;
 pub mod limit;
 pub mod merit_order;
 pub mod reading;

@@ -4,8 +4,8 @@
 use crate::base::canonical::canonical_struct;
 use crate::base::units::{Epoch, GramsCo2, Timestamp, Wh};
 use crate::model::asset::AssetId;
-use crate::model::settlement::Settlement;
-use crate::model::statement::LABELS_OF_READINGS;
+use crate::model::settlement::{Settlement, beyond};
+use crate::model::statement::{LABELS_OF_READINGS, MARKS_OF_READINGS};
 use crate::model::tariff;
 use std::collections::BTreeMap;
 
@@ -13,6 +13,8 @@ use std::collections::BTreeMap;
 pub const MOST_EPOCHS: u64 = 10_000;
 /// How far a reading may be ahead of ledger time, in milliseconds. Allows for clock and time zone errors.
 pub const AHEAD_MS: u64 = 24 * 60 * 60 * 1000;
+/// Energy that is spread over more than the length of this many epochs is an estimate.
+const LONG_GAP_EPOCHS: u64 = 4;
 
 /// The setting that determines which of a meter's values count as fed in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,6 +45,11 @@ impl MeterDirection {
     /// Whether a rule with this direction has a `from` and a `to`.
     pub fn as_rule(self) -> [bool; 2] {
         [!self.readings, self.positive_settlements]
+    }
+
+    /// Whether readings count energy that is fed in.
+    pub(crate) fn reads_feed_in(self) -> bool {
+        self.readings
     }
 
     /// Whether an added settlement is fed in.
@@ -99,6 +106,14 @@ impl Reading {
         self.time < time && self.reading <= reading
     }
 
+    /// Whether the epochs of the energy between this reading and the next are only estimated.
+    #[doc(hidden)]
+    pub fn is_long_before(&self, next: &Reading, epoch_ms: u64) -> bool {
+        let gap = next.time.get().saturating_sub(self.time.get());
+        let is_long = gap > LONG_GAP_EPOCHS.saturating_mul(epoch_ms) || self.stage || next.stage;
+        is_long && self.reading < next.reading
+    }
+
     /// The day and night energy between this reading and the given one.
     pub(crate) fn flowed(&self, time: Timestamp, reading: Wh) -> [i128; 2] {
         let flowed = reading.wide() - self.reading.wide();
@@ -139,6 +154,34 @@ impl Reading {
         });
         settled.collect()
     }
+}
+
+/// The settlement that marks a part of a reading as an estimate.
+#[doc(hidden)]
+pub fn estimate_mark(part: &Settlement) -> Settlement {
+    Settlement {
+        consumption: Wh::ZERO,
+        co2eq: GramsCo2::ZERO,
+        label: MARKS_OF_READINGS[usize::from(part.label != LABELS_OF_READINGS[0])].clone(),
+        ..part.clone()
+    }
+}
+
+/// Interpolates a register between the `last` reading and the `next`. `None` unless `time` is between them, and a ledger would accept
+/// their difference at the time `now`.
+#[doc(hidden)]
+pub fn interpolate(
+    last: (Timestamp, Wh),
+    next: (Timestamp, Wh),
+    time: Timestamp,
+    now: Timestamp,
+) -> Option<Wh> {
+    let advance = next.1.get() - last.1.get();
+    if time <= last.0 || next.0 <= time || next.0 > now.plus(AHEAD_MS) || advance < 0 || beyond(advance) {
+        return None;
+    }
+    let [part, whole] = [time, next.0].map(|end| i128::from(end.get() - last.0.get()));
+    Wh::new(last.1.wide() + i128::from(advance) * part / whole).ok()
 }
 
 /// Distributes the day and night energy of a time span over its epochs, by tariff.

@@ -28,6 +28,12 @@ pub static LABELS_OF_READINGS: [Label; 2] = [
     Label(smol_str::SmolStr::new_static("virtual_2")),
 ];
 
+/// The [marks](crate::model::estimate) of estimates under [`LABELS_OF_READINGS`]. Clients number theirs from 1.
+pub(crate) static MARKS_OF_READINGS: [Label; 2] = [
+    Label(smol_str::SmolStr::new_static("estimated#0 virtual_1")),
+    Label(smol_str::SmolStr::new_static("estimated#0 virtual_2")),
+];
+
 /// A statement's id: the log entry that booked it and its position within that entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct StatementId {

@@ -382,6 +382,7 @@ pub fn line(action: &Action) -> String {
             let contracts: Vec<&str> = contracts.iter().map(ContractId::as_str).collect();
             write!(out, "order {asset} {} since={valid_from}", contracts.join(" "))
         }
+        Action::SetMarkedTotals { totals, flows } => write!(out, "total{} marked {flows:?}", list(totals)),
         Action::SetRosterTotals { batch } => write!(out, "totals {batch:?}"),
         Action::UpdateReading {
             meter,

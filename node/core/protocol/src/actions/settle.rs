@@ -1,10 +1,14 @@
 //! The actions that book metered values and register rosters.
 
 use ledger::base::canonical::Canonical;
+use ledger::model::flow::Flow;
 use ledger::{Action, GramsCo2, RosterBatch, Settlement};
 
 use crate::input::parse::{self, LAST_EPOCH, list, whole};
 use crate::input::{Input, InputError, Params};
+
+/// A settlement, or a total with its mark.
+type Item = (Settlement, Option<Flow>);
 
 /// Parses a settlement. `energy` names the parameter that holds the watt-hours.
 fn settlement(params: &Params, energy: &'static str) -> Result<Settlement, InputError> {
@@ -18,47 +22,68 @@ fn settlement(params: &Params, energy: &'static str) -> Result<Settlement, Input
     })
 }
 
-fn with_autoseal(params: &Params) -> Result<Settlement, InputError> {
+fn with_autoseal(params: &Params) -> Result<Item, InputError> {
     let mut settlement = settlement(params, "consumption")?;
     let autoseal = params.optional("autoseal", whole(0, LAST_EPOCH))?;
     settlement.autoseal = autoseal.map(i64::unsigned_abs);
-    Ok(settlement)
+    Ok((settlement, None))
+}
+
+fn with_flow(params: &Params) -> Result<Item, InputError> {
+    let total = settlement(params, "drawn")?;
+    match params.optional("flow", parse::word(Flow::ALL, Flow::as_str))? {
+        Some(flow) if !flow.allows(total.consumption) => Err(params.invalid(
+            "drawn",
+            "at least 0 with the flow `drawn`, and at most 0 with the flow `fed_in`",
+        )),
+        flow => Ok((total, flow)),
+    }
 }
 
 /// How settlements are booked.
 #[derive(Clone, Copy)]
 pub struct Mode {
     /// Parses one settlement.
-    pub read: fn(&Params) -> Result<Settlement, InputError>,
+    read: fn(&Params) -> Result<Item, InputError>,
     /// Builds the action for settlements that name their meters.
-    pub listed: fn(Vec<Settlement>) -> Action,
+    listed: fn(Vec<Settlement>, Vec<Option<Flow>>) -> Action,
     packed: fn(RosterBatch) -> Action,
 }
 
 /// Adds the values to the existing totals.
 pub const ADD: Mode = Mode {
     read: with_autoseal,
-    listed: |settlements| Action::Settle { settlements },
+    listed: |settlements, _| Action::Settle { settlements },
     packed: |batch| Action::SettleRoster { batch },
 };
 
 /// Replaces the existing totals.
 pub const SET: Mode = Mode {
-    read: |params| settlement(params, "drawn"),
-    listed: |totals| Action::SetTotals { totals },
+    read: with_flow,
+    listed: |totals, flows| match flows.iter().any(Option::is_some) {
+        true => Action::SetMarkedTotals { totals, flows },
+        false => Action::SetTotals { totals },
+    },
     packed: |batch| Action::SetRosterTotals { batch },
 };
+
+/// Parses a single settlement or total.
+pub fn single(input: &Input, mode: Mode) -> Result<Action, InputError> {
+    let (settlement, flow) = (mode.read)(&input.params)?;
+    Ok((mode.listed)(vec![settlement], vec![flow]))
+}
 
 /// Parses the submitted batch from any supported encoding.
 pub fn batch(input: &Input, mode: Mode) -> Result<Action, InputError> {
     if let Some(bytes) = &input.bytes {
         return Ok((mode.packed)(packed(bytes, input.limits.batch)?));
     }
-    if let Some(settlements) = &input.settlements {
-        return Ok((mode.listed)(settlements.clone()));
+    if let Some((settlements, flows)) = &input.settlements {
+        return Ok((mode.listed)(settlements.clone(), flows.clone()));
     }
-    let settlements = input.items("settlements", |_, params| (mode.read)(params))?;
-    Ok((mode.listed)(settlements))
+    let items = input.items("settlements", |_, params| (mode.read)(params))?;
+    let (settlements, flows) = items.into_iter().unzip();
+    Ok((mode.listed)(settlements, flows))
 }
 
 fn packed(bytes: &[u8], limit: usize) -> Result<RosterBatch, InputError> {

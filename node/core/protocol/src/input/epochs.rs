@@ -100,7 +100,11 @@ pub fn check(epoch_ms: i64, action: &Action) -> Result<(), InputError> {
         Action::SettleRoster { batch } | Action::SetRosterTotals { batch } if is_late(batch.epoch) => {
             ("epoch".to_owned(), batch.epoch)
         }
-        Action::Settle { settlements } | Action::SetTotals { totals: settlements } => {
+        Action::Settle { settlements }
+        | Action::SetTotals { totals: settlements }
+        | Action::SetMarkedTotals {
+            totals: settlements, ..
+        } => {
             let epochs = settlements.iter().map(|settlement| settlement.epoch);
             match epochs.enumerate().find(|(_, epoch)| is_late(*epoch)) {
                 Some((row, epoch)) => (format!("[{row}].epoch"), epoch),

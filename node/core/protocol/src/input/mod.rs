@@ -20,6 +20,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use ledger::model::flow::Flow;
 use ledger::{Nonce, Settlement};
 
 use crate::spec::{Body, Param};
@@ -47,8 +48,8 @@ pub struct Input {
     pub params: Params,
     /// The parameters of each item of a batch.
     pub batch: Vec<Params>,
-    /// The settlements, in place of `batch`, if the fast parser could parse them.
-    pub settlements: Option<Vec<Settlement>>,
+    /// The settlements and their marks, in place of `batch`, if the fast parser could parse them.
+    pub settlements: Option<(Vec<Settlement>, Vec<Option<Flow>>)>,
     /// A body of bytes or a packed batch, where the route takes one.
     pub bytes: Option<Bytes>,
     /// The limits with which it was parsed.

@@ -2,6 +2,7 @@
 //!
 //! It accepts only what the general parser accepts with the same result, and leaves everything else to that one, errors included.
 
+use ledger::model::flow::Flow;
 use ledger::{Epoch, GramsCo2, Settlement, Wh};
 use serde::Deserialize;
 
@@ -21,15 +22,21 @@ struct Row<'a> {
     consumption: Option<i64>,
     #[serde(default)]
     co2eq: i64,
+    #[serde(default, borrow, deserialize_with = "given")]
+    flow: Option<&'a str>,
 }
 
 /// Refuses `null`, which would hide a field that the route doesn't have.
-fn given<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Option<i64>, D::Error> {
-    i64::deserialize(from).map(Some)
+fn given<'de, D: serde::Deserializer<'de>, T: Deserialize<'de>>(from: D) -> Result<Option<T>, D::Error> {
+    T::deserialize(from).map(Some)
 }
 
-/// The settlements or totals in `body`, for a route with these parameters.
-pub(super) fn parse(body: &[u8], declared: &[Param], limits: Limits) -> Option<Vec<Settlement>> {
+/// The settlements or totals in `body` and their marks, for a route with these parameters.
+pub(super) fn parse(
+    body: &[u8],
+    declared: &[Param],
+    limits: Limits,
+) -> Option<(Vec<Settlement>, Vec<Option<Flow>>)> {
     let declares = |name: &str| declared.iter().any(|param| param.name == name);
     let (is_totals, is_settlements) = (declares("drawn"), declares("consumption"));
     // serde would also take a list of values for a row.
@@ -55,8 +62,14 @@ pub(super) fn parse(body: &[u8], declared: &[Param], limits: Limits) -> Option<V
             co2eq: GramsCo2::new(row.co2eq).ok()?,
             autoseal: None,
         };
+        let flow = match row.flow {
+            None => None,
+            Some(word) => {
+                Some(Flow::parse(word).filter(|flow| is_totals && flow.allows(settlement.consumption))?)
+            }
+        };
         let is_plain = row.epoch <= last_epoch && ids::normalized(row.meter_id).is_none();
-        (is_plain && settlement.out_of_range().is_none()).then_some(settlement)
+        (is_plain && settlement.out_of_range().is_none()).then_some((settlement, flow))
     };
     rows.iter().map(settlement).collect()
 }

@@ -5,7 +5,8 @@ use crate::response::books::{metering, write};
 
 request! {
     /// Records a register reading. The first is the baseline; each later one books the consumption since the previous one,
-    /// spread evenly over the epochs between. One that isn't newer, or is lower, changes nothing: `processed` is false.
+    /// spread evenly over the epochs between. One that isn't newer, or is lower, changes nothing: `processed` is false,
+    /// and `reason` says why.
     UpdateReading = "metering.updateReading" [Write] -> metering::CounterReading;
     required {
         meter_id: String = NEW_OR_KNOWN_METER,
@@ -18,7 +19,7 @@ request! {
 
 request! {
     /// Declares that a meter's device was replaced: later readings count from this one. It books nothing, so send the old
-    /// device's final reading first.
+    /// device's final reading first. It also lets readings continue after imported or forwarded totals.
     Exchange = "metering.exchange" [Write] -> metering::CounterReading;
     required {
         meter_id: String = METER,

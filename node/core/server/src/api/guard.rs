@@ -271,9 +271,11 @@ pub(crate) fn restrict(backend: &dyn Backend, envelope: &[u8], mut receipt: Rece
 fn reads_meters(ledger: &Ledger, reader: Reader, action: &Action) -> bool {
     let reads = |meter: &AssetId| reader.reads(ledger, Part::Values, meter);
     match action {
-        Action::Settle { settlements } | Action::SetTotals { totals: settlements } => {
-            settlements.iter().all(|settlement| reads(&settlement.meter))
-        }
+        Action::Settle { settlements }
+        | Action::SetTotals { totals: settlements }
+        | Action::SetMarkedTotals {
+            totals: settlements, ..
+        } => settlements.iter().all(|settlement| reads(&settlement.meter)),
         Action::SettleRoster { batch } | Action::SetRosterTotals { batch } => {
             let roster = ledger.roster(&batch.roster);
             let meter = |place: u32| roster?.get(place as usize);

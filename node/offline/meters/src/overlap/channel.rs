@@ -49,6 +49,16 @@ impl Channel {
         }
     }
 
+    /// Whether a value of this channel says how much flowed in a direction. A net value does so for both.
+    #[doc(hidden)]
+    pub fn measures(&self, drawn: i64, flow: Flow) -> bool {
+        match drawn {
+            _ if self.is_net => true,
+            0 => self.flow == Some(flow),
+            _ => (drawn > 0) == (flow == Flow::Drawn),
+        }
+    }
+
     /// Whether one channel is drawn throughout and the other fed in.
     pub fn is_reverse_of(&self, other: &Self) -> bool {
         let flows = self.flow.zip(other.flow);

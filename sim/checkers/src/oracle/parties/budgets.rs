@@ -10,6 +10,7 @@ use crate::oracle::entry::{Action, Record};
 use crate::oracle::grant::{AccessChange, Scope};
 use crate::oracle::model::{Oracle, ROOT, Refused, Rules};
 use crate::oracle::orders::MarketAction;
+use crate::oracle::reading::marks;
 
 const DAY_MS: u64 = 86_400_000;
 
@@ -223,7 +224,7 @@ impl View<'_> {
         let (mut named, mut labelled) = (BTreeMap::new(), BTreeSet::new());
         let mut add = |epoch: u64, bytes: usize| *named.entry(epoch).or_default() += bytes;
         match action {
-            Action::Settle { settlements: values } | Action::SetTotals { totals: values } => {
+            Action::Settle { settlements: values } | Action::SetTotals { totals: values, .. } => {
                 for value in values {
                     add(value.epoch, 128);
                     labelled.insert((value.epoch, &value.label));
@@ -307,6 +308,18 @@ impl View<'_> {
                             .is_some_and(|known| known.priority.newest() != place)
                     };
                     added += 256 * contracts.iter().zip(1..).filter(moves).count();
+                }
+                Action::SetTotals {
+                    totals,
+                    flows: Some(flows),
+                } => {
+                    let after = &oracle.marked | &marks(totals, flows);
+                    let starts = after
+                        .difference(&oracle.marked)
+                        .filter(|(meter, direction, epoch)| {
+                            !after.contains(&(meter.clone(), *direction, epoch.wrapping_sub(1)))
+                        });
+                    added += 64 * starts.count();
                 }
                 Action::UpdateReading { meter, .. } => assets.extend([meter.clone()]),
                 Action::AddRoster { roster, meters } if !oracle.rosters.contains_key(roster) => {

@@ -127,7 +127,7 @@ impl View<'_> {
                     action,
                 });
             }
-            Action::SetTotals { totals }
+            Action::SetTotals { totals, .. }
                 if self
                     .parties
                     .allowances

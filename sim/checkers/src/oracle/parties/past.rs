@@ -41,7 +41,7 @@ impl Past {
             Action::Settle { settlements } if settlements.iter().any(|value| value.autoseal.is_some()) => {
                 false
             }
-            Action::SetTotals { totals }
+            Action::SetTotals { totals, .. }
                 if view
                     .parties
                     .allowances

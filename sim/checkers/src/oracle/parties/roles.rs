@@ -108,7 +108,7 @@ impl View<'_> {
                     _ => both(terms),
                 }
             }
-            Action::Settle { settlements: values } | Action::SetTotals { totals: values } => {
+            Action::Settle { settlements: values } | Action::SetTotals { totals: values, .. } => {
                 values.iter().try_for_each(|value| {
                     on("metering", &value.meter)?;
                     let sealed = value.autoseal.and_then(|offset| value.epoch.checked_sub(offset));
@@ -155,7 +155,7 @@ impl View<'_> {
     /// The meters for which an action books values, each with the first epoch that it affects.
     pub(super) fn values(&self, action: &Action) -> Vec<(String, u64)> {
         match action {
-            Action::Settle { settlements: values } | Action::SetTotals { totals: values } => values
+            Action::Settle { settlements: values } | Action::SetTotals { totals: values, .. } => values
                 .iter()
                 .map(|value| (value.meter.clone(), value.epoch))
                 .collect(),

@@ -245,7 +245,7 @@ impl Parties {
         self.pending.retain(|_, pending| {
             !pending.deferred || subjects(&pending.action).is_disjoint(&subjects(action))
         });
-        if let Action::SetTotals { totals } = action
+        if let Action::SetTotals { totals, .. } = action
             && let Some(left) = self.allowances.after(totals, now)
         {
             self.allowances = left;

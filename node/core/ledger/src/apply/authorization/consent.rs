@@ -52,7 +52,11 @@ impl Ledger {
                 change,
                 valid_from,
             } => self.change_consent(contract, *change, Some(*valid_from))?,
-            Action::SetTotals { totals } if self.allowances_after(totals).is_some() => Consent::default(),
+            Action::SetTotals { totals } | Action::SetMarkedTotals { totals, .. }
+                if self.allowances_after(totals).is_some() =>
+            {
+                Consent::default()
+            }
             Action::AllowValues { allowances } => {
                 let meters = allowances
                     .iter()
@@ -62,9 +66,11 @@ impl Ledger {
                     ..Consent::default()
                 }
             }
-            Action::Settle { settlements } | Action::SetTotals { totals: settlements } => {
-                self.values_consent(settlements.iter().map(|value| (&value.meter, value.epoch)))
-            }
+            Action::Settle { settlements }
+            | Action::SetTotals { totals: settlements }
+            | Action::SetMarkedTotals {
+                totals: settlements, ..
+            } => self.values_consent(settlements.iter().map(|value| (&value.meter, value.epoch))),
             Action::SettleRoster { batch } | Action::SetRosterTotals { batch } => {
                 self.values_consent(self.meters_of(batch).map(|meter| (meter, batch.epoch)))
             }

@@ -60,18 +60,20 @@ impl Ledger {
             Action::SetOrders { lists } => (0..).zip(lists).try_for_each(|(position, list)| {
                 operates(&list.asset).map_err(|why| why.of_list(position, lists.len()))
             }),
-            Action::Settle { settlements } | Action::SetTotals { totals: settlements } => {
-                settlements.iter().try_for_each(|settlement| {
-                    meters(&settlement.meter)?;
-                    match settlement
-                        .autoseal
-                        .and_then(|back| settlement.epoch.earlier(back))
-                    {
-                        Some(epoch) => operates(&settlement.meter).and_then(|()| self.require_ended(epoch)),
-                        None => Ok(()),
-                    }
-                })
-            }
+            Action::Settle { settlements }
+            | Action::SetTotals { totals: settlements }
+            | Action::SetMarkedTotals {
+                totals: settlements, ..
+            } => settlements.iter().try_for_each(|settlement| {
+                meters(&settlement.meter)?;
+                match settlement
+                    .autoseal
+                    .and_then(|back| settlement.epoch.earlier(back))
+                {
+                    Some(epoch) => operates(&settlement.meter).and_then(|()| self.require_ended(epoch)),
+                    None => Ok(()),
+                }
+            }),
             Action::AddRoster { meters: listed } => listed.iter().try_for_each(meters),
             Action::SettleRoster { batch } | Action::SetRosterTotals { batch } => {
                 self.meters_of(batch).try_for_each(meters)

@@ -8,6 +8,7 @@ use crate::market::OrderList;
 use crate::model::asset::{AssetId, ROOT_HANDLE};
 use crate::model::balancing_rule::Rule;
 use crate::model::contract::Terms;
+use crate::model::flow::{Flow, marked};
 use crate::model::reading::{AHEAD_MS, MOST_EPOCHS};
 use crate::model::record::Record;
 use crate::model::role::Role;
@@ -23,7 +24,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const OBJECT: u64 = 1024;
 /// A metadata field, a label, or a change of terms.
 const DETAIL: u64 = 256;
-/// An id in a list.
+/// An id in a list, or a run of marked epochs.
 const LISTED: u64 = 64;
 const GRANT: u64 = 4096;
 /// Each of a market's auctions leaves a little in memory, so a key must not open many.
@@ -198,6 +199,10 @@ impl<'a> Tally<'a> {
                 settlements.iter().for_each(|value| self.autoseal(value));
             }
             Action::SetTotals { totals } => self.settlements(totals),
+            Action::SetMarkedTotals { totals, flows } => {
+                self.settlements(totals);
+                self.marks(totals, flows);
+            }
             Action::SettleRoster { batch } | Action::SetRosterTotals { batch } => self.rows(batch),
             Action::UpdateReading {
                 meter, time, reading, ..
@@ -363,6 +368,22 @@ impl<'a> Tally<'a> {
             self.values(run[0].epoch, &run[0].label, run.len());
         }
         values.iter().for_each(|value| self.asset(&value.meter));
+    }
+
+    /// Marked epochs are stored as runs, so only the start of a new run costs anything.
+    fn marks(&mut self, totals: &[Settlement], flows: &[Option<Flow>]) {
+        let named: BTreeSet<_> = marked(totals, flows)
+            .map(|(total, fed_in)| (&total.meter, fed_in, total.epoch))
+            .collect();
+        let mut previous = None;
+        for (meter, fed_in, epoch) in named {
+            let was_marked = |epoch| self.ledger.is_marked(meter, fed_in, epoch);
+            let continues = |before| previous == Some((meter, fed_in, before)) || was_marked(before);
+            if !epoch.earlier(1).is_some_and(continues) && !was_marked(epoch) {
+                self.cost.stored += LISTED;
+            }
+            previous = Some((meter, fed_in, epoch));
+        }
     }
 
     /// A batch can ask for thousands of seals, each of which books all contracts of its meter.

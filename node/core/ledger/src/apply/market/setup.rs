@@ -84,9 +84,11 @@ impl Ledger {
             return Ok(());
         }
         match action {
-            Action::Settle { settlements } | Action::SetTotals { totals: settlements } => {
-                self.refuse_markets(settlements.iter().map(|value| &value.meter))
-            }
+            Action::Settle { settlements }
+            | Action::SetTotals { totals: settlements }
+            | Action::SetMarkedTotals {
+                totals: settlements, ..
+            } => self.refuse_markets(settlements.iter().map(|value| &value.meter)),
             Action::SettleRoster { batch } | Action::SetRosterTotals { batch } => {
                 self.refuse_markets(self.meters_of(batch))
             }

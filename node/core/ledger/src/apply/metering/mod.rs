@@ -1,4 +1,5 @@
-//! Meters: their direction, their devices and their register readings.
+//! Meters: their direction, their devices, their register readings and their marked totals.
 
+mod marked;
 mod meter;
 mod reading;

@@ -5,9 +5,10 @@ use crate::log::event::Event;
 use crate::log::outcome::Outcome;
 use crate::log::refusal::Refusal;
 use crate::model::asset::{AssetId, ROOT};
-use crate::model::reading::{AHEAD_MS, MOST_EPOCHS, Reading};
-use crate::model::settlement::beyond;
+use crate::model::reading::{AHEAD_MS, MOST_EPOCHS, Reading, estimate_mark};
+use crate::model::settlement::{Settlement, beyond};
 use crate::state::ledger::{ApplyContext, Ledger};
+use crate::state::rules_version::Rules;
 
 impl Ledger {
     /// Records a reading and books the energy since the previous one. A reading that isn't newer, or is lower, changes nothing.
@@ -52,6 +53,7 @@ impl Ledger {
                 };
                 return Ok(answer(unchanged, false));
             }
+            self.check_against_totals(meter, time, reading)?;
             if time.get() / epoch_ms - last.time.get() / epoch_ms > MOST_EPOCHS {
                 return Err(out_of_range("time"));
             }
@@ -87,9 +89,25 @@ impl Ledger {
             reading: next,
             epoch_ms,
         });
+        let is_estimate = last.is_some_and(|last| last.is_long_before(&next, epoch_ms));
         for settlement in &settlements {
             self.book_settlement(work, settlement);
+            self.mark_estimate(work, settlement, is_estimate);
         }
         Ok(answer)
+    }
+
+    /// Under rules 5, marks a part of a reading that is an estimate. It also renews a mark, which any added energy would otherwise end.
+    fn mark_estimate(&mut self, work: &mut ApplyContext, part: &Settlement, is_estimate: bool) {
+        if self.in_force.rules < Rules::Five || self.rules_of(part.epoch) == Rules::One {
+            return;
+        }
+        let mark = estimate_mark(part);
+        let renews = || {
+            part.consumption != Wh::ZERO && self.drawn_under(&mark.meter, mark.epoch, &mark.label).is_some()
+        };
+        if is_estimate || renews() {
+            self.book_settlement(work, &mark);
+        }
     }
 }

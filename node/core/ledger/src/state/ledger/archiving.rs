@@ -189,13 +189,14 @@ impl Ledger {
         }
         // Each meter's first reading in these entries, which is the baseline for its later ones.
         let mut first = BTreeMap::new();
+        let mut exchanged = BTreeSet::new();
         let mut now = self.now;
         for entry in entries {
             now = now.max(entry.at);
             let Body::Envelopes { envelopes } = &entry.body else {
                 continue;
             };
-            self.add_needs_of(envelopes, now, &mut first, &mut needed);
+            self.add_needs_of(envelopes, now, &mut first, &mut exchanged, &mut needed);
         }
         let due = self.markets.gates.iter().take_while(|(gate, _, _)| *gate <= now);
         let due = due.map(|(_, _, epoch)| *epoch);
@@ -208,11 +209,23 @@ impl Ledger {
         envelopes: &'a [Envelope],
         now: Timestamp,
         first: &mut BTreeMap<&'a AssetId, Timestamp>,
+        exchanged: &mut BTreeSet<&'a AssetId>,
         needed: &mut BTreeSet<Epoch>,
     ) {
         for envelope in envelopes {
             let mut touched = self.needs_of(&envelope.action);
-            if let Action::UpdateReading { meter, time, .. } = &envelope.action {
+            if let Action::ExchangeMeter { meter, .. } = &envelope.action {
+                exchanged.insert(meter);
+            }
+            // A lower reading is ignored, unless an exchange lowers the baseline first.
+            if let Action::UpdateReading {
+                meter, time, reading, ..
+            } = &envelope.action
+                && (exchanged.contains(meter)
+                    || self
+                        .last_reading(meter)
+                        .is_none_or(|last| last.reading <= *reading))
+            {
                 let time = time.unwrap_or(now);
                 let earliest = first.entry(meter).or_insert(time);
                 *earliest = time.min(*earliest);
@@ -254,9 +267,13 @@ impl Ledger {
             }
         };
         match action {
-            Action::SetTotals { totals } => totals.iter().map(|total| total.epoch).for_each(touch),
-            Action::UpdateReading { meter, time, .. } => {
-                if let Some(last) = self.last_reading(meter) {
+            Action::SetTotals { totals } | Action::SetMarkedTotals { totals, .. } => {
+                totals.iter().map(|total| total.epoch).for_each(touch)
+            }
+            Action::UpdateReading {
+                meter, time, reading, ..
+            } => {
+                if let Some(last) = self.last_reading(meter).filter(|last| last.reading <= *reading) {
                     needed.extend(self.archived_between(last.time, time.unwrap_or(self.now)));
                 }
             }

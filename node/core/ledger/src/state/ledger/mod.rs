@@ -34,6 +34,7 @@ pub use self::preparation::PreparationStep;
 use self::preparation::Prepared;
 use crate::base::canonical::{Canonical, Encoder};
 use crate::base::epoch_map::EpochMap;
+use crate::base::epoch_set::EpochSet;
 use crate::base::shared::Shared;
 use crate::base::units::{Epoch, Timestamp};
 use crate::crypto::digest::{ClusterId, Digest};
@@ -97,6 +98,8 @@ pub struct Ledger {
     pub(crate) in_force: InForce,
     /// The last reading of each meter.
     pub(crate) readings: Shared<BTreeMap<Handle, Reading>>,
+    /// The epochs with marked totals, by meter and by whether they measure feed-in.
+    pub(crate) marked: Shared<BTreeMap<(Handle, bool), EpochSet>>,
     /// A cache of the most recently computed contract deliveries, derived from the rest of the state.
     pub(crate) allocations: AllocationCache,
     pub(crate) seal_progress: SealProgress,
@@ -185,6 +188,7 @@ impl Ledger {
             generations: Generations::default(),
             in_force: InForce::default(),
             readings: Shared::default(),
+            marked: Shared::default(),
             allocations: AllocationCache::default(),
             seal_progress: SealProgress::default(),
             leaves: LeafHashCache::default(),

@@ -37,6 +37,7 @@ impl Ledger {
             generations: self.generations.clone(),
             in_force: self.in_force.clone(),
             readings: self.readings.clone(),
+            marked: self.marked.clone(),
             allocations: AllocationCache::default(),
             seal_progress: self.seal_progress.clone(),
             nonces: Default::default(),

@@ -24,6 +24,19 @@ pub struct CounterReading {
     pub processed: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub index: Option<u64>,
+    /// Why the submitted reading was ignored. The other fields then describe the last one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reason: Option<Ignored>,
+}
+
+/// Why a reading changed nothing: it is the last one again, it isn't newer than that, or it is newer but lower.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[schemars(inline)]
+pub enum Ignored {
+    Repeated,
+    NotNewer,
+    Lower,
 }
 
 /// A generated quarter-hour of the demonstration meter.

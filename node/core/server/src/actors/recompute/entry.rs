@@ -194,7 +194,7 @@ impl ShadowLedger {
                 }
             }
             Action::SettleRoster { batch } => self.batch(cursor, batch)?,
-            Action::SetTotals { totals } => {
+            Action::SetTotals { totals } | Action::SetMarkedTotals { totals, .. } => {
                 for total in totals {
                     self.total(cursor, total)?;
                 }

@@ -135,15 +135,21 @@ pub(crate) struct EpochBook {
 }
 
 impl EpochBook {
-    /// The number of a label.
-    pub(crate) fn label(&mut self, label: &Label) -> u32 {
+    /// The number of a label, if the book has it.
+    pub(crate) fn known_label(&self, label: &Label) -> Option<u32> {
         let count = self.statements.labels.len();
         if count > 0 && self.label_of(0) == label {
-            return 0;
+            return Some(0);
         }
-        if let Some(known) = self.label_numbers.get(label) {
-            return *known;
+        self.label_numbers.get(label).copied()
+    }
+
+    /// The number of a label, which is added if it is new.
+    pub(crate) fn label(&mut self, label: &Label) -> u32 {
+        if let Some(known) = self.known_label(label) {
+            return known;
         }
+        let count = self.statements.labels.len();
         // This can't overflow: an epoch has fewer than 2^30 statements, and no more labels than that.
         let number = u32::try_from(count).unwrap_or(u32::MAX);
         self.statements.labels.push(label.clone());

@@ -1,9 +1,11 @@
 //! Recomputes the settlements that follow from two consecutive readings of a meter.
 
-use ledger::model::reading::MeterDirection;
-use ledger::{AssetId, Epoch, Event, Timestamp, Wh};
+use ledger::model::reading::{MeterDirection, estimate_mark};
+use ledger::{AssetId, Epoch, Event, Label, Timestamp, Wh};
 
+use super::account::Subject;
 use super::asset_numbers::AssetNum;
+use super::rules_version::Rules;
 use super::shadow_ledger::{EntryCursor, ShadowLedger};
 
 impl ShadowLedger {
@@ -76,7 +78,25 @@ impl ShadowLedger {
         let rule_in = |epoch| self.direction(number, epoch).as_rule();
         for settlement in last.settlements(meter, (reading.time, shown), *epoch_ms, rule_in) {
             self.settled(cursor, &settlement)?;
+            if self.in_force >= Rules::Five && self.touch(settlement.epoch)? != Rules::One {
+                let mark = estimate_mark(&settlement);
+                if last.is_long_before(reading, *epoch_ms)
+                    || (settlement.consumption != Wh::ZERO && self.has_label(number, mark.epoch, &mark.label))
+                {
+                    self.settled(cursor, &mark)?;
+                }
+            }
         }
         Ok(())
+    }
+
+    /// Whether a meter has a statement with this label in an epoch.
+    fn has_label(&mut self, meter: AssetNum, epoch: Epoch, label: &Label) -> bool {
+        let Some(label) = self.book_of(epoch).known_label(label) else {
+            return false;
+        };
+        self.open_accounts(epoch);
+        let mut lines = self.account(meter, epoch).lines.iter();
+        lines.any(|(line, _)| line.subject == Subject::Metered(label))
     }
 }

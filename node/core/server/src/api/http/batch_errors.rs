@@ -87,20 +87,22 @@ fn bad_row(ledger: &Ledger, action: &Action, refusal: &Refusal) -> Option<BadRow
         )
     };
     let flow = match action {
-        Action::SetTotals { .. } | Action::SetRosterTotals { .. } => "drawn",
+        Action::SetTotals { .. } | Action::SetMarkedTotals { .. } | Action::SetRosterTotals { .. } => "drawn",
         _ => "consumption",
     };
     match action {
-        Action::Settle { settlements } | Action::SetTotals { totals: settlements } => {
-            settlements.iter().enumerate().find_map(|(row, settlement)| {
-                if *refusal == (Refusal::RootIsNoMeter {}) {
-                    return (settlement.meter == *ROOT).then(|| root(row));
-                }
-                older(row, settlement.epoch)
-                    .or_else(|| figure(row, flow, settlement.consumption.get()))
-                    .or_else(|| figure(row, "co2eq", settlement.co2eq.get()))
-            })
-        }
+        Action::Settle { settlements }
+        | Action::SetTotals { totals: settlements }
+        | Action::SetMarkedTotals {
+            totals: settlements, ..
+        } => settlements.iter().enumerate().find_map(|(row, settlement)| {
+            if *refusal == (Refusal::RootIsNoMeter {}) {
+                return (settlement.meter == *ROOT).then(|| root(row));
+            }
+            older(row, settlement.epoch)
+                .or_else(|| figure(row, flow, settlement.consumption.get()))
+                .or_else(|| figure(row, "co2eq", settlement.co2eq.get()))
+        }),
         Action::UpdateReading { time, .. } if is_refused("time") => {
             let got = time.map_or_else(|| "not given".to_owned(), |time| time.to_string());
             let expected = match time.is_some_and(|time| time > ledger.now().plus(AHEAD_MS)) {

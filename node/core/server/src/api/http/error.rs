@@ -476,6 +476,12 @@ fn refusal_data(refusal: &Refusal) -> Value {
         Refusal::Market { refusal } => {
             market_field(refusal).map_or(json!({}), |field| json!({ "field": field }))
         }
+        Refusal::CoveredByTotals {
+            meter, first, last, ..
+        } => json!({ "meterId": meter, "first": first, "last": last }),
+        Refusal::CoveredByReadings { meter, epoch, .. } | Refusal::ReadingUnfinished { meter, epoch } => {
+            json!({ "meterId": meter, "epoch": epoch })
+        }
         Refusal::UnknownRoster { roster } => json!({ "roster": roster }),
         Refusal::RulesGoForward { rules } => json!({ "rules": rules }),
         Refusal::RulesUnknownTo { rules, nodes } => json!({ "rules": rules, "nodes": nodes }),

@@ -85,12 +85,14 @@ fn first_unnormalized(
                 .or_else(|| asset(&terms.asset, "assetId"))
                 .or_else(|| asset(&terms.partner, "partnerId"))
         }
-        Action::Settle { settlements } | Action::SetTotals { totals: settlements } => {
-            settlements.iter().enumerate().find_map(|(row, settlement)| {
-                let field = || format!("[{row}].meterId");
-                check(Kind::Asset, settlement.meter.as_str(), &field)
-            })
-        }
+        Action::Settle { settlements }
+        | Action::SetTotals { totals: settlements }
+        | Action::SetMarkedTotals {
+            totals: settlements, ..
+        } => settlements.iter().enumerate().find_map(|(row, settlement)| {
+            let field = || format!("[{row}].meterId");
+            check(Kind::Asset, settlement.meter.as_str(), &field)
+        }),
         Action::Grant { grant } => check(Kind::Asset, &grant.scope.to_string(), &|| name("scope")),
         Action::OpenMarket { market, .. } => asset(market, "marketId"),
         Action::UpdateReading { meter, .. } => asset(meter, "meterId"),

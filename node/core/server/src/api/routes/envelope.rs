@@ -4,11 +4,11 @@
 
 use ledger::base::canonical::Canonical;
 use ledger::crypto::jws::base64url_decode;
-use ledger::{Envelope, Outcome};
+use ledger::{Action, Envelope, Outcome};
 use protocol::request;
 
-use super::contract;
 use super::market::orders;
+use super::{contract, metering};
 use crate::api::guard;
 use crate::api::http::parse::ParseError;
 use crate::api::http::request::{accepted, admit};
@@ -69,13 +69,20 @@ async fn submit(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         _ => Reader::Key(envelope.signer),
     };
     admit(&*request.backend, request.limits, &envelope.action).await?;
-    let receipt = accepted(request.backend.submit_envelope(envelope).await?).map_err(|error| {
+    let reading = matches!(envelope.action, Action::UpdateReading { .. }).then(|| envelope.action.clone());
+    let submitted = request.backend.submit_envelope(envelope).await;
+    let submitted = submitted.map_err(ApiError::from).and_then(accepted);
+    if let (Some(reading), Err(error)) = (&reading, &submitted) {
+        metering::check_before_stages(&request, reading, error).await?;
+    }
+    let receipt = submitted.map_err(|error| {
         let again = || Envelope::from_bytes(&bytes).ok().map(|envelope| envelope.action);
         batch_errors::locate(error, &*request.backend, batch_errors::in_batch, again)
     })?;
     let receipt = guard::restrict(&*request.backend, &bytes, receipt);
     match receipt.outcome {
         Outcome::EpochSealed { .. } if brief => outcome::epoch_sealed(&request, receipt, Detail::Brief).await,
+        _ if let Some(reading) = &reading => outcome::reading_response(&request, receipt, reading).await,
         _ if !contracts.is_empty() => contract::created(&request, receipt, contracts).await,
         _ if !members.is_empty() => orders::response(&request, reader, receipt, &members).await,
         _ => outcome::settlement_response(&request, receipt, settled).await,

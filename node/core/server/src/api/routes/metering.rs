@@ -4,8 +4,8 @@
 //! may fill, or more archived epochs than can be loaded at once, is submitted in stages, as interpolated readings. If the request is
 //! aborted, the last stage remains and the next reading continues from it.
 
-use ledger::model::reading::{AHEAD_MS, MOST_EPOCHS, Reading};
-use ledger::{Action, AssetId, Ledger, Timestamp, Wh};
+use ledger::model::reading::{MOST_EPOCHS, Reading, interpolate};
+use ledger::{Action, AssetId, Ledger, Refusal, Timestamp};
 use protocol::actions::metering::{exchange, reading, set_direction};
 use protocol::request;
 
@@ -25,6 +25,7 @@ pub(crate) const ROUTES: &[Route] = &[
         "out_of_range",
         "rules_too_old",
         "archive_busy",
+        "covered_by_totals",
     ]),
     Route::new::<request::metering::Exchange>(|request| Box::pin(outcome::write(request, exchange)))
         .refusals(&["no_reading", "out_of_range", "rules_too_old"]),
@@ -45,23 +46,48 @@ fn stage(ledger: &Ledger, action: &Action, most_archived: usize) -> Option<Actio
         return None;
     };
     let (last, epoch_ms) = (ledger.last_reading(meter)?, ledger.epoch_ms()?);
-    let (from, to) = (last.time.get(), time.unwrap_or(ledger.now()).get());
+    let (from, to) = (last.time.get(), time.unwrap_or(ledger.now()));
     let archived = ledger.needs_of(action).into_iter().nth(most_archived);
     let many = from.checked_div(epoch_ms)? + MOST_EPOCHS;
     let begins = epoch_ms.checked_mul(archived.map_or(many, |epoch| epoch.get().min(many)))?;
-    // Book no intermediate readings if the ledger will refuse or ignore the final one.
-    let is_ahead = to > ledger.now().plus(AHEAD_MS).get();
-    if is_ahead || !(from + 1..to).contains(&begins) || *reading < last.reading {
-        return None;
-    }
-    let flowed = reading.wide() - last.reading.wide();
-    let flowed = flowed * i128::from(begins - from) / i128::from(to - from);
+    let begins = Timestamp::new(begins).ok()?;
     Some(Action::UpdateReading {
         meter: meter.clone(),
-        time: Some(Timestamp::new(begins).ok()?),
-        reading: Wh::new(last.reading.wide() + flowed).ok()?,
+        time: Some(begins),
+        reading: interpolate((last.time, last.reading), (to, *reading), begins, ledger.now())?,
         stage: true,
     })
+}
+
+/// Refuses a reading that conflicts with totals in any of its stages, since the earlier stages would book a share of their energy.
+fn check_all_stages(ledger: &Ledger, action: &Action) -> Result<(), Refusal> {
+    match action {
+        Action::UpdateReading {
+            meter, time, reading, ..
+        } => ledger.check_against_totals(meter, time.unwrap_or(ledger.now()), *reading),
+        _ => Ok(()),
+    }
+}
+
+/// Checks a signed reading as a whole, if this error would make its sender book it in stages.
+pub(super) async fn check_before_stages(
+    request: &ApiRequest,
+    action: &Action,
+    error: &ApiError,
+) -> Result<(), ApiError> {
+    let is_too_large = matches!(
+        error,
+        ApiError::Request(RequestError::TooManyArchived { .. })
+            | ApiError::Refused {
+                refusal: Refusal::OverBudget { .. },
+                ..
+            }
+    );
+    if is_too_large {
+        request.backend.barrier().await?;
+        check_all_stages(&request.backend.query(), action)?;
+    }
+    Ok(())
 }
 
 async fn update(request: ApiRequest) -> Result<ApiResponse, ApiError> {
@@ -72,12 +98,15 @@ async fn update(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     loop {
         let stage = stage(&request.ledger(), &action, most_archived);
         let submitted = match &stage {
-            Some(stage) => request.submit_without_key(stage.clone()).await,
+            Some(stage) => {
+                check_all_stages(&request.ledger(), &action)?;
+                request.submit_without_key(stage.clone()).await
+            }
             None => request.submit(action.clone()).await,
         };
         match submitted {
             Ok(_) if stage.is_some() => {}
-            Ok(receipt) => return outcome::response(&request, receipt).await,
+            Ok(receipt) => return outcome::reading_response(&request, receipt, &action).await,
             Err(ApiError::Request(RequestError::TooManyArchived { most, .. })) if most < most_archived => {
                 most_archived = most;
             }

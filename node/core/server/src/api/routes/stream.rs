@@ -233,7 +233,11 @@ async fn settle(state: &AppState, nonce: Option<ledger::Nonce>, bytes: &[u8]) ->
         ApiError::invalid_bytes("settlements", bytes, format!("a canonical Settle ({error})"))
     })?;
     match &mut action {
-        Action::Settle { settlements } | Action::SetTotals { totals: settlements } => {
+        Action::Settle { settlements }
+        | Action::SetTotals { totals: settlements }
+        | Action::SetMarkedTotals {
+            totals: settlements, ..
+        } => {
             bounded(state, settlements.len())?;
             ids::normalize_meters(&*state.backend, settlements).await?;
         }

@@ -129,3 +129,37 @@ fn an_implausible_reading_is_refused_with_the_expected_form() {
     );
     assert_eq!(client.get("/api/metering/assets").body, json!([]));
 }
+
+#[test]
+fn an_ignored_reading_says_why() {
+    let client = Client::newest();
+    assert_eq!(read(&client, 50, json!(BEGUN)).get("reason"), None);
+    for (value, time, reason) in [
+        (50, BEGUN, "repeated"),
+        (60, BEGUN, "not_newer"),
+        (40, BEGUN - 1, "not_newer"),
+        (40, BEGUN + 1, "lower"),
+    ] {
+        assert_eq!(read(&client, value, json!(time))["reason"], reason);
+    }
+}
+
+#[test]
+fn no_stage_is_booked_if_a_later_one_meets_marked_totals() {
+    let client = Client::newest();
+    read(&client, 0, json!("2022-01-01"));
+    let epoch = (BEGUN - DAY) / super::EPOCH_MS;
+    let totals =
+        |flow| json!([{ "meterId": "flat", "epoch": epoch, "drawn": 7, "label": "file", "flow": flow }]);
+    for (flow, field) in [("fed_in", "[0].drawn"), ("in", "[0].flow")] {
+        let got = client.post("balancing.setSettlements", &totals(flow));
+        is_error(&got, 422, "invalid_parameter", Some(field));
+    }
+    client.done("balancing.setSettlements", totals("drawn"));
+    let got = client.post(
+        "metering.updateReading",
+        &json!({ "meterId": "flat", "reading": 900 }),
+    );
+    is_error(&got, 409, "covered_by_totals", None);
+    assert_eq!(booked(&client), 7);
+}

@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use ledger::log::outcome::Autoseal;
+use ledger::model::reading::Reading;
 use ledger::model::seal::SealRef;
-use ledger::{Action, Digest, Epoch, Ledger, Outcome, Settlement, Statement, StatementId};
+use ledger::{Action, Digest, Epoch, Ledger, Outcome, Settlement, Statement, StatementId, Timestamp, Wh};
 use parking_lot::RwLockReadGuard;
 use protocol::response::books::balance::Sealed;
 use protocol::response::books::contract::{Contract, WrittenContract};
-use protocol::response::books::metering::CounterReading;
+use protocol::response::books::metering::{CounterReading, Ignored};
 use protocol::response::books::seal::{EpochSealed, Held, SealName};
 use protocol::response::books::write::{
     Accepted, AcceptedContracts, AcceptedItems, Approved, AutosealResult, Pending, Roster, Rules, SealId,
@@ -63,7 +64,7 @@ impl Submitted {
         match action {
             Action::Settle { settlements } => Submitted::Many(settlements.len(), BTreeSet::new()),
             Action::SettleRoster { batch } => Submitted::Many(batch.rows.len(), BTreeSet::new()),
-            Action::SetTotals { totals } => {
+            Action::SetTotals { totals } | Action::SetMarkedTotals { totals, .. } => {
                 let epochs = totals.iter().map(|total| total.epoch);
                 Submitted::Many(totals.len(), epochs.collect())
             }
@@ -75,12 +76,14 @@ impl Submitted {
     /// Describes a signed action's settlements. With exactly one settlement, it gets the single settlement's response.
     pub(crate) fn signed(action: &Action) -> Submitted {
         match action {
-            Action::Settle { settlements } | Action::SetTotals { totals: settlements } => {
-                match settlements.as_slice() {
-                    [Settlement { epoch, .. }] => Submitted::Single(*epoch),
-                    _ => Submitted::many(action),
-                }
-            }
+            Action::Settle { settlements }
+            | Action::SetTotals { totals: settlements }
+            | Action::SetMarkedTotals {
+                totals: settlements, ..
+            } => match settlements.as_slice() {
+                [Settlement { epoch, .. }] => Submitted::Single(*epoch),
+                _ => Submitted::many(action),
+            },
             _ => Submitted::many(action),
         }
     }
@@ -236,6 +239,42 @@ pub(crate) async fn settlement_response(
         Outcome::EpochSealed { .. } => return epoch_sealed(request, receipt, Detail::Full).await,
     };
     Ok(response.at(now))
+}
+
+/// The response to a reading. Unlike the outcome, it says why a reading was ignored.
+pub(crate) async fn reading_response(
+    request: &ApiRequest,
+    receipt: Receipt,
+    action: &Action,
+) -> Result<ApiResponse, ApiError> {
+    let (
+        Outcome::Reading {
+            index,
+            meter,
+            reading: last,
+            processed: false,
+        },
+        Action::UpdateReading { time, reading, .. },
+    ) = (&receipt.outcome, action)
+    else {
+        return response(request, receipt).await;
+    };
+    let body = CounterReading {
+        index: Some(*index),
+        reason: Some(why_ignored(last, *time, *reading)),
+        ..records::reading(meter, last, false)
+    };
+    Ok(ApiResponse::json(body).at(Some(receipt.now)))
+}
+
+fn why_ignored(last: &Reading, time: Option<Timestamp>, value: Wh) -> Ignored {
+    if (time, value) == (Some(last.time), last.reading) {
+        Ignored::Repeated
+    } else if value < last.reading && time.is_none_or(|time| time > last.time) {
+        Ignored::Lower
+    } else {
+        Ignored::NotNewer
+    }
 }
 
 /// The first epoch that a change of terms applies to.

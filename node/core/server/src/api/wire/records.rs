@@ -146,6 +146,7 @@ pub(crate) fn reading(meter: &AssetId, reading: &Reading, processed: bool) -> Co
         co2eq: reading.co2eq.get(),
         processed,
         index: None,
+        reason: None,
     }
 }
 

@@ -103,6 +103,12 @@ pub fn summary(action: &Action) -> String {
         ),
         Action::Settle { settlements } => format!("Book {}", values(settlements)),
         Action::SetTotals { totals } => format!("Replace what is booked with {}", values(totals)),
+        Action::SetMarkedTotals { totals, .. } => {
+            format!(
+                "Replace what is booked with {}, in place of register readings",
+                values(totals)
+            )
+        }
         Action::SettleRoster { batch } => format!("Book {}", packed(batch)),
         Action::SetRosterTotals { batch } => format!("Replace what is booked with {}", packed(batch)),
         Action::AddRoster { meters } => format!("Register a roster of the meters {}", quoted(meters.iter())),
@@ -283,11 +289,11 @@ pub fn details(action: &Action) -> Vec<String> {
             .items()
             .flat_map(|item| std::iter::once(summary(&item)).chain(details(&item)))
             .collect(),
-        Action::Settle { settlements } | Action::SetTotals { totals: settlements }
-            if settlements.len() > 1 =>
-        {
-            settlements.iter().map(value).collect()
-        }
+        Action::Settle { settlements }
+        | Action::SetTotals { totals: settlements }
+        | Action::SetMarkedTotals {
+            totals: settlements, ..
+        } if settlements.len() > 1 => settlements.iter().map(value).collect(),
         Action::SettleRoster { batch } | Action::SetRosterTotals { batch } => {
             let rows = batch.rows.iter();
             rows.map(|row| {

@@ -1,6 +1,6 @@
 //! Settlements: `balancing.addSettlement`, `.addSettlements`, `.setSettlement`, `.setSettlements`, `.addRoster`.
 
-use protocol::actions::settle::{ADD, Mode, SET, batch, roster};
+use protocol::actions::settle::{ADD, Mode, SET, batch, roster, single};
 use protocol::request;
 
 use crate::api::http::spec::Methods;
@@ -22,25 +22,29 @@ pub(crate) const ROUTES: &[Route] = &[
         "root_is_no_meter",
         "out_of_range",
         "rules_too_old",
+        "covered_by_readings",
     ]),
     Route::new::<request::balancing::SetSettlements>(|request| Box::pin(many(request, SET))).refusals(&[
         "root_is_no_meter",
         "out_of_range",
         "unknown_roster",
         "rules_too_old",
+        "covered_by_readings",
     ]),
     Route::new::<request::balancing::AddRoster>(|request| Box::pin(outcome::write(request, roster)))
         .refusals(&["root_is_no_meter"]),
 ];
 
 async fn one(request: ApiRequest, mode: Mode) -> Result<ApiResponse, ApiError> {
-    let settlement = (mode.read)(&request.params)?;
-    let action = || (mode.listed)(vec![settlement.clone()]);
-    let submitted = request.submit(action()).await;
+    let action = single(&request, mode)?;
+    let settled = Submitted::signed(&action);
+    let submitted = request.submit(action).await;
     let receipt = submitted.map_err(|error| {
-        batch_errors::locate(error, &*request.backend, batch_errors::single, || Some(action()))
+        batch_errors::locate(error, &*request.backend, batch_errors::single, || {
+            single(&request, mode).ok()
+        })
     })?;
-    outcome::settlement_response(&request, receipt, Submitted::Single(settlement.epoch)).await
+    outcome::settlement_response(&request, receipt, settled).await
 }
 
 async fn many(request: ApiRequest, mode: Mode) -> Result<ApiResponse, ApiError> {

@@ -15,7 +15,11 @@ type Value<'a> = (Epoch, AssetId, &'a str, i64);
 
 fn values<'a>(ledger: &Ledger, action: &'a Action) -> Vec<Value<'a>> {
     match action {
-        Action::Settle { settlements } | Action::SetTotals { totals: settlements } => settlements
+        Action::Settle { settlements }
+        | Action::SetTotals { totals: settlements }
+        | Action::SetMarkedTotals {
+            totals: settlements, ..
+        } => settlements
             .iter()
             .map(|value| {
                 (

@@ -177,6 +177,13 @@ fn values_and_seals() -> Vec<(Action, Expected)> {
             },
             BY_METERING,
         ),
+        (
+            Action::SetMarkedTotals {
+                totals: values("coop/roof", OPEN + 9, 9),
+                flows: vec![Some(ledger::model::flow::Flow::Drawn)],
+            },
+            BY_METERING,
+        ),
         (Action::AddRoster { meters }, BY_METERING),
         (Action::SettleRoster { batch: packed() }, BY_METERING),
         (Action::SetRosterTotals { batch: packed() }, BY_METERING),

@@ -295,7 +295,7 @@ impl Client {
             development: false,
         };
         client.solo.state.lock().index = 100;
-        client.solo.apply(Body::founding(genesis.jointly(4)));
+        client.solo.apply(Body::founding(genesis.jointly(5)));
         client.grant_roles();
         client.create_assets();
         client.book_values();
