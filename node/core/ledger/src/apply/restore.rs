@@ -2,7 +2,8 @@
 
 use crate::base::canonical::{Canonical, Decoder, Encoder};
 use crate::base::units::Epoch;
-use crate::crypto::digest::{Digest, digest};
+use crate::crypto::checksum::Checksum;
+use crate::crypto::digest::Digest;
 use crate::crypto::merkle::Frontier;
 use crate::log::block::Block;
 use crate::log::chain::Chain;
@@ -138,10 +139,7 @@ impl Ledger {
             Some(&found) => return Err(SnapshotError::Version { found }),
             None => return Err(SnapshotError::Checksum),
         }
-        let (content, checksum) = bytes.split_last_chunk::<32>().ok_or(SnapshotError::Checksum)?;
-        if check && digest("snapshot", content) != Digest(*checksum) {
-            return Err(SnapshotError::Checksum);
-        }
+        let content = Checksum::strip(bytes, check).ok_or(SnapshotError::Checksum)?;
         let mut from = Decoder::new(content);
         let version = from.byte()?;
         let ledger = decode(version, &mut from, visit)?;

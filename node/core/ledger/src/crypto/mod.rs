@@ -1,5 +1,6 @@
 //! Digests, Merkle trees, public keys and signature verification.
 
+pub(crate) mod checksum;
 pub mod digest;
 pub mod jws;
 pub mod key;

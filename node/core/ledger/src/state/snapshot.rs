@@ -4,7 +4,8 @@
 //!
 //! # Layout
 //!
-//! A version byte, [`crate::base::canonical`] fields, and their SHA-256 (domain `snapshot`). A statement is: index (8 bytes),
+//! A version byte, [`crate::base::canonical`] fields, and their CRC-32C; before version 12, their SHA-256 (domain `snapshot`).
+//! A statement is: index (8 bytes),
 //! position, from, to (4 each, assets by handle), energy, co2 (8 each), kind (1 byte: 0 metered feed-in, 1 metered draw, 2 residual,
 //! 3 contract, 4 counter) and the number of its label or contract (4). Derived data (journal entries, balances, indexes) is rebuilt,
 //! except Merkle frontiers, which would require hashing every sealed statement. Archived epochs ([`crate::state::archive`]) are
@@ -32,6 +33,7 @@ use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::base::chunks::Chunks;
 use crate::base::epoch_map::EpochMap;
 use crate::base::units::Epoch;
+use crate::crypto::checksum::Checksum;
 use crate::crypto::digest::{Digest, finish, hasher};
 use crate::crypto::merkle::Frontier;
 use crate::market::ClearingRecord;
@@ -115,6 +117,15 @@ pub struct Captured {
 impl Captured {
     /// Encodes the snapshot and passes it to `give` in chunks.
     pub fn encode(self, give: &mut dyn FnMut(Vec<u8>)) {
+        let mut checksum = Checksum::new(self.out.as_bytes()[0]);
+        self.encode_fields(&mut |piece| {
+            checksum.update(&piece);
+            give(piece);
+        });
+        give(checksum.finish());
+    }
+
+    fn encode_fields(self, give: &mut dyn FnMut(Vec<u8>)) {
         let mut out = ChunkedEncoder::new(give);
         out.copy(self.out.as_bytes());
         self.encode_tables(true, &mut out);
@@ -164,17 +175,19 @@ const HASHED_PIECE: usize = 8 << 10;
 /// Encodes into chunks that are never reallocated once they are large. Snapshots are encoded at low priority, and an
 /// allocator that moves tens of megabytes holds a lock that other threads would wait for.
 pub(crate) struct ChunkedEncoder<'a> {
-    /// `None` if the bytes are only hashed.
-    give: Option<&'a mut dyn FnMut(Vec<u8>)>,
-    hash: Sha256,
+    sink: Sink<'a>,
     open: Encoder,
+}
+
+enum Sink<'a> {
+    Chunks(&'a mut dyn FnMut(Vec<u8>)),
+    Hash(&'a mut Sha256),
 }
 
 impl<'a> ChunkedEncoder<'a> {
     fn new(give: &'a mut dyn FnMut(Vec<u8>)) -> ChunkedEncoder<'a> {
         ChunkedEncoder {
-            give: Some(give),
-            hash: hasher("snapshot"),
+            sink: Sink::Chunks(give),
             open: Encoder::new(),
         }
     }
@@ -182,7 +195,10 @@ impl<'a> ChunkedEncoder<'a> {
     /// Returns the encoder for the next value, which should be small.
     #[inline]
     pub(crate) fn next(&mut self) -> &mut Encoder {
-        let limit = if self.give.is_some() { PIECE } else { HASHED_PIECE };
+        let limit = match self.sink {
+            Sink::Chunks(_) => PIECE,
+            Sink::Hash(_) => HASHED_PIECE,
+        };
         if self.open.as_bytes().len() >= limit {
             self.start_chunk();
         }
@@ -191,24 +207,25 @@ impl<'a> ChunkedEncoder<'a> {
 
     #[cold]
     fn start_chunk(&mut self) {
-        if self.give.is_some() {
-            self.cut(Encoder::with_capacity(PIECE + PIECE / 16));
-        } else {
-            self.hash.update(self.open.as_bytes());
-            self.open.clear();
+        match &mut self.sink {
+            Sink::Chunks(_) => self.cut(Encoder::with_capacity(PIECE + PIECE / 16)),
+            Sink::Hash(hash) => {
+                hash.update(self.open.as_bytes());
+                self.open.clear();
+            }
         }
     }
 
     /// The digest of what `fill` encodes.
     pub(crate) fn digest(kind: &str, fill: impl FnOnce(&mut ChunkedEncoder<'_>)) -> Digest {
+        let mut hash = hasher(kind);
         let mut out = ChunkedEncoder {
-            give: None,
-            hash: hasher(kind),
+            sink: Sink::Hash(&mut hash),
             open: Encoder::with_capacity(2 * HASHED_PIECE),
         };
         fill(&mut out);
-        out.cut(Encoder::new());
-        finish(out.hash)
+        out.finish();
+        finish(hash)
     }
 
     /// Appends a copy of raw bytes.
@@ -230,16 +247,15 @@ impl<'a> ChunkedEncoder<'a> {
     }
 
     fn give(&mut self, piece: Vec<u8>) {
-        self.hash.update(&piece);
-        if let Some(give) = &mut self.give {
-            give(piece);
+        match &mut self.sink {
+            Sink::Chunks(give) => give(piece),
+            Sink::Hash(hash) => hash.update(piece),
         }
     }
 
-    /// Emits the remaining bytes and the checksum of the whole snapshot.
+    /// Emits the remaining bytes.
     fn finish(mut self) {
         self.cut(Encoder::new());
-        self.give(finish(self.hash.clone()).0.to_vec());
     }
 }
 
@@ -404,9 +420,6 @@ mod tests {
         assert!(encoded.len() > 3, "{} pieces", encoded.len());
         let longest = encoded.iter().map(Vec::capacity).max();
         assert!(longest.is_some_and(|longest| longest < 2 * PIECE), "{longest:?}");
-        let bytes = encoded.concat();
-        let (content, checksum) = bytes.split_last_chunk::<32>().expect("a checksum");
-        assert_eq!(content, whole.as_bytes());
-        assert_eq!(digest("snapshot", content), Digest(*checksum));
+        assert_eq!(encoded.concat(), whole.as_bytes());
     }
 }
