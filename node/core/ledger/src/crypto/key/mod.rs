@@ -4,7 +4,8 @@ mod verified;
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::crypto::digest::write_hex;
-use ed25519_dalek::{Signer as _, SigningKey};
+use ed25519_dalek::{Signer as _, SigningKey, VerifyingKey};
+use std::cell::Cell;
 use std::fmt;
 pub(crate) use verified::CacheKey;
 
@@ -50,7 +51,7 @@ impl PublicKey {
         signature: &Signature,
     ) -> bool {
         verified::or_else(self, cache_key, signature, || {
-            ed25519_dalek::VerifyingKey::from_bytes(&self.0).is_ok_and(|key| {
+            self.decompress().is_some_and(|key| {
                 key.verify_strict(
                     message().as_ref(),
                     &ed25519_dalek::Signature::from_bytes(&signature.0),
@@ -58,6 +59,17 @@ impl PublicKey {
                 .is_ok()
             })
         })
+    }
+
+    /// The key's point on the curve, if it has one. Consecutive envelopes mostly have the same signer, so the last point is kept.
+    fn decompress(&self) -> Option<VerifyingKey> {
+        thread_local! {
+            static LAST: Cell<Option<VerifyingKey>> = const { Cell::new(None) };
+        }
+        let known = LAST.get().filter(|last| *last.as_bytes() == self.0);
+        let key = known.or_else(|| VerifyingKey::from_bytes(&self.0).ok());
+        LAST.set(key);
+        key
     }
 
     /// Verifies a signature ahead of time, so that [`PublicKey::verify`] finds it in the cache if it is valid.
