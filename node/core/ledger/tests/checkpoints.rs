@@ -56,6 +56,26 @@ fn the_digest_depends_on_neither_eviction_nor_restarts_nor_the_cache() {
 }
 
 #[test]
+fn archiving_reuses_a_checkpoints_digest_only_for_an_unchanged_epoch() {
+    let (mut ledger, mut cache, mut digests) = (Ledger::new(), DigestCache::default(), Vec::new());
+    let epoch = ledger::Epoch::new(1).expect("an epoch");
+    for (index, bytes) in &traded().log {
+        ledger.apply_raw(*index, bytes);
+        if let Some(archived) = ledger.resident_epoch(epoch) {
+            let expected = archived.clone().scan().digest();
+            assert_eq!(cache.scan(archived).digest(), expected, "entry {index}");
+            digests.push(expected);
+        }
+        ledger
+            .checkpoint()
+            .expect("nothing is archived")
+            .digest(&[], &mut cache);
+    }
+    digests.dedup();
+    assert_eq!(digests.len(), 4, "booked, sealed, late and corrected");
+}
+
+#[test]
 fn a_changed_snapshot_byte_is_detected_unless_it_only_affects_file_names() {
     let mut archiving = Archiving::default();
     archiving.ledger = traded().ledger;

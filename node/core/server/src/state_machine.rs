@@ -469,6 +469,7 @@ mod tests {
             cluster,
             actors.downgrade(),
             Arc::clone(&backlog),
+            Arc::default(),
         );
         let local = Arc::new(Local {
             node: 1,

@@ -29,6 +29,14 @@ pub struct Checkpoint {
 pub struct DigestCache(BTreeMap<Epoch, (Weak<Book>, EpochSummary)>);
 
 impl DigestCache {
+    /// Like [`ArchivedEpoch::scan`], but doesn't hash a book again that is unchanged since the last checkpoint.
+    #[doc(hidden)]
+    pub fn scan(&self, archived: ArchivedEpoch) -> ArchivedEpoch {
+        let cached = self.0.get(&archived.epoch);
+        let unchanged = cached.filter(|(book, _)| book.as_ptr() == Arc::as_ptr(&archived.book));
+        archived.scan_with(unchanged.map(|(_, (digest, _))| *digest))
+    }
+
     fn insert(&mut self, epoch: Epoch, book: &Arc<Book>, digest: Digest) {
         let bitmap = AssetBitmap::of(book.journals.iter().map(|(asset, _)| asset));
         self.0.insert(epoch, (Arc::downgrade(book), (digest, bitmap)));

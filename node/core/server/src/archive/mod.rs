@@ -38,6 +38,7 @@ pub(crate) use self::file_names::is_own_file;
 use self::source::Source;
 pub(crate) use self::source::attachment;
 use crate::base::config::Archiving;
+use crate::runtime::checkpoints::Checkpoints;
 use crate::runtime::feed::{ApplyEvent, Backlog};
 use crate::runtime::read_view::ReadView;
 use crate::runtime::status::CachedCount;
@@ -53,6 +54,8 @@ pub(crate) struct Archive {
     /// The channel to the actors. It is weak so that they stop with the state machine, which holds the sender.
     actors: mpsc::WeakUnboundedSender<ApplyEvent>,
     backlog: Arc<Backlog>,
+    /// Has the digests of the epochs that the last checkpoint covered.
+    checkpoints: Arc<Checkpoints>,
     /// Serializes loading, so that readers of the same epoch share one load.
     loading: tokio::sync::Mutex<()>,
     /// Set while an entry is about to be applied. The epochs that it needs are in memory and must not be evicted.
@@ -118,6 +121,7 @@ impl Archive {
         cluster: ClusterId,
         actors: mpsc::WeakUnboundedSender<ApplyEvent>,
         backlog: Arc<Backlog>,
+        checkpoints: Arc<Checkpoints>,
     ) -> Archive {
         Archive {
             ledger: Arc::clone(view.ledger()),
@@ -127,6 +131,7 @@ impl Archive {
             cluster,
             actors,
             backlog,
+            checkpoints,
             archived: CachedCount::default(),
             loading: tokio::sync::Mutex::default(),
             applying: AtomicBool::new(false),

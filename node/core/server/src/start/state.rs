@@ -73,6 +73,8 @@ impl SharedState {
         let rates = Arc::new(RateLimiter::default());
         let backlog = Backlog::new(cluster.limits.body_bytes);
         let events = event_stream(setup).await.map_err(StartError::Provenance)?;
+        let (replica, notices) = (Arc::new(OnceLock::new()), Notices::default());
+        let checkpoints = Arc::new(Checkpoints::new(notices.clone()));
         let archive = Arc::new(Archive::new(
             view.clone(),
             Attachments::with_names(Arc::clone(&setup.seams.disk), archive::is_own_file),
@@ -80,13 +82,13 @@ impl SharedState {
             genesis.cluster(),
             feed.downgrade(),
             Arc::clone(&backlog),
+            Arc::clone(&checkpoints),
         ));
-        let (replica, notices) = (Arc::new(OnceLock::new()), Notices::default());
         Ok(SharedState {
             kept_log: genesis
                 .keeps_log()
                 .then(|| KeptLog::new(archive.attachments().clone())),
-            checkpoints: Arc::new(Checkpoints::new(notices.clone())),
+            checkpoints,
             supervisor: Supervisor::new(alarms.clone(), status_cell.clone(), Arc::clone(&replica)),
             disk_watchdog: DiskWatchdog::default(),
             replica_started: watch::Sender::new(None),

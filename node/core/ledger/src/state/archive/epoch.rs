@@ -67,8 +67,13 @@ impl ArchivedEpoch {
 
     /// Collects the data needed to evict the epoch, in time linear in its size.
     #[must_use]
-    pub fn scan(mut self) -> ArchivedEpoch {
-        self.digest = Some(book_digest(&self.book));
+    pub fn scan(self) -> ArchivedEpoch {
+        self.scan_with(None)
+    }
+
+    /// Like [`ArchivedEpoch::scan`], with the book's digest if that is known.
+    pub(crate) fn scan_with(mut self, digest: Option<Digest>) -> ArchivedEpoch {
+        self.digest = digest.or_else(|| Some(book_digest(&self.book)));
         self.bitmap = AssetBitmap::of(self.book.journals.iter().map(|(asset, _)| asset));
         self.tally()
     }

@@ -435,6 +435,7 @@ fn archive_of(
         cluster,
         fed.downgrade(),
         crate::runtime::feed::Backlog::new(8 << 20),
+        Arc::default(),
     );
     (archive, feed)
 }
