@@ -23,7 +23,7 @@ impl Rng {
     }
 
     /// Returns a number in `low..=high`.
-    pub(crate) fn between(&mut self, low: i64, high: i64) -> i64 {
+    pub fn between(&mut self, low: i64, high: i64) -> i64 {
         low + i64::try_from(self.below((high - low + 1).unsigned_abs())).expect("a small range")
     }
 

@@ -1,4 +1,4 @@
-//! Finds the part of each market fill that the meters back (docs/reference/rules.md, "Backing and imbalance").
+//! Finds the part of each market fill that meters and contracts back (docs/reference/rules.md, "Backing and imbalance").
 //!
 //! The contracts' deliveries are its input, so no fill can change them.
 
@@ -29,6 +29,8 @@ pub(crate) struct Backing {
     network: Network,
     pub(crate) values: Values,
     fills: Vec<Fill>,
+    /// Whether a fill is also bounded by the surplus that its member would have without contracts, as under rules 4.
+    pub(crate) metered_only: bool,
     /// By fill; `None` after the values have changed.
     pub(crate) backed: Option<Vec<Flow>>,
 }
@@ -52,15 +54,19 @@ impl Backing {
                 ..Values::default()
             },
             fills,
+            metered_only: true,
             backed: None,
         })
     }
 
     /// Returns the backed part of each fill, after these deliveries.
     pub(crate) fn run(&self, contracts: &[Contract], delivered: &[Delivered]) -> Vec<Flow> {
-        let [mut metered, mut traded] = [(); 2].map(|()| Accounts::new(&self.network, &self.values));
-        metered.propagate_all();
-        traded.propagate_all();
+        let from_values = || {
+            let mut accounts = Accounts::new(&self.network, &self.values);
+            accounts.propagate_all();
+            accounts
+        };
+        let (mut metered, mut traded) = (self.metered_only.then(from_values), from_values());
         for (contract, delivered) in contracts.iter().zip(delivered) {
             book(&mut traded, contract, delivered);
         }
@@ -74,7 +80,8 @@ impl Backing {
             let energy = above
                 .map(|upper| traded.of(*upper))
                 .filter(|upper| if sells { upper.sold > 0 } else { upper.bought > 0 })
-                .chain([member, metered.of(asset)])
+                .chain([member])
+                .chain(metered.iter().map(|metered| metered.of(asset)))
                 .map(|account| account.surplus() * if sells { 1 } else { -1 })
                 .fold(i128::from(energy).abs(), i128::min)
                 .max(0);
@@ -82,7 +89,7 @@ impl Backing {
                 true => EnergyCo2::new(energy, member.supply(energy).co2),
                 false => member.demand().part(energy),
             };
-            for accounts in [&mut metered, &mut traded] {
+            for accounts in metered.iter_mut().chain([&mut traded]) {
                 accounts.edit(asset).flows.got += if sells { -backed[index] } else { backed[index] };
                 accounts.propagate();
             }

@@ -121,6 +121,17 @@ impl IncrementalAllocation {
         Ok(self)
     }
 
+    /// Sets whether energy that contracts delivered backs the fills [given before](Self::with_fills), as it does from rules 5 on.
+    /// By default only metered energy does.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn backed_by_contracts(mut self, is_allowed: bool) -> IncrementalAllocation {
+        if let Some(backing) = &mut self.backing {
+            (backing.metered_only, backing.backed) = (!is_allowed, None);
+        }
+        self
+    }
+
     /// Returns the backed part of each fill, once the allocation [is current](Self::is_current).
     pub fn backed(&self) -> &[Flow] {
         let backed = self

@@ -5,6 +5,7 @@
 mod auction;
 mod batteries;
 mod certified;
+mod cluster_market;
 mod combinations;
 mod conservation;
 mod corporate;

@@ -170,7 +170,7 @@ fn what_a_cluster_cannot_operate_is_refused_with_its_line() {
         (with("", battery), "line 21: only a study can have `battery`"),
         (
             with("", "[market]\nkind = 'uniform'"),
-            "line 21: only a study can have `market`",
+            "line 21: only a study can have `market`: a community's invoices can't include a market's trades",
         ),
         (
             with("", "[trades]\nfile = 't.csv'"),

@@ -1,4 +1,4 @@
-//! The ten laws of a market (docs/faults/guarantees.md), checked on the ledger's results and the clients' history. Nothing here clears
+//! The laws of a market (docs/faults/guarantees.md), checked on the ledger's results and the clients' history. Nothing here clears
 //! a book or backs a fill, so these checks also catch errors that the ledger and the oracle share.
 
 mod books;
@@ -17,7 +17,7 @@ use crate::oracle::subject::Subject;
 /// The name of this checker.
 pub const CHECKER: &str = "market";
 
-const LAWS: [&str; 10] = [
+const LAWS: [&str; 11] = [
     "an acknowledged order is in its book",
     "a book clears once, from the orders before its gate",
     "nobody trades against their order",
@@ -26,8 +26,9 @@ const LAWS: [&str; 10] = [
     "the order of arrival doesn't matter",
     "a market changes no contract's delivery",
     "every watt-hour is billed once",
-    "an order that no meter backs earns nothing",
+    "unbacked energy earns nothing",
     "a study gives the same fills and payments",
+    "nobody pays imbalance for energy that they have",
 ];
 
 #[derive(Default)]

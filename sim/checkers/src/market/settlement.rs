@@ -1,4 +1,4 @@
-//! Laws 7, 8 and 9 on the statements of a sealed epoch, and law 5 on bills.
+//! Laws 7, 8, 9 and 11 on the statements of a sealed epoch, and law 5 on bills.
 
 use serde_json::Value;
 
@@ -26,7 +26,9 @@ pub(super) fn check(sealed: &SealedEpoch, clearings: &[Clearing], violations: &m
     for clearing in &settled {
         for fill in clearing.fills() {
             check_billed_once(sealed, fill, &settled, violations);
+            check_sources(sealed, fill, violations);
             check_unbacked(sealed, fill, clearing, violations);
+            check_needless_imbalance(sealed, fill, &settled, violations);
         }
     }
 }
@@ -57,6 +59,13 @@ impl SealedEpoch {
 
     fn is_at_or_below(&self, asset: &str, upper: &str) -> bool {
         asset == upper || self.upstreams(asset).any(|next| self.is_at_or_below(next, upper))
+    }
+
+    /// Whether a market is below the asset, whose supplier then also covers that market's imbalance.
+    fn supplies_market(&self, asset: &str, settled: &[&Clearing]) -> bool {
+        settled
+            .iter()
+            .any(|clearing| self.is_at_or_below(&clearing.market, asset))
     }
 
     /// What an asset draws from its supplier, net.
@@ -120,36 +129,71 @@ fn check_billed_once(
         .filter(|asset| sealed.is_at_or_below(member, asset))
         .chain([member])
     {
-        // The supplier of a market's upstream also covers that market's imbalance.
-        if settled
-            .iter()
-            .any(|clearing| sealed.is_at_or_below(&clearing.market, asset))
-        {
+        if sealed.supplies_market(asset, settled) {
             continue;
         }
         let supplied = sealed.supplied(asset);
         let is_overtraded = delivered > 0 && sign * supplied < 0;
-        let is_withheld = imbalance > 0 && sign * supplied > 0 && sealed.contracts.is_empty();
         violations.require(
             8,
-            !is_overtraded && !is_withheld,
+            !is_overtraded,
             format_args!("{subject}, but {asset} draws {supplied} Wh from its supplier"),
         );
     }
 }
 
+/// A sale is at most what meters fed in, and from rules 5 on what contracts delivered, at or below its member. Purchases mirror this.
+fn check_sources(sealed: &SealedEpoch, fill: &Position, violations: &mut Violations) {
+    let (member, delivered) = (&fill.placed.asset, sealed.delivered(fill));
+    let sources = sealed.statements.iter().filter_map(|s| {
+        let (from, to, energy, _) = s.counts();
+        let (meter, party) = if fill.bought < 0 { (from, to) } else { (to, from) };
+        let asset = match s.kind {
+            "metered" if s.meter.as_deref() == Some(meter) => meter,
+            "contract" if sealed.contracts_back_fills => party,
+            _ => return None,
+        };
+        sealed.is_at_or_below(asset, member).then_some(energy)
+    });
+    let (available, epoch) = (sources.sum::<i128>(), sealed.epoch);
+    violations.require(
+        8,
+        delivered <= available,
+        format_args!("in epoch {epoch}, {available} Wh back {delivered} Wh of {member}"),
+    );
+}
+
+/// A seller with imbalance has no net surplus, and a buyer no net deficit. Under rules 4, any contract can break this.
+fn check_needless_imbalance(
+    sealed: &SealedEpoch,
+    fill: &Position,
+    settled: &[&Clearing],
+    violations: &mut Violations,
+) {
+    let (member, epoch) = (&fill.placed.asset, sealed.epoch);
+    let is_above = |side: &String| side != member && sealed.is_at_or_below(member, side);
+    let excuses = |trade: &Trade| {
+        !sealed.contracts_back_fills
+            || (!trade.is_firm
+                && (is_above(&trade.owner) || is_above(&trade.partner))
+                && sealed.traded(trade).0 > 0)
+    };
+    if sealed.contracts.iter().any(excuses) || sealed.supplies_market(member, settled) {
+        return;
+    }
+    let (imbalance, supplied) = (
+        fill.bought.abs() - sealed.delivered(fill),
+        sealed.supplied(member),
+    );
+    violations.require(
+        11,
+        imbalance == 0 || fill.bought.signum() * supplied <= 0,
+        format_args!("in epoch {epoch}, {member} has {imbalance} Wh of imbalance, but draws {supplied} Wh from its supplier"),
+    );
+}
+
 fn check_unbacked(sealed: &SealedEpoch, fill: &Position, clearing: &Clearing, violations: &mut Violations) {
     let (member, delivered, filled) = (&fill.placed.asset, sealed.delivered(fill), fill.bought.abs());
-    let backing = sealed.statements.iter().filter_map(|s| {
-        let (meter, (_, to, energy, _)) = (s.meter.as_deref()?, s.counts());
-        ((to == meter) == (fill.bought > 0) && sealed.is_at_or_below(meter, member)).then_some(energy)
-    });
-    let metered: i128 = backing.sum();
-    violations.require(
-        9,
-        delivered <= metered,
-        format_args!("after {clearing}, {metered} metered Wh back {delivered} Wh of {member}"),
-    );
     let unbacked = filled - delivered;
     let charged = sealed
         .imbalances

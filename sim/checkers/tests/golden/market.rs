@@ -1,4 +1,4 @@
-//! Markets: the ledger agrees with the oracle and keeps the ten laws on generated logs, and each law detects a result that breaks it.
+//! Markets: the ledger agrees with the oracle and keeps the laws on generated logs, and each law detects a result that breaks it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -80,7 +80,7 @@ struct Example(Cluster, Services);
 impl Example {
     /// Opens the market `m`, whose gate for epoch 2 is at 900,000 ms.
     fn new(members: &[impl AsRef<str>]) -> Example {
-        let mut example = Example(Cluster::with_rules(4), Services::default());
+        let mut example = Example(Cluster::with_rules(5), Services::default());
         let members = Vec::from_iter(members.iter().map(AsRef::as_ref));
         let terms = json!({
             "marketId": "m", "max_energy": 5_000, "min_price": 0, "max_price": 400_000, "imbalance_sell": 0, "imbalance_buy": 450_000,
@@ -225,10 +225,11 @@ const DEFECTS: &[Defect] = &[
     (8, "and 0 Wh are imbalance", |r, _| r.sealed[0].imbalances.clear()),
     (8, "off by -600 Wh", |r, _| statement(r, "residual").energy = 0),
     (8, "draws 1 Wh from its supplier", |r, _| statement(r, "metered").energy -= 1),
-    (8, "draws -200 Wh from its supplier", |r, _| r.sealed[0].contracts.clear()),
-    (9, "0 metered Wh back 600 Wh", |r, _| statement(r, "metered").energy = 0),
+    (8, "0 Wh back 600 Wh", |r, _| statement(r, "metered").energy = 0),
     (9, "earns 60000", |r, _| r.sealed[0].imbalances.values_mut().for_each(|imbalance| imbalance.payment = 0)),
     (10, "a study's", |r, _| r.clearings[0].positions[0].results[0].payment += 1),
+    (11, "draws -200 Wh from its supplier", |r, _| r.sealed[0].contracts.clear()),
+    (11, "draws -1 Wh from its supplier", |r, _| statement(r, "metered").energy += 1),
 ];
 
 #[test]

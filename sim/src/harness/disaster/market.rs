@@ -99,6 +99,7 @@ fn sealed_epoch(ledger: &Ledger, epoch: Epoch) -> Option<SealedEpoch> {
     (block >= record.index && !ledger.has_unsealed(epoch)).then(|| SealedEpoch {
         epoch: epoch.get(),
         block,
+        contracts_back_fills: ledger.contracts_back_fills(epoch),
         statements: ledger
             .statements(epoch)
             .map(|one| to_oracle_statement(&one))

@@ -1,7 +1,7 @@
-//! The ten laws of a market, checked on the results of random epochs with nested meters, contracts and corrections.
+//! The laws of a market, checked on the results of random epochs with nested meters, contracts and corrections. Law 10 needs a study,
+//! so its test is in `node/offline/study/tests/cluster_market.rs`.
 
 use super::*;
-use allocation::auction::{self, Auction, Pricing};
 use ledger::market::Cleared;
 use ledger::model::statement::{Kind, KindName};
 use ledger::{Ledger, Statement};
@@ -11,9 +11,12 @@ use std::collections::BTreeMap;
 
 /// In the order of admission.
 const MEMBERS: [&str; 6] = ["e", "b", "f", "a", "d", "c"];
+/// A buyer and a seller without meters or contracts.
+const OUTSIDERS: [&str; 2] = ["x", "y"];
 
 #[derive(Clone, Debug)]
 struct Case {
+    rules: u32,
     terms: MarketTerms,
     /// Each member's upstream, unless that isn't an earlier member: then it is the root.
     upstreams: [usize; 6],
@@ -46,13 +49,15 @@ fn cases() -> impl Strategy<Value = Case> {
     });
     let drawn = prop::array::uniform2(prop::array::uniform6(-1_000..1_000_i64));
     (
+        prop_oneof![1 => Just(4), 3 => Just(5)],
         terms,
         prop::array::uniform6(0..6_usize),
         lists.prop_shuffle(),
         vec(contract, 0..4),
         drawn,
     )
-        .prop_map(|(terms, upstreams, lists, contracts, drawn)| Case {
+        .prop_map(|(rules, terms, upstreams, lists, contracts, drawn)| Case {
+            rules,
             terms,
             upstreams,
             lists,
@@ -71,7 +76,7 @@ impl Case {
 
     /// Trades, backdates the contracts, and seals each set of values, first in parts.
     fn play<'a>(&self, lists: impl Iterator<Item = &'a OrderList>, values: &[[i64; 6]]) -> Cluster {
-        let mut owned = market(self.terms, &MEMBERS);
+        let mut owned = market_under(self.rules, self.terms, &[&MEMBERS[..], &OUTSIDERS].concat());
         let cluster = &mut owned;
         let rule = |member: usize| {
             Some(format!(
@@ -125,6 +130,34 @@ impl Case {
         owned
     }
 
+    /// Whether an asset above the member is a side of a non-firm contract that delivered.
+    fn is_below_trade(&self, ledger: &Ledger, member: usize) -> bool {
+        let all = ledger.contracts(None, None, None);
+        let delivered =
+            all.filter(|contract| contract.balanced > 0 && contract.terms.delivery.as_str() != "firm");
+        let mut sides = delivered.flat_map(|contract| [&contract.terms.asset, &contract.terms.partner]);
+        sides.any(|side| {
+            self.chain(member)
+                .skip(1)
+                .any(|upper| *side == id(MEMBERS[upper]))
+        })
+    }
+
+    /// What each member that `trades` must sell to end with nothing, after its contracts and the sales below it. A purchase is negative.
+    fn exact_sales(&self, without_market: &Ledger, trades: [bool; 6]) -> [i64; 6] {
+        let mut sales = [0; 6];
+        for member in (0..6)
+            .rev()
+            .filter(|member| trades[*member] && !self.is_below_trade(without_market, *member))
+        {
+            let below = (0..6).filter(|lower| self.chain(*lower).any(|upper| upper == member));
+            let sold_below: i64 = below.map(|lower| sales[lower]).sum();
+            let net = |kind| self.net(without_market, member, kind);
+            sales[member] = net(KindName::Metered) + net(KindName::Contract) - sold_below;
+        }
+        sales
+    }
+
     /// What the meters, contracts or fills of this kind bring to a member and those below it.
     fn net(&self, ledger: &Ledger, member: usize, kind: KindName) -> i64 {
         let below = (0..6).filter(|lower| self.chain(*lower).any(|upper| upper == member));
@@ -152,16 +185,12 @@ fn inflow(ledger: &Ledger, asset: &str, counts: impl Fn(&Statement) -> bool) -> 
 
 fn check_auction(cleared: &Cleared) {
     let (clearing, terms) = (&cleared.clearing, cleared.clearing.terms);
-    let (mut book, mut results, mut best_left) = (Vec::new(), Vec::new(), [i64::MIN, i64::MAX]);
-    let positions = MEMBERS.iter().filter_map(|name| cleared.position(&id(name)));
-    for (member, position) in (0..).zip(positions) {
+    let mut best_left = [i64::MIN, i64::MAX];
+    for position in &cleared.positions {
         for (&Order { side, energy, price }, &(filled, payment)) in
             position.placed.orders.iter().zip(&position.results)
         {
-            let (side, sign) = match side {
-                Side::Bid => (auction::Side::Bid, 1),
-                Side::Offer => (auction::Side::Offer, -1),
-            };
+            let sign = if side == Side::Bid { 1 } else { -1 };
             // Twelve orders' rounding adds up to less than 7 millionths.
             assert!(
                 (0..=energy).contains(&filled) && payment * 1_000 < sign * filled * price + 7_000,
@@ -169,16 +198,9 @@ fn check_auction(cleared: &Cleared) {
             );
             match side {
                 _ if filled == energy => {}
-                auction::Side::Bid => best_left[0] = best_left[0].max(price),
-                auction::Side::Offer => best_left[1] = best_left[1].min(price),
+                Side::Bid => best_left[0] = best_left[0].max(price),
+                Side::Offer => best_left[1] = best_left[1].min(price),
             }
-            book.push(auction::Order {
-                member,
-                side,
-                energy,
-                price,
-            });
-            results.push((filled, payment));
         }
     }
     assert!(best_left[0] < best_left[1], "law 4: no possible trade is left");
@@ -192,15 +214,6 @@ fn check_auction(cleared: &Cleared) {
         "law 5: energy and money add up"
     );
     assert!(terms.kind == MarketKind::PayAsBid || clearing.surplus == 0);
-    let pricing = match (terms.kind, terms.price_rule) {
-        (MarketKind::PayAsBid, _) => Pricing::PayAsBid,
-        (_, PriceRule::Range) => Pricing::Uniform { k: terms.k },
-        (_, PriceRule::LastPair) => Pricing::LastPair { k: terms.k },
-    };
-    let mut auction = Auction::default();
-    let study = auction.clear(&book, pricing, TRADED).expect("a valid book");
-    let study = study.fills.iter().copied().zip(study.payments.iter().copied());
-    assert!(study.eq(results), "law 10: the same as in a study");
 }
 
 fn check_settlement(case: &Case, ledger: &Ledger, without: &Ledger) {
@@ -253,19 +266,18 @@ fn check_settlement(case: &Case, ledger: &Ledger, without: &Ledger) {
         let sign = (fill.sold - fill.bought).signum();
         let metered =
             case.net(ledger, member, KindName::Metered) + case.net(ledger, member, KindName::Market);
-        let left = (sign * metered).min(-sign * supplied);
+        let left = match case.rules {
+            4 => (sign * metered).min(-sign * supplied),
+            _ => -sign * supplied,
+        };
+        assert!(backed == 0 || left >= 0, "law 8: energy backs a fill only once");
         assert!(
-            backed == 0 || left >= 0,
-            "laws 8 and 9: only metered energy backs a fill, and only once"
+            unbacked == 0 || fill.payment * unbacked / (backed + unbacked) + payment >= -7,
+            "law 9: unbacked energy earns nothing"
         );
-        let is_bound_above = case.chain(member).count() > 1 && !case.contracts.is_empty();
         assert!(
-            unbacked == 0 || left <= 0 || is_bound_above,
-            "no needless imbalance"
-        );
-        assert!(
-            backed > 0 || fill.payment + payment >= -7,
-            "law 9: an unbacked order earns nothing"
+            unbacked == 0 || left <= 0 || case.is_below_trade(ledger, member),
+            "law 11: nobody pays imbalance for energy that they have"
         );
         lacking += sign * unbacked;
     }
@@ -287,5 +299,24 @@ proptest! {
         });
         assert_eq!(results(&cluster.ledger), results(&reversed.ledger), "law 6: arrival doesn't matter");
         storage::replay(&cluster);
+    }
+
+    #[test]
+    fn members_that_order_exactly_what_they_have_left_pay_no_imbalance(
+        mut case in cases(),
+        trades in prop::array::uniform6(prop::bool::weighted(0.7)),
+    ) {
+        (case.rules, case.terms.max_energy) = (5, 99_000);
+        let sales = case.exact_sales(&case.play([].iter(), &case.drawn[1..]).ledger, trades);
+        let traders = MEMBERS.into_iter().zip(sales).filter(|(_, sale)| *sale != 0);
+        // The outsiders take whatever the members don't trade with each other.
+        let orders = traders.clone()
+            .map(|(name, sale)| (name, (-sale, if sale > 0 { 0 } else { 300_000 })))
+            .chain(OUTSIDERS.into_iter().zip([(99_000, 100_000), (-99_000, 200_000)]));
+        let lists = Vec::from_iter(orders.map(|(name, order)| list("m", name, TRADED, 2, &[order])));
+        let ledger = case.play(lists.iter(), &case.drawn).ledger;
+        for (name, sale) in traders {
+            assert_eq!(ledger.backed(&id(name), epoch(TRADED), None), Some(sale.abs()), "{name}");
+        }
     }
 }

@@ -1,5 +1,6 @@
 //! Markets: their laws, refusals, proofs and storage.
 
+mod backing;
 mod laws;
 mod refusals;
 mod storage;
@@ -82,7 +83,11 @@ fn run(cluster: &mut Cluster, actions: impl IntoIterator<Item = Action>) {
 
 /// A cluster in epoch 0 with the market `m`.
 fn market(terms: MarketTerms, members: &[&str]) -> Cluster {
-    let mut cluster = Cluster::with_rules(4);
+    market_under(5, terms, members)
+}
+
+fn market_under(rules: u32, terms: MarketTerms, members: &[&str]) -> Cluster {
+    let mut cluster = Cluster::with_rules(rules);
     let assets = members.iter().map(|name| line(&format!("rule {name}")));
     run(
         &mut cluster,

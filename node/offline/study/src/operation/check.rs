@@ -63,7 +63,11 @@ pub(super) fn no_hypotheticals(community: &Community) -> Result<(), CommunityErr
             "battery",
             "a real battery is already in the meter values",
         ),
-        (terms.market.is_some(), "market", "a cluster runs no auction"),
+        (
+            terms.market.is_some(),
+            "market",
+            "a community's invoices can't include a market's trades",
+        ),
         (
             terms.trades.is_some(),
             "trades",

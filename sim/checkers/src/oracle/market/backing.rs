@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use crate::oracle::allocation::{Allocator, Community, Delivered, Mix, buyer, firm, round_div, seller};
-use crate::oracle::model::{Oracle, ROOT};
+use crate::oracle::model::{Oracle, ROOT, Rules};
 use crate::oracle::orders::{MarketTerms, Position};
 
 impl Oracle {
@@ -40,7 +40,7 @@ impl Oracle {
             let bounding = all.above(member).into_iter().filter(has_traded).chain([member]);
             let surpluses = bounding
                 .map(|asset| all.surplus(asset))
-                .chain([metered.surplus(member)]);
+                .chain((self.rules_of(community.epoch) < Rules::Five).then(|| metered.surplus(member)));
             let energy = surpluses
                 .map(|surplus| -sign * surplus)
                 .fold(fill.bought.abs(), i128::min)

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::oracle::allocation::Mix;
 use crate::oracle::entry::Action;
-use crate::oracle::model::{Oracle, ROOT, Seal, Statement};
+use crate::oracle::model::{Oracle, ROOT, Rules, Seal, Statement};
 use crate::oracle::orders::{Clearing, Filled, Market, MarketAction, MarketTerms, Placed};
 use crate::oracle::subject::{Applied, Subject};
 
@@ -46,6 +46,8 @@ pub struct SealedEpoch {
     pub epoch: u64,
     /// The entry that sealed it.
     pub block: u64,
+    /// Whether it follows rules 5 or later.
+    pub contracts_back_fills: bool,
     /// All its statements.
     pub statements: Vec<Statement>,
     /// Each member's imbalance, and its payment for that.
@@ -167,6 +169,7 @@ impl Results {
         Some(SealedEpoch {
             epoch,
             block: self.last_index,
+            contracts_back_fills: oracle.rules_of(epoch) >= Rules::Five,
             statements: self.statements.get(&epoch)?.clone(),
             imbalances: ledger.imbalances(epoch),
             contracts: contracts

@@ -142,8 +142,10 @@ impl Trader {
         let asset = |(id, upstream, _): (&str, &str, bool)| json!({"assetId": id, "balancerule": {"from": upstream, "to": upstream}});
         let assets = MEMBERS.into_iter().chain([(MARKET, STREET, false)]).map(asset);
         let members = MEMBERS.map(|(member, ..)| member);
+        // The last two can leave the shop a surplus to resell, and a firm one the roof a shortfall to buy.
+        let delivery = ["matched", "as_available", "firm"][(self.session.load.seed % 3) as usize];
         let contract = json!({
-            "contractId": "fair/ppa", "assetId": members[0], "partnerId": members[1], "direction": "to", "delivery": "matched",
+            "contractId": "fair/ppa", "assetId": members[0], "partnerId": members[1], "direction": "to", "delivery": delivery,
             "energy": 150, "price": 110_000, "valid_from": self.current_epoch(),
         });
         let steps = [

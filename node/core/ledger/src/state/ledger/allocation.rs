@@ -118,7 +118,9 @@ impl Ledger {
             Rules::One | Rules::Two => allocation::Rules::Two,
             Rules::Three | Rules::Four | Rules::Five => allocation::Rules::Three,
         };
-        let parts = parts.and_then(|parts| parts.under(rules).with_fills(fills));
+        let parts = parts
+            .and_then(|parts| parts.under(rules).with_fills(fills))
+            .map(|parts| parts.backed_by_contracts(self.contracts_back_fills(epoch)));
         allocation.parts = parts.map_err(|fault| Refusal::DealFailed {
             epoch,
             fault: fault.to_string(),

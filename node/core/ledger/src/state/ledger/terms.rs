@@ -50,6 +50,12 @@ impl Ledger {
         self.in_force.of_epoch(epoch, sealed)
     }
 
+    /// Whether energy that contracts delivered backs fills in an epoch that is in memory or cached.
+    #[doc(hidden)]
+    pub fn contracts_back_fills(&self, epoch: Epoch) -> bool {
+        self.rules_of(epoch) >= Rules::Five
+    }
+
     /// Checks that the rules in force support this kind of action. Others must not reach the log: an older build would halt.
     ///
     /// # Errors

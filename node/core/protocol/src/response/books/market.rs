@@ -196,7 +196,7 @@ pub struct MemberFill {
     pub certified: bool,
     /// Whether the member's epoch is sealed. Until then `backed` and the imbalance are null.
     pub sealed: bool,
-    /// The Wh of the fill that meter values back, by the newest seal.
+    /// The Wh of the fill that meter values and contracts back, by the newest seal.
     #[serde(deserialize_with = "Option::deserialize")]
     pub backed: Option<i64>,
     /// The rest of the fill, in Wh.

@@ -248,13 +248,14 @@ impl AllocationCache {
         }
         values.made = vec![Flow::default(); columns.assets.len()];
         values.used = values.made.clone();
-        let rules = match rules {
+        let procedure = match rules {
             Rules::One | Rules::Two => allocation::Rules::Two,
             Rules::Three | Rules::Five => allocation::Rules::Three,
         };
         let mut parts = IncrementalAllocation::cached(&mut self.components, terms, &values)
-            .and_then(|parts| parts.under(rules).with_fills(fills))
-            .map_err(|fault| format!("the allocation of epoch {epoch} failed: {fault}"))?;
+            .and_then(|parts| parts.under(procedure).with_fills(fills))
+            .map_err(|fault| format!("the allocation of epoch {epoch} failed: {fault}"))?
+            .backed_by_contracts(rules >= Rules::Five);
         for (asset, account) in accounts.into_iter().flat_map(Accounts::iter) {
             if let Some(place) = columns.places.get(asset) {
                 let [made, used] = account.values(asset);
