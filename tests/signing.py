@@ -73,6 +73,7 @@ ACTIONS = {
     41: "market:str",
     42: "market:str assets:str*",
     43: "lists:order_list*",
+    44: "market:str assets:str*",
     45: "totals:settlement* flows:str?*",
 }
 

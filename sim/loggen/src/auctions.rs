@@ -120,6 +120,7 @@ impl Parties {
                 self.send(change);
             }
             2 => self.log.resend(),
+            3 => self.suspension(),
             _ => {}
         }
         let (cluster, rng) = (&mut self.log.cluster, &mut self.log.rng);
@@ -136,6 +137,20 @@ impl Parties {
         let count = self.log.rng.pick(&[1, 1, 1, 1, 2, 3]);
         let lists = (0..count).map(|_| self.order_list()).collect();
         self.send(Action::SetOrders { lists });
+    }
+
+    /// Suspends a member, which then orders, and usually admits it again.
+    fn suspension(&mut self) {
+        let list = self.order_list();
+        let (market, assets) = (list.market.clone(), vec![list.asset.clone()]);
+        self.send(Action::SuspendMembers {
+            market: market.clone(),
+            assets: assets.clone(),
+        });
+        self.send(Action::SetOrders { lists: vec![list] });
+        if self.log.rng.chance(70) {
+            self.send(Action::AdmitMembers { market, assets });
+        }
     }
 
     /// A list whose bids are below its offers, or one with a single defect.

@@ -75,7 +75,7 @@ pub const PRICE_RULE: &str = r#"{"type":"string","enum":["range","last-pair"]}"#
 pub const FRACTION: &str = r#"{"type":"number","minimum":0,"maximum":1}"#;
 /// The `gate` of `market.open`.
 pub const GATE: &str = r#"{"type":"number","minimum":0}"#;
-/// The `assets` of `market.admit`.
+/// The `assets` of `market.admit` and `market.suspend`.
 pub const ASSETS: &str = r#"{"type":"array","items":{"type":"string"},"minItems":1}"#;
 /// The `mol` of `meritorder.set`.
 pub const MERIT_ORDER: &str = r#"{"type":"array","items":{"oneOf":[{"type":"string"},{"type":"object","required":["contractId"],"properties":{"contractId":{"type":"string"}}}]}}"#;

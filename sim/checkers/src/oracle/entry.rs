@@ -622,6 +622,7 @@ impl Reader<'_> {
             41 => Action::Market(MarketAction::SetTerms(self.name()?, None)),
             42 => Action::Market(MarketAction::Admit(self.name()?, self.list(Self::name)?)),
             43 => Action::Market(MarketAction::SetOrders(self.list(Self::order_list)?)),
+            44 => Action::Market(MarketAction::Suspend(self.name()?, self.list(Self::name)?)),
             _ => return None,
         })
     }

@@ -113,6 +113,8 @@ pub enum MarketAction {
     SetTerms(String, Option<MarketTerms>),
     /// Admits assets to a market.
     Admit(String, Vec<String>),
+    /// Suspends members of a market.
+    Suspend(String, Vec<String>),
     /// Replaces lists of orders.
     SetOrders(Vec<Placed>),
 }
@@ -199,6 +201,7 @@ pub(crate) struct Market {
     pub(crate) terms: ByEpoch<Option<MarketTerms>>,
     /// In order of admission.
     pub(crate) members: Vec<String>,
+    pub(crate) suspended: Vec<String>,
 }
 
 impl Default for Market {
@@ -206,6 +209,7 @@ impl Default for Market {
         Market {
             terms: ByEpoch::always(None),
             members: Vec::new(),
+            suspended: Vec::new(),
         }
     }
 }

@@ -63,7 +63,7 @@ fn the_ledger_agrees_with_the_oracle_and_keeps_the_laws() {
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));
     let refusals = "asset_exists invalid_terms unknown_market market_asset not_admitted market_closed gate_closed beyond_horizon \
-        invalid_orders order_limit self_crossing stale_revision other_market community_billed contract_above";
+        invalid_orders order_limit self_crossing stale_revision member_suspended other_market community_billed contract_above";
     let states = [
         "nested fills",
         "a fill beside a contract",

@@ -291,6 +291,7 @@ impl Ledger {
             Action::OpenMarket { market, terms } => self.set_market(work, market, Some(*terms)),
             Action::CloseMarket { market } => self.set_market(work, market, None),
             Action::AdmitMembers { market, assets } => self.admit_members(work, market, assets),
+            Action::SuspendMembers { market, assets } => self.suspend_members(work, market, assets),
             Action::SetOrders { lists } => self.set_orders(work, lists, &envelope.signature),
             Action::ProposeContract {
                 terms,

@@ -101,6 +101,7 @@ impl Ledger {
             self.markets.encode(&mut behind);
         }
         if version > BEFORE_RULES_5 {
+            self.markets.suspended.encode(&mut behind);
             self.marked.encode(&mut behind);
         }
         Captured {
@@ -238,6 +239,7 @@ fn decode(version: u8, from: &mut Decoder<'_>, visit: BookVisitor<'_>) -> Result
         *ledger.markets = Canonical::decode(from)?;
     }
     if version > BEFORE_RULES_5 {
+        ledger.markets.suspended = Canonical::decode(from)?;
         *ledger.marked = Canonical::decode(from)?;
         if ledger.marked.keys().any(|(meter, _)| *meter >= bounds.assets) {
             return Err(inconsistent("marked epochs"));

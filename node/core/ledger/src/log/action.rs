@@ -238,6 +238,8 @@ pub enum Action {
     AdmitMembers { market: AssetId, assets: Vec<AssetId> },
     /// Under rules 4: atomically replaces members' orders.
     SetOrders { lists: Vec<OrderList> },
+    /// Under rules 5: refuses these members' new orders until they are admitted again.
+    SuspendMembers { market: AssetId, assets: Vec<AssetId> },
 }
 
 /// The entry version of asset and contract batches. A node must not propose one until all members read that version.
@@ -365,5 +367,6 @@ canonical_enum!(Action {
     41 => CloseMarket { market },
     42 => AdmitMembers { market, assets },
     43 => SetOrders { lists },
+    44 => SuspendMembers { market, assets },
     45 => SetMarkedTotals { totals, flows },
 });

@@ -64,6 +64,7 @@ impl Action {
             | Action::CloseMarket { .. }
             | Action::AdmitMembers { .. }
             | Action::SetOrders { .. } => (LIMITS_VERSION, 4, false),
+            Action::SuspendMembers { .. } => (RULES_5_VERSION, 5, false),
         };
         Properties {
             version,

@@ -71,6 +71,10 @@ pub enum MarketRefusal {
         "in epoch {epoch}, an asset above `{asset}` has a contract that isn't firm and would take its energy first; trade with that asset, or end the contract"
     )]
     ContractAbove { asset: AssetId, epoch: Epoch },
+    #[error(
+        "`{asset}` is suspended from `{market}`, and can only cancel orders until the market's operator calls `market.admit`"
+    )]
+    Suspended { market: AssetId, asset: AssetId },
 }
 
 canonical_enum!(MarketRefusal {
@@ -95,6 +99,7 @@ canonical_enum!(MarketRefusal {
     18 => OtherMarket { market, epoch },
     19 => CommunityBilled { asset },
     20 => ContractAbove { asset, epoch },
+    21 => Suspended { market, asset },
 });
 
 impl MarketRefusal {
@@ -120,6 +125,7 @@ impl MarketRefusal {
             Self::OtherMarket { .. } => "other_market",
             Self::CommunityBilled { .. } => "community_billed",
             Self::ContractAbove { .. } => "contract_above",
+            Self::Suspended { .. } => "member_suspended",
         }
     }
 

@@ -22,6 +22,13 @@ impl Ledger {
         self.markets.all.get(id).map(|market| &**market)
     }
 
+    /// Whether a market has suspended a member.
+    #[doc(hidden)]
+    pub fn is_suspended(&self, market: &AssetId, asset: &AssetId) -> bool {
+        let suspended = &self.markets.suspended;
+        !suspended.is_empty() && suspended.contains(&(market.clone(), asset.clone()))
+    }
+
     /// The earliest gate of an uncleared book. From then on, a tick clears it.
     pub fn next_gate(&self) -> Option<Timestamp> {
         self.markets.gates.first().map(|(gate, _, _)| *gate)

@@ -126,12 +126,24 @@ pub(crate) struct Markets {
     pub(crate) books: BTreeMap<Epoch, BTreeMap<AssetId, Arc<OpenBook>>>,
     /// The books in the order in which they clear.
     pub(crate) gates: BTreeSet<(Timestamp, AssetId, Epoch)>,
+    /// Pairs of a market and a suspended member. Snapshots store them with the data of rules 5.
+    pub(crate) suspended: BTreeSet<(AssetId, AssetId)>,
 }
 
 impl Markets {
     pub(crate) fn known(&self, id: &AssetId) -> Result<&Market, MarketRefusal> {
         let market = self.all.get(id).map(Arc::as_ref);
         market.ok_or_else(|| MarketRefusal::UnknownMarket { market: id.clone() })
+    }
+
+    pub(crate) fn check_member(&self, market: &AssetId, asset: &AssetId) -> Result<(), MarketRefusal> {
+        match self.known(market)?.is_member(asset) {
+            true => Ok(()),
+            false => Err(MarketRefusal::NotAdmitted {
+                market: market.clone(),
+                asset: asset.clone(),
+            }),
+        }
     }
 
     /// A market, which is created if there is none.
@@ -208,7 +220,7 @@ impl Canonical for Markets {
         let mut markets = Markets {
             all: Canonical::decode(from)?,
             books: Canonical::decode(from)?,
-            gates: BTreeSet::new(),
+            ..Markets::default()
         };
         for (epoch, books) in &markets.books {
             for (id, book) in books {

@@ -125,6 +125,52 @@ fn changes_apply_beyond_the_horizon() {
 }
 
 #[test]
+fn a_market_without_members_changes_from_the_next_epoch() {
+    for (rules, first) in [(4, 5), (5, 1)] {
+        let cluster = &mut market_under(rules, TERMS, &[]);
+        for action in [
+            open("m", MarketTerms { k: 0, ..TERMS }),
+            Action::CloseMarket { market: id("m") },
+        ] {
+            assert!(
+                matches!(cluster.act(action), Outcome::Market { valid_from, .. } if valid_from == epoch(first))
+            );
+        }
+    }
+}
+
+#[test]
+fn a_suspended_member_can_only_cancel_and_its_orders_still_clear() {
+    let cluster = &mut market_under(4, TERMS, &["s", "b"]);
+    let suspend = |market: &str, assets: &[&str]| Action::SuspendMembers {
+        market: id(market),
+        assets: assets.iter().copied().map(id).collect(),
+    };
+    let order = |market, asset, at| set([list(market, asset, at, 5, &[(-1, 0)])]);
+    run(cluster, [pair(3), pair(4), open("n", TERMS), admit("n", &["s"])]);
+    assert_eq!(code(cluster, suspend("m", &["s"])), "rules_too_old");
+    cluster.adopt(5);
+    for (action, expected) in [
+        (suspend("x", &[]), "unknown_market"),
+        (suspend("m", &["b", "x"]), "not_admitted"),
+        (suspend("m", &["s", "s"]), "ok"),
+        (admit("m", &["s", "x"]), "unknown_asset"),
+        (order("m", "s", 3), "member_suspended"),
+        (order("m", "b", 2), "ok"),
+        (order("n", "s", 2), "ok"),
+        (set([list("m", "s", 4, 2, &[])]), "ok"),
+    ] {
+        assert_eq!(code(cluster, action.clone()), expected, "{action:?}");
+    }
+    tick(cluster, GATE);
+    run(cluster, [admit("m", &["s"]), order("m", "s", 4)]);
+    let market = cluster.ledger.market(&id("m")).expect("open");
+    assert_eq!(market.clearings()[&epoch(3)].volume, 1_000);
+    assert_eq!(market.members(), [id("s"), id("b")]);
+    storage::replay(cluster);
+}
+
+#[test]
 fn an_epoch_of_rules_2_is_not_traded() {
     let cluster = &mut Cluster::with_rules(2);
     run(cluster, ["total s 3 -5, b 3 5", "epoch 3"].map(line));

@@ -60,12 +60,21 @@ pub fn close(input: &Input) -> Result<Action, InputError> {
 
 /// The action of `market.admit`.
 pub fn admit(input: &Input) -> Result<Action, InputError> {
+    market_and_assets(input).map(|(market, assets)| Action::AdmitMembers { market, assets })
+}
+
+/// The action of `market.suspend`.
+pub fn suspend(input: &Input) -> Result<Action, InputError> {
+    market_and_assets(input).map(|(market, assets)| Action::SuspendMembers { market, assets })
+}
+
+fn market_and_assets(input: &Input) -> Result<(AssetId, Vec<AssetId>), InputError> {
     const ASSETS: &str = r#"a list of at least one asset id, such as ["roof"]"#;
     let market = input.params.required("marketId", parse::asset)?;
     let assets = input.params.required("assets", list(ASSETS, parse::asset))?;
     match assets.is_empty() {
         true => Err(input.params.invalid("assets", ASSETS)),
-        false => Ok(Action::AdmitMembers { market, assets }),
+        false => Ok((market, assets)),
     }
 }
 

@@ -62,6 +62,7 @@ pub(crate) fn find(name: &str) -> Option<ToAction> {
         request::market::Open::NAME => market::open,
         request::market::SetOrders::NAME => market::one_list,
         request::market::SetOrdersMany::NAME => market::many_lists,
+        request::market::Suspend::NAME => market::suspend,
         request::meritorder::Set::NAME => meritorder::set,
         request::metering::Exchange::NAME => metering::exchange,
         request::metering::SetDirection::NAME => metering::set_direction,

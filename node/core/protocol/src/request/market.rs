@@ -95,7 +95,7 @@ request! {
 }
 
 request! {
-    /// Creates a market and its asset, or replaces all its terms for the epochs beyond its horizon.
+    /// Creates a market and its asset, or replaces all its terms for the epochs beyond its horizon; without members, from the next epoch.
     Open = "market.open" [Write] -> write::Written;
     required {
         market_id: String = MARKET,
@@ -123,11 +123,20 @@ request! {
 }
 
 request! {
-    /// Admits existing assets as members, in this order, all or none.
+    /// Admits existing assets as members, in this order, all or none. It also ends their suspension.
     Admit = "market.admit" [Write] -> write::AcceptedItems;
     required {
         market_id: String = MARKET,
         assets: Vec<String> = ("assets", ASSETS, "the new members"),
+    }
+}
+
+request! {
+    /// Refuses these members' new orders until market.admit. Their existing orders still bind, unless they cancel them before the gate.
+    Suspend = "market.suspend" [Write] -> write::AcceptedItems;
+    required {
+        market_id: String = MARKET,
+        assets: Vec<String> = ("assets", ASSETS, "the members to suspend"),
     }
 }
 
@@ -158,6 +167,7 @@ request! {
         market_id: String = MARKET,
     }
     optional {
+        suspended: bool = ("suspended", FLAG, "only the suspended members, or if false only the others"),
         limit: usize = LIMIT,
         offset: usize = OFFSET,
     }

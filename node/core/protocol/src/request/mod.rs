@@ -38,7 +38,7 @@ catalog! {
     contract: Add, Propose, AddMany, Get, List, Confirm, Suspend, Activate, Cancel;
     demometer: Populate24h;
     envelope: Submit;
-    market: Book, Clearings, Clearing, Fills, SetOrders, SetOrdersMany, Orders, Open, Close, Admit, Get, List, Members;
+    market: Book, Clearings, Clearing, Fills, SetOrders, SetOrdersMany, Orders, Open, Close, Admit, Suspend, Get, List, Members;
     meritorder: Get, Set;
     metering: UpdateReading, Exchange, SetDirection, LastReading, Assets;
     settlement: Retrieve;

@@ -45,6 +45,7 @@ impl Oracle {
         let result = match action {
             MarketAction::SetTerms(market, terms) => self.set_terms(market, terms.as_ref()),
             MarketAction::Admit(market, assets) => self.admit(market, assets),
+            MarketAction::Suspend(market, assets) => self.suspend(market, assets),
             MarketAction::SetOrders(lists) => self.set_orders(lists, signature, parties),
         };
         result.unwrap_or_else(Answer::Refused)
@@ -58,14 +59,16 @@ impl Oracle {
         refuse_if(!terms.is_none_or(are_valid), "invalid_terms")?;
         self.name(id);
         let current = self.clock.0 / self.clock.1;
-        let dated = &mut self.markets.entry(id.to_owned()).or_default().terms;
+        let market = self.markets.entry(id.to_owned()).or_default();
+        let waits = self.in_force < Rules::Five || !market.members.is_empty();
+        let dated = &mut market.terms;
         let horizon = |terms: &Option<MarketTerms>| current + terms.as_ref().map_or(0, |terms| terms.horizon);
         let farthest = dated
             .values()
             .map(|(_, terms)| horizon(terms))
             .fold(current, u64::max);
         let last = (current..=farthest).rfind(|epoch| *epoch <= horizon(dated.at(*epoch)));
-        let valid_from = last.unwrap_or(current) + 1;
+        let valid_from = last.filter(|_| waits).unwrap_or(current) + 1;
         dated.set(valid_from, terms.cloned());
         Ok(Answer::From(valid_from))
     }
@@ -81,7 +84,18 @@ impl Oracle {
             }
         }
         refuse_if(market.members.len() > 100_000, "market_full")?;
+        market.suspended.retain(|member| !assets.contains(member));
         self.markets.insert(id.to_owned(), market);
+        Ok(Answer::Done)
+    }
+
+    fn suspend(&mut self, id: &str, assets: &[String]) -> Result<Answer, Refused> {
+        let market = self.markets.get_mut(id).ok_or("unknown_market")?;
+        refuse_if(
+            assets.iter().any(|asset| !market.members.contains(asset)),
+            "not_admitted",
+        )?;
+        market.suspended.extend_from_slice(assets);
         Ok(Answer::Done)
     }
 
@@ -158,6 +172,10 @@ impl Oracle {
             return Ok(());
         }
         let (asset, epoch) = (&list.asset, list.epoch);
+        refuse_if(
+            self.markets[&list.market].suspended.contains(asset),
+            "member_suspended",
+        )?;
         let mut elsewhere = self
             .markets
             .keys()

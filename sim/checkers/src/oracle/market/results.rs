@@ -110,6 +110,7 @@ impl Results {
                 let market = self.markets.entry(id.clone()).or_default();
                 market.members.extend_from_slice(assets);
             }
+            MarketAction::Suspend(..) => {}
             MarketAction::SetOrders(lists) => {
                 for placed in lists.iter().cloned() {
                     let market = self.markets.get(&placed.market);

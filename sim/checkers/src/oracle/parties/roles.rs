@@ -85,9 +85,11 @@ impl View<'_> {
                 on("operator", &terms.asset)
             }
             Action::AddContract { terms, .. } => both(terms),
-            Action::Market(MarketAction::SetTerms(market, _) | MarketAction::Admit(market, _)) => {
-                on("operator", market)
-            }
+            Action::Market(
+                MarketAction::SetTerms(market, _)
+                | MarketAction::Admit(market, _)
+                | MarketAction::Suspend(market, _),
+            ) => on("operator", market),
             Action::Market(MarketAction::SetOrders(lists)) => {
                 check_lists(lists, |list, _| on("operator", &list.asset))
             }

@@ -56,7 +56,8 @@ impl Ledger {
             | Action::Record { asset, .. } => operates(asset),
             Action::OpenMarket { market, .. }
             | Action::CloseMarket { market }
-            | Action::AdmitMembers { market, .. } => operates(market),
+            | Action::AdmitMembers { market, .. }
+            | Action::SuspendMembers { market, .. } => operates(market),
             Action::SetOrders { lists } => (0..).zip(lists).try_for_each(|(position, list)| {
                 operates(&list.asset).map_err(|why| why.of_list(position, lists.len()))
             }),

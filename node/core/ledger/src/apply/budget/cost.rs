@@ -257,6 +257,7 @@ impl<'a> Tally<'a> {
             Action::SetMeterDirection { .. }
             | Action::ExchangeMeter { .. }
             | Action::CloseMarket { .. }
+            | Action::SuspendMembers { .. }
             | Action::Withdraw { .. }
             | Action::Cosign { .. }
             | Action::Endorse { .. }

@@ -54,12 +54,7 @@ impl Ledger {
         earlier: &mut Earlier<'a>,
     ) -> Result<(MarketTerms, Timestamp), MarketRefusal> {
         let (market, asset, epoch) = (&list.market, &list.asset, list.epoch);
-        if !self.markets.known(market)?.is_member(asset) {
-            return Err(MarketRefusal::NotAdmitted {
-                market: market.clone(),
-                asset: asset.clone(),
-            });
-        }
+        self.markets.check_member(market, asset)?;
         let (terms, gate_at) = self.check_open(market, epoch)?;
         if !earlier.assets.insert((asset, epoch)) {
             return Err(MarketRefusal::RepeatedList {
@@ -74,6 +69,12 @@ impl Ledger {
             return Err(MarketRefusal::StaleRevision { revision });
         }
         if !list.orders.is_empty() {
+            if self.is_suspended(market, asset) {
+                return Err(MarketRefusal::Suspended {
+                    market: market.clone(),
+                    asset: asset.clone(),
+                });
+            }
             self.check_other_markets(list)?;
             self.check_above(asset, epoch)?;
         }

@@ -1,4 +1,4 @@
-//! Opens and closes markets, admits members, and keeps a market's asset out of every other role.
+//! Opens and closes markets, admits and suspends members, and keeps a market's asset out of every other role.
 
 use crate::apply::batch::accepted;
 use crate::base::units::Epoch;
@@ -9,6 +9,7 @@ use crate::log::refusal::Refusal;
 use crate::market::{MAX_MEMBERS, MarketRefusal, MarketTerms};
 use crate::model::asset::{AssetId, ROOT};
 use crate::state::ledger::{ApplyContext, Ledger};
+use crate::state::rules_version::Rules;
 use std::collections::BTreeSet;
 
 impl Ledger {
@@ -20,6 +21,7 @@ impl Ledger {
         terms: Option<MarketTerms>,
     ) -> Result<Outcome, Refusal> {
         let last_open = match self.markets.known(id) {
+            Ok(market) if market.members.is_empty() && self.in_force.rules >= Rules::Five => None,
             Ok(market) => market.within_horizon(self.epoch_now().get()).last(),
             Err(unknown) if terms.is_none() => return Err(unknown.into()),
             Err(_) if self.asset(id).is_some() => {
@@ -67,6 +69,9 @@ impl Ledger {
         if market.members.len() + assets.len() > MAX_MEMBERS {
             return Err(MarketRefusal::TooManyMembers {}.into());
         }
+        for asset in listed {
+            self.markets.suspended.remove(&(id.clone(), asset.clone()));
+        }
         let market = self.markets.entry(id);
         let ranks = market.members.len() as u64..;
         market.ranks.extend(assets.iter().cloned().zip(ranks));
@@ -75,6 +80,21 @@ impl Ledger {
             market: id.clone(),
             assets,
         });
+        Ok(accepted(work, listed.len()))
+    }
+
+    pub(crate) fn suspend_members(
+        &mut self,
+        work: &ApplyContext,
+        id: &AssetId,
+        listed: &[AssetId],
+    ) -> Result<Outcome, Refusal> {
+        self.markets.known(id)?;
+        listed
+            .iter()
+            .try_for_each(|asset| self.markets.check_member(id, asset))?;
+        let pairs = listed.iter().map(|asset| (id.clone(), asset.clone()));
+        self.markets.suspended.extend(pairs);
         Ok(accepted(work, listed.len()))
     }
 

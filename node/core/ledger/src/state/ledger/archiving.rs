@@ -321,6 +321,7 @@ impl Ledger {
             | Action::SetLimits { .. }
             | Action::OpenMarket { .. }
             | Action::CloseMarket { .. }
+            | Action::SuspendMembers { .. }
             | Action::AdmitMembers { .. }
             | Action::Withdraw { .. }
             | Action::Endorse { .. }

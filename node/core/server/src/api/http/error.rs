@@ -446,7 +446,7 @@ fn refused(refusal: &Refusal) -> StatusCode {
 fn market_field(refusal: &MarketRefusal) -> Option<&str> {
     match refusal {
         MarketRefusal::UnknownMarket { .. } | MarketRefusal::AssetExists { .. } => Some("marketId"),
-        MarketRefusal::NotAdmitted { .. } => Some("assetId"),
+        MarketRefusal::NotAdmitted { .. } | MarketRefusal::Suspended { .. } => Some("assetId"),
         MarketRefusal::MarketClosed { .. }
         | MarketRefusal::GateClosed { .. }
         | MarketRefusal::BeyondHorizon { .. } => Some("epoch"),

@@ -72,7 +72,7 @@ pub(super) fn good(action: &str) -> Value {
         "market.open" => super::market::terms("m"),
         "market.list" => json!({}),
         "market.close" | "market.get" | "market.members" | "market.clearings" => json!({ "marketId": "m" }),
-        "market.admit" => json!({ "marketId": "m", "assets": ["a"] }),
+        "market.admit" | "market.suspend" => json!({ "marketId": "m", "assets": ["a"] }),
         "market.book" | "market.clearing" => json!({ "marketId": "m", "epoch": 1 }),
         "market.fills" => json!({ "marketId": "m", "assetId": "a" }),
         "market.orders" => json!({ "marketId": "m", "assetId": "a", "epoch": 1 }),

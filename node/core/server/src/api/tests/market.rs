@@ -304,3 +304,27 @@ fn an_order_warns_of_a_contract_that_is_served_first() {
         ["null", "null"]
     );
 }
+
+#[test]
+fn a_suspended_member_is_listed_and_refused_until_it_is_admitted_again() {
+    let (client, member) = (market(), json!({ "marketId": "m", "assets": ["s"] }));
+    let members = |suspended: bool| {
+        check(
+            &client,
+            "market.members",
+            json!({ "marketId": "m", "suspended": suspended }),
+        )
+    };
+    let offer = list("s", 1, &[("offer", 5, 1)]);
+    check(&client, "market.suspend", member.clone());
+    assert_eq!([true, false].map(members), [json!(["s"]), json!(["b"])]);
+    is_error(
+        &client.post("market.setOrders", &offer),
+        409,
+        "member_suspended",
+        Some("assetId"),
+    );
+    check(&client, "market.admit", member);
+    assert_eq!(members(true), json!([]));
+    check(&client, "market.setOrders", offer);
+}

@@ -225,6 +225,11 @@ pub fn summary(action: &Action) -> String {
             quoted(assets.iter()),
             quoted_id(market)
         ),
+        Action::SuspendMembers { market, assets } => format!(
+            "Suspend {} from the market {}",
+            quoted(assets.iter()),
+            quoted_id(market)
+        ),
         Action::SetOrders { lists } => format!(
             "Replace the orders of {}",
             quoted(lists.iter().map(|list| &list.asset))

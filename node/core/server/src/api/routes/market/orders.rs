@@ -28,6 +28,7 @@ const REFUSALS: &[&str] = &[
     "order_limit",
     "self_crossing",
     "stale_revision",
+    "member_suspended",
     "other_market",
     "community_billed",
     "contract_above",

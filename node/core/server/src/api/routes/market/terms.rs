@@ -1,8 +1,8 @@
-//! Opening and closing markets, admitting members, and reading terms and gates.
+//! Opening and closing markets, admitting and suspending members, and reading terms and gates.
 
 use ledger::state::markets::Market;
 use ledger::{AssetId, Epoch, Ledger, Timestamp};
-use protocol::actions::market::{MILLION, admit, close, open};
+use protocol::actions::market::{MILLION, admit, close, open, suspend};
 use protocol::request;
 use protocol::response::books::market::{MarketDescription, OpenEpoch, Terms};
 
@@ -13,30 +13,33 @@ use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route};
 use crate::api::reader::Part;
 use crate::api::wire::outcome;
 
-pub(crate) const ROUTES: &[Route] = &[
-    Route::new::<request::market::Open>(|request| Box::pin(outcome::write(request, open))).refusals(&[
-        "asset_exists",
-        "invalid_terms",
-        "rules_too_old",
-    ]),
-    Route::new::<request::market::Close>(|request| Box::pin(outcome::write(request, close)))
-        .refusals(&["unknown_market", "rules_too_old"]),
-    Route::new::<request::market::Admit>(|request| Box::pin(outcome::write(request, admit))).refusals(&[
-        "unknown_market",
-        "unknown_asset",
-        "root_is_no_party",
-        "market_asset",
-        "market_full",
-        "rules_too_old",
-    ]),
-    Route::new::<request::market::Get>(|request| Box::pin(get(request)))
-        .scope(ReadScope::KnownKey)
-        .refusals(&["unknown_market"]),
-    Route::new::<request::market::List>(|request| Box::pin(markets(request))).scope(ReadScope::KnownKey),
-    Route::new::<request::market::Members>(|request| Box::pin(members(request)))
-        .scope(ReadScope::Filtered)
-        .refusals(&["unknown_market"]),
-];
+pub(crate) const ROUTES: &[Route] =
+    &[
+        Route::new::<request::market::Open>(|request| Box::pin(outcome::write(request, open))).refusals(&[
+            "asset_exists",
+            "invalid_terms",
+            "rules_too_old",
+        ]),
+        Route::new::<request::market::Close>(|request| Box::pin(outcome::write(request, close)))
+            .refusals(&["unknown_market", "rules_too_old"]),
+        Route::new::<request::market::Admit>(|request| Box::pin(outcome::write(request, admit))).refusals(&[
+            "unknown_market",
+            "unknown_asset",
+            "root_is_no_party",
+            "market_asset",
+            "market_full",
+            "rules_too_old",
+        ]),
+        Route::new::<request::market::Suspend>(|request| Box::pin(outcome::write(request, suspend)))
+            .refusals(&["unknown_market", "not_admitted", "rules_too_old"]),
+        Route::new::<request::market::Get>(|request| Box::pin(get(request)))
+            .scope(ReadScope::KnownKey)
+            .refusals(&["unknown_market"]),
+        Route::new::<request::market::List>(|request| Box::pin(markets(request))).scope(ReadScope::KnownKey),
+        Route::new::<request::market::Members>(|request| Box::pin(members(request)))
+            .scope(ReadScope::Filtered)
+            .refusals(&["unknown_market"]),
+    ];
 
 fn terms_in(market: &Market, epoch: u64) -> Option<Terms> {
     let (valid_from, terms) = market
@@ -112,10 +115,13 @@ async fn markets(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 
 async fn members(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let id = request.params.required("marketId", parse::asset)?;
+    let suspended = request.params.optional("suspended", parse::flag)?;
     let page = Page::from_params(&request.params)?;
     let ledger = request.ledger();
     let readable = request.reader.readable(&ledger, Part::Whole);
     let members = require_market(&ledger, &id)?.members().iter();
+    let members =
+        members.filter(|member| suspended.is_none_or(|wanted| ledger.is_suspended(&id, member) == wanted));
     let (members, next) = page.take(members.filter(|member| readable.has(&id) || readable.has(member)));
     Ok(ApiResponse::json(members).with_next(next))
 }

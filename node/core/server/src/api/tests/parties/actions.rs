@@ -360,6 +360,13 @@ fn markets() -> Vec<(Action, Expected)> {
             },
             BY_ITS_OPERATOR,
         ),
+        (
+            Action::SuspendMembers {
+                market: market.clone(),
+                assets: vec![id("coop/roof")],
+            },
+            BY_ITS_OPERATOR,
+        ),
         (Action::AdmitMembers { market, assets }, BY_ITS_OPERATOR),
         (market::order("coop/roof", "offer", 5), BY_OPERATOR),
     ]

@@ -59,6 +59,7 @@ const WRITES: &[&str] = &[
     "market.open",
     "market.close",
     "market.admit",
+    "market.suspend",
     "market.setOrders",
     "market.setOrdersMany",
 ];
