@@ -121,6 +121,7 @@ impl Parties {
             }
             2 => self.log.resend(),
             3 => self.suspension(),
+            4 | 5 => self.change_above(),
             _ => {}
         }
         let (cluster, rng) = (&mut self.log.cluster, &mut self.log.rng);
@@ -137,6 +138,22 @@ impl Parties {
         let count = self.log.rng.pick(&[1, 1, 1, 1, 2, 3]);
         let lists = (0..count).map(|_| self.order_list()).collect();
         self.send(Action::SetOrders { lists });
+    }
+
+    /// An operator changes rules or contracts while others have orders. They sometimes consent.
+    fn change_above(&mut self) {
+        let change = match self.log.rng.below(4) {
+            0 => {
+                let proposal = self.proposal();
+                self.submit(proposal);
+                self.confirmation()
+            }
+            _ => self.backdated(),
+        };
+        self.submit(change);
+        for _ in 0..self.log.rng.below(3) {
+            self.cosign();
+        }
     }
 
     /// Suspends a member, which then orders, and usually admits it again.

@@ -398,7 +398,7 @@ impl Parties {
     }
 
     /// Signs an action that is or was pending, or withdraws a signature of it.
-    fn cosign(&mut self) {
+    pub(crate) fn cosign(&mut self) {
         let (ledger, rng) = (&self.log.cluster.ledger, &mut self.log.rng);
         let pending = |action: &Action| ledger.access().pending(&action.digest(), ledger.now());
         let include_closed = rng.chance(10);
@@ -429,7 +429,7 @@ impl Parties {
         }
     }
 
-    fn proposal(&mut self) -> Action {
+    pub(crate) fn proposal(&mut self) -> Action {
         let rng = &mut self.log.rng;
         let mut contract = self.log.generator.new_contract(rng);
         contract.terms.valid_from = rng.maybe(60, |rng| epoch(6 + rng.below(4)));
@@ -445,7 +445,7 @@ impl Parties {
     }
 
     /// Generates a confirmation, usually of a proposed contract and with the correct digest of its terms.
-    fn confirmation(&mut self) -> Action {
+    pub(crate) fn confirmation(&mut self) -> Action {
         let (ledger, rng) = (&self.log.cluster.ledger, &mut self.log.rng);
         let any_status = rng.chance(10);
         let all = ledger.assets().flat_map(|asset| ledger.merit_order(&asset.id));

@@ -68,6 +68,7 @@ fn the_ledger_agrees_with_the_oracle_and_keeps_the_laws() {
         "nested fills",
         "a fill beside a contract",
         "a backed fill corrected",
+        "a change above a member's orders",
     ];
     for state in refusals.split(' ').chain(states) {
         assert!(seen.get(state) >= Some(&10), "few logs reach {state}: {seen:?}");

@@ -5,6 +5,7 @@ mod future;
 mod market;
 mod meters;
 mod one_sided;
+mod orders;
 
 use std::collections::BTreeMap;
 

@@ -51,11 +51,17 @@ impl View<'_> {
         let earlier = parties.signers(digest, self.oracle.clock.0);
         let signers: BTreeSet<Key> = earlier.iter().chain([signer]).copied().collect();
         let brought_forward = parties.is_deferred(action, self.oracle.clock.0) && !parties.is_gateway(signer);
+        let exposed = self.exposed(action, false);
         let allow = |author: &Key, action: Action, coverage: Option<&'static str>, deferral| {
+            let exposes = !parties.is_gateway(author)
+                && exposed
+                    .iter()
+                    .any(|(member, _)| !parties.operates(author, member));
             Ok(Decision::Execute(Box::new(Allowed {
                 reached: coverage
                     .into_iter()
                     .chain(self.coverage_label(author, &action))
+                    .chain(exposes.then_some("a change above a member's orders"))
                     .collect(),
                 action: self.resolve_last_priority(action),
                 deferral,

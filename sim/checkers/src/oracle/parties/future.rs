@@ -24,7 +24,7 @@ struct Change<'a> {
     only_first_rules: bool,
 }
 
-/// The sides that have not signed, of the protected contracts that an action's dated and undated items touch.
+/// The sides that have not signed, of the protected contracts that an action's dated and undated items touch, and the members that they expose.
 #[derive(Default)]
 pub(super) struct Touched {
     pub(super) by_dated: BTreeSet<String>,
@@ -340,6 +340,24 @@ impl<'a> View<'a> {
     }
 
     pub(super) fn touched(&self, author: &Key, action: &Action, signers: &BTreeSet<Key>) -> Touched {
+        let mut touched = self.touched_contracts(author, action, signers);
+        let mut keys = Vec::from_iter(signers.iter().chain([author]).copied());
+        if let Action::Confirm { contract, .. } = action {
+            keys.extend(self.parties.proposals.get(contract).map(|proposal| proposal.key));
+        }
+        let unsigned = |only_dated| {
+            let exposed = self.exposed(action, only_dated).into_iter();
+            exposed.filter(|(member, _)| !self.any_operates_all(&keys, &[member]))
+        };
+        touched.by_dated.extend(unsigned(true).map(|(member, _)| member));
+        for (member, epoch) in unsigned(false) {
+            touched.by_undated.insert(member);
+            touched.free_from = touched.free_from.max(Some(epoch + 1));
+        }
+        touched
+    }
+
+    fn touched_contracts(&self, author: &Key, action: &Action, signers: &BTreeSet<Key>) -> Touched {
         let (mut touched, next) = (Touched::default(), current_epoch(self.oracle) + 1);
         if self.oracle.in_force <= Rules::Two || signers.iter().any(|key| self.attests(key, action)) {
             return touched;

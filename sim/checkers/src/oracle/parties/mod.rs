@@ -2,12 +2,14 @@
 //!
 //! `state` holds keys, grants, proposals and pending actions. `roles` decides which actions a key may sign, `consent` who else must
 //! sign, and `decision` combines both. `past` compares allocations to check that the consent rules are sufficient. `future`,
-//! `new_contracts`, `allowances` and `records` implement the additions of rules 3, and `budgets` and `usage` those of rules 4.
+//! `new_contracts`, `allowances` and `records` implement the additions of rules 3, `budgets` and `usage` those of rules 4, and
+//! `exposure` that of rules 5.
 
 mod allowances;
 mod budgets;
 mod consent;
 mod decision;
+mod exposure;
 mod future;
 mod new_contracts;
 mod past;

@@ -2,13 +2,14 @@
 //!
 //! In a cluster that one party founded, admins and gateways may do everything alone, except that a gateway may take admin actions
 //! only in a development cluster. Every other key needs a role (`roles`), and for some actions the consent of others (`consent`).
-//! Rules 3 add consent for the future (`notice`) and bounds on contracts (`limits`).
+//! Rules 3 add consent for the future (`notice`) and bounds on contracts (`limits`), and rules 5 the consent of a market's members (`orders`).
 
 mod consent;
 mod counterparties;
 mod impact;
 mod limits;
 mod notice;
+mod orders;
 mod ranking;
 mod reach;
 mod roles;

@@ -1,6 +1,7 @@
 //! Consent for the future: during its notice period, a contract is safe from changes that its sides have not signed.
 
 use super::impact::Kind;
+use super::orders::Items;
 use crate::base::units::Epoch;
 use crate::crypto::key::PublicKey;
 use crate::log::action::Action;
@@ -10,19 +11,37 @@ use crate::model::role::Role;
 use crate::state::ledger::Ledger;
 use std::collections::BTreeSet;
 
-/// The parties of affected contracts whose operators have not signed.
+/// The parties of affected contracts, and the members with affected orders, whose operators have not signed.
 #[derive(Debug, Default)]
 pub(super) struct Protected {
     /// The assets without whose consent the action waits, because it has an explicit date.
     pub(super) required: BTreeSet<AssetId>,
     /// The assets without whose consent the action is deferred.
     pub(super) deferring: BTreeSet<AssetId>,
-    /// The epoch by which the contracts of `deferring` could have been ended.
+    /// The epoch by which the contracts of `deferring` could have been ended, and their orders delivered.
     pub(super) until: Option<Epoch>,
 }
 
 impl Ledger {
     pub(super) fn protected(
+        &self,
+        author: &PublicKey,
+        action: &Action,
+        signers: &BTreeSet<PublicKey>,
+    ) -> Protected {
+        let mut protected = self.protected_contracts(author, action, signers);
+        let exposed = |items| self.exposed_members(action, items, signers.iter().chain([author]));
+        protected
+            .required
+            .extend(exposed(Items::Dated).into_iter().map(|(member, _)| member));
+        for (member, until) in exposed(Items::All) {
+            protected.deferring.insert(member);
+            protected.until = protected.until.max(Some(until));
+        }
+        protected
+    }
+
+    fn protected_contracts(
         &self,
         author: &PublicKey,
         action: &Action,

@@ -1,0 +1,230 @@
+//! Finds the members whose orders or fills a change would put below a non-firm contract, which would take their energy first
+//! (docs/reference/rules.md, "Protected orders").
+
+use crate::base::units::Epoch;
+use crate::crypto::key::PublicKey;
+use crate::log::action::Action;
+use crate::model::asset::{AssetId, ROOT};
+use crate::model::balancing_rule::Rule;
+use crate::model::contract::{Change, ContractId, Delivery, Status};
+use crate::state::ledger::Ledger;
+use crate::state::rules_version::Rules;
+use std::cell::LazyCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+/// How far ahead orders are protected, in milliseconds: two days.
+const PROTECTED_MS: u64 = 2 * 24 * 60 * 60 * 1000;
+
+/// The epochs in which each asset is a side of a valid non-firm contract.
+type Sides = BTreeMap<AssetId, Vec<Range<u64>>>;
+
+/// The terms that an action would lay over the ledger's.
+#[derive(Default)]
+struct Overlay {
+    /// Each asset's new rules with their first epochs, in the action's order.
+    rules: BTreeMap<AssetId, Vec<(Epoch, Rule)>>,
+    sides: Sides,
+}
+
+/// Which items of an action count.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Items {
+    /// Those that name their first epoch.
+    Dated,
+    All,
+}
+
+fn add_sides(sides: &mut Sides, assets: [&AssetId; 2], epochs: &Range<u64>) {
+    for asset in assets {
+        let ranges = sides.entry(asset.clone()).or_default();
+        // A pool has thousands of contracts with the same validity.
+        if ranges.last() != Some(epochs) {
+            ranges.push(epochs.clone());
+        }
+    }
+}
+
+impl Ledger {
+    /// The members that these items expose and that none of the keys operates, each with the epoch after its last exposed one.
+    pub(super) fn exposed_members<'a>(
+        &self,
+        action: &Action,
+        items: Items,
+        keys: impl Iterator<Item = &'a PublicKey>,
+    ) -> Vec<(AssetId, Epoch)> {
+        if self.in_force.rules < Rules::Five || self.markets.all.is_empty() {
+            return Vec::new();
+        }
+        let mut overlay = Overlay::default();
+        self.add_change(&mut overlay, action, items);
+        action
+            .items()
+            .for_each(|item| self.add_change(&mut overlay, &item, items));
+        let mut keys: Vec<PublicKey> = keys.copied().collect();
+        if let Action::ConfirmContract { contract, .. } = action {
+            keys.extend(
+                self.access
+                    .agreement(contract)
+                    .map(|agreement| agreement.proposal.signer),
+            );
+        }
+
+        let existing = LazyCell::new(|| self.non_firm_sides());
+        let changed = overlay.rules.keys().chain(overlay.sides.keys());
+        let mut open = Vec::from_iter(changed.filter_map(|id| self.assets.handle(id.as_str())));
+        let (mut seen, mut exposed) = (BTreeSet::new(), Vec::new());
+        while let Some(asset) = open.pop() {
+            if !seen.insert(asset) {
+                continue;
+            }
+            open.extend(&self.assets.get(asset).downstream);
+            if self.one_operates(&keys, &[asset]) {
+                continue;
+            }
+            let member = self.assets.id(asset);
+            let last = self.committed_epochs(member).into_iter().rfind(|epoch| {
+                self.is_below_contract(member, *epoch, &existing, &overlay)
+                    && !self.is_below_contract(member, *epoch, &existing, &Overlay::default())
+            });
+            exposed.extend(last.map(|last| (member.clone(), Epoch::new(last.get() + 1).unwrap_or(last))));
+        }
+        exposed
+    }
+
+    /// The epochs that haven't begun, and end within two days.
+    fn protected_epochs(&self) -> Range<u64> {
+        let next = self.epoch_after(0).get();
+        next..next.max(self.now.get().saturating_add(PROTECTED_MS) / self.epoch_ms().unwrap_or(1))
+    }
+
+    /// The protected epochs in which an asset has orders or may have a fill. A cleared book may be archived, so it isn't read.
+    fn committed_epochs(&self, asset: &AssetId) -> BTreeSet<Epoch> {
+        if !self.markets().any(|(_, market)| market.is_member(asset)) {
+            return BTreeSet::new();
+        }
+        let protected = self.protected_epochs();
+        let books = self
+            .markets
+            .books
+            .range(self.epoch_after(0)..)
+            .map(|(epoch, _)| *epoch);
+        books
+            .take_while(|epoch| protected.contains(&epoch.get()))
+            .filter(|epoch| self.has_open_orders(asset, epoch.get()..epoch.get() + 1))
+            .chain(self.fill_epochs(asset, protected.clone()))
+            .collect()
+    }
+
+    fn non_firm_sides(&self) -> Sides {
+        let mut sides = Sides::new();
+        for record in self.contracts.records().iter().filter(|record| !record.is_firm()) {
+            for epochs in record.served_within(self.protected_epochs()) {
+                add_sides(
+                    &mut sides,
+                    record.sides().map(|side| self.assets.id(side)),
+                    &epochs,
+                );
+            }
+        }
+        sides
+    }
+
+    /// Whether `contract_above` would refuse the member. The overlay may have a cycle, because it isn't validated yet.
+    fn is_below_contract(&self, member: &AssetId, epoch: Epoch, existing: &Sides, overlay: &Overlay) -> bool {
+        let (mut open, mut above) = (vec![member.clone()], BTreeSet::new());
+        while let Some(asset) = open.pop() {
+            let mut new = overlay.rules.get(&asset).into_iter().flatten();
+            let rule = match new.rfind(|(first, _)| *first <= epoch) {
+                Some((_, rule)) => rule.clone(),
+                None => self.rule_in(&asset, epoch),
+            };
+            let upstreams = rule.from.into_iter().chain(rule.to);
+            open.extend(upstreams.filter(|upper| *upper != *ROOT && above.insert(upper.clone())));
+        }
+        let ranges = above
+            .iter()
+            .flat_map(|upper| [existing.get(upper), overlay.sides.get(upper)]);
+        ranges
+            .flatten()
+            .flatten()
+            .any(|epochs| epochs.contains(&epoch.get()))
+    }
+
+    /// Adds a single action, if it can link assets or make a contract valid. Without a date, it applies from the next epoch.
+    fn add_change(&self, overlay: &mut Overlay, action: &Action, items: Items) {
+        let (next, all) = (self.epoch_after(0), items == Items::All);
+        let mut add_rule = |asset: &AssetId, first: Epoch, rule: &Rule| {
+            overlay
+                .rules
+                .entry(asset.clone())
+                .or_default()
+                .push((first, rule.clone()));
+        };
+        let sides = &mut overlay.sides;
+        match action {
+            Action::UpsertAsset {
+                asset,
+                rule: Some(rule),
+                ..
+            } if all => add_rule(asset, next, rule),
+            Action::UpsertAssetFrom {
+                asset,
+                rule: Some(rule),
+                valid_from,
+                ..
+            } => add_rule(asset, *valid_from, rule),
+            Action::AddContract {
+                terms,
+                status: Status::Active,
+                ..
+            } if terms.delivery != Delivery::Firm && (all || terms.valid_from.is_some()) => {
+                add_sides(sides, [&terms.asset, &terms.partner], &terms.validity());
+            }
+            Action::ChangeContractFrom {
+                contract,
+                change,
+                valid_from,
+            } => self.add_status(sides, contract, *change, *valid_from),
+            // A revival counts from the old end, so it is always dated.
+            Action::ChangeContract {
+                contract,
+                change: Change::Cancel,
+            } => {
+                let notice = self
+                    .access
+                    .agreement(contract)
+                    .map_or(0, |agreement| agreement.notice);
+                self.add_status(sides, contract, Change::Cancel, self.epoch_after(notice));
+            }
+            Action::ChangeContract { contract, change } if all => {
+                self.add_status(sides, contract, *change, next)
+            }
+            Action::ConfirmContract { contract, terms } => {
+                if (all
+                    || self
+                        .access
+                        .agreement(contract)
+                        .is_none_or(|agreement| agreement.is_dated()))
+                    && let Ok((_, first)) = self.check_confirmation(contract, terms)
+                {
+                    self.add_status(sides, contract, Change::Confirm, first);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Adds the epochs in which a contract would be valid after a change.
+    fn add_status(&self, sides: &mut Sides, id: &ContractId, change: Change, first: Epoch) {
+        if let Some(record) = self.contracts.named(id).filter(|record| !record.is_firm())
+            && let Some(status) = change.from(record.status_in(first))
+        {
+            let mut changed = record.clone();
+            changed.set_status(status, first);
+            for epochs in changed.served_within(self.protected_epochs()) {
+                add_sides(sides, record.sides().map(|side| self.assets.id(side)), &epochs);
+            }
+        }
+    }
+}
