@@ -102,6 +102,7 @@ impl Ledger {
         }
         if version > BEFORE_RULES_5 {
             self.markets.suspended.encode(&mut behind);
+            self.first_values.encode(&mut behind);
             self.marked.encode(&mut behind);
         }
         Captured {
@@ -240,6 +241,7 @@ fn decode(version: u8, from: &mut Decoder<'_>, visit: BookVisitor<'_>) -> Result
     }
     if version > BEFORE_RULES_5 {
         ledger.markets.suspended = Canonical::decode(from)?;
+        ledger.first_values = Canonical::decode(from)?;
         *ledger.marked = Canonical::decode(from)?;
         if ledger.marked.keys().any(|(meter, _)| *meter >= bounds.assets) {
             return Err(inconsistent("marked epochs"));

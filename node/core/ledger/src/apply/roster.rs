@@ -8,6 +8,7 @@ use crate::model::asset::{AssetId, ROOT};
 use crate::model::roster::{BatchChecksum, Roster, RosterBatch, UNNAMED, roster_id};
 use crate::model::settlement::beyond;
 use crate::state::ledger::{ApplyContext, Ledger};
+use crate::state::rules_version::Rules;
 use crate::state::stored::{Stored, Tag};
 use std::collections::btree_map::Entry;
 use std::sync::Arc;
@@ -151,6 +152,9 @@ impl Ledger {
             sums.0 += i128::from(stored.energy);
             sums.1 += i128::from(stored.co2);
             checksum.add(row.place, side, stored.energy, stored.co2);
+            if self.in_force.rules >= Rules::Five {
+                self.first_values.record(meter, batch.epoch);
+            }
             self.assets.booked(from, work.index);
             self.assets.booked(to, work.index);
             transcript.extend_from_slice(&from.to_be_bytes());

@@ -6,6 +6,7 @@ pub mod archive;
 pub(crate) mod archive_row;
 pub(crate) mod budgets;
 pub(crate) mod contract_sides;
+pub(crate) mod first_values;
 pub mod journal;
 pub mod ledger;
 pub mod markets;

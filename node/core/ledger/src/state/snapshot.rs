@@ -25,7 +25,7 @@
 //! | 9 | appends the data of rules 3: open proposals, deferred actions, meters' directions and allowances |
 //! | 10 | appends the records |
 //! | 11 | appends the data of rules 4: the digests of archived epochs, the keys' limits and usage, the markets; each book ends with its clearings |
-//! | 12 | adds the data of rules 5; the rules in force end with the epochs that were sealed before them |
+//! | 12 | appends the data of rules 5: suspended members, each meter's first epoch; the rules in force end with the epochs that were sealed before them |
 //!
 //! A ledger is written in the oldest of versions 3 to 12 that can represent it.
 

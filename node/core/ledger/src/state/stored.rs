@@ -21,6 +21,20 @@ pub(crate) struct Stored {
 }
 
 impl Stored {
+    /// The meter, if the statement is metered.
+    pub(crate) fn meter(&self) -> Option<Handle> {
+        match self.tag {
+            Tag::Metered {
+                meter: MeterSide::From,
+                ..
+            } => Some(self.from),
+            Tag::Metered {
+                meter: MeterSide::To, ..
+            } => Some(self.to),
+            _ => None,
+        }
+    }
+
     /// The energy, negated for a reversal.
     pub(crate) fn signed(&self) -> i128 {
         i128::from(if self.back { -self.energy } else { self.energy })

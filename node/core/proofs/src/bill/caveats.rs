@@ -65,7 +65,7 @@ impl Caveats {
     /// All caveats, from a ledger without an archive.
     pub(super) fn of_resident(ledger: &Ledger, asset: &AssetId, period: &Period) -> Caveats {
         let (mut caveats, unchecked) = Caveats::begin(ledger, asset, period);
-        caveats.add_open_orders(ledger, asset, period);
+        caveats.add_open_trades(ledger, asset, period);
         for epoch in unchecked {
             caveats.add(
                 asset,
@@ -76,8 +76,14 @@ impl Caveats {
         caveats
     }
 
-    /// Adds the epochs in which the asset's orders await their clearing. Voters don't demand these, since orders keep arriving.
-    pub fn add_open_orders(&mut self, ledger: &Ledger, asset: &AssetId, period: &Period) {
+    /// Adds the epochs in which the asset's orders await their clearing, or its fills the first seals below it. Voters don't demand
+    /// these, since orders and values keep arriving.
+    pub fn add_open_trades(&mut self, ledger: &Ledger, asset: &AssetId, period: &Period) {
+        for epoch in ledger.fill_epochs(asset, period.range()) {
+            if ledger.awaits_seal_below(asset, epoch) {
+                self.set(epoch, Reason::Due);
+            }
+        }
         if ledger.has_open_orders(asset, period.range()) {
             let open = period
                 .range()

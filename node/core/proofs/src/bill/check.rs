@@ -155,6 +155,10 @@ fn epoch(
         (proof.period.first..=proof.period.last).contains(&entry.epoch),
         "it is outside the period"
     );
+    require!(
+        entry.missing_meters.is_empty() || entry.pending == Some(Pending::Unmetered),
+        "it names missing meters, but awaits no values"
+    );
     let in_block = |what: &str, leaf: Digest, path: &Path, block: u64| {
         require!(block <= proof.as_of, "block {block} is newer than the bill");
         let leads_to = |header: &&Header| path.root(&leaf, header.count.into()) == Some(header.root);

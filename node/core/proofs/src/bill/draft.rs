@@ -92,11 +92,13 @@ impl Query {
         rows: impl Iterator<Item = Row>,
     ) -> Trade {
         let rows = rows.filter(|row| row.index <= self.entry);
-        let is_metered = ledger.have_values(self.traders(&record), record.cleared.clearing.epoch, rows);
+        let missing = ledger.missing_meters_in(self.traders(&record), record.cleared.clearing.epoch, rows);
         Trade {
             record,
             leaves,
-            is_metered,
+            is_metered: missing.is_empty(),
+            // Under earlier rules, a voter may run a build that doesn't name them.
+            missing_meters: if ledger.rules() >= 5 { missing } else { Vec::new() },
         }
     }
 }
@@ -107,8 +109,9 @@ impl Query {
 pub struct Trade {
     record: ClearingRecord,
     leaves: Vec<Digest>,
-    /// Whether the members of all billed fills have meter values.
+    /// Whether the members of all billed fills have all their meter values.
     is_metered: bool,
+    missing_meters: Vec<AssetId>,
 }
 
 /// An asset's journal of one epoch.
@@ -244,10 +247,12 @@ impl Draft {
                 statements: journal.statements.into_iter().map(Encoded).collect(),
             }
         });
+        let unmetered = journal.trade.filter(|_| pending == Some(Pending::Unmetered));
         self.epochs.push(EpochProof {
             epoch: journal.epoch,
             sealed,
             pending,
+            missing_meters: unmetered.map(|trade| trade.missing_meters).unwrap_or_default(),
             cleared,
         });
         Ok(())

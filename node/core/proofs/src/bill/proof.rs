@@ -26,6 +26,9 @@ const FORMAT_WITH_CAVEATS: &str = "gridseal-bill/2";
 /// The `format` of a proof with fills.
 const FORMAT_WITH_FILLS: &str = "gridseal-bill/3";
 
+/// The `format` of a proof that names missing meters.
+const FORMAT_WITH_MISSING_METERS: &str = "gridseal-bill/4";
+
 /// Everything that a bill is computed from and verified with.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -78,6 +81,9 @@ pub(super) struct EpochProof {
     /// The part of the journal beyond that seal.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) pending: Option<Pending>,
+    /// The meters that a fill is [waiting for](Pending::Unmetered).
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) missing_meters: Vec<AssetId>,
     /// The certified clearing in which the asset traded. An asset trades in one market per epoch.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) cleared: Option<Box<Cleared>>,
@@ -127,7 +133,7 @@ pub(super) enum Pending {
     Unsealed = 1,
     /// A seal or a clearing that awaits its certificate.
     Uncertified = 2,
-    /// A fill of a member without meter values.
+    /// A fill of a member that lacks meter values.
     Unmetered = 3,
 }
 
@@ -198,6 +204,11 @@ impl Proof {
             .filter_map(|epoch| Some(&epoch.cleared.as_ref()?.clearing))
     }
 
+    /// The missing meters of its own period, once for each epoch.
+    pub(super) fn missing_meters(&self) -> impl Iterator<Item = &AssetId> {
+        self.epochs.iter().flat_map(|epoch| &epoch.missing_meters)
+    }
+
     /// Whether its own period has fills.
     pub fn has_fills(&self) -> bool {
         self.clearings().next().is_some()
@@ -254,7 +265,9 @@ impl Proof {
     }
 
     pub(super) fn expected_format(&self) -> &'static str {
-        if self.has_fills() {
+        if self.missing_meters().next().is_some() {
+            FORMAT_WITH_MISSING_METERS
+        } else if self.has_fills() {
             FORMAT_WITH_FILLS
         } else if self.caveats.is_empty() {
             FORMAT
@@ -305,6 +318,11 @@ impl Proof {
         }
         for clearing in self.clearings() {
             clearing.digest().encode(&mut out);
+        }
+        if self.missing_meters().next().is_some() {
+            self.epochs
+                .iter()
+                .for_each(|epoch| epoch.missing_meters.encode(&mut out));
         }
         digest("bill", out.as_bytes())
     }

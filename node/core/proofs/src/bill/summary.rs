@@ -1,6 +1,6 @@
 //! The bill: everything that is shown, computed from a proof. Figures are exact decimal strings.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use billing::money::decimal;
 use ledger::crypto::jws::base64url;
@@ -14,6 +14,9 @@ use super::check::{Checked, Invalid, check, require};
 use super::coverage::{self, Remark, Span};
 use super::figures::{Figures, amount};
 use super::proof::{ContractProof, Encoded, Proof, Since};
+
+/// The maximum number of missing meters that a bill names.
+const MOST_METERS: usize = 16;
 
 /// A bill. Amounts are what the asset pays; negative ones it receives.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
@@ -38,6 +41,9 @@ pub struct Bill {
     /// Partners that can't be sealed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) held_partners: Vec<String>,
+    /// The first 16 meters that lack a value for an epoch with fills.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) missing_meters: Vec<String>,
     /// Set if the asset certifies a study, whose prices its contracts lack.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) study: bool,
@@ -172,6 +178,8 @@ impl Bill {
         }
         let trust = Trust::of(&proof.genesis, &links).map_err(|error| Invalid(error.to_string()))?;
         let (checked, figures) = (check(proof, &trust)?, Figures::of(proof)?);
+        let periods = std::iter::once(proof).chain(proof.corrected());
+        let missing_meters: BTreeSet<_> = periods.flat_map(Proof::missing_meters).collect();
         let mut bill = Bill {
             asset_id: proof.asset.to_string(),
             cluster: proof.genesis.cluster().to_string(),
@@ -185,6 +193,11 @@ impl Bill {
                 .caveats
                 .held_partners
                 .iter()
+                .map(ToString::to_string)
+                .collect(),
+            missing_meters: missing_meters
+                .into_iter()
+                .take(MOST_METERS)
                 .map(ToString::to_string)
                 .collect(),
             // Fills are owed, whatever type an operator gives its asset.
@@ -244,13 +257,14 @@ impl Bill {
         if reasons.is_empty() {
             return None;
         }
-        if !self.held_partners.is_empty() {
-            let quoted: Vec<String> = self
-                .held_partners
-                .iter()
-                .map(|id| serde_json::json!(id).to_string())
-                .collect();
-            reasons.push(format!("held partners: {}", quoted.join(", ")));
+        for (what, ids) in [
+            ("held partners", &self.held_partners),
+            ("missing meters", &self.missing_meters),
+        ] {
+            if !ids.is_empty() {
+                let quoted: Vec<String> = ids.iter().map(|id| serde_json::json!(id).to_string()).collect();
+                reasons.push(format!("{what}: {}", quoted.join(", ")));
+            }
         }
         Some(reasons.join("; "))
     }

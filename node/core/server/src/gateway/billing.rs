@@ -52,7 +52,7 @@ impl Gateway {
         let (mut caveats, unchecked, query, voters) = {
             let ledger = self.inner.view.read();
             let (mut caveats, unchecked) = Caveats::begin(&ledger, &asset, &period);
-            caveats.add_open_orders(&ledger, &asset, &period);
+            caveats.add_open_trades(&ledger, &asset, &period);
             (
                 caveats,
                 unchecked,

@@ -10,6 +10,7 @@ use crate::model::contract::ContractId;
 use crate::model::statement::{Kind, Statement};
 use crate::state::journal::{Book, JournalRef};
 use crate::state::ledger::{ApplyContext, Ledger};
+use crate::state::rules_version::Rules;
 use crate::state::stored::{Stored, Tag};
 use crate::state::symbols::SymbolTable;
 use std::ops::Bound;
@@ -92,6 +93,11 @@ impl Ledger {
     pub(crate) fn append(&mut self, epoch: Epoch, stored: Stored) -> SymbolTable<'_> {
         self.archive.assert_live(epoch);
         self.allocations.booked(epoch, &stored);
+        if self.in_force.rules >= Rules::Five
+            && let Some(meter) = stored.meter()
+        {
+            self.first_values.record(meter, epoch);
+        }
         self.assets.booked(stored.from, stored.id.index);
         self.assets.booked(stored.to, stored.id.index);
         let book = Arc::make_mut(self.epochs.entry(epoch));

@@ -60,6 +60,7 @@ use crate::state::archive::Archive;
 use crate::state::archive_row::Bounds;
 use crate::state::budgets::Budgets;
 use crate::state::contract_sides::ContractSides;
+use crate::state::first_values::FirstValues;
 use crate::state::journal::Book;
 use crate::state::markets::Markets;
 use crate::state::nonce::NonceTable;
@@ -91,6 +92,7 @@ pub struct Ledger {
     pub(crate) safeguards: Shared<Safeguards>,
     pub(crate) budgets: Shared<Budgets>,
     pub(crate) markets: Shared<Markets>,
+    pub(crate) first_values: FirstValues,
     pub(crate) contract_sides: Shared<ContractSides>,
     pub(crate) records: Shared<BTreeMap<AssetId, Records>>,
     pub(crate) chain: Chain,
@@ -182,6 +184,7 @@ impl Ledger {
             safeguards: Shared::default(),
             budgets: Shared::default(),
             markets: Shared::default(),
+            first_values: FirstValues::default(),
             contract_sides: Shared::default(),
             records: Shared::default(),
             chain: Chain::default(),

@@ -31,6 +31,7 @@ impl Ledger {
             safeguards: self.safeguards.clone(),
             budgets: self.budgets.clone(),
             markets: self.markets.clone(),
+            first_values: self.first_values.clone(),
             contract_sides: self.contract_sides.clone(),
             records: self.records.clone(),
             chain: self.chain.clone(),

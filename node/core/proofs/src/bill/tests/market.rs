@@ -94,7 +94,11 @@ impl Cluster {
 
 /// Orders that will trade 1,000 Wh in epoch 1 at 0.15 per kWh. A third member has cancelled.
 fn ordered() -> Cluster {
-    let mut cluster = Cluster::new(3, 4);
+    ordered_under(5)
+}
+
+fn ordered_under(rules: u32) -> Cluster {
+    let mut cluster = Cluster::new(3, rules);
     cluster.act(ADMIN, open_market(id("market")));
     for (asset, energy) in [("seller", -1_000), ("buyer", 1_000), ("idle", 0)] {
         cluster.upsert(asset, None, None);
@@ -194,8 +198,82 @@ fn values_of_zero_make_bills_final_even_if_they_leave_no_journal() {
     cluster.upsert("roof", None, Some("seller"));
     cluster.upsert("panel", None, Some("roof"));
     cluster.pass_gate(TWO);
-    cluster.deliver(&[("panel", 0), ("buyer", 0)]);
+    cluster.meter("panel", 1, 0);
+    assert!(!cluster.bill("seller", EPOCHS).is_final());
+    cluster.deliver(&[("buyer", 0)]);
     cluster.assert_due([("0.300000", true), ("0.100000", true), ("-0.400000", true)]);
+}
+
+/// The seller's roof has reported before the traded epoch, but not in it. Its heat pump reports only later, and its attic has no meter.
+fn without_the_roof() -> Cluster {
+    let mut cluster = ordered();
+    for (asset, above) in [
+        ("attic", "seller"),
+        ("roof", "attic"),
+        ("load", "seller"),
+        ("pump", "seller"),
+    ] {
+        cluster.upsert(asset, None, Some(above));
+    }
+    for (meter, at) in [("roof", 3), ("roof", 0), ("pump", 3), ("idle", 0)] {
+        cluster.meter(meter, at, -5);
+    }
+    cluster.seal(0, TWO);
+    cluster.ledger = Ledger::restore(&cluster.ledger.snapshot()).expect("its own snapshot");
+    cluster.pass_gate(TWO);
+    cluster.deliver(&[("load", 300), ("buyer", 1_000)]);
+    cluster
+}
+
+#[test]
+fn bills_name_a_meter_that_stopped_reporting_and_are_not_final_without_it() {
+    let mut cluster = without_the_roof();
+    cluster.assert_due([("0.300000", false), ("0.150000", true), ("-0.450000", false)]);
+    for bill in ["seller", "market"].map(|asset| cluster.bill(asset, EPOCHS)) {
+        assert_eq!(bill.missing_meters, ["roof"]);
+        assert!(
+            Format::ALL
+                .iter()
+                .all(|format| bill.render(*format).contains("roof"))
+        );
+    }
+    let mut proof = cluster.proof("market", EPOCHS, &[1, 2]);
+    proof.epochs[0].missing_meters = vec![id("load")];
+    assert!(cluster.verify(&proof).is_err());
+    cluster.deliver(&[("roof", -1_300)]);
+    cluster.assert_due([("-0.150000", true), ("0.150000", true), ("0.000000", true)]);
+}
+
+#[test]
+fn a_value_of_zero_or_a_new_rule_finishes_the_bills_of_a_meter_that_is_gone() {
+    let (mut zeroed, mut removed) = (without_the_roof(), without_the_roof());
+    zeroed.deliver(&[("roof", 0)]);
+    let removal = Action::UpsertAssetFrom {
+        asset: id("roof"),
+        kind: None,
+        rule: Some(Rule::default()),
+        metadata: Default::default(),
+        valid_from: epoch(1),
+    };
+    removed.act(ADMIN, removal);
+    for cluster in [zeroed, removed] {
+        cluster.assert_due([("0.300000", true), ("0.150000", true), ("-0.450000", true)]);
+    }
+}
+
+#[test]
+fn a_member_without_any_value_is_named_once_all_voters_know_that_format() {
+    for (rules, format, named) in [
+        (4, "gridseal-bill/3", &[][..]),
+        (5, "gridseal-bill/4", &["seller"]),
+    ] {
+        let mut cluster = ordered_under(rules);
+        cluster.pass_gate(TWO);
+        cluster.deliver(&[("buyer", 1_000)]);
+        let bill = cluster.bill("market", EPOCHS);
+        assert!(!bill.is_final() && bill.missing_meters == named, "{bill:?}");
+        assert_eq!(cluster.proof("market", EPOCHS, &[]).format, format);
+    }
 }
 
 #[test]

@@ -328,3 +328,42 @@ fn a_suspended_member_is_listed_and_refused_until_it_is_admitted_again() {
     assert_eq!(members(true), json!([]));
     check(&client, "market.setOrders", offer);
 }
+
+#[test]
+fn fills_show_the_imbalance_of_a_member_whose_meters_cancel_out() {
+    for scope in [json!({ "epoch": EPOCH }), json!({ "epoch": EPOCH, "under": "s" })] {
+        let client = market();
+        let rules = [("house", "s"), ("roof", "house"), ("load", "house")]
+            .map(|(asset, upstream)| json!({ "assetId": asset, "balancerule": { "from": upstream } }));
+        client.done("asset.upsertMany", json!(rules));
+        client.done(
+            "market.setOrdersMany",
+            json!([
+                list("b", 1, &[("bid", 1000, 9)]),
+                list("s", 1, &[("offer", 1000, 9)])
+            ]),
+        );
+        client.tick_at(GATE);
+        let report = |meter: &str, epoch: u64, drawn: i64| {
+            client.done(
+                "balancing.setSettlement",
+                json!({ "meterId": meter, "epoch": epoch, "drawn": drawn, "label": "l" }),
+            );
+        };
+        let fill = || {
+            let fills = check(
+                &client,
+                "market.fills",
+                json!({ "marketId": "m", "assetId": "s" }),
+            );
+            pick(&fills[0], "sealed imbalance imbalance_payment missing_meters")
+        };
+        report("roof", EPOCH - 1, -400);
+        report("load", EPOCH, 500);
+        assert_eq!(fill(), json!([false, null, null, ["roof"]]));
+        report("roof", EPOCH, -500);
+        assert_eq!(fill(), json!([false, null, null, null]));
+        client.done("balancing.sealEpoch", scope);
+        assert_eq!(fill(), json!([true, 1000, 450_000, null]));
+    }
+}

@@ -1,6 +1,7 @@
 //! The results of clearings: prices over time, certificates, and a member's fills and imbalance.
 
 use std::ops::RangeInclusive;
+use std::time::Duration;
 
 use ledger::market::{BookState, ClearingSummary};
 use ledger::state::markets::Market;
@@ -8,6 +9,7 @@ use ledger::{AssetId, Epoch, Ledger, Timestamp};
 use protocol::actions::market::market_and_epoch;
 use protocol::request;
 use protocol::response::books::market::{ClearingCertificate, MemberFill, ProvedClearing, Summary};
+use tokio::time::Instant;
 
 use super::{require_market, require_member};
 use crate::api::guard;
@@ -28,6 +30,9 @@ pub(crate) const ROUTES: &[Route] = &[
         .scope(ReadScope::Asset)
         .refusals(&["unknown_market", "not_admitted"]),
 ];
+
+/// How long a request for fills may spend on dry runs.
+const CHECKING: Duration = Duration::from_secs(5);
 
 /// The clearings that a request asks for.
 struct Selection {
@@ -131,13 +136,43 @@ async fn clearing(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     }))
 }
 
+/// Whether a member has all its values, but sealing books nothing to it, because they cancel out below it. It then never gets a seal.
+/// Like a bill, this spends limited time on dry runs.
+async fn needs_no_seal(
+    request: &ApiRequest,
+    member: &AssetId,
+    epoch: Epoch,
+    deadline: Instant,
+) -> Result<bool, ApiError> {
+    let run = {
+        let ledger = request.ledger_at(epoch).await?;
+        if !ledger.seals(member, epoch).is_empty()
+            || ledger.is_unsealed(member, epoch)
+            || ledger.awaits_seal_below(member, epoch)
+            || !ledger.missing_meters(member, epoch).is_empty()
+        {
+            return Ok(false);
+        }
+        if ledger.unchecked_epochs(epoch.get()..epoch.get() + 1).is_empty() {
+            return Ok(true);
+        }
+        (Instant::now() < deadline)
+            .then(|| ledger.dry_run(epoch, None))
+            .flatten()
+    };
+    let outstanding = run.and_then(|run| raft::block_in_place(|| run.run()).ok());
+    Ok(outstanding.is_some_and(|found| !found.due.contains(member) && !found.held.contains(member)))
+}
+
 async fn fills(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let market = request.params.required("marketId", parse::asset)?;
     let asset = request.params.required("assetId", parse::asset)?;
     let selection = Selection::of(&request)?;
     let selected = selection.newest_first(require_member(&request.ledger(), &market, &asset)?);
     let mut fills = Vec::with_capacity(selected.len());
+    let deadline = Instant::now() + CHECKING;
     for (epoch, cleared) in selected {
+        let is_empty = needs_no_seal(&request, &asset, epoch, deadline).await?;
         let ledger = request.ledger_at(epoch).await?;
         let (position, terms) = (
             ledger.position(&market, &asset, epoch),
@@ -149,8 +184,11 @@ async fn fills(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             .filter(|fill| fill.bought + fill.sold > 0);
         let sealed = ledger
             .backed(&asset, epoch, None)
+            .or(is_empty.then_some(0))
             .map(|backed| fill.map_or(0, |_| backed));
-        let backed = sealed.filter(|_| !request.reader.is_withheld(&ledger, &asset, epoch));
+        let is_shown = !request.reader.is_withheld(&ledger, &asset, epoch);
+        let backed = sealed.filter(|_| is_shown);
+        let missing = (is_shown && fill.is_some()).then(|| ledger.missing_meters(&asset, epoch));
         let imbalance =
             backed.and_then(|backed| fill.map_or(Some((0, 0)), |fill| terms?.imbalance(fill, backed)));
         fills.push(MemberFill {
@@ -165,6 +203,7 @@ async fn fills(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             backed,
             imbalance: imbalance.map(|(energy, _)| energy),
             imbalance_payment: imbalance.map(|(_, payment)| payment),
+            missing_meters: missing.iter().flatten().map(ToString::to_string).collect(),
         });
     }
     Ok(ApiResponse::json(fills))
