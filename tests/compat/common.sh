@@ -1,4 +1,4 @@
-# Shared by parties.sh and market.sh.
+# Shared by the scripts that record fixtures.
 #
 # The clocks are set to June 2024, so that the data is old on whatever day it is opened. All keys are made for the fixture alone.
 set -euo pipefail

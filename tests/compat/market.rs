@@ -1,4 +1,4 @@
-//! Opens the market that `market.sh` had an earlier build run. In each of its books, `roof` sells 800 Wh at 0.125.
+//! Opens the markets that `market.sh` and `backing.sh` had an earlier build run. In each book of the first, `roof` sells 800 Wh at 0.125.
 
 use serde_json::Value;
 
@@ -12,8 +12,8 @@ use crate::common::parties::Party;
 const OPEN: [u64; 2] = [FIRST + 60, FIRST + 61];
 
 /// Runs a check in a copy of each fixture. The node isn't started.
-fn with_node(check: impl Fn(&mut [Party; 1])) {
-    for archive in fixtures("market.tar.gz") {
+fn with_node(file: &str, check: impl Fn(&mut [Party; 1])) {
+    for archive in fixtures(file) {
         let dir = tempfile::tempdir().expect("a temporary directory");
         extract(&archive, dir.path());
         let mut nodes = [Party::new(dir.path().to_owned(), 1)];
@@ -46,7 +46,7 @@ fn correct_imbalance(node: &Party) {
 
 #[test]
 fn bills_with_fills_and_a_clearing_verify_offline() {
-    with_node(|[node]| {
+    with_node("market.tar.gz", |[node]| {
         for files in [
             "first.proof.json first.txt first.csv first.html --strict",
             "corrected.proof.json corrected.txt corrected.csv corrected.html --since first.proof.json",
@@ -60,7 +60,7 @@ fn bills_with_fills_and_a_clearing_verify_offline() {
 
 #[test]
 fn a_market_opens_and_clears_its_stored_orders() {
-    with_node(|nodes| {
+    with_node("market.tar.gz", |nodes| {
         start(nodes);
         let [node] = &*nodes;
         check_responses(node, node, "said.jsonl");
@@ -79,7 +79,7 @@ fn a_market_opens_and_clears_its_stored_orders() {
 
 #[test]
 fn a_backup_with_a_certified_snapshot_is_restored_without_its_open_books() {
-    with_node(|nodes| {
+    with_node("market.tar.gz", |nodes| {
         run(&nodes[0], "audit --from backup");
         let report = run(&nodes[0], "recover --from backup --yes");
         assert!(!report.contains("has no certificate"), "{report}");
@@ -90,5 +90,46 @@ fn a_backup_with_a_certified_snapshot_is_restored_without_its_open_books() {
             assert_eq!(book(node, epoch)["state"], "void");
         }
         correct_imbalance(node);
+    });
+}
+
+#[test]
+fn bills_of_rules_4_keep_their_imbalance_in_corrections_under_rules_5() {
+    with_node("backing.tar.gz", |nodes| {
+        start(nodes);
+        let ([node], last) = (&*nodes, FIRST + 11);
+        let period = format!("--from {FIRST} --to {last}");
+        eventually("rules 5 are adopted", SOON, || {
+            (node.run(&["rules", "adopt", "5"]).0 == 0).then_some(())
+        });
+        for epoch in [FIRST, last] {
+            run(
+                node,
+                &format!("call balancing.setSettlement meterId=dan epoch={epoch} drawn=2900 label=meter"),
+            );
+        }
+        run(node, &format!("seal {period}"));
+        for (member, imbalance) in [("ann", 2_000), ("house", 1_000), ("farm", 600), ("dan", 100)] {
+            let fills = run_json(node, &format!("call market.fills marketId=fair assetId={member}"));
+            assert!(
+                [0, 11].iter().all(|place| fills[place]["imbalance"] == imbalance),
+                "{member}: {fills}"
+            );
+        }
+        for member in ["ann", "house", "farm"] {
+            let files = ["proof.json", "txt", "csv", "html"].map(|kind| format!("{member}.{kind}"));
+            run(
+                node,
+                &format!("verify {} --strict --genesis data/genesis.json", files.join(" ")),
+            );
+            let bill = run_json(
+                node,
+                &format!(
+                    "bill {member} {period} --since {member}.proof.json --wait --timeout 60 --format json"
+                ),
+            );
+            assert_eq!(bill["due"], "0.000000", "{bill}");
+        }
+        run(node, "audit");
     });
 }

@@ -9,6 +9,7 @@
 //! - `documents.tar.gz`: their cards, genesis, proofs, bills and certified study results. Made by the same run.
 //! - `community.tar.gz`: a node with two billing runs, their invoices, and the community file. Made by `community.sh`.
 //! - `market.tar.gz`: a node with settled, cleared and open books, limits and a certified snapshot; its backup and bills. Made by `market.sh`.
+//! - `backing.tar.gz`: a node and bills with imbalance that only rules 4 charge. Made once, by `backing.sh`.
 //! - `client.txt`: a recorded client. [`recording`] describes the format.
 //! - `differences.txt`: intended differences from the recorded responses, with reasons.
 //! - `paths.rs`: the public Rust items of its libraries, which must still compile. Made by `paths.py`.
