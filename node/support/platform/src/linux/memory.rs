@@ -6,7 +6,9 @@ use super::number_after;
 use crate::Capacity;
 
 /// For cgroup v2 and v1: the controller in `/proc/self/cgroup`, the files with the limit and the usage, and the prefix in `memory.stat`.
-const HIERARCHIES: [[&str; 4]; 2] = [
+const LIMITS: [[&str; 4]; 3] = [
+    // systemd's `MemoryHigh=`, above which the kernel throttles the process almost to a halt.
+    ["", "memory.high", "memory.current", ""],
     ["", "memory.max", "memory.current", ""],
     [
         "memory",
@@ -29,7 +31,7 @@ fn tightest(read: impl Fn(&Path) -> Option<String>) -> Option<Capacity> {
         total: number_after(&machine, "MemTotal:")? * 1024,
     }];
     let groups = read(Path::new("/proc/self/cgroup")).unwrap_or_default();
-    for [controller, limit, usage, prefix] in HIERARCHIES {
+    for [controller, limit, usage, prefix] in LIMITS {
         let marker = format!(":{controller}:/");
         let own = groups.lines().find_map(|line| line.split_once(&marker));
         let enclosing = own
@@ -65,10 +67,11 @@ mod tests {
             let read = |path: &Path| match path.to_str()?.trim_start_matches("/sys/fs/cgroup/") {
                 "/proc/meminfo" => Some("MemTotal: 8 kB\nMemAvailable: 4 kB\n"),
                 "/proc/self/cgroup" => Some(groups),
-                "a/b/memory.max" => Some("max\n"),
-                "a/memory.max" | "memory/memory.limit_in_bytes" => Some("1000\n"),
-                "a/memory.current" | "memory/memory.usage_in_bytes" => Some("900\n"),
-                "a/memory.stat" => Some("inactive_file 200\nactive_file 30\n"),
+                "a/b/memory.max" | "a/memory.high" => Some("max\n"),
+                "c/memory.high" => Some("700\n"),
+                "a/memory.max" | "c/memory.max" | "memory/memory.limit_in_bytes" => Some("1000\n"),
+                "a/memory.current" | "c/memory.current" | "memory/memory.usage_in_bytes" => Some("900\n"),
+                "a/memory.stat" | "c/memory.stat" => Some("inactive_file 200\nactive_file 30\n"),
                 "memory/memory.stat" => Some("active_file 1\ntotal_inactive_file 7\ntotal_active_file 2\n"),
                 _ => None,
             };
@@ -76,6 +79,7 @@ mod tests {
         };
         assert_eq!(memory("0::/other\n"), Some((4096, 8192)));
         assert_eq!(memory("0::/a/b\n"), Some((330, 1000)));
+        assert_eq!(memory("0::/c/d\n"), Some((30, 700)));
         assert_eq!(memory("4:memory:/container\n0::/\n"), Some((109, 1000)));
     }
 }
