@@ -82,3 +82,29 @@ fn an_existing_directory_is_filled_and_not_replaced() {
     cluster.restart(1);
     assert_eq!(proof(&cluster, 1, 1), before);
 }
+
+#[test]
+fn a_backup_needs_the_admin_key_of_its_time_and_the_commands_say_so() {
+    let mut cluster = Plan::nodes(1).start();
+    assert_says(backup(&cluster, "monday", &[]), 0, &[COMPLETE]);
+    let [admin, next, retired, monday] = ["data/admin.key", "next.key", "retired.key", "monday"]
+        .map(|name| cluster.path(name).display().to_string());
+    let [old, new] = [&admin, &next].map(|file| gridseal(&["keys", "new", file]).1.trim().to_owned());
+    let (code, _, error) = cluster.cli(&[
+        "call",
+        "access.replaceKey",
+        &format!("old={old}"),
+        &format!("new={new}"),
+        "--key",
+        &admin,
+    ]);
+    assert_says((code, error), 0, &["take a new backup"]);
+    kill_all(&mut cluster);
+
+    let recover = || run(&cluster, &["recover", "--from", &monday, "--yes"]);
+    fs::rename(&admin, &retired).expect("the old key");
+    fs::rename(&next, &admin).expect("the new key");
+    assert_says(recover(), 2, &[&format!("needs the admin key {old}")]);
+    fs::rename(&retired, &admin).expect("the old key");
+    assert_says(recover(), 0, &["Generation 1"]);
+}

@@ -13,6 +13,7 @@ use protocol::response::books::write::Written;
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
 
+use super::support::admin::BACKUP_WARNING;
 use super::support::client::{Credentials, check_listening};
 pub(super) use super::support::client::{addresses, print, random_key};
 use super::support::program_name::as_called;
@@ -130,6 +131,7 @@ fn notes(action: &str, answer: &ApiResponse) -> Vec<String> {
         "asset.upsert" if pending.is_some() && is_dated() => {
             Some("If a meter was installed or has moved, its metering party's approval is enough.".to_owned())
         }
+        "access.replaceKey" | "access.setAdmins" if answer.is_ok() => Some(BACKUP_WARNING.to_owned()),
         "access.revoke" if is_dated() => Some(
             "The role is revoked already. Only the removal of its assets from the group waits.".to_owned(),
         ),

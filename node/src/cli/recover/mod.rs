@@ -129,7 +129,13 @@ impl Recover {
             .map_err(at(&path))?;
         let access = source.ledger().access();
         if !access.admins().contains(&identity::public(&admin)) {
-            let message = format!("is not an admin's key of cluster {}", genesis.cluster());
+            let message = format!(
+                "holds the key {}, which is not an admin's key in {}. {}. Put such a key into this file, or recover from a backup that \
+                 was taken after this key became an admin's",
+                identity::key_x(&identity::public(&admin)),
+                path.display(),
+                needed_keys(&source)
+            );
             return Err(at(&identity::admin_key_path(data))(message));
         }
         let mut members = members::plan(&self, &cluster, source.ledger())?;
@@ -224,16 +230,18 @@ impl Recover {
                 "it asks for another recovery than this one; run the command that wrote it, on the same data and with the same admin.key",
             )),
             Some(path) if missing > 0 => Err(Failure::Refused(format!(
-                "{}: {missing} more admin(s) must sign it with `gridseal recover --sign`; nothing was changed",
-                path.display()
+                "{}: {missing} more admin(s) must sign it with `gridseal recover --sign`; nothing was changed. {}",
+                path.display(),
+                needed_keys(source)
             ))),
             None if missing > 0 => {
                 let path = self.place.data.join("recovery.json");
                 request.write(&path)?;
                 let steps = format!(
                     "\nNothing is recovered yet. Send {0} to the other admins; {missing} of them must run `gridseal recover --sign FILE`, one \
-                     after the other. Then repeat this command with --signed FILE.",
-                    path.display()
+                     after the other. Then repeat this command with --signed FILE.\n{1}.",
+                    path.display(),
+                    needed_keys(source)
                 );
                 outln!("{}", as_called(&steps));
                 Ok(None)
@@ -309,6 +317,20 @@ impl Recover {
         }
         lines.push(as_called("Start the nodes (`gridseal up`, or `gridseal node --id N` on each machine), then take a new backup."));
         outln!("{}", lines.join("\n"));
+    }
+}
+
+/// Names the admins at the source's last entry. Keys that have replaced them since then don't count.
+fn needed_keys(source: &Source) -> String {
+    let access = source.ledger().access();
+    let keys: Vec<String> = access.admins().iter().map(identity::key_x).collect();
+    match &keys[..] {
+        [key] => format!("This recovery needs the admin key {key}"),
+        _ => format!(
+            "This recovery needs {} of the admin keys {}",
+            access.threshold(),
+            keys.join(", ")
+        ),
     }
 }
 

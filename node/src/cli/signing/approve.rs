@@ -8,6 +8,7 @@ use protocol::response::books::write::{Pending, Written};
 use super::context::Calendar;
 use super::shown::{self, Proposal};
 use super::{Connection, explain, say};
+use crate::cli::support::admin::BACKUP_WARNING;
 use crate::cli::support::program_name::as_called;
 use crate::cli::{Failure, text};
 use server::api::{details, summary};
@@ -50,6 +51,9 @@ impl Approve {
             Some(digest) => self.show_action(&client, digest).await?,
             None => self.show_proposal(&client).await?,
         };
+        if matches!(action, Action::ReplaceKey { .. } | Action::SetAdmins { .. }) {
+            text::note(BACKUP_WARNING);
+        }
         if self.dry_run {
             say("Not signed (--dry-run).");
             return Ok(());

@@ -19,6 +19,10 @@ use server::keys::identity::{self, sign_envelope};
 /// How long a signed change stays valid.
 const LIFETIME_MS: u64 = 60_000;
 
+/// The warning for whoever signs an action that can take a key off the list of admins.
+pub(in crate::cli) const BACKUP_WARNING: &str = "warning: a backup can be restored only with the admin keys of its time. If this replaces or \
+    removes an admin's key, take a new backup once the change is in force, before you destroy the old key.";
+
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct AdminOptions {
