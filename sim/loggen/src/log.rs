@@ -120,11 +120,10 @@ impl Log {
                 // Sometimes step the leader's clock back; the ledger's time must not follow it.
                 let steps_back = self.rng.chance(20);
                 self.cluster.now -= u64::from(steps_back) * 900;
-                let is_checkpoint = self.cluster.now.is_multiple_of(4);
-                self.cluster.apply(if is_checkpoint {
-                    Body::Checkpoint {}
-                } else {
-                    Body::Tick {}
+                self.cluster.apply(match self.cluster.now % 4 {
+                    0 => Body::Checkpoint {},
+                    1 => Body::EmptyBlock {},
+                    _ => Body::Tick {},
                 });
             }
             76..88 => self.attest(),

@@ -11,6 +11,7 @@ mod certificates;
 mod checkpoints;
 mod common;
 mod consent;
+mod empty_blocks;
 mod generations;
 mod marked_totals;
 mod market;

@@ -137,7 +137,8 @@ impl Machine {
             | Body::Attestations { .. }
             | Body::Tick {}
             | Body::Jump {}
-            | Body::Checkpoint {} => &[],
+            | Body::Checkpoint {}
+            | Body::EmptyBlock {} => &[],
         };
         for ((position, answer), envelope) in (0..).zip(&applied.answers).zip(envelopes) {
             self.rates.applied(ledger, envelope, &answer.outcome);

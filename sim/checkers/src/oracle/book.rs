@@ -186,6 +186,12 @@ impl Book {
                     .extend(applied.certified.last().map(|block| (index, *block)));
             }
             Body::Tick | Body::Jump => {}
+            Body::EmptyBlock => {
+                let newest = self.blocks.values().next_back();
+                if newest.is_some_and(|block| !block.certified && block.voters != self.voters_with_keys()) {
+                    self.create_block(index, &[], Vec::new(), state);
+                }
+            }
         }
         leaves.extend_from_slice(&applied.seals);
         if !leaves.is_empty() {
@@ -823,18 +829,22 @@ impl Book {
         })
     }
 
-    fn create_block(&mut self, index: u64, leaves: &[Hash], seals: Vec<Hash>, state: Hash) {
-        let previous = self
-            .blocks
-            .last_key_value()
-            .map_or([0; 32], |(_, block)| block.digest);
+    fn voters_with_keys(&self) -> Vec<Vec<(u64, Option<Key>)>> {
         let config = |nodes: &BTreeSet<u64>| {
             nodes
                 .iter()
                 .map(|node| (*node, self.keys.get(node).copied()))
                 .collect()
         };
-        let voters: Vec<Vec<_>> = self.configs.iter().map(config).collect();
+        self.configs.iter().map(config).collect()
+    }
+
+    fn create_block(&mut self, index: u64, leaves: &[Hash], seals: Vec<Hash>, state: Hash) {
+        let previous = self
+            .blocks
+            .last_key_value()
+            .map_or([0; 32], |(_, block)| block.digest);
+        let voters = self.voters_with_keys();
         let hex = |hash: &Hash| digest::hex(hash);
         let header = format!(
             r#"{{"cluster":"{}","count":{},"index":{index},"previous":"{}","root":"{}","state":"{}","voters":"{}"}}"#,

@@ -36,6 +36,8 @@ pub enum Body {
     Tick,
     /// Advances the ledger's time across an outage.
     Jump,
+    /// Adds a block without leaves, if the newest one is uncertified and has other voters.
+    EmptyBlock,
 }
 
 /// A cluster's initial configuration.
@@ -405,6 +407,10 @@ impl Reader<'_> {
             6 => {
                 let body = Body::Attestations(Vec::new());
                 return (version == 6).then_some(Entry { at, body });
+            }
+            7 => {
+                let body = Body::EmptyBlock;
+                return (version == 7).then_some(Entry { at, body });
             }
             _ => return None,
         };

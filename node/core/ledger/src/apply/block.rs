@@ -10,6 +10,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 impl Ledger {
+    /// Whether the newest block is uncertified and has other voters or keys than those in force. Its own voters may never reach
+    /// their quorum, but a later block under the current ones certifies it through the chain.
+    pub fn needs_empty_block(&self) -> bool {
+        self.head()
+            .is_some_and(|head| !head.certified && *head.voters != *self.voters())
+    }
+
     /// Creates the block for the seals of the entry at `index`.
     pub(crate) fn make_block(&mut self, index: u64, seals: Vec<Digest>) -> Header {
         let voters = Arc::clone(self.membership.voters());

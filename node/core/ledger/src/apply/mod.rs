@@ -94,6 +94,11 @@ impl Ledger {
                 }
             }
             Body::Checkpoint {} => {}
+            Body::EmptyBlock {} => {
+                if self.needs_empty_block() {
+                    work.applied.block = Some(self.make_block(index, Vec::new()));
+                }
+            }
         }
         if !work.seals.is_empty() {
             let header = self.make_block(index, std::mem::take(&mut work.seals));

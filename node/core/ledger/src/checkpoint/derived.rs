@@ -50,7 +50,8 @@ impl Ledger {
             .chain
             .blocks
             .iter()
-            .map(|(index, block)| (*index, block.peek().header.count));
+            .map(|(index, block)| (*index, block.peek().header.count))
+            .filter(|(_, count)| *count > 0);
         ensure(counts.eq(leaves), "archived leaves of blocks")?;
         for (index, block) in self.chain.blocks.iter() {
             let block = &*block.peek();

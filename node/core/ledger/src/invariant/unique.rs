@@ -41,8 +41,11 @@ impl InvariantChecker {
             None => Err("seals without a block".to_owned()),
             Some(header) => {
                 let counted = usize::try_from(header.count) == Ok(leaves.len());
-                if !counted || leaves.is_empty() || merkle::root(&leaves) != header.root {
+                if !counted || merkle::root(&leaves) != header.root {
                     return Err("the block's root is not that of its seals".to_owned());
+                }
+                if leaves.is_empty() && !(applied.answers.is_empty() && applied.attestations.is_empty()) {
+                    return Err("requests or signatures made an empty block".to_owned());
                 }
                 if header.previous != std::mem::replace(&mut self.head, header.digest()) {
                     return Err("the block does not follow the one before".to_owned());

@@ -17,7 +17,7 @@ pub struct Header {
     pub cluster: ClusterId,
     /// The index of the log entry that made the seals.
     pub index: u64,
-    /// The number of seals and clearings; at least 1.
+    /// The number of seals and clearings; 0 only in an [empty block](crate::Body::EmptyBlock).
     pub count: u32,
     /// The Merkle root over the seals' digests, in creation order.
     pub root: Digest,

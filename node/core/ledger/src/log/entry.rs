@@ -15,6 +15,8 @@ pub const VERSION: u8 = 1;
 pub const NEWEST: u8 = 7;
 /// The entry version of [`Body::Jump`].
 pub const JUMP_VERSION: u8 = 3;
+/// The entry version of [`Body::EmptyBlock`], which is valid under all rules.
+pub const EMPTY_BLOCK_VERSION: u8 = 7;
 
 /// A log entry: the leader's timestamp and a body.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,6 +58,8 @@ pub enum Body {
     Jump {},
     /// Has every node capture and sign its state ([`crate::checkpoint`]). To the ledger it is a tick that clears no book.
     Checkpoint {},
+    /// Adds a block without seals if [one is needed](crate::Ledger::needs_empty_block). It clears no book.
+    EmptyBlock {},
 }
 
 canonical_enum!(Body {
@@ -66,6 +70,7 @@ canonical_enum!(Body {
     4 => GenesisWithRules { genesis, rules },
     5 => Jump {},
     6 => Checkpoint {},
+    7 => EmptyBlock {},
 });
 
 impl Body {
@@ -122,6 +127,7 @@ impl Entry {
             Body::GenesisWithRules { .. } => 3,
             Body::Jump {} => JUMP_VERSION,
             Body::Checkpoint {} => LIMITS_VERSION,
+            Body::EmptyBlock {} => EMPTY_BLOCK_VERSION,
             _ => VERSION,
         }
     }
