@@ -19,6 +19,10 @@ tests:
       - {series: 'gridseal_committed_index{job="gridseal",instance="bad"}', values: '2000+0x15'}
       - {series: 'gridseal_uncertified_blocks{job="gridseal",instance="good"}', values: '2+0x15'}
       - {series: 'gridseal_uncertified_blocks{job="gridseal",instance="bad"}', values: '2+0x15'}
+      - {series: 'gridseal_seal_overdue{job="gridseal",instance="good"}', values: '0+0x15'}
+      - {series: 'gridseal_seal_overdue{job="gridseal",instance="bad"}', values: '1+0x15'}
+      - {series: 'gridseal_held_epochs{job="gridseal",instance="good"}', values: '0+0x15'}
+      - {series: 'gridseal_held_epochs{job="gridseal",instance="bad"}', values: '1+0x15'}
       - {series: 'gridseal_key_registered{job="gridseal",instance="good"}', values: '1+0x15'}
       - {series: 'gridseal_key_registered{job="gridseal",instance="bad"}', values: '0+0x15'}
       - {series: 'gridseal_unendorsed_sets{job="gridseal",instance="good"}', values: '0+0x15'}
@@ -63,6 +67,8 @@ tests:
           - {labels: '{alertname="GridSealFrequentElections",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealBehind",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealUncertified",instance="bad"}', value: 1}
+          - {labels: '{alertname="GridSealSealOverdue",instance="bad"}', value: 1}
+          - {labels: '{alertname="GridSealAssetsHeld",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealKeyNotRegistered",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealEndorsementMissing",instance="bad"}', value: 1}
           - {labels: '{alertname="GridSealCheckpointStalled",instance="bad"}', value: 1}

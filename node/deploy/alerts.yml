@@ -48,6 +48,18 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Too few nodes sign, so seals aren't certified.
+      - alert: GridSealSealOverdue
+        expr: gridseal_seal_overdue > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: An epoch is overdue for its automatic seal. `gridseal status` names it.
+      - alert: GridSealAssetsHeld
+        expr: gridseal_held_epochs > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: An epoch was sealed without some of its assets. `gridseal status` says why.
       - alert: GridSealKeyNotRegistered
         expr: gridseal_key_registered == 0
         for: 10m

@@ -35,6 +35,8 @@ pub(crate) type KeyHint = [u8; 8];
 
 /// The maximum number of hints that a handshake carries.
 const HINTS: usize = 8;
+/// The maximum number of unknown keys that are remembered. Anybody can present one.
+const MOST_UNKNOWN: usize = 64;
 
 /// A replica's TLS settings and keys. Clones share them, so the application can update the keys while the replica runs.
 #[derive(Clone)]
@@ -54,6 +56,8 @@ struct State {
     /// The tokens that close open connections, by peer and key.
     open: BTreeMap<(u64, NodeKey), CancellationToken>,
     plain: BTreeSet<u64>,
+    /// The peers whose last handshake presented an unknown key.
+    unknown: BTreeMap<u64, NodeKey>,
 }
 
 impl fmt::Debug for PeerTls {
@@ -116,6 +120,13 @@ impl PeerTls {
     pub fn plain_peers(&self) -> BTreeSet<u64> {
         let state = self.0.state.lock();
         &state.plain & &state.trust.members
+    }
+
+    /// The keys that were refused as unknown and still are, by the node that their holder claimed to be.
+    pub fn unknown_keys(&self) -> BTreeMap<u64, NodeKey> {
+        let State { trust, unknown, .. } = &mut *self.0.state.lock();
+        unknown.retain(|node, key| trust.check(*node, key) == Err(Distrust::Unknown));
+        unknown.clone()
     }
 
     pub(crate) fn is_required(&self) -> bool {
@@ -227,7 +238,12 @@ impl PeerTls {
             Ok(()) => state.open.entry((peer, key)).or_default().clone(),
             Err(_) => CancellationToken::new(),
         };
+        state.unknown.remove(&peer);
         if verdict == Err(Distrust::Unknown) {
+            if state.unknown.len() >= MOST_UNKNOWN {
+                state.unknown.pop_last();
+            }
+            state.unknown.insert(peer, key);
             self.0.unknown_key.notify_one();
         }
         Ok(Session {

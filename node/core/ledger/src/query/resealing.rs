@@ -36,6 +36,12 @@ impl Ledger {
         book.is_some_and(|book| book.open.len() > usize::from(book.open.contains(ROOT_HANDLE)))
     }
 
+    /// The index of the newest block with seals or clearings of an epoch in memory; 0 if there is none.
+    #[doc(hidden)]
+    pub fn newest_block_of(&self, epoch: Epoch) -> u64 {
+        self.epochs.get(&epoch).map_or(0, |book| book.newest_block)
+    }
+
     /// Whether the asset has statements in the epoch that no seal covers.
     pub fn is_unsealed(&self, asset: &AssetId, epoch: Epoch) -> bool {
         let asset = self.assets.handle(asset.as_str());

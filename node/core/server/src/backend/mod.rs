@@ -383,6 +383,12 @@ pub struct Health {
     pub unendorsed: usize,
     /// The certification of snapshots.
     pub(crate) checkpoints: CheckpointStatus,
+    /// What has stopped sealing or certification.
+    pub(crate) stalls: Stalls,
+    /// Whether this node is set to seal automatically, and has no key that may.
+    pub(crate) needs_gateway_key: bool,
+    /// The keys that peers presented in TLS, and that this node refuses because it doesn't know them.
+    pub(crate) unknown_keys: BTreeMap<NodeId, raft::NodeKey>,
     /// The `[seal]` settings that this node runs with.
     pub sealing: Sealing,
     /// The time that a majority's clocks have reached minus the ledger's time, in milliseconds; `None` while too few are known.
@@ -391,6 +397,15 @@ pub struct Health {
     pub skew_ms: Option<i64>,
     /// The members that keep the ledger's time from jumping: they run an older build, or were never seen to run a newer one.
     pub jump_blocked_by: Vec<NodeId>,
+}
+
+/// What has stopped sealing or certification, as far as a node knows.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Stalls {
+    /// An epoch that is overdue for its automatic seal.
+    pub(crate) overdue_epoch: Option<Epoch>,
+    /// On the leader: why the blocks of former voters can't be certified.
+    pub(crate) certification: Option<String>,
 }
 
 /// The node data registered in a ledger.
@@ -407,6 +422,8 @@ pub struct Registry {
     pub removed: BTreeSet<NodeId>,
     /// The rules in force, which the members' builds support.
     pub(crate) rules: u32,
+    /// The keys of which a node needs one to seal automatically; `None` before the genesis, and if a sealing policy lets it use its own.
+    pub(crate) sealing_keys: Option<BTreeSet<PublicKey>>,
 }
 
 impl Registry {
@@ -417,6 +434,8 @@ impl Registry {
             addresses: ledger.members().joined.clone(),
             removed: ledger.members().removed.clone(),
             rules: ledger.rules(),
+            sealing_keys: (ledger.genesis().is_some() && ledger.access().policy().is_none())
+                .then(|| ledger.access().gateways().clone()),
         }
     }
 }

@@ -317,7 +317,11 @@ impl Task<'_> {
                 let ledger = status::read_async(ledger).await;
                 (ledger.links().endorsements, ledger.voters() != context.voters())
             };
-            let problem = if !has_majority(digest) {
+            let problem = if !anchor.trusts(context, &endorsements) {
+                format!(
+                    "the voters {voters:?} are not endorsed. If they are the right ones, an admin runs `gridseal member endorse`"
+                )
+            } else if !has_majority(digest) {
                 let lacks = |voter: &&NodeId| {
                     context.voters().key(**voter).and_then(|key| signed(&key)) != Some(digest)
                 };
@@ -325,10 +329,6 @@ impl Task<'_> {
                 format!(
                     "no majority has signed checkpoint {index}. Check that these nodes run without an alarm and with their registered keys: {}",
                     missing.join(", ")
-                )
-            } else if !anchor.trusts(context, &endorsements) {
-                format!(
-                    "the voters {voters:?} are not endorsed. If they are the right ones, an admin runs `gridseal member endorse`"
                 )
             } else {
                 let agreeing = signatures.iter().filter(|(_, (signed, _))| *signed == digest);

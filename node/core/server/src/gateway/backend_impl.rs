@@ -7,7 +7,7 @@ use ed25519_dalek::Signer;
 use ledger::log::generation::Lineage;
 use ledger::{Action, AssetId, Envelope, Epoch, Ledger, NodeId, Nonce, PublicKey, Refusal, Signature};
 use parking_lot::{RwLock, RwLockReadGuard};
-use raft::{AttachmentError, BoxFuture};
+use raft::{AttachmentError, BoxFuture, PeerTls};
 use tokio::time::Instant;
 
 use super::read_barrier::CatchUp;
@@ -18,6 +18,7 @@ use crate::backend::{Backend, Health, NodeStatus, Receipt, RequestError};
 use crate::bill::{Period, Proof, TooLarge};
 use crate::community::{Query, RunError, RunStatus};
 use crate::fault_injection::{ParentChannel, lost_response};
+use crate::keys::identity;
 use crate::runtime::admin_command::{AdminCommand, AdminError, AdminOutcome};
 use crate::runtime::events::Events;
 use crate::runtime::status::LedgerStatus;
@@ -29,6 +30,16 @@ const SIGNATURE_PATIENCE: Duration = Duration::from_secs(1);
 const CERTIFICATE_PATIENCE: Duration = Duration::from_secs(5);
 
 impl Gateway {
+    /// Whether this node is set to seal automatically, and its gateway key is missing or revoked.
+    fn needs_gateway_key(&self) -> bool {
+        let (registry, own) = (
+            self.prober().registry(),
+            self.inner.gateway_key.as_ref().map(identity::public),
+        );
+        let accepted = registry.sealing_keys.as_ref().filter(|_| self.inner.sealing.auto);
+        accepted.is_some_and(|keys| own.is_none_or(|own| !keys.contains(&own)))
+    }
+
     /// Replaces an `expired` refusal with the original outcome, if a time jump expired the envelope but its nonce is still stored.
     async fn recall_expired(&self, envelope: &Envelope, receipt: Receipt) -> Receipt {
         if !matches!(receipt.outcome.refusal(), Some(Refusal::Expired { .. })) {
@@ -170,7 +181,16 @@ impl Backend for Gateway {
 
     fn health(&self) -> Health {
         let status = self.inner.replica.status();
+        let stalls = self.stalls().clone();
         Health {
+            stalls,
+            needs_gateway_key: self.needs_gateway_key(),
+            unknown_keys: self
+                .inner
+                .tls
+                .as_ref()
+                .map(PeerTls::unknown_keys)
+                .unwrap_or_default(),
             broken_link: self.inner.majority.broken_link(),
             changing: status.voters.len() > 1 || status.membership_at > status.committed,
             timing: self.inner.timing,

@@ -40,8 +40,8 @@ use std::time::Duration;
 use ed25519_dalek::SigningKey;
 use ledger::log::generation::Lineage;
 use ledger::{ClusterId, EnvelopeRef, Ledger};
-use parking_lot::{Mutex, RwLock, RwLockReadGuard};
-use raft::{Disk, Replica};
+use parking_lot::{Mutex, MutexGuard, RwLock, RwLockReadGuard};
+use raft::{Disk, PeerTls, Replica};
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::time::Instant;
 
@@ -63,6 +63,7 @@ pub(crate) use peer_service::PeerService;
 pub(crate) use read_barrier::start_barrier;
 
 use crate::archive::Archive;
+use crate::backend::Stalls;
 use crate::backend::waiters::{Slot, Waiters};
 use crate::base::config::{Sealing, Timing};
 use crate::base::seams::Entropy;
@@ -153,6 +154,8 @@ pub(crate) struct Inner {
     pub(crate) timing: Timing,
     pub(crate) host: Mutex<HostStatus>,
     pub(crate) unendorsed: Unendorsed,
+    pub(crate) stalls: Mutex<Stalls>,
+    pub(crate) tls: Option<PeerTls>,
     pub(crate) lineage: Lineage,
     /// The blocks that this node computed and signed.
     pub(crate) signed: watch::Receiver<Option<SignedRange>>,
@@ -210,6 +213,11 @@ impl Gateway {
             false if self.inner.disk_watchdog.is_hung() => Err(RequestError::DiskHung),
             false => Ok(()),
         }
+    }
+
+    /// The stalls that the status and the metrics report.
+    pub(crate) fn stalls(&self) -> MutexGuard<'_, Stalls> {
+        self.inner.stalls.lock()
     }
 
     pub(crate) fn prober(&self) -> &PeerProber {

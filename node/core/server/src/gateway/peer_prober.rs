@@ -411,6 +411,12 @@ impl PeerProber {
             .collect()
     }
 
+    /// The newest entry version that a member has said it reads: 0 if its build doesn't say, and `None` if it hasn't responded.
+    pub(crate) fn entry_version(&self, node: NodeId) -> Option<u8> {
+        let report = self.state.lock().answers.get(&node)?.report;
+        Some(report.map_or(0, |report| report.entry_version))
+    }
+
     pub(super) fn is_unreachable(&self, node: NodeId) -> bool {
         self.state.lock().unreachable.contains_key(&node)
     }

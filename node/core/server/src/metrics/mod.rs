@@ -136,6 +136,7 @@ struct Gauges {
     uncertified: Number,
     held_assets: Number,
     held_epochs: Number,
+    seal_overdue: Number,
     now: Number,
     key_registered: Number,
     lag: Gauge<f64, AtomicU64>,
@@ -227,6 +228,11 @@ impl Metrics {
             ("clearings", "Market clearings in the chain", &gauges.clearings),
             ("held_assets", "Assets that can't be sealed", &gauges.held_assets),
             ("held_epochs", "Epochs with held assets", &gauges.held_epochs),
+            (
+                "seal_overdue",
+                "1 if an epoch is overdue for its automatic seal",
+                &gauges.seal_overdue,
+            ),
             (
                 "certified_index",
                 "Log index up to which blocks are certified",
@@ -396,6 +402,9 @@ impl Metrics {
         gauges
             .key_registered
             .set((registered == Some(&backend.node_key())).into());
+        gauges
+            .seal_overdue
+            .set(health.stalls.overdue_epoch.is_some().into());
         gauges.lag.set(seconds(health.lag_ms));
         gauges.skew.set(seconds(health.skew_ms));
         let LedgerStatus { applied, now, .. } = backend.glance();

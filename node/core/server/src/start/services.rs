@@ -12,7 +12,7 @@ use super::replication::Replication;
 use super::setup::Setup;
 use super::state::SharedState;
 use super::{Node, NodeConfig, StartError};
-use crate::cluster::{membership, rules_announcer};
+use crate::cluster::{empty_block, membership, rules_announcer, seal_monitor};
 use crate::gateway::{self, Backend as _, Batcher, Gateway, Inner, Offer, PeerProber};
 use crate::keys::last_signed::{LastSigned, SignedRange};
 use crate::limits::refusal_counts::RefusalCounts;
@@ -162,6 +162,8 @@ fn new_gateway(
         timing: cluster.timing,
         host: Default::default(),
         unendorsed: Default::default(),
+        stalls: Default::default(),
+        tls: setup.tls.clone(),
         signed,
         backlog: Arc::clone(&state.backlog),
         ready_at: state.ready_at.clone(),
@@ -206,6 +208,11 @@ fn spawn_gateway_tasks(
     supervisor.spawn("member link monitor", gateway.clone().resign_for_better_links());
     supervisor.spawn("membership", membership::run(gateway.clone()));
     supervisor.spawn_once("endorser", crate::cluster::endorser::run(gateway.clone()));
+    supervisor.spawn_once("empty block proposer", empty_block::run(gateway.clone()));
+    supervisor.spawn_once(
+        "seal monitor",
+        seal_monitor::run(gateway.clone(), setup.config.cluster.seal),
+    );
     supervisor.spawn_once("rules announcer", rules_announcer::run(gateway.clone()));
     supervisor.spawn(
         "event publisher",

@@ -103,6 +103,16 @@ pub struct Status {
     /// The certification of this node's snapshots.
     #[schemars(with = "Checkpoints")]
     pub checkpoints: Option<Checkpoints>,
+    /// An epoch that has been due for its automatic seal for 30 seconds without getting one; null if there is none.
+    pub overdue_epoch: Option<u64>,
+    /// Whether this node is set to seal automatically, and lacks a valid gateway key to do so.
+    #[schemars(with = "bool")]
+    pub needs_gateway_key: Option<bool>,
+    /// Why the blocks of former voters can't be certified; null if none are waiting. Only the leader reports it.
+    pub certification_blocked: Option<String>,
+    /// The keys that peers presented in TLS, and that this node refuses because it doesn't know them.
+    #[schemars(with = "Vec<PresentedKey>")]
+    pub unknown_keys: Option<Vec<PresentedKey>>,
 }
 
 impl Status {
@@ -157,6 +167,16 @@ pub struct KeyStatus {
     pub x: String,
     /// Whether the cluster has revoked the key.
     pub revoked: bool,
+}
+
+/// A key that a peer presented.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+pub struct PresentedKey {
+    /// The node that the peer claimed to be.
+    pub node: NodeId,
+    /// The public key in base64url.
+    pub key: String,
 }
 
 /// A member of the cluster, as the responding node sees it.

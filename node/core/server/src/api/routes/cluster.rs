@@ -10,8 +10,8 @@ use protocol::response::Hex;
 use protocol::response::node::cluster::{Genesis, GenesisNode, Obeyed};
 use protocol::response::node::keys::{KeyId, Keys, VoterKey};
 use protocol::response::node::status::{
-    Actors, Checkpoints, Generation, Host, KeyStatus, Member, RulesStatus, SealSettings, Status, TimeStatus,
-    TimingSettings,
+    Actors, Checkpoints, Generation, Host, KeyStatus, Member, PresentedKey, RulesStatus, SealSettings,
+    Status, TimeStatus, TimingSettings,
 };
 use serde_json::json;
 
@@ -72,6 +72,10 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
             .get(node)
             .map(|took| took.as_micros().div_ceil(1000) as u64),
     });
+    let unknown_keys = health.unknown_keys.iter().map(|(node, key)| PresentedKey {
+        node: *node,
+        key: base64url(key),
+    });
     let lineage = backend.lineage();
     Status {
         cluster: Hex(ledger.cluster),
@@ -120,6 +124,10 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
         disk_wait_ms: Some(u64::try_from(health.disk_wait.as_millis()).unwrap_or(u64::MAX)),
         disk_hung: health.disk_wait >= HUNG_AFTER,
         unendorsed: Some(health.unendorsed),
+        overdue_epoch: health.stalls.overdue_epoch.map(ledger::Epoch::get),
+        needs_gateway_key: Some(health.needs_gateway_key),
+        certification_blocked: health.stalls.certification.clone(),
+        unknown_keys: Some(unknown_keys.collect()),
         checkpoints: Some(Checkpoints {
             required: health.checkpoints.required,
             certified: health.checkpoints.certified,

@@ -1,0 +1,122 @@
+//! On the leader, proposes an [empty block](Body::EmptyBlock) when former voters have left blocks uncertified, or reports why it can't.
+
+use std::time::Duration;
+
+use ledger::log::entry::EMPTY_BLOCK_VERSION;
+use ledger::query::trust::Trust;
+use ledger::{Body, Entry, Ledger, NodeId, Timestamp};
+use raft::Role;
+
+use crate::gateway::Gateway;
+
+/// The interval between checks. A block must be seen twice, which gives the signatures in flight time to arrive.
+const EVERY: Duration = Duration::from_millis(500);
+/// Every build that supports these rules reads the entry.
+const RULES: u32 = 5;
+
+/// Why an empty block must wait.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+enum Obstacle {
+    #[error("the change of voters isn't complete; it needs a responding majority of the new voters")]
+    Changing,
+    /// A certificate of these voters would not verify against the genesis.
+    #[error(
+        "the new voters lack an endorsement; if they are the right ones, the admins run `gridseal member endorse`"
+    )]
+    Unendorsed,
+    #[error(
+        "nodes {0:?} may run a build that can't read an empty block; upgrade, start or remove them, or seal something new"
+    )]
+    Unreadable(Vec<NodeId>),
+}
+
+/// Runs for the life of the node.
+pub(crate) async fn run(gateway: Gateway) {
+    let mut seen = None;
+    while !gateway.is_stopping() {
+        tokio::time::sleep(EVERY).await;
+        let verdict = verdict(&gateway, &mut seen).await;
+        let obstacle = verdict.as_ref().and_then(|verdict| verdict.as_ref().err());
+        gateway.stalls().certification = obstacle.map(Obstacle::to_string);
+        if verdict == Some(Ok(())) {
+            let (at, body) = (Timestamp::ZERO, Body::EmptyBlock {});
+            match gateway
+                .replica()
+                .propose(vec![Entry { at, body }.encode().into()])
+                .await
+            {
+                Ok(_) => {
+                    tracing::info!("logged an empty block, so that the new voters certify the earlier ones")
+                }
+                Err(error) => tracing::debug!(%error, "proposing an empty block failed; will retry"),
+            }
+        }
+    }
+}
+
+/// Whether this node may propose an empty block; `None` if it has no reason to. `seen` is the block that needed one at the last call.
+async fn verdict(gateway: &Gateway, seen: &mut Option<u64>) -> Option<Result<(), Obstacle>> {
+    let before = seen.take();
+    if gateway.replica().status().role != Role::Leader || gateway.alarms().raised() {
+        return None;
+    }
+    let ledger = gateway.read_ledger().await;
+    *seen = Some(ledger.head().filter(|_| ledger.needs_empty_block())?.header.index);
+    let status = gateway.replica().status();
+    let others = status.addrs.keys().filter(|node| **node != status.id);
+    let versions = others.map(|node| (*node, gateway.prober().entry_version(*node)));
+    (*seen == before).then(|| check_voters(&ledger).and_then(|()| check_builds(&ledger, versions)))
+}
+
+fn check_voters(ledger: &Ledger) -> Result<(), Obstacle> {
+    let voters = match &ledger.voters().0[..] {
+        [voters] if voters.iter().all(|voter| voter.key.is_some()) => voters,
+        _ => return Err(Obstacle::Changing),
+    };
+    let trust = ledger
+        .genesis()
+        .and_then(|genesis| Trust::of(genesis, &ledger.links()).ok());
+    match trust.is_some_and(|trust| trust.has_voters(voters)) {
+        true => Ok(()),
+        false => Err(Obstacle::Unendorsed),
+    }
+}
+
+/// Checks the entry version that each member reported. For a member that hasn't responded, the log must show that it is new enough.
+fn check_builds(
+    ledger: &Ledger,
+    versions: impl Iterator<Item = (NodeId, Option<u8>)>,
+) -> Result<(), Obstacle> {
+    let may_be_older = |(node, version): &(NodeId, Option<u8>)| match version {
+        Some(version) => *version < EMPTY_BLOCK_VERSION,
+        None => ledger.known_rules(*node).max(ledger.rules()) < RULES,
+    };
+    let older: Vec<NodeId> = versions.filter(may_be_older).map(|(node, _)| node).collect();
+    match older.is_empty() {
+        true => Ok(()),
+        false => Err(Obstacle::Unreadable(older)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ledger::Action;
+    use loggen::cluster::{Cluster, node_key};
+
+    use super::*;
+
+    #[test]
+    fn every_member_must_be_known_to_read_the_entry() {
+        let mut cluster = Cluster::with_rules(4);
+        let check = |cluster: &Cluster, version| {
+            check_builds(&cluster.ledger, [(2, Some(7)), (3, version)].into_iter())
+        };
+        let unreadable = Err(Obstacle::Unreadable(vec![3]));
+        assert_eq!(check(&cluster, Some(7)), Ok(()));
+        assert_eq!(check(&cluster, None), unreadable);
+        let announcement = cluster.signed(&node_key(3), Action::KnowRules { node: 3, rules: 5 });
+        cluster.submit(announcement);
+        assert_eq!(check(&cluster, None), Ok(()));
+        assert_eq!(check(&cluster, Some(6)), unreadable, "it was downgraded");
+    }
+}
