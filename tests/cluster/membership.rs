@@ -25,16 +25,16 @@ fn refused(cluster: &Cluster, expected: i32, arguments: &[&str]) -> String {
 
 /// Waits until `status` ends with this code and prints all these parts.
 #[track_caller]
-fn status_shows(cluster: &Cluster, expected: i32, parts: &[&str]) {
+pub(super) fn status_shows(cluster: &Cluster, expected: i32, parts: &[&str]) -> String {
     eventually(
         &format!("status ends with {expected} and shows {parts:?}"),
         SOON,
         || {
             let (code, out, error) = cluster.cli(&["status"]);
             println!("{code} {out}{error}");
-            (code == expected && parts.iter().all(|part| out.contains(part))).then_some(())
+            (code == expected && parts.iter().all(|part| out.contains(part))).then_some(out)
         },
-    );
+    )
 }
 
 /// `keys new` or `keys renew`: the public key.

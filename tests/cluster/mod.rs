@@ -11,3 +11,4 @@ mod failover;
 mod membership;
 mod partitions;
 mod rules_upgrade;
+mod stalls;

@@ -44,13 +44,13 @@ const TRANSFERS: usize = 3;
 /// Add, promote, remove and list members.
 ///
 /// A node joins in four steps: `gridseal keys new --id 4` on its machine; `gridseal member add` with the key it printed; start it
-/// with `gridseal node --id 4` (its directory needs copies of genesis.json and peers.key, and its cluster file an entry for it with
-/// genesis = false); once it has caught up, `gridseal member promote`.
+/// with `gridseal node --id 4` (its directory needs copies of genesis.json, peers.key and gateway.key, and its cluster file an entry for
+/// it with genesis = false); once it has caught up, `gridseal member promote`.
 ///
 /// A node's key is replaced in three: `gridseal keys renew --id 4` on its machine; `gridseal member key` with the key
 /// it printed; restart the node.
 ///
-/// In a jointly founded cluster there is no peers.key, and a majority of the admins run each change, each with its own admin.key.
+/// In a jointly founded cluster there are no shared keys, and a majority of the admins run each change, each with its own admin.key.
 ///
 /// The leader refuses a change after which no majority of the voters would respond.
 #[derive(Debug, Args)]

@@ -31,7 +31,7 @@ use server::base::seams::{Seams, SystemClock, SystemEntropy};
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 use server::cluster::restored;
 use server::fault_injection::{CutNetwork, ParentChannel, SlowDisk};
-use server::keys::identity::{Identity, load_lineage, node_dir};
+use server::keys::identity::{Identity, gateway_key_path, load_lineage, node_dir};
 use server::start::{Home, NodeConfig, StartError, start_encrypted};
 
 /// In a development cluster, this variable corrupts the node's ledger from the given log index on, which must raise its alarm.
@@ -140,6 +140,19 @@ impl Node {
             )));
         }
         let directory = self.directory().join("disk");
+        // A node that has run before still starts: the majority may need it, and its log may have a policy that overrides `[seal]`.
+        if cluster.seal.auto
+            && identity.gateway_key.is_none()
+            && !identity.genesis.is_joint()
+            && is_unused(&directory)
+        {
+            return Err(Failure::Usage(format!(
+                "{} is missing, so nothing would be sealed while this node leads. Copy the gateway key from another node. If the cluster has \
+                 a sealing policy (access.setSealPolicy), delete `auto = true` under [seal] in {} instead",
+                gateway_key_path(&self.place.data).display(),
+                cluster.source
+            )));
+        }
         let home = Home {
             lineage: load_lineage(&self.place.data, &identity.genesis)?,
             directory: Some(Arc::new(FileDisk::new(self.directory()))),
@@ -240,6 +253,12 @@ impl Node {
             (None, Ok(())) => Ok(()),
         }
     }
+}
+
+/// Whether no node has run on this disk, which may be a mount point.
+fn is_unused(disk: &Path) -> bool {
+    let mut entries = std::fs::read_dir(disk).into_iter().flatten().flatten();
+    entries.all(|entry| entry.file_name() == "lost+found")
 }
 
 /// Ends the process even if printing the reason blocks, so that its supervisor restarts it.

@@ -3,11 +3,12 @@
 use protocol::response::node::status::Status;
 
 use super::problems::Problem;
+use super::unknown_keys;
 use crate::cli::Failure;
 use crate::cli::support::leader;
 
-/// The nodes that don't follow the `confirmed` leader, or are still catching up. A node that was removed, has a hung disk or knows
-/// that it lacks a majority is reported elsewhere.
+/// The nodes that don't follow the `confirmed` leader, or are still catching up. A node that was removed, has a hung disk, refuses
+/// a peer's key or knows that it lacks a majority is reported elsewhere.
 pub(super) fn problems(statuses: &[&Status], confirmed: Option<u64>) -> Vec<Problem> {
     let problem = |status: &&Status| {
         let (what, remedy) = if confirmed.is_none() || status.leader != confirmed {
@@ -28,6 +29,7 @@ pub(super) fn problems(statuses: &[&Status], confirmed: Option<u64>) -> Vec<Prob
     statuses
         .iter()
         .filter(|status| !status.removed && !status.disk_hung && status.majority != Some(false))
+        .filter(|status| unknown_keys::of(status, statuses).is_empty())
         .filter_map(problem)
         .collect()
 }

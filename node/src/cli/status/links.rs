@@ -3,6 +3,7 @@
 use protocol::response::node::status::Status;
 
 use super::problems::Problem;
+use super::unknown_keys;
 use crate::cli::Failure;
 
 /// The number of recent elections from which longer timeouts are suggested. Fewer may be due to restarts or transfers.
@@ -21,6 +22,7 @@ fn unreachable<'a>(statuses: &[&'a Status], among: fn(&Status) -> &[u64]) -> Vec
             members.filter_map(|member| Some((status.node, member.node, member.unreachable.as_deref()?))),
         );
     }
+    links.retain(|(from, to, _)| !unknown_keys::separate([*from, *to], statuses));
     links
 }
 

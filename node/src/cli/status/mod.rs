@@ -3,6 +3,7 @@
 mod leadership;
 mod links;
 mod problems;
+mod unknown_keys;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -30,8 +31,9 @@ const PAUSE: Duration = Duration::from_millis(50);
 
 /// Show each node's status: leader, log position, certified blocks, alarms, free disk, round trips, and what its actors recomputed.
 ///
-/// Exit codes: 0 healthy; 1 an alarm, a key that isn't the registered one, [seal] settings that differ, or a wrong clock or ledger
-/// time; 3 no leader is confirmed by a majority, or a node sent no readable response, isn't ready, can't reach a voter, is stuck behind,
+/// Exit codes: 0 healthy; 1 an alarm, a key that isn't the registered one, [seal] settings that differ, a missing gateway key, an
+/// overdue epoch, blocks that former voters left uncertified, or a wrong clock or ledger time;
+/// 3 no leader is confirmed by a majority, or a node sent no readable response, isn't ready, can't reach a voter, is stuck behind,
 /// has a hung disk, refuses new values, or was removed.
 #[derive(Debug, Args)]
 pub(super) struct Status {
@@ -115,7 +117,7 @@ impl Status {
             if let Some(time) = problems::time(&statuses) {
                 outln!("{time}");
             }
-            for (node, why) in reports.iter().filter_map(Report::unready) {
+            for (node, why) in reports.iter().filter_map(|report| report.unready(&statuses)) {
                 outln!("Node {node} isn't ready: {why}.");
             }
             for text in reports.iter().filter_map(Report::unreadable) {
@@ -154,7 +156,11 @@ async fn survey(client: &Client) -> Result<(Vec<Report>, Vec<Problem>), Failure>
         let answered = statuses(&reports);
         let leadership = leadership::problems(&answered, confirmed_leader(client, &reports).await);
         let is_reconnecting = answered.len() == reports.len() && !links::problems(&answered).is_empty();
-        if (leadership.is_empty() && !is_reconnecting) || !poll.again().await {
+        // Nodes look up unknown keys and endorse new voters by themselves if they can.
+        let may_resolve = answered.iter().any(|status| {
+            status.certification_blocked.is_some() || !unknown_keys::of(status, &answered).is_empty()
+        });
+        if (leadership.is_empty() && !is_reconnecting && !may_resolve) || !poll.again().await {
             return Ok((reports, leadership));
         }
     }
@@ -260,6 +266,7 @@ fn verdict(reports: &[Report], problems: &[Problem]) -> Result<(), Failure> {
     for report in reports {
         match &report.status {
             Ok(status) if status.removed || status.disk_hung => {}
+            Ok(status) if !unknown_keys::of(status, &statuses(reports)).is_empty() => {}
             Err(silence) => return Err(Failure::Unavailable(silence.clone())),
             Ok(status) if status.majority == Some(false) => {
                 let leader = statuses(reports).into_iter().find(|other| other.leads());
@@ -323,9 +330,13 @@ impl Report {
         ))
     }
 
-    /// The node's id and the reasons why it isn't ready, if there are any.
-    fn unready(&self) -> Option<(u64, String)> {
-        let status = self.status.as_ref().ok().filter(|status| !status.removed)?;
+    /// The node's id and the reasons why it isn't ready, unless an unknown key explains that.
+    fn unready(&self, all: &[&NodeStatus]) -> Option<(u64, String)> {
+        let status = self
+            .status
+            .as_ref()
+            .ok()
+            .filter(|status| !status.removed && unknown_keys::of(status, all).is_empty())?;
         let missing = status.missing.as_ref()?.join("; ");
         (!missing.is_empty()).then_some((status.node, missing))
     }

@@ -2,8 +2,9 @@
 //!
 //! Older builds lack most of the fields that are read here; a check is skipped if its field is `None`.
 
-use protocol::response::node::status::{SealSettings, Status};
+use protocol::response::node::status::{PresentedKey, SealSettings, Status};
 
+use super::unknown_keys;
 use crate::cli::Failure;
 
 /// A clock further than this from the majority's is wrong.
@@ -52,18 +53,24 @@ pub(super) fn find(statuses: &[&Status], listed: &[u64], stuck: &[u64]) -> Vec<P
         problems.extend(hung_disk(status));
         problems.extend(reference.and_then(|reference| key(status, reference)));
         problems.extend(skew(status));
+        problems.extend(unknown_key(status, &members));
     }
     problems.extend(members.iter().copied().find_map(refusing_values));
     // The sealing policy may come from a log entry that a lagging node lacks.
     let mut current = members.clone();
     current.retain(|status| status.applied != 0 && !stuck.contains(&status.node));
     problems.extend(sealing(&current));
+    problems.extend(current.iter().copied().filter_map(gateway_key));
+    problems.extend(overdue(&current));
+    problems.extend(current.iter().copied().find_map(uncertified));
     problems.extend(
         reference
             .filter(|status| !stuck.contains(&status.node))
             .and_then(lag),
     );
-    let is_stuck = |status: &&&Status| stuck.contains(&status.node) && !status.disk_hung;
+    let is_stuck = |status: &&&Status| {
+        stuck.contains(&status.node) && !status.disk_hung && unknown_keys::of(status, &members).is_empty()
+    };
     problems.extend(
         members
             .iter()
@@ -153,6 +160,74 @@ fn key(status: &Status, reference: &Status) -> Option<Problem> {
     Some(Problem::new(node, Failure::Refused, what, &remedy))
 }
 
+/// Advises pinning only a key that the newest log confirms. One pin is enough, because the node then asks that peer for the others.
+fn unknown_key(status: &Status, all: &[&Status]) -> Option<Problem> {
+    let newest = all.iter().max_by_key(|other| other.applied)?;
+    let is_registered = |peer: &PresentedKey| {
+        newest
+            .member(peer.node)
+            .is_some_and(|member| member.key == peer.key)
+    };
+    let peer = unknown_keys::of(status, all)
+        .into_iter()
+        .min_by_key(|peer| !is_registered(peer))?;
+    let PresentedKey { node, key } = peer;
+    let (what, remedy) = match is_registered(peer) {
+        true => (
+            format!("lacks a pinned key, and refuses node {node} because it hasn't seen that node's key registered"),
+            format!("in its cluster file, add public_key = \"{key}\" to the [[node]] with id = {node}, and restart it"),
+        ),
+        false => (
+            format!("refuses the key {key} of node {node}, which is neither registered nor pinned"),
+            "if that node's operator confirms the key, register it with `gridseal member key`; without a majority, first pin it as \
+             public_key in the cluster files".to_owned(),
+        ),
+    };
+    Some(Problem::new(status.node, Failure::Unavailable, &what, &remedy))
+}
+
+fn gateway_key(status: &Status) -> Option<Problem> {
+    let what = "has no valid gateway key, so nothing is sealed automatically while it leads";
+    let remedy = "copy gateway.key into its data directory and restart it, or have the admin call access.setSealPolicy, with which nodes \
+                  seal under their own keys";
+    status
+        .needs_gateway_key?
+        .then(|| Problem::new(status.node, Failure::Refused, what, remedy))
+}
+
+/// An epoch that is overdue. A leader that seals knows best, because a restarted follower may not know which assets are held.
+fn overdue(statuses: &[&Status]) -> Option<Problem> {
+    let sealer = statuses
+        .iter()
+        .find(|status| status.leads() && status.seal.is_some_and(|seal| seal.auto));
+    let status = sealer.or_else(|| statuses.iter().find(|status| status.overdue_epoch.is_some()))?;
+    let what = format!(
+        "reports that epoch {} is overdue for its automatic seal",
+        status.overdue_epoch?
+    );
+    let remedy = "unless another problem explains that, read the leader's log, or choose another leader with `gridseal member lead`; \
+                  `gridseal seal` seals a period by hand";
+    Some(Problem::new(status.node, Failure::Refused, &what, remedy))
+}
+
+fn uncertified(status: &Status) -> Option<Problem> {
+    let why = status.certification_blocked.as_deref()?;
+    let what = "can't get the blocks of the former voters certified";
+    Some(Problem::new(status.node, Failure::Refused, what, why))
+}
+
+/// Why a leader has no snapshot to send, if the rules require a certified one.
+fn snapshot_obstacle(leader: &Status) -> Option<&str> {
+    let checkpoints = leader
+        .checkpoints
+        .as_ref()
+        .filter(|checkpoints| checkpoints.required && checkpoints.certified.is_none())?;
+    match leader.unendorsed {
+        Some(1..) => Some("the voters lack an endorsement; the admins run `gridseal member endorse`"),
+        _ => checkpoints.problem.as_deref(),
+    }
+}
+
 fn hung_disk(status: &Status) -> Option<Problem> {
     let wait_ms = status.disk_wait_ms.filter(|_| status.disk_hung)?;
     let what = format!(
@@ -228,6 +303,9 @@ fn behind(status: &Status, all: &[&Status]) -> Problem {
             "the leader reports \"{why}\"; check the network and its peer address; if it has moved, run `gridseal member address --id \
              {node} --peer HOST:PORT`; if it has lost its disk, remove it and add a node with a new id"
         ),
+        None if let Some(why) = leader.copied().and_then(snapshot_obstacle) => {
+            format!("the leader has no certified snapshot to send it, because {why}")
+        }
         None if status.applied < status.committed => {
             "it has entries that it hasn't applied; unless it is sealing a large epoch, check its log and its disk".to_owned()
         }
@@ -297,6 +375,25 @@ mod tests {
         let mut statuses = healthy();
         statuses[0] = json!({"node": 1, "leader": 1, "applied": 10, "committed": 10, "missing": []});
         assert_eq!(texts(&statuses, &[]), "");
+    }
+
+    #[test]
+    fn an_overdue_epoch_is_reported_also_if_the_leader_is_not_set_to_seal() {
+        let mut statuses = healthy();
+        statuses[1]["overdue_epoch"] = json!(7);
+        assert!(texts(&statuses, &[]).starts_with("Node 2 reports that epoch 7 is overdue"));
+    }
+
+    #[test]
+    fn a_pin_is_advised_only_for_a_registered_key_on_a_broken_link() {
+        let mut statuses = healthy();
+        statuses[2]["unknown_keys"] = json!([{"node": 1, "key": "k1"}]);
+        assert_eq!(texts(&statuses, &[]), "");
+        statuses[0]["members"][2]["unreachable"] = json!("refused");
+        assert!(texts(&statuses, &[]).contains("add public_key = \"k1\""));
+        assert_eq!(texts(&statuses, &[3]), texts(&statuses, &[]));
+        statuses[2]["unknown_keys"][0]["key"] = json!("other");
+        assert!(texts(&statuses, &[]).contains("neither registered nor pinned"));
     }
 
     #[test]
