@@ -67,3 +67,9 @@ fn every_service_is_used_under_the_newest_rules() {
         assert!(text.contains(part), "`{part}` in {text}");
     }
 }
+
+#[test]
+fn the_final_checks_end_as_soon_as_the_cluster_is_at_rest() {
+    let report = run("title = 'Short'\nseed = 7\nnodes = 1\nclients = 1\nduration = '1s'");
+    assert!(report.virtual_s < 5.0, "{}", report.to_text());
+}

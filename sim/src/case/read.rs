@@ -58,6 +58,8 @@ struct Raw {
     #[serde(default)]
     parties: bool,
     #[serde(default)]
+    generated_logs: bool,
+    #[serde(default)]
     corrupt: Vec<Spanned<Corrupt>>,
     rules: Option<Spanned<u64>>,
     workload: Option<Spanned<Mix>>,
@@ -149,7 +151,8 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
         .as_ref()
         .map(|mix| (*mix.get_ref(), mix.span().start))
         .unzip();
-    let mix = Mix::of_scenario(listed, rules).map_err(|what| error_at(at.unwrap_or(0), what))?;
+    let mut mix = Mix::of_scenario(listed, rules).map_err(|what| error_at(at.unwrap_or(0), what))?;
+    mix.generated_logs = raw.generated_logs;
     let duration_ms = match &raw.duration {
         None => defaults.duration_ms,
         Some(duration) => read_duration(&duration.get_ref().0)

@@ -33,6 +33,7 @@ impl Case {
             ("drawn", self.drawn),
             ("lying_disks", self.lying_disks),
             ("parties", self.parties),
+            ("generated_logs", self.mix.generated_logs),
         ] {
             if set {
                 line(format_args!("{name} = true"));

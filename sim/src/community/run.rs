@@ -18,6 +18,7 @@ use super::clients::{self, REQUEST_MS, Shared};
 use super::cluster::corrupt_ledgers;
 use super::costs::{Costs, SealedEpoch};
 use super::market::clearings::Clearing;
+use super::pace::Pace;
 use crate::case::report::Report;
 use crate::env::host::Machine;
 use crate::env::world::{Setup, World};
@@ -237,8 +238,10 @@ fn simulate(
     // By log index: when a node first had that block or a later one.
     let mut created_ms = BTreeMap::new();
     let mut failure = None;
+    let pace = Pace::of(scenario);
     while epochs.is_none() && failure.is_none() && !observer.watch.is_broken() {
-        world.step()?;
+        let next_poll_ms = (world.now_ms() + 1).next_multiple_of(POLL_MS);
+        pace.step(&mut world, next_poll_ms)?;
         let now = world.now_ms();
         if shared.is_set_up.get() && now >= programs_from_ms {
             let failures = programs.step(&world, || true)?;
@@ -278,7 +281,7 @@ fn simulate(
         }
     }
     // Run a little longer, so that the nodes record their last certificates in the timeline.
-    for _ in 0..2 * POLL_MS {
+    for _ in 0..=cluster::IDLE_SAMPLE_INTERVAL_MS {
         world.step()?;
     }
     world.miss_armed();

@@ -1,27 +1,20 @@
 //! A simulated machine: a persistent disk and clock, and at most one process, which can crash at any time.
 //!
-//! Each process has its own tokio runtime with paused time and a seeded scheduler, on the simulation's only thread. [`Host::run`]
-//! advances it by one millisecond. A crash invalidates the mount and the sockets first and then drops the runtime, so the destructors
-//! that run have no effect. A process that livelocks is terminated ([`SPINS`]).
+//! Each process has its own [`Executor`] on the simulation's only thread. A crash invalidates the mount and the sockets first and then
+//! drops the tasks, so the destructors that run have no effect. A process that livelocks is terminated ([`SPINS`]).
 
 use std::net::{IpAddr, Ipv4Addr};
-use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::task::{Poll, Waker};
 use std::time::Duration;
 
 use futures::future::LocalBoxFuture;
-use parking_lot::Mutex;
-use tokio::runtime::{Builder, RngSeed, Runtime};
 use tokio::sync::watch;
-use tokio::task::{JoinHandle, LocalSet};
-use tokio::time::Instant;
 
 use crate::env::clock::{Time, WallClock};
 use crate::env::disk::{Loss, Mount, SimDisk};
 use crate::env::entropy::SimEntropy;
+use crate::env::executor::{Executor, MAX_POLLS_PER_TURN, Turn};
 use crate::env::network::{NetHandle, SimNet};
 use crate::faults::timeline::{self, EventKind};
 use crate::support::rng::Rng;
@@ -69,6 +62,11 @@ pub struct Host {
     newer: bool,
     /// Whether the last process that exited was terminated because of a livelock.
     pub(super) livelocked: bool,
+    /// When a process last ran a task.
+    worked_ms: Option<u64>,
+    /// The number of syncs that the disk had begun by then, and when the last of them began.
+    syncs: u64,
+    synced_ms: u64,
     state: State,
 }
 
@@ -79,59 +77,17 @@ enum State {
 }
 
 struct Process {
-    // Fields are dropped in this order: first the `!Send` tasks, then the rest.
-    local: LocalSet,
-    main: JoinHandle<Result<(), String>>,
-    runtime: Runtime,
-    /// The virtual time at which the process started, and its runtime's clock at that time.
-    started_ms: u64,
-    started: Instant,
+    executor: Executor,
     /// The virtual time up to which the process has run.
     ran_to_ms: u64,
     paused_until_ms: u64,
     stop: watch::Sender<bool>,
-    poll_counter: Arc<PollCounter>,
 }
 
-/// The limit on task polls per millisecond; a few hundred are typical. Above it, tasks are assumed to wake each other endlessly, which
-/// would stop virtual time.
-const MAX_POLLS_PER_TICK: u64 = 1_000_000;
+/// How long a process counts as busy after it has begun a sync. This covers the sync and the short timers that follow a write.
+const BUSY_AFTER_SYNC_MS: u64 = 25;
 /// Prefix of the exit reason of a livelocked process.
 pub const SPINS: &str = "livelocked";
-
-/// Counts task polls to detect a livelock.
-#[derive(Default)]
-struct PollCounter {
-    polls: AtomicU64,
-    /// Wakes the future that waits for the process to become idle.
-    waker: Mutex<Option<Waker>>,
-}
-
-impl PollCounter {
-    fn count(&self) {
-        // Only one thread counts, so the increment needn't be atomic.
-        let polls = self.polls.load(Ordering::Relaxed);
-        self.polls.store(polls + 1, Ordering::Relaxed);
-        if polls >= MAX_POLLS_PER_TICK
-            && let Some(waker) = self.waker.lock().take()
-        {
-            waker.wake();
-        }
-    }
-
-    /// Whether the poll limit is exceeded. Registers `waker` to be woken when it is.
-    fn is_over_limit(&self, waker: &Waker) -> bool {
-        let mut registered = self.waker.lock();
-        if !registered
-            .as_ref()
-            .is_some_and(|registered| registered.will_wake(waker))
-        {
-            *registered = Some(waker.clone());
-        }
-        drop(registered);
-        self.polls.load(Ordering::Relaxed) >= MAX_POLLS_PER_TICK
-    }
-}
 
 /// Returns the IP address of a node's machine.
 pub fn ip(id: u64) -> IpAddr {
@@ -163,6 +119,9 @@ impl Host {
             boots: 0,
             newer: false,
             livelocked: false,
+            worked_ms: None,
+            syncs: 0,
+            synced_ms: 0,
             state: State::Off,
         }
     }
@@ -197,9 +156,20 @@ impl Host {
         matches!(&self.state, State::Running(process) if process.paused_until_ms <= now_ms)
     }
 
-    /// Whether the process's last turn polled a task of its runtime, such as Raft's. Tasks of its `LocalSet` don't count.
-    pub(crate) fn has_polled(&self) -> bool {
-        matches!(&self.state, State::Running(process) if process.poll_counter.polls.load(Ordering::Relaxed) > 0)
+    /// Whether a process has run a task in the current millisecond.
+    pub(crate) fn has_worked(&self) -> bool {
+        self.worked_ms == Some(self.time.now_ms())
+    }
+
+    /// The number of syncs that this machine's processes have begun.
+    pub(crate) fn syncs(&self) -> u64 {
+        self.syncs
+    }
+
+    /// Whether the process has a task that is ready without a timer, or is using its disk.
+    pub(super) fn is_busy(&self) -> bool {
+        matches!(&self.state, State::Running(process)
+            if process.executor.is_woken() || self.time.now_ms() < self.synced_ms + BUSY_AFTER_SYNC_MS)
     }
 
     /// The result of the process, if it exited on its own.
@@ -236,16 +206,7 @@ impl Host {
         }
         trace::enter(self.time.now_ms(), self.origin);
         let label = |what: &str| format!("{what} of {} start {}", self.origin, self.boots);
-        let poll_counter = Arc::new(PollCounter::default());
-        let hook_counter = Arc::clone(&poll_counter);
-        let runtime = Builder::new_current_thread()
-            .enable_time()
-            .start_paused(true)
-            .on_before_task_poll(move |_| hook_counter.count())
-            .rng_seed(RngSeed::from_bytes(
-                &Rng::fork(self.seed, &label("scheduler")).next().to_le_bytes(),
-            ))
-            .build()?;
+        let scheduler_seed = Rng::fork(self.seed, &label("scheduler")).next();
         let (stop, stopping) = watch::channel(false);
         let machine = Machine {
             id: self.id,
@@ -259,26 +220,16 @@ impl Host {
         };
         self.boots += 1;
         timeline::note(EventKind::Up);
-        let local = LocalSet::new();
-        let (main, started) = {
-            let _entered = runtime.enter();
-            (local.spawn_local((self.program)(machine)), Instant::now())
-        };
         self.state = State::Running(Box::new(Process {
-            local,
-            main,
-            runtime,
-            started_ms: self.time.now_ms(),
-            started,
+            executor: Executor::new(scheduler_seed, || (self.program)(machine))?,
             ran_to_ms: self.time.now_ms(),
             paused_until_ms: 0,
             stop,
-            poll_counter,
         }));
         Ok(())
     }
 
-    /// Runs the process up to the current virtual time.
+    /// Fires the process's expired timers, and runs the tasks that are ready.
     pub fn run(&mut self) {
         let now_ms = self.time.now_ms();
         let State::Running(process) = &mut self.state else {
@@ -289,24 +240,25 @@ impl Host {
         }
         trace::enter(now_ms, self.origin);
         watchdog::turn(now_ms, self.origin);
-        let deadline = process.started + Duration::from_millis(now_ms - process.started_ms);
-        let missed_ms = (now_ms - std::mem::replace(&mut process.ran_to_ms, now_ms)).saturating_sub(1);
-        let Process {
-            local,
-            main,
-            runtime,
-            poll_counter,
-            ..
-        } = &mut **process;
-        poll_counter.polls.store(0, Ordering::Relaxed);
-        let exited = runtime.block_on(local.run_until(run_process(deadline, missed_ms, main, poll_counter)));
-        let stop_requested = *process.stop.borrow();
-        if let Some(exit) = exited {
-            self.livelocked = matches!(exit, Exit::Livelocked);
-            let result = match exit {
-                Exit::Returned(result) => result,
-                Exit::Livelocked => Err(format!("{SPINS}: {MAX_POLLS_PER_TICK} task polls in {TICK:?}")),
-            };
+        let elapsed_ms = now_ms - std::mem::replace(&mut process.ran_to_ms, now_ms);
+        let turn = process.executor.turn(Duration::from_millis(elapsed_ms));
+        let livelocked = matches!(turn, Turn::Livelocked);
+        let exit = match turn {
+            Turn::Idle => return,
+            Turn::Worked => None,
+            Turn::Exited(result) => Some(result),
+            Turn::Livelocked => Some(Err(format!(
+                "{SPINS}: {MAX_POLLS_PER_TURN} task polls in {TICK:?}"
+            ))),
+        };
+        self.worked_ms = Some(now_ms);
+        let (syncs, _) = self.disk.work();
+        if syncs != self.syncs {
+            (self.syncs, self.synced_ms) = (syncs, now_ms);
+        }
+        if let Some(result) = exit {
+            let stop_requested = *process.stop.borrow();
+            self.livelocked = livelocked;
             trace::record(format_args!("process exits: {result:?}"));
             timeline::note(match &result {
                 Ok(()) if stop_requested => EventKind::Down,
@@ -337,16 +289,7 @@ impl Host {
 
     fn end(&mut self, next: State) {
         if let State::Running(process) = std::mem::replace(&mut self.state, next) {
-            let Process {
-                local, main, runtime, ..
-            } = *process;
-            {
-                // Destructors may need the runtime context.
-                let _entered = runtime.enter();
-                drop(main);
-                drop(local);
-            }
-            drop(runtime);
+            process.executor.shut_down();
         }
     }
 
@@ -366,36 +309,4 @@ impl Drop for Host {
         self.net.crash(self.ip, true);
         self.end(State::Off);
     }
-}
-
-/// How a process ended.
-enum Exit {
-    Returned(Result<(), String>),
-    Livelocked,
-}
-
-/// Runs the process until its clock reaches `deadline`, it exits, or it livelocks.
-async fn run_process(
-    deadline: Instant,
-    missed_ms: u64,
-    main: &mut JoinHandle<Result<(), String>>,
-    poll_counter: &PollCounter,
-) -> Option<Exit> {
-    if missed_ms > 0 {
-        // The process was paused. All timers that expired in the meantime fire now.
-        tokio::time::advance(Duration::from_millis(missed_ms)).await;
-    }
-    let mut sleep = std::pin::pin!(tokio::time::sleep_until(deadline));
-    std::future::poll_fn(|cx| {
-        if let Poll::Ready(joined) = Pin::new(&mut *main).poll(cx) {
-            return Poll::Ready(Some(Exit::Returned(
-                joined.unwrap_or_else(|e| Err(e.to_string())),
-            )));
-        }
-        if poll_counter.is_over_limit(cx.waker()) {
-            return Poll::Ready(Some(Exit::Livelocked));
-        }
-        sleep.as_mut().poll(cx).map(|()| None)
-    })
-    .await
 }

@@ -3,6 +3,7 @@
 pub mod clock;
 pub mod disk;
 pub mod entropy;
+mod executor;
 pub mod host;
 pub mod network;
 pub mod world;

@@ -324,6 +324,24 @@ pub fn started(cursor: &mut usize) -> Vec<(u64, u64)> {
     })
 }
 
+/// Whether a timeline is active and has no fault, start or change of role from the event `cursor` on. Advances `cursor` to its end.
+pub(crate) fn is_undisturbed(cursor: &mut usize) -> bool {
+    CURRENT.with_borrow(|current| {
+        current.as_ref().is_some_and(|timeline| {
+            let mut new = timeline
+                .events
+                .iter()
+                .skip(std::mem::replace(cursor, timeline.events.len()));
+            !new.any(|event| {
+                matches!(
+                    event.what,
+                    EventKind::Fault(..) | EventKind::Up | EventKind::Role { .. }
+                )
+            })
+        })
+    })
+}
+
 /// Records a sync if it was slow or failed.
 pub fn sync(ms: u64, failed: bool) {
     if failed || ms >= SLOW_SYNC_MS {

@@ -16,6 +16,7 @@ use server::base::seams::Seams;
 use server::byzantine::ByzantineConfig;
 use server::gateway::{Backend as _, Gateway};
 use server::start::{NodeConfig, start};
+use tokio::time::{sleep, timeout};
 
 use crate::case::Case;
 use crate::env::clock::EPOCH_MS;
@@ -32,8 +33,10 @@ use crate::workload::http::API_PORT;
 const DETECTION_DEADLINE_MS: u64 = 10_000;
 /// How long after applying an entry a node still counts as receiving entries.
 const RECEIVING_WINDOW_MS: u64 = 1_000;
-/// The interval at which a node's status is sampled.
+/// The interval at which a node's status is sampled after a sync, which precedes every change of its role and its log.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(20);
+/// How long after a sync that interval applies, and the interval from then on.
+pub(crate) const IDLE_SAMPLE_INTERVAL_MS: u64 = 100;
 
 /// The internal state of the nodes, as sampled so far.
 #[derive(Default)]
@@ -383,6 +386,7 @@ async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
         view.leaders.remove(&id);
         view.gateways.remove(&id);
     }
+    let synced = machine.disk.synced();
     let seams = Seams {
         disk: Arc::new(machine.disk),
         network: Arc::new(machine.network),
@@ -394,7 +398,7 @@ async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
     view.lock().gateways.insert(id, (boot, gateway.clone()));
     let mut recorded = LastRecorded::default();
     let sample = async {
-        let mut observed = None;
+        let (mut observed, mut busy_until_ms) = (None, 0);
         loop {
             let status = gateway.status();
             let (applied, state, certified) = {
@@ -427,7 +431,13 @@ async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
             if alarmed {
                 return std::future::pending().await;
             }
-            tokio::time::sleep(SAMPLE_INTERVAL).await;
+            if machine.time.now_ms() < busy_until_ms {
+                sleep(SAMPLE_INTERVAL).await;
+            } else if let Ok(()) =
+                timeout(Duration::from_millis(IDLE_SAMPLE_INTERVAL_MS), synced.notified()).await
+            {
+                busy_until_ms = machine.time.now_ms() + IDLE_SAMPLE_INTERVAL_MS;
+            }
         }
     };
     let mut stop = machine.stop;

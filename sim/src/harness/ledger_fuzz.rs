@@ -1,6 +1,6 @@
 //! Fuzzes the ledger without a cluster.
 //!
-//! A simulated cluster's log holds only what honest gateways sent and a leader accepted. So each run also generates a few [`Log`]s,
+//! A simulated cluster's log holds only what honest gateways sent and a leader accepted. So a random seed also generates a few [`Log`]s,
 //! compares the ledger with the oracle on them, resumes from snapshots at random indexes, and compares it with a ledger that archives.
 
 use checkers::consensus::replay::{self, Files, Snapshots};

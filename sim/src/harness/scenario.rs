@@ -27,6 +27,7 @@ use crate::support::trace::{self, Origin};
 use crate::workload;
 use crate::workload::genesis::PEER_PORT;
 use crate::workload::parties;
+use crate::workload::rest::Rest;
 use crate::workload::roster::{self, Roster};
 
 /// Virtual time after the last fault within which the cluster must pass all final checks.
@@ -55,6 +56,9 @@ const AFTER_VIOLATION_MS: u64 = 15_000;
 
 /// Extra time for an election under wide-area timing.
 const WIDE_AREA_GRACE_MS: u64 = 10_000;
+
+/// How often the run looks whether the final checks can stop waiting.
+const REST_INTERVAL_MS: u64 = 200;
 
 impl Case {
     /// Runs the case until it ends or a checker reports a violation.
@@ -95,6 +99,7 @@ struct Run<'a> {
     final_faults: FinalPhaseFaults,
     setup: ClusterSetup,
     observer: Observer,
+    rest: Rest,
     dishonest: Dishonest,
     case: &'a Case,
     /// Virtual time after the last fault within which the clients must finish.
@@ -142,13 +147,18 @@ impl<'a> Run<'a> {
 
         let (view_for_leader, view_for_change) = (Arc::clone(&view), Arc::clone(&view));
         let setup_for_keys = setup.clone();
+        let rest = Rest::default();
         let world = World::new(Setup {
             seed,
             nodes,
             node: setup.program(),
             clients: Some(match case.parties {
-                true => parties::program_with(options, Arc::clone(&history), Arc::clone(&services)),
-                false => workload::program_with(options, Arc::clone(&history), Arc::clone(&services)),
+                true => {
+                    parties::program_with(options, Arc::clone(&history), Arc::clone(&services), rest.clone())
+                }
+                false => {
+                    workload::program_with(options, Arc::clone(&history), Arc::clone(&services), rest.clone())
+                }
             }),
             leader: Rc::new(move || view_for_leader.lock().leader()),
             leader_of_change: Rc::new(move || view_for_change.lock().leader_of_change()),
@@ -178,6 +188,7 @@ impl<'a> Run<'a> {
             final_faults,
             setup,
             observer,
+            rest,
             dishonest: Dishonest::new(case),
             case,
             time_limit_ms,
@@ -204,6 +215,10 @@ impl<'a> Run<'a> {
             self.observer.look(&self.world);
             let found = self.dishonest.look(&self.world, &self.view.lock());
             self.view.lock().violations.extend(found);
+            if self.world.now_ms().is_multiple_of(REST_INTERVAL_MS) {
+                self.rest
+                    .release_if(|goal| self.observer.has_reached(goal, &self.world, &self.setup.cluster));
+            }
             if !at_rest && self.history.lock().phase == workload::AT_REST {
                 at_rest = true;
                 self.time_limit_ms += READ_STATE_MS;
@@ -317,11 +332,9 @@ impl<'a> Run<'a> {
             observer.conclude_with_evidence(at_ms, &history, is_complete)
         }));
         let seed = self.case.seed;
-        // A failed program should be reported at once, and the fuzzer has nothing to add to it.
-        let is_cut_short = self.case.has_programs() && self.first_violation_ms.is_some();
-        let fuzz_findings = match self.case.parties || is_cut_short {
-            true => Vec::new(),
-            false => catch_unwind(|| ledger_fuzz::check(seed)).unwrap_or_default(),
+        let fuzz_findings = match self.case.mix.generated_logs {
+            true => catch_unwind(|| ledger_fuzz::check(seed)).unwrap_or_default(),
+            false => Vec::new(),
         };
         if !is_complete || conclusion.is_err() {
             report.end_early(&["liveness"]);

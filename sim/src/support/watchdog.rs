@@ -26,7 +26,8 @@ const NO_MACHINE: u64 = u64::MAX;
 
 /// Records the start of a machine's turn.
 pub fn turn(now_ms: u64, who: Origin) {
-    TURNS.fetch_add(1, Ordering::Relaxed);
+    // Only the simulation's thread counts, so the increment needn't be atomic.
+    TURNS.store(TURNS.load(Ordering::Relaxed) + 1, Ordering::Relaxed);
     NOW_MS.store(now_ms, Ordering::Relaxed);
     let machine = match who {
         Origin::Node(node) => node,

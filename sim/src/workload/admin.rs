@@ -25,6 +25,7 @@ use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
 use crate::workload::genesis::{key, node_key, peer, public};
 use crate::workload::http::{Http, Response};
+use crate::workload::rest::{Goal, Rest};
 use checkers::history::History;
 
 /// An envelope's lifetime, in milliseconds.
@@ -251,8 +252,13 @@ impl Admin {
             .await;
     }
 
-    /// Orders each of these healthy nodes to take a snapshot and purge the log that it covers. It is used in the final checks.
+    /// Orders each of these healthy nodes to take a snapshot, and gives them time to purge the log that it covers.
     pub async fn tidy(&mut self, nodes: Vec<u64>) -> Result<(), String> {
+        self.compact(nodes, &Rest::default()).await.map(drop)
+    }
+
+    /// Like [`Admin::tidy`], but waits only until the nodes are seen to have finished. Returns whether they were.
+    pub(super) async fn compact(&mut self, nodes: Vec<u64>, rest: &Rest) -> Result<bool, String> {
         // An order can cause a checkpoint, and thus a newer snapshot on the nodes that have already purged.
         for _ in 0..ATTEMPTS {
             let mut indexes = Vec::new();
@@ -268,8 +274,7 @@ impl Admin {
             }
         }
         // A node responds once the snapshot is durable, and purges afterwards.
-        tokio::time::sleep(TIMEOUT).await;
-        Ok(())
+        Ok(rest.wait(Goal::Compacted, TIMEOUT).await)
     }
 
     /// Returns actions that must be refused, each with the violation to report if it is accepted. `renewed` counts each node's key

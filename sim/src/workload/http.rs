@@ -138,6 +138,20 @@ impl Http {
         body: &Value,
         deadline: Duration,
     ) -> Result<Response, NoResponse> {
+        self.call_until(node, action, key, body, deadline, std::future::pending())
+            .await
+    }
+
+    /// Like [`Http::call`], but stops waiting when `give_up` returns.
+    pub(super) async fn call_until(
+        &mut self,
+        node: u64,
+        action: &str,
+        key: Option<&str>,
+        body: &Value,
+        deadline: Duration,
+        give_up: impl Future<Output = NoResponse>,
+    ) -> Result<Response, NoResponse> {
         let (kind, content) = encode(action, body);
         let mut request = Request::post(format!("/api/{}", action.replace('.', "/")))
             .header("host", "node")
@@ -149,7 +163,11 @@ impl Http {
             request = request.header("authorization", format!("Bearer {token}"));
         }
         let line = history_file::Request::begin(node, action, key, body);
-        let result = self.send(node, request.body(Full::new(content)), deadline).await;
+        let result = tokio::select! {
+            biased;
+            result = self.send(node, request.body(Full::new(content)), deadline) => result,
+            why = give_up => Err(why),
+        };
         if let Some(line) = line {
             end_history_line(line, &result);
         }

@@ -68,6 +68,8 @@ pub struct Mix {
     weights: [u64; KINDS.len()],
     /// The rules that the genesis names. Without any, a cluster starts with rules 1.
     rules: Option<u32>,
+    /// Whether the run also tests the ledger alone on generated logs, as random seeds do.
+    pub(crate) generated_logs: bool,
 }
 
 /// An index into [`KINDS`].
@@ -80,6 +82,7 @@ impl Default for Mix {
         Mix {
             weights: KINDS.map(|(_, weight)| weight),
             rules: None,
+            generated_logs: false,
         }
     }
 }
@@ -164,6 +167,7 @@ impl Mix {
             _ => (None, &[]),
         };
         let mut mix = Mix::standard(rules);
+        mix.generated_logs = true;
         extra
             .iter()
             .chain(features)

@@ -19,6 +19,7 @@ mod mix;
 mod operations;
 pub mod parties;
 mod readiness;
+pub(crate) mod rest;
 pub mod roster;
 mod services;
 mod stand_in;
@@ -42,6 +43,7 @@ use self::client::Client;
 pub(crate) use self::client::record_attempt;
 use self::community::Community;
 pub use self::mix::Mix;
+use self::rest::{Goal, Rest};
 pub(crate) use self::services::Trader;
 use self::stand_in::Activity;
 use crate::env::clock::Time;
@@ -60,15 +62,15 @@ const ROOT: &str = "eaf_generic_balancegroup";
 const LATE_EPOCHS: u64 = 3;
 /// The longest `timing.request_ms` of a simulated cluster (the default), plus a margin for messages in flight.
 const DRAIN_TIME: Duration = Duration::from_secs(12);
-/// How long after the faults the last interrupted transfer between nodes times out. Until then it prevents files from being deleted.
-const TRANSFER_TIMEOUT_MS: u64 = 22_500;
+/// The time within which an interrupted transfer between nodes times out. Until then it prevents files from being deleted.
+const TRANSFER_TIMEOUT: Duration = Duration::from_millis(22_500);
 
 /// The name of the phase in which nothing changes any more and the clients read the final state.
 pub const AT_REST: &str = "every node shows the same";
 /// The name of the last phase.
 pub(crate) const DONE: &str = "done";
 
-/// The length of the idle period, in runs that have one.
+/// The maximum length of the idle period, in runs that have one.
 pub const IDLE: Duration = Duration::from_secs(45);
 
 /// The maximum number of concurrent requests of one client.
@@ -113,14 +115,15 @@ pub struct Options {
 
 /// The program of the clients' machine, which runs all clients in one process.
 pub fn program(options: Options, history: Arc<Mutex<History>>) -> Program {
-    program_with(options, history, Arc::default())
+    program_with(options, history, Arc::default(), Rest::default())
 }
 
-/// Like [`program`], and records the responses of the services.
+/// Like [`program`], and records the responses of the services. The harness ends the final waits through `rest`.
 pub(crate) fn program_with(
     options: Options,
     history: Arc<Mutex<History>>,
     services: Arc<Mutex<Services>>,
+    rest: Rest,
 ) -> Program {
     let load = Arc::new(options);
     Rc::new(move |machine: Machine| {
@@ -128,6 +131,7 @@ pub(crate) fn program_with(
         let (load, history) = (Arc::clone(&load), Arc::clone(&history));
         let mut workload = Workload::new(load, gateway, Arc::new(machine.network), machine.time, history);
         workload.services = Arc::clone(&services);
+        workload.rest = rest.clone();
         Box::pin(run_phases(workload))
     })
 }
@@ -182,6 +186,7 @@ struct Workload {
     auditor: String,
     history: Arc<Mutex<History>>,
     services: Arc<Mutex<Services>>,
+    rest: Rest,
     time: Time,
     network: Arc<dyn raft::Network>,
     gateway: ed25519_dalek::SigningKey,
@@ -205,6 +210,7 @@ impl Workload {
             auditor: hex::encode(gateway.verifying_key().to_bytes()),
             history,
             services: Arc::default(),
+            rest: Rest::default(),
             time,
             network,
             gateway,
@@ -318,7 +324,9 @@ impl Workload {
         let load = &self.load;
         let joiners = crate::faults::joiners(load.orders.as_deref().unwrap_or_default());
         let nodes: BTreeSet<u64> = (1..=load.nodes).chain(joiners).collect();
-        let sound = nodes.difference(&load.excused).filter(|_| nodes.len() > 1);
+        let sound = nodes
+            .difference(&load.excused)
+            .filter(|_| nodes.len() > 1 && load.clients > 0);
         let stand_ins = sound.map(|node| {
             let client = self.client(&format!("c{}", stand_in::FIRST_NUMBER + node));
             client.stand_in(*node, activity)
@@ -380,7 +388,7 @@ impl Workload {
                 admin.forget_guest().await;
                 verifier.await_members().await?;
                 self.begin_phase("the running nodes take snapshots and purge their logs");
-                admin.tidy(verifier.healthy_nodes()).await?;
+                admin.compact(verifier.healthy_nodes(), &self.rest).await?;
             }
             self.load.roster.lock().away = None;
             self.begin_phase("the node that was down catches up");
@@ -398,7 +406,7 @@ impl Workload {
         }
         // A node keeps proposing a request until its own timeout, even if the client has given up. Only after that is the state stable
         // enough to compare nodes that are read one after the other.
-        tokio::time::sleep(DRAIN_TIME).await;
+        self.rest.wait(Goal::Drained, DRAIN_TIME).await;
         self.begin_phase(AT_REST);
         verifier.collect_state().await?;
         Ok(())
@@ -416,9 +424,12 @@ impl Workload {
         }
         if let Some(admin) = admin {
             self.begin_phase("every node takes a snapshot and purges its log");
-            let remaining_ms = (self.load.until_ms + TRANSFER_TIMEOUT_MS).saturating_sub(self.time.now_ms());
-            tokio::time::sleep(Duration::from_millis(remaining_ms)).await;
-            admin.tidy(verifier.healthy_nodes()).await?;
+            if !admin.compact(verifier.healthy_nodes(), &self.rest).await? {
+                // A transfer may still hold files. The first snapshot after its end deletes them, and a snapshot needs a new entry.
+                tokio::time::sleep(TRANSFER_TIMEOUT).await;
+                verifier.log_a_refusal().await?;
+                admin.compact(verifier.healthy_nodes(), &self.rest).await?;
+            }
         }
         Ok(())
     }

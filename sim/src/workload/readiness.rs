@@ -1,7 +1,7 @@
 //! Probes `/readyz` as a load balancer would, and reads from a restarted node as soon as it is ready.
 //!
 //! A ready node must return everything acknowledged before its start, even to local reads. It may lag for only a fraction of a
-//! second, so it is polled continuously.
+//! second, so it is polled continuously. Nodes without a leader are sought mainly after faults and elections.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,18 +18,28 @@ use checkers::history::Moment;
 const TIMEOUT: Duration = Duration::from_millis(50);
 /// How many meters' journals are read from a node that has become ready.
 const METERS: usize = 3;
+/// How long after the last sign of trouble the probes become rare.
+const CALM_AFTER_MS: u64 = 5_000;
 
 impl Client {
     /// Polls newly started nodes until `until_ms`.
     pub(super) async fn probe_readiness(mut self, until_ms: u64) {
         let (mut cursor, mut restarted) = (0, BTreeMap::new());
+        let (mut event_cursor, mut troubled_ms) = (0, 0);
         while self.time.now_ms() < until_ms {
-            self.pause(2..=20).await;
+            let is_calm = self.time.now_ms() > troubled_ms + CALM_AFTER_MS && restarted.is_empty();
             // Probe only occasionally: an election lasts several iterations, and every request takes time.
-            if self.rng.below(5) == 0 {
-                self.probe_leaderless_node().await;
+            let (pause_ms, iterations_per_probe) = if is_calm { (20..=20, 50) } else { (2..=20, 5) };
+            self.pause(pause_ms).await;
+            let is_leaderless =
+                self.rng.below(iterations_per_probe) == 0 && self.probe_leaderless_node().await;
+            if !timeline::is_undisturbed(&mut event_cursor) || is_leaderless {
+                troubled_ms = self.time.now_ms();
             }
             restarted.extend(timeline::started(&mut cursor));
+            if restarted.is_empty() {
+                continue;
+            }
             let members = self.load.roster.lock().members.clone();
             // A node that starts with the cluster has nothing to catch up on.
             restarted.retain(|node, started_at| {
@@ -44,17 +54,18 @@ impl Client {
         }
     }
 
-    /// Checks that a node without a known leader does not report ready, since it could not forward requests.
-    async fn probe_leaderless_node(&mut self) {
+    /// Checks that a node without a known leader does not report ready, since it could not forward requests. Returns whether it
+    /// found such a node.
+    async fn probe_leaderless_node(&mut self) -> bool {
         let node = self.any_node();
         let starts = timeline::starts(node);
         let Some(term) = self.leaderless_term(node).await else {
-            return;
+            return false;
         };
         let ready = self.http.is_ready(node, TIMEOUT).await;
         // If the node had found and lost a leader in between, its term would have changed.
         if self.leaderless_term(node).await != Some(term) || timeline::starts(node) != starts {
-            return;
+            return true;
         }
         let mut history = self.history.lock();
         history.count("a node without a leader asked whether it is ready");
@@ -62,6 +73,7 @@ impl Client {
             let what = format!("n{node} reports ready but knows no leader in term {term}");
             history.oddities.push((self.time.now_ms(), what));
         }
+        true
     }
 
     /// A node's term, if it knows no leader in that term.

@@ -24,6 +24,7 @@ use std::{fmt, io};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+use tokio::sync::Notify;
 
 use self::directory::{Directory, FileId};
 use self::file::File;
@@ -121,6 +122,8 @@ struct DiskState {
     synced_bytes: u64,
     /// Incremented whenever the durable contents may have changed.
     durable_version: u64,
+    /// Notified whenever a sync ends.
+    synced: Arc<Notify>,
 }
 
 /// Damage to a file, applied to both its durable and its cached contents.
@@ -205,6 +208,7 @@ impl SimDisk {
             syncs: 0,
             synced_bytes: 0,
             durable_version: 0,
+            synced: Arc::default(),
         })))
     }
 

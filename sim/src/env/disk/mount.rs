@@ -7,6 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use raft::{BoxFuture, Disk, DiskFile, DiskLock};
+use tokio::sync::Notify;
 
 use super::directory::FileId;
 use super::file::File;
@@ -25,6 +26,11 @@ pub struct Mount {
 }
 
 impl Mount {
+    /// A signal that wakes one task whenever a sync ends.
+    pub(crate) fn synced(&self) -> Arc<Notify> {
+        Arc::clone(&self.state.lock().synced)
+    }
+
     /// Runs `op` on the disk state, or fails if the process is dead.
     fn with<T>(&self, op: impl FnOnce(&mut DiskState) -> io::Result<T>) -> io::Result<T> {
         let mut state = self.state.lock();
@@ -83,6 +89,7 @@ impl Mount {
             ms += HUNG_POLL_MS;
         }
         self.with(|state| {
+            state.synced.notify_one();
             if state.faults.lies {
                 return Ok(());
             }

@@ -243,6 +243,18 @@ impl SimNet {
         });
     }
 
+    /// When the next packet arrives, if any is in flight.
+    pub(super) fn next_arrival_ms(&self) -> Option<u64> {
+        self.0.lock().queue.keys().next().map(|(due, _)| *due)
+    }
+
+    /// Whether data is in flight that arrives after `at_ms`.
+    pub(crate) fn has_data_after(&self, at_ms: u64) -> bool {
+        let state = self.0.lock();
+        let mut later = state.queue.range((at_ms + 1, 0)..);
+        later.any(|(_, packet)| matches!(packet.kind, PacketKind::Data(_)))
+    }
+
     /// Cuts the link from `from` to `to`, in that direction only. Packets already in flight still arrive.
     pub fn cut(&self, from: IpAddr, to: IpAddr) {
         self.with(|state| {

@@ -36,6 +36,11 @@ impl Overlaps {
         due
     }
 
+    /// Whether no fault on a leader is waiting for its end.
+    pub(super) fn is_settled(&self) -> bool {
+        self.on_leader.is_empty()
+    }
+
     fn is_outlasted(&self, end: &Fault, now: u64) -> bool {
         let is_later = |(at, other): &(u64, Fault)| *at > now && other == end;
         end.ends_overlapping() && (self.planned.contains(end) || self.on_leader.iter().any(is_later))

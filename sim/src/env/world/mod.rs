@@ -1,5 +1,6 @@
-//! The main loop: advance one millisecond, inject due faults, deliver packets, run every host.
+//! The main loop: advance the time, inject due faults, deliver packets, and run the tasks that a packet or a timer has woken.
 
+mod coarse;
 mod inject;
 mod leader;
 mod missed;
@@ -306,9 +307,37 @@ impl World {
 
     /// Advances the simulation by one millisecond.
     pub fn step(&mut self) -> io::Result<()> {
-        let now = self.time.now_ms() + 1;
+        self.step_to(self.time.now_ms() + 1, true)
+    }
+
+    /// Sets the time to `now` and runs the hosts. Without `all_timers`, only those that are busy run.
+    fn step_to(&mut self, now: u64, all_timers: bool) -> io::Result<()> {
         self.time.set(now);
         trace::enter(now, Origin::World);
+        self.inject_due(now)?;
+        trace::enter(now, Origin::World);
+        self.net.advance(now);
+        for position in 0..self.nodes.len() {
+            let host = &mut self.nodes[position];
+            let is_held_back = !now.is_multiple_of(10) && self.slow.contains(&host.id());
+            if !is_held_back && (all_timers || host.is_busy()) {
+                host.run();
+                if host.has_worked() {
+                    self.handle_exit(position, now)?;
+                }
+            }
+        }
+        if let Some(clients) = &mut self.clients
+            && (all_timers || clients.is_busy())
+        {
+            clients.run();
+        }
+        watchdog::rest();
+        Ok(())
+    }
+
+    /// Injects the faults that are due, and continues those that are under way.
+    fn inject_due(&mut self, now: u64) -> io::Result<()> {
         while let Some((_, fault)) = self.plan.next_if(|(at, _)| *at <= now) {
             if self.overlaps.admit(&fault, now) {
                 self.inject(&fault)?;
@@ -323,10 +352,12 @@ impl World {
             // An armed fault on a rarely synced file could otherwise trigger after the fault phase.
             self.nodes.iter().for_each(|host| host.disk().disarm_faults());
         }
-        let mut due = self.overlaps.take_due(now);
-        due.extend(self.scheduled.extract_if(.., |(at, _)| *at <= now));
-        for (_, fault) in due {
-            self.inject(&fault)?;
+        if !self.scheduled.is_empty() || !self.overlaps.is_settled() {
+            let mut due = self.overlaps.take_due(now);
+            due.extend(self.scheduled.extract_if(.., |(at, _)| *at <= now));
+            for (_, fault) in due {
+                self.inject(&fault)?;
+            }
         }
         if self.pending_change_crashes > 0
             && let Some(leader) = (self.leader_of_change)()
@@ -335,45 +366,39 @@ impl World {
             self.cut_short.push(AMID_CHANGE.into());
             self.crash_and_restart(leader)?;
         }
-        self.finish_restarts(now)?;
-        trace::enter(now, Origin::World);
-        self.net.advance(now);
-        for i in 0..self.nodes.len() {
-            if !now.is_multiple_of(10) && self.slow.contains(&self.nodes[i].id()) {
-                continue;
-            }
-            let was_running = self.nodes[i].is_running();
-            self.nodes[i].run();
-            if self.nodes[i].is_running()
-                && let Some(path) = self.nodes[i].disk().sprung()
-            {
-                self.crash_at(self.nodes[i].id(), path)?;
-                continue;
-            }
-            if was_running && let Some(why) = self.nodes[i].exited() {
-                let why = why
-                    .as_ref()
-                    .err()
-                    .cloned()
-                    .unwrap_or_else(|| "exited without an error".into());
-                let id = self.nodes[i].id();
-                self.record(format!("n{id} exits: {why}"));
-                self.stops.push(Stop {
-                    at_ms: now,
-                    node: id,
-                    why,
-                    disk_fault: self.nodes[i].disk().fault_was_hit(),
-                    livelocked: self.nodes[i].livelocked,
-                });
-                // Restart the process after a delay, as a service manager would.
-                let pause = self.fault_rng.within(500..=3_000);
-                self.scheduled.push((now + pause, Fault::Start(id)));
-            }
+        if !self.shutting_down.is_empty() {
+            self.finish_restarts(now)?;
         }
-        if let Some(clients) = &mut self.clients {
-            clients.run();
+        Ok(())
+    }
+
+    /// Reacts if the node at `position` has just reached a crash point or exited on its own.
+    fn handle_exit(&mut self, position: usize, now: u64) -> io::Result<()> {
+        let host = &self.nodes[position];
+        let node = host.id();
+        if host.is_running()
+            && let Some(path) = host.disk().sprung()
+        {
+            return self.crash_at(node, path);
         }
-        watchdog::rest();
+        let Some(result) = host.exited() else {
+            return Ok(());
+        };
+        let stop = Stop {
+            at_ms: now,
+            node,
+            why: result
+                .clone()
+                .err()
+                .unwrap_or_else(|| "exited without an error".into()),
+            disk_fault: host.disk().fault_was_hit(),
+            livelocked: host.livelocked,
+        };
+        self.record(format!("n{node} exits: {}", stop.why));
+        self.stops.push(stop);
+        // Restart the process after a delay, as a service manager would.
+        let pause = self.fault_rng.within(500..=3_000);
+        self.scheduled.push((now + pause, Fault::Start(node)));
         Ok(())
     }
 

@@ -1,8 +1,9 @@
 use std::rc::Rc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures::FutureExt as _;
-use raft::Disk as _;
+use raft::{Disk as _, Network as _};
 
 use super::*;
 use crate::env::host::Machine;
@@ -19,10 +20,14 @@ fn world(steps: Vec<(u64, Fault)>) -> World {
         }
         .boxed_local()
     };
+    world_of(Rc::new(writes), steps)
+}
+
+fn world_of(node: Program, steps: Vec<(u64, Fault)>) -> World {
     let world = World::new(Setup {
         seed: 1,
         nodes: 3,
-        node: Rc::new(writes),
+        node,
         clients: None,
         leader: Rc::new(|| Some(1)),
         leader_of_change: Rc::new(|| None),
@@ -95,4 +100,65 @@ fn a_leader_returns_when_the_last_of_its_overlapping_faults_ends() {
         });
         assert_eq!(is_slow, [true, false], "{steps:?}");
     }
+}
+
+/// Node 1 sleeps for 130 ms in a spawned task, connects to node 2 and exits. The others listen.
+fn dials_after_a_timer(machine: Machine) -> futures::future::LocalBoxFuture<'static, Result<(), String>> {
+    Box::pin(async move {
+        if machine.id != 1 {
+            let _listener = machine.network.listen("0.0.0.0:1").await;
+            return std::future::pending().await;
+        }
+        let timer = tokio::spawn(tokio::time::sleep(Duration::from_millis(130)));
+        timer.await.map_err(|e| e.to_string())?;
+        let stream = machine.network.dial(&format!("{}:1", ip(2))).await;
+        stream.map(drop).map_err(|e| e.to_string())
+    })
+}
+
+/// Returns the times at which node 1 works until it exits, and the number of steps.
+fn work_times(steps: Vec<(u64, Fault)>, step: impl Fn(&mut World) -> io::Result<()>) -> (Vec<u64>, u64) {
+    let mut world = world_of(Rc::new(dials_after_a_timer), steps);
+    let (mut times, mut count) = (Vec::new(), 0);
+    while world.nodes()[0].is_running() && world.now_ms() < 1_000 {
+        step(&mut world).expect("a runtime");
+        count += 1;
+        times.extend(world.nodes()[0].has_worked().then(|| world.now_ms()));
+    }
+    assert_eq!(world.nodes()[0].exited(), Some(&Ok(())));
+    (times, count)
+}
+
+#[test]
+fn a_host_works_only_when_a_timer_or_a_packet_is_due() {
+    assert_eq!(work_times(Vec::new(), World::step).0, [1, 131, 133]);
+    let paused = vec![(100, Fault::Pause(1, 50))];
+    assert_eq!(work_times(paused, World::step).0, [1, 150, 152]);
+}
+
+#[test]
+fn coarse_steps_delay_timers_but_not_packets() {
+    let (times, steps) = work_times(Vec::new(), |world| world.step_coarsely(200, u64::MAX));
+    assert_eq!(times, [1, 200, 202]);
+    assert!(steps < 30, "{steps}");
+}
+
+#[test]
+fn a_process_whose_task_never_waits_is_terminated() {
+    let spins = |machine: Machine| {
+        async move {
+            if machine.id == 1 {
+                tokio::spawn(std::future::poll_fn(|cx| {
+                    cx.waker().wake_by_ref();
+                    std::task::Poll::<()>::Pending
+                }));
+            }
+            std::future::pending().await
+        }
+        .boxed_local()
+    };
+    let mut world = world_of(Rc::new(spins), Vec::new());
+    run_until(&mut world, 2);
+    let stops = Vec::from_iter(world.stops().iter().map(|stop| (stop.node, stop.livelocked)));
+    assert_eq!(stops, [(1, true)]);
 }

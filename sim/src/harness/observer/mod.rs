@@ -1,8 +1,10 @@
-//! Feeds the checkers: disk contents on every change, node state every millisecond.
+//! Feeds the checkers: disk contents and applied entries on every change, and the whole cluster soon after one.
 
 mod blocks;
+mod changes;
 mod connectivity;
 mod hung_disks;
+mod rest;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,16 +16,13 @@ use checkers::consensus::recovery::View;
 use checkers::evidence::Evidence;
 use checkers::history::History;
 use checkers::monitor::{self, Conclusion, Monitor};
-use checkers::oracle::digest::Hash;
 use checkers::storage::archive;
 use checkers::storage::failstop::{self, Damaged, FailStop};
-use checkers::storage::retention::{self, Retention};
+use checkers::storage::retention::Retention;
 use checkers::wal::DiskView;
 use checkers::wording;
-use ledger::state::archive::{ArchiveTask, ArchivedEpoch};
 use server::archive::ArchiveStatus;
 use server::backend::NodeStatus;
-use server::base::config::{self, Cluster};
 use server::gateway::{Backend as _, Gateway};
 
 use crate::env::clock::EPOCH_MS;
@@ -36,6 +35,7 @@ use crate::support::trace;
 use crate::workload::roster;
 
 use self::blocks::Blocks;
+use self::changes::Changes;
 use self::connectivity::{Connectivity, Debounce, connected, largest_majority};
 use self::hung_disks::HungDisks;
 
@@ -43,8 +43,6 @@ use self::hung_disks::HungDisks;
 const MEMBERSHIP_DEADLINE_MS: u64 = 15_000;
 /// The slowest disk sync with which a node still counts towards a majority that must make progress.
 const MAX_SYNC_MS: u64 = 1_000;
-/// The interval of the expensive checks.
-const FULL_CHECK_INTERVAL_MS: u64 = 10;
 /// The interval at which the nodes' broken links are counted.
 const LINK_SAMPLE_INTERVAL_MS: u64 = 100;
 /// The interval at which disks are checked for files that should have been deleted.
@@ -64,7 +62,7 @@ pub struct Observer {
     serving: Debounce<Option<Vec<u64>>>,
     quiet: Debounce<bool>,
     cluster_view: Shared,
-    next_full_check_ms: u64,
+    changes: Changes,
     next_retention_ms: u64,
     next_link_sample_ms: u64,
     /// The number of samples in which a node knew that its link with the leader was broken.
@@ -124,7 +122,7 @@ impl Observer {
             serving: Debounce::default(),
             quiet: Debounce::default(),
             cluster_view,
-            next_full_check_ms: 0,
+            changes: Changes::default(),
             next_link_sample_ms: 0,
             broken_links: 0,
             next_retention_ms: RETENTION_INTERVAL_MS,
@@ -157,12 +155,15 @@ impl Observer {
     /// Checks everything that may have changed since the last call. Call it after every step of the world.
     pub fn look(&mut self, world: &World) {
         let now = world.now_ms();
+        let has_news = self.changes.look(world);
+        let full_check = self.changes.take_due(now);
+        if !has_news && !full_check {
+            return;
+        }
         self.excuse_damaged_leaders(world);
-        let full_check = now >= self.next_full_check_ms;
         self.check_disks(world, full_check);
         self.check_stops(world);
         if full_check {
-            self.next_full_check_ms = now + FULL_CHECK_INTERVAL_MS;
             self.check_fail_stop(world);
         }
         if now >= self.next_link_sample_ms {
@@ -173,10 +174,8 @@ impl Observer {
             self.next_retention_ms = now + RETENTION_INTERVAL_MS;
             self.check_retention(world);
         }
-        if full_check || world.nodes().iter().any(Host::has_polled) {
-            let shared = std::sync::Arc::clone(&self.cluster_view);
-            self.check_nodes(world, &shared.lock(), full_check);
-        }
+        let shared = std::sync::Arc::clone(&self.cluster_view);
+        self.check_nodes(world, &shared.lock(), full_check);
         self.check_isolation(world);
         self.trace_violations(self.watch.violations());
         self.violations_traced = self.watch.violations().len();
@@ -214,6 +213,7 @@ impl Observer {
         let versions = || world.nodes().iter().map(|host| host.disk().durable_version());
         if !versions().eq(self.disk_versions.iter().copied()) {
             self.disk_versions = versions().collect();
+            self.changes.note(now);
         } else if !full_check {
             return;
         }
@@ -298,8 +298,7 @@ impl Observer {
         // The latest ledger time, and the node that has it.
         let mut newest = (0, 0);
         let mut statuses = Vec::new();
-        // Only Raft's tasks apply entries.
-        let is_due = |host: &&Host| host.has_polled() || (full_check && host.is_running());
+        let is_due = |host: &&Host| host.is_running() && (full_check || host.has_worked());
         for host in world.nodes().iter().filter(is_due) {
             let Some(gateway) = cluster_view.gateway(host.id()) else {
                 continue;
@@ -323,6 +322,7 @@ impl Observer {
                 && self.applied.insert(host.id(), applied) != Some(applied)
             {
                 self.watch.has_applied(host.id(), applied);
+                self.changes.note(now);
             }
             newest = newest.max((time.get().saturating_sub(self.origin_ms), host.id()));
             if full_check {
@@ -362,6 +362,7 @@ impl Observer {
     fn check_isolation(&mut self, world: &World) {
         let now = world.now_ms();
         if !self.connectivity.is_current(world) {
+            self.changes.note(now);
             let connectivity = Connectivity::of(world);
             let isolated = connectivity.isolated(world, &self.configs);
             self.watch.isolation.look(now, &isolated);
@@ -380,76 +381,6 @@ impl Observer {
         let faulty = [&self.excused, &self.corrupt_ledgers, &roster.halted];
         let is_healthy = |node: &&u64| !faulty.iter().any(|nodes| nodes.contains(node));
         roster.members.iter().filter(is_healthy).copied().collect()
-    }
-
-    /// Checks that healthy members take snapshots and purge their logs on their own. Call it before the admin's final snapshot orders.
-    pub fn look_left_alone(&mut self, world: &World, log: &config::Log) {
-        let (every, keep) = (log.snapshot_after_entries, log.keep_entries);
-        let healthy = self.healthy_members();
-        for host in world.nodes().iter().filter(|host| healthy.contains(&host.id())) {
-            let cluster_view = self.cluster_view.lock();
-            let applied = cluster_view
-                .gateway(host.id())
-                .and_then(|gateway| gateway.ledger().read().applied());
-            drop(cluster_view);
-            let violation = retention::left_alone(host.id(), host.disk(), applied.unwrap_or(0), every, keep);
-            self.watch.complain(world.now_ms(), "upkeep", violation);
-        }
-    }
-
-    /// Checks the disks and memory of healthy members that were ordered to take a snapshot and have been idle since.
-    pub fn look_at_rest(&mut self, world: &World, cluster: &Cluster) {
-        let now = world.now_ms();
-        let healthy = self.healthy_members();
-        for host in world.nodes().iter().filter(|host| healthy.contains(&host.id())) {
-            let Some(gateway) = self.cluster_view.lock().gateway(host.id()).cloned() else {
-                continue;
-            };
-            let status = gateway.status();
-            let ledger = gateway.ledger().read();
-            let digests: BTreeMap<String, Hash> = ledger
-                .files()
-                .map(|file| (file.name.clone(), file.digest.0))
-                .collect();
-            let due = ledger.due_for_archive(&cluster.archive.policy());
-            let unarchived = match ledger.next_archive_task() {
-                Some(ArchiveTask::Epoch(epoch)) => Some(epoch),
-                Some(ArchiveTask::Group(epochs)) => epochs.first().map(ArchivedEpoch::epoch),
-                None => due.concat().first().copied(),
-            };
-            for (epoch, files) in ledger.archived_epochs() {
-                if let Some((shared, _)) = ledger.group_of(epoch) {
-                    self.watch.count("an epoch archived in a group", 1);
-                    let supplement = u64::from(files.len() > shared.len());
-                    self.watch.count("an epoch of a group archived again", supplement);
-                }
-            }
-            drop(ledger);
-            let (pending, permits) = (status.pending, gateway.archive_shares_taken());
-            let leftovers = [
-                (pending > 0).then(|| format!("{pending} pending requests that no client waits for")),
-                (permits > 0).then(|| format!("{permits} unused permits for archived epochs")),
-                unarchived.map(|epoch| format!("epoch {epoch} in memory, which should have been archived")),
-            ];
-            let leftovers = leftovers.into_iter().flatten();
-            self.watch.complain(
-                now,
-                "upkeep",
-                leftovers.map(|what| format!("n{} still holds {what}", host.id())),
-            );
-            self.watch
-                .complain(now, "archive", archive::at_rest(host.id(), host.disk(), &digests));
-            let needed = digests.into_keys().collect();
-            let files = host.disk().files();
-            let paths: Vec<String> = files.iter().map(|(path, _)| path.clone()).collect();
-            // A leader purges its last entries only when the next entry arrives.
-            let keep = match status.leader == Some(host.id()) {
-                true => cluster.log.keep_entries,
-                false => 0,
-            };
-            let violation = retention::at_rest(host.id(), host.disk(), keep, &paths, &needed);
-            self.watch.complain(now, "upkeep", violation);
-        }
     }
 
     /// Whether a node's archive file was corrupted and no other node has an intact copy to repair it from.

@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use super::client::{Client, outcome_of};
 use super::trade::IDLE_AUDITOR;
 use super::{FIRST_EPOCH, IDLE, LATE_EPOCHS};
+use crate::faults::timeline;
 use crate::workload::genesis::EPOCH_LENGTH_MS;
 use crate::workload::http::{NoResponse, Response};
 use checkers::history::{Operation, Outcome, Reported};
@@ -53,6 +54,15 @@ fn describe(result: &Result<Response, NoResponse>) -> String {
         .map_or_else(ToString::to_string, ToString::to_string)
 }
 
+/// Waits until a node's process starts again. A request that it had received before a power cut gets neither a response nor a reset.
+async fn restart_of(node: u64) -> NoResponse {
+    let starts = timeline::starts(node);
+    while timeline::starts(node) == starts {
+        tokio::time::sleep(Duration::from_millis(100)).await;
+    }
+    NoResponse::Broken("the node restarted".to_owned())
+}
+
 impl Client {
     /// Calls a healthy node, retrying until the outcome is known or the deadline passes.
     pub(super) async fn call_with_retry(
@@ -64,7 +74,11 @@ impl Client {
     ) -> Result<Response, String> {
         let deadline = tokio::time::Instant::now() + 2 * REQUEST_TIMEOUT;
         loop {
-            let answer = self.http.call(node, action, key, body, REQUEST_TIMEOUT).await;
+            let give_up = restart_of(node);
+            let answer = self
+                .http
+                .call_until(node, action, key, body, REQUEST_TIMEOUT, give_up)
+                .await;
             match answer {
                 Ok(answer) if outcome_of(&answer) != Outcome::Unknown => {
                     self.check_response(action, node, &answer);
@@ -291,6 +305,12 @@ impl Client {
             }
         }
         Ok(())
+    }
+
+    /// Adds a log entry that changes nothing.
+    pub(super) async fn log_a_refusal(&mut self) -> Result<(), String> {
+        let body = json!({"contractId": "never-added"});
+        self.call_any_node("contract.cancel", &body).await.map(drop)
     }
 
     /// Reports late values for sealed epochs, and values for a new epoch, and seals neither. The final state then includes late
@@ -534,7 +554,7 @@ impl Client {
         Ok(())
     }
 
-    /// Checks that ledger time advances while there are no requests. Otherwise clients would derive wrong envelope expiries from it.
+    /// Checks that ledger time advances while there are no writes. Otherwise clients would derive wrong envelope expiries from it.
     pub(super) async fn check_time_advances(&mut self) -> Result<(), String> {
         /// The leader of an idle cluster advances ledger time every 20 s.
         const AT_LEAST_MS: u64 = 20_000;
@@ -546,18 +566,22 @@ impl Client {
                 self.call_with_retry(*node, local, &json!({}), None).await?.now,
             );
         }
-        tokio::time::sleep(IDLE).await;
-        for node in healthy {
-            let now = self.call_with_retry(node, local, &json!({}), None).await?.now;
-            let then = before.get(&node).copied().flatten();
-            let advance = now.zip(then).map(|(now, then)| now.saturating_sub(then));
-            if advance.is_none_or(|advance| advance < AT_LEAST_MS) {
-                return Err(format!(
-                    "the ledger time of n{node} only went from {} to {} in {} s",
-                    or_none(then),
-                    or_none(now),
-                    IDLE.as_secs()
-                ));
+        let deadline = tokio::time::Instant::now() + IDLE;
+        for (node, then) in before {
+            loop {
+                let now = self.call_with_retry(node, local, &json!({}), None).await?.now;
+                if now.zip(then).is_some_and(|(now, then)| now >= then + AT_LEAST_MS) {
+                    break;
+                }
+                if tokio::time::Instant::now() >= deadline {
+                    return Err(format!(
+                        "the ledger time of n{node} only went from {} to {} in {} s",
+                        or_none(then),
+                        or_none(now),
+                        IDLE.as_secs()
+                    ));
+                }
+                tokio::time::sleep(Duration::from_secs(1)).await;
             }
         }
         self.history.lock().count("time went on while nobody asked");

@@ -1,6 +1,7 @@
 //! After the faults: every node accepts a signed write, the nodes seal by themselves, and each shows its state to an auditor.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use checkers::history::Shown;
 use ledger::{Action, Timestamp};
@@ -10,6 +11,7 @@ use server::keys::reader_token;
 use super::client::{Client, is_definite};
 use super::directory::{Holder, id};
 use super::writes::policy;
+use crate::workload::rest::{Goal, Rest};
 
 const METER: &str = "grid/final";
 /// A token's lifetime, in milliseconds. Clocks jump by hours at most.
@@ -19,7 +21,7 @@ const STRAGGLERS_MS: u64 = 2_000;
 
 impl Client {
     /// Runs the final checks. Only the run's time limit bounds their waits.
-    pub(super) async fn final_checks(mut self) -> Result<(), String> {
+    pub(super) async fn final_checks(mut self, rest: &Rest) -> Result<(), String> {
         self.phase("the membership matches the admins' orders");
         while !self.membership_converged().await {
             self.pause(50..=200).await;
@@ -44,7 +46,7 @@ impl Client {
         }
         self.submit_as_admins(&policy(false, 0)).await?;
         let drain_ms = self.load.request_ms + STRAGGLERS_MS;
-        self.pause(drain_ms..=drain_ms).await;
+        rest.wait(Goal::Drained, Duration::from_millis(drain_ms)).await;
         self.phase("every node shows the same to an auditor, and every block is certified");
         let healthy = self.healthy_nodes();
         for (position, node) in (0..).zip(&healthy) {

@@ -28,18 +28,20 @@ use crate::env::host::{Machine, Program};
 use crate::support::rng::Rng;
 use crate::workload::admin::Admin;
 use crate::workload::http::Http;
+use crate::workload::rest::Rest;
 use crate::workload::{Options, Trader};
 
 /// The program of the clients' machine, which runs all clients in one process.
 pub fn program(options: Options, history: Arc<Mutex<History>>) -> Program {
-    program_with(options, history, Arc::default())
+    program_with(options, history, Arc::default(), Rest::default())
 }
 
-/// Like [`program`], and records the responses of the services.
+/// Like [`program`], and records the responses of the services. The harness ends the final waits through `rest`.
 pub(crate) fn program_with(
     options: Options,
     history: Arc<Mutex<History>>,
     services: Arc<Mutex<Services>>,
+    rest: Rest,
 ) -> Program {
     let load = Arc::new(options);
     Rc::new(move |machine| {
@@ -48,6 +50,7 @@ pub(crate) fn program_with(
             machine,
             Arc::clone(&history),
             Arc::clone(&services),
+            rest.clone(),
         ))
     })
 }
@@ -57,6 +60,7 @@ async fn run(
     machine: Machine,
     history: Arc<Mutex<History>>,
     services: Arc<Mutex<Services>>,
+    rest: Rest,
 ) -> Result<(), String> {
     let (network, time): (Arc<dyn raft::Network>, _) = (Arc::new(machine.network), machine.time);
     let directory = Rc::new(RefCell::new(Directory::new(load.seed)));
@@ -113,5 +117,5 @@ async fn run(
     };
     let (traded, (), auctioned) = futures::join!(trading, admin.work(), Box::pin(market));
     traded.and(auctioned)?;
-    client("judge").final_checks().await
+    client("judge").final_checks(&rest).await
 }
