@@ -25,6 +25,7 @@ const GROUPS: [(&str, &[(&str, &str)]); 6] = [
         &[
             ("call", "Call any action of the API"),
             ("import", "Book the values of meter files"),
+            ("forward", "Book the readings of live meters, from MQTT"),
             ("seal", "Seal the epochs of a period"),
             ("bill", "Make an asset's bill, with a proof"),
             ("community", "Operate an energy community, and write its invoices"),

@@ -14,6 +14,7 @@ mod community;
 mod demo;
 mod endorse;
 mod fault_controller;
+mod forward;
 mod help;
 mod import;
 mod keys;
@@ -81,6 +82,7 @@ enum Command {
     Bench(bench::Bench),
     Study(study::Command),
     Import(Box<import::Import>),
+    Forward(forward::Forward),
     Community(Box<community::Community>),
 }
 
@@ -255,6 +257,7 @@ fn dispatch(command: Command) -> LocalBoxFuture<'static, Result<(), Failure>> {
         Command::Bench(command) => async move { command.run().await }.boxed_local(),
         Command::Study(command) => async move { command.run().await }.boxed_local(),
         Command::Import(command) => async move { command.run().await }.boxed_local(),
+        Command::Forward(command) => async move { command.run().await }.boxed_local(),
         Command::Community(command) => async move { command.run().await }.boxed_local(),
     }
 }

@@ -33,6 +33,12 @@ pub(in crate::cli) struct Connection {
 }
 
 impl Connection {
+    /// A client of the nodes, whether or not they can be reached.
+    pub(in crate::cli) fn client(&self, patience: Duration) -> Result<Client, Failure> {
+        let nodes = addresses(&self.node, self.cluster.as_deref())?;
+        self.credentials.client(nodes, patience)
+    }
+
     /// A client of the nodes, unless all of them refuse connections. `patience` bounds the attempts of each call.
     pub(in crate::cli) async fn connect(&self, patience: Duration) -> Result<Client, Failure> {
         let nodes = addresses(&self.node, self.cluster.as_deref())?;

@@ -1,0 +1,110 @@
+//! Reads what the ledger has for the totals that are due. New epochs cost one request for each meter.
+
+use std::collections::BTreeMap;
+
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use gridseal_client::{Client, Error};
+use protocol::request::balancing::{Course, Journal};
+use site::{Due, Plan, Progress};
+
+use super::{Change, Courier, key_of};
+use crate::clock::show;
+use crate::recorder::name;
+use crate::report::Reason;
+
+/// The number of meters, and of each one's epochs, that are read at once.
+const AT_ONCE: usize = 4;
+
+/// A meter's own statements by epoch, each as its label and the energy drawn.
+type Journals = BTreeMap<i64, Vec<(String, i64)>>;
+
+impl Courier<'_> {
+    /// Returns what must be sent, in order of epochs. The other totals are delivered or held.
+    pub(super) async fn compare(&mut self, due: &[Due]) -> Result<Vec<Change>, Error> {
+        let mut by_meter = BTreeMap::<String, Vec<Due>>::new();
+        for due in due.iter().filter(|due| self.is_ready(due)) {
+            by_meter.entry(self.meter(due)).or_default().push(*due);
+        }
+        let (client, node) = (self.client, self.node);
+        let reads = by_meter
+            .into_iter()
+            .map(|(meter, due)| async move { (journals(client, node, &meter, &due).await, due) });
+        let (mut reads, mut changes) = (stream::iter(reads).buffered(AT_ONCE), Vec::new());
+        while let Some((journals, due)) = reads.next().await {
+            match journals {
+                Ok(journals) => changes.extend(due.into_iter().filter_map(|due| self.plan(due, &journals))),
+                Err(Error::Refused(why)) => self.hold(&due, Reason::Refused, &why),
+                Err(error) => return Err(error),
+            }
+        }
+        changes.sort_unstable_by_key(|change| key_of(&change.due));
+        Ok(changes)
+    }
+
+    fn plan(&mut self, due: Due, journals: &Journals) -> Option<Change> {
+        let statements = journals.get(&due.epoch).map_or(&[][..], Vec::as_slice);
+        let plan = self.recorder.lock().site.plan(&due, statements, self.separate);
+        match plan {
+            Plan::Send { old, mark } => return Some(Change { due, old, mark }),
+            Plan::Known => self.note([&due], Progress::Unneeded),
+            Plan::Outranked => {
+                self.note([&due], Progress::Unneeded);
+                let recorder = &mut *self.recorder.lock();
+                recorder.report.problem("outranked", Some(due.register), 5, || {
+                    let (register, start) = (name(recorder.site.definition(due.register)), show(due.epoch * recorder.site.epoch_ms()));
+                    format!("{register}: the ledger's measured value for {start} stays, instead of an estimate of {} Wh", due.total.drawn)
+                });
+            }
+            Plan::Overlaps(label) => {
+                let flow = self
+                    .flow(due.total.drawn < 0)
+                    .map(|flow| format!(" flow={flow}"))
+                    .unwrap_or_default();
+                let why = format!(
+                    "the ledger has energy in the same direction under the label {label:?}. To replace it, the metering party sets it to 0 \
+                     with `gridseal call balancing.setSettlement meterId=METER epoch=EPOCH label=LABEL drawn=0{flow}`. \
+                     If it is other energy, list that label in `separate`"
+                );
+                self.hold([&due], Reason::Overlap, &why);
+            }
+        }
+        None
+    }
+}
+
+/// Reads the journals of the totals' epochs.
+async fn journals(client: &Client, node: usize, meter: &str, due: &[Due]) -> Result<Journals, Error> {
+    let mut epochs: Vec<u64> = due.iter().map(|due| due.epoch.unsigned_abs()).collect();
+    epochs.dedup();
+    let newest = Course::new(meter)
+        .before(epochs.last().map_or(0, |last| last + 1))
+        .limit(1);
+    let Some(course) = client.find(node, &newest).await? else {
+        tracing::warn!("{meter} is new to the ledger, and so has no group or contract");
+        return Ok(Journals::new());
+    };
+    epochs.retain(|epoch| course.first().is_some_and(|newest| *epoch <= newest.epoch));
+    let read = |epoch: u64| async move {
+        let journal = client.fetch(node, &Journal::new(meter, epoch)).await?;
+        let own = journal
+            .statements
+            .iter()
+            .filter(|row| &*row.kind == "metered" && row.meter.as_deref() == Some(meter));
+        let signed = own.map(|row| {
+            (
+                row.label.to_string(),
+                if &*row.to == meter {
+                    row.energy
+                } else {
+                    -row.energy
+                },
+            )
+        });
+        Ok::<_, Error>((epoch.cast_signed(), signed.collect::<Vec<_>>()))
+    };
+    stream::iter(epochs)
+        .map(read)
+        .buffered(AT_ONCE)
+        .try_collect()
+        .await
+}

@@ -1,0 +1,259 @@
+//! Delivers the totals that are due, in rounds: compare them with the ledger, send the differences, and hold what is refused.
+//!
+//! Holds are kept only in memory, so a restart retries everything.
+
+mod compare;
+mod consent;
+mod send;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use gridseal_client::{ApiRequest, Client, Error};
+use parking_lot::Mutex;
+use protocol::Call as _;
+use protocol::request::{access, cluster};
+use protocol::response::node::access::Rights;
+use site::{Due, Progress};
+use tokio::time::Instant;
+
+use crate::clock::{SKEW_MS, show};
+use crate::recorder::Recorder;
+use crate::report::{Backlog, Reason, Waiting};
+
+/// The pause between two looks at the cluster's time while nothing is due.
+const IDLE: Duration = Duration::from_secs(25);
+/// A refused total is retried after as long as it has been held, up to this.
+const LONGEST_HOLD: Duration = Duration::from_secs(15 * 60);
+
+/// A total to send.
+struct Change {
+    due: Due,
+    old: i64,
+    mark: Option<String>,
+}
+
+/// Why a total is not delivered, and when to try again.
+struct Hold {
+    reason: Reason,
+    why: Arc<str>,
+    since: Instant,
+    until: Instant,
+}
+
+pub(crate) struct Courier<'a> {
+    client: &'a Client,
+    recorder: &'a Mutex<Recorder>,
+    separate: &'a [String],
+    /// The node to ask first.
+    node: usize,
+    /// The rules in force; 0 until they are known.
+    rules: u32,
+    /// The ledger's time at the last look.
+    seen: Option<(Instant, i64)>,
+    /// By epoch and register.
+    holds: BTreeMap<(i64, usize), Hold>,
+}
+
+impl<'a> Courier<'a> {
+    pub(crate) fn new(client: &'a Client, recorder: &'a Mutex<Recorder>, separate: &'a [String]) -> Self {
+        Courier {
+            client,
+            recorder,
+            separate,
+            node: 0,
+            rules: 0,
+            seen: None,
+            holds: BTreeMap::new(),
+        }
+    }
+
+    /// Delivers what it can, and reports what still waits.
+    pub(crate) async fn round(&mut self, has_ended: bool) {
+        let mut due = self.recorder.lock().due(has_ended);
+        self.holds
+            .retain(|key, _| due.binary_search_by_key(key, key_of).is_ok());
+        let booked_before = self.recorder.lock().report.booked;
+        let needs_look = !has_ended && self.seen.is_none_or(|(at, _)| at.elapsed() > IDLE);
+        let failure = match needs_look || due.iter().any(|due| self.is_ready(due)) {
+            true => self.deliver(&due).await.err(),
+            false => None,
+        };
+        let mut recorder = self.recorder.lock();
+        recorder.save();
+        if recorder.report.booked > booked_before {
+            tracing::info!("booked {} total(s)", recorder.report.booked - booked_before);
+        }
+        if let Some(error) = &failure {
+            self.node += 1;
+            recorder.report.problem("cluster", None, 1, || {
+                format!("can't deliver, but recording continues: {error}")
+            });
+            due = recorder.due(has_ended);
+        }
+        let failure = failure.map(|error| match error {
+            Error::NoAnswer(why) => (Reason::Unreachable, Arc::from(why)),
+            Error::Refused(why) | Error::Impossible(why) => (Reason::Refused, Arc::from(why)),
+        });
+        let mut backlog = Backlog::new();
+        for due in &due {
+            let held = self
+                .holds
+                .get(&key_of(due))
+                .map(|hold| (hold.reason, Arc::clone(&hold.why)));
+            if let Some((reason, why)) = held.or_else(|| failure.clone()) {
+                let (meter, since_ms) = (
+                    recorder.site.definition(due.register).meter.clone(),
+                    due.epoch * recorder.site.epoch_ms(),
+                );
+                backlog
+                    .entry((reason, meter))
+                    .or_insert(Waiting {
+                        count: 0,
+                        since_ms,
+                        why,
+                    })
+                    .count += 1;
+            }
+        }
+        recorder.report.set_backlog(backlog);
+    }
+
+    /// On success, each total is either delivered or held.
+    async fn deliver(&mut self, due: &[Due]) -> Result<(), Error> {
+        let oldest = self.look().await?;
+        // One old value would make its whole batch wait for consent.
+        let (old, current) = due.split_at(due.partition_point(|due| due.epoch < oldest));
+        let changes = self.compare(current).await?;
+        if let Some(pending) = self.send(&changes).await? {
+            // The correction window has just moved. The next round counts these as old.
+            self.withdraw(&pending.digest).await?;
+            let unsent = pending.unsent.iter().map(|change| &change.due);
+            self.hold(
+                unsent,
+                Reason::Consent,
+                "some have just left the correction window",
+            );
+        }
+        self.deliver_old(old).await
+    }
+
+    /// Reads the cluster's time and settings, and returns the oldest epoch of its correction window.
+    async fn look(&mut self) -> Result<i64, Error> {
+        // The read is linearizable, so the node that answers reaches a majority.
+        let response = self
+            .client
+            .call(self.node, &ApiRequest::of(&access::List::new().limit(1)))
+            .await?;
+        self.node = (0..self.client.len())
+            .find(|node| self.client.address(*node) == response.node)
+            .unwrap_or(0);
+        let ledger_ms = response.now.unwrap_or(0).cast_signed();
+        let rights: Rights = response.parse(access::List::NAME)?;
+        self.check_clock(ledger_ms)?;
+        let epoch_ms = self.recorder.lock().site.epoch_ms();
+        if self.rules < send::MARKING_RULES {
+            let theirs = self
+                .client
+                .fetch(self.node, &cluster::Genesis::new())
+                .await?
+                .epoch_ms;
+            if theirs != epoch_ms.unsigned_abs() {
+                let seconds = theirs / 1_000;
+                return Err(Error::Impossible(format!(
+                    "the cluster's epochs last {seconds} s; set `epoch_seconds = {seconds}` and a new `data` folder"
+                )));
+            }
+            let rules = self
+                .client
+                .fetch(self.node, &cluster::Status::new())
+                .await?
+                .rules_in_force();
+            if std::mem::replace(&mut self.rules, rules) == 0 && rules < send::MARKING_RULES {
+                tracing::warn!(
+                    "until `gridseal rules adopt 5`, calls of metering.updateReading for these meters would add to their totals"
+                );
+            }
+        }
+        Ok(rights.policy.map_or(0, |policy| {
+            (ledger_ms / epoch_ms).saturating_sub_unsigned(policy.correction_epochs)
+        }))
+    }
+
+    /// The ledger's time stands still during an outage, so it sets the site's clock only if it has just advanced.
+    fn check_clock(&mut self, ledger_ms: i64) -> Result<(), Error> {
+        let before = self.seen.replace((Instant::now(), ledger_ms));
+        let mut recorder = self.recorder.lock();
+        if before.is_some_and(|(at, before_ms)| at.elapsed() < 2 * IDLE && before_ms < ledger_ms) {
+            let now = recorder.clock.confirm(ledger_ms);
+            if recorder.site.drop_future(now.ms) {
+                let text = format!(
+                    "readings that are dated after the cluster's time, {}, were dropped",
+                    show(ledger_ms)
+                );
+                recorder.report.problem("future", None, 1, || text.clone());
+                return Err(Error::NoAnswer(text));
+            }
+        }
+        match recorder.clock.now().ms - ledger_ms > SKEW_MS {
+            true => Err(Error::NoAnswer(format!(
+                "this machine's clock is ahead of the cluster's time, {}",
+                show(ledger_ms)
+            ))),
+            false => Ok(()),
+        }
+    }
+
+    fn is_ready(&self, due: &Due) -> bool {
+        self.holds
+            .get(&key_of(due))
+            .is_none_or(|hold| hold.until <= Instant::now())
+    }
+
+    fn hold<'d>(&mut self, totals: impl IntoIterator<Item = &'d Due>, reason: Reason, why: &str) {
+        let (now, why) = (Instant::now(), Arc::<str>::from(why));
+        for due in totals {
+            let since = self.holds.get(&key_of(due)).map_or(now, |hold| hold.since);
+            // Checking for consent takes only one read.
+            let until = if reason == Reason::Consent {
+                now
+            } else {
+                now + (now - since).min(LONGEST_HOLD)
+            };
+            self.holds.insert(
+                key_of(due),
+                Hold {
+                    reason,
+                    why: Arc::clone(&why),
+                    since,
+                    until,
+                },
+            );
+        }
+    }
+
+    fn note<'d>(&mut self, totals: impl IntoIterator<Item = &'d Due>, progress: Progress) {
+        let mut recorder = self.recorder.lock();
+        let now_ms = recorder.clock.now().ms;
+        for due in totals {
+            recorder.site.progress(due, progress, now_ms);
+            recorder.report.booked += u64::from(progress == Progress::Booked);
+            if matches!(progress, Progress::Booked | Progress::Unneeded) {
+                self.holds.remove(&key_of(due));
+            }
+        }
+    }
+
+    fn meter(&self, due: &Due) -> String {
+        self.recorder.lock().site.definition(due.register).meter.clone()
+    }
+}
+
+fn key_of(due: &Due) -> (i64, usize) {
+    (due.epoch, due.register)
+}
+
+fn random_key() -> Result<String, Error> {
+    gridseal_client::new_nonce().map(hex::encode)
+}

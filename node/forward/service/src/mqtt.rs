@@ -1,0 +1,251 @@
+//! Receives messages in a persistent MQTT session, and acknowledges each once it is on disk.
+
+use std::collections::BTreeSet;
+use std::convert::Infallible;
+use std::io;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::{StreamExt as _, stream};
+use gridseal_client::https;
+use parking_lot::Mutex;
+use rumqttc::{
+    AckMode, AsyncClient, Event, MqttOptions, Outgoing, Packet, QoS, SubscribeFilter, SubscribeReasonCode,
+};
+use rustls::pki_types::ServerName;
+use rustls::{ClientConfig, RootCertStore};
+use tokio::net::TcpStream;
+use tokio::time::{Instant, sleep, sleep_until};
+use tokio_rustls::TlsConnector;
+
+use crate::config::{Broker, Source, Url};
+use crate::error::Error;
+use crate::recorder::Recorder;
+
+/// MQTT's own limit. With a lower one, a large message would end the connection, and be sent again on the next.
+const MAX_PACKET: usize = 256 << 20;
+const KEEP_ALIVE_SECONDS: u16 = 20;
+const RECONNECT: Duration = Duration::from_secs(1);
+/// Messages share a sync if they arrive within this time.
+const SYNC_DELAY: Duration = Duration::from_millis(50);
+/// This many messages are synced at once, because Mosquitto sends no more without acknowledgements.
+const SYNC_MESSAGES: usize = 20;
+const IDLE: Duration = Duration::from_secs(1);
+const TOPICS_PER_REQUEST: usize = 50;
+
+/// Why a connection ended.
+#[derive(Debug, thiserror::Error)]
+enum Lost {
+    #[error(transparent)]
+    Options(#[from] rumqttc::ClientBuildError),
+    #[error(transparent)]
+    Connection(#[from] rumqttc::ConnectionError),
+    #[error(transparent)]
+    Request(#[from] rumqttc::ClientError),
+}
+
+/// Receives for ever, and reconnects when necessary. It fails only if the password or the certificates can't be read.
+pub(crate) async fn receive(
+    broker: &Broker,
+    sources: &[Source],
+    recorder: &Mutex<Recorder>,
+) -> Result<(), Error> {
+    let options = options(broker, &recorder.lock())?;
+    let topics = Vec::from_iter(
+        sources
+            .iter()
+            .map(|source| source.topic.as_str())
+            .collect::<BTreeSet<_>>(),
+    );
+    let Url { host, port, .. } = &broker.url;
+    recorder.lock().report.is_connected = Some(false);
+    loop {
+        let Err(why) = session(options.clone(), &topics, recorder).await;
+        recorder.lock().report.is_connected = Some(false);
+        recorder.lock().report.problem("broker", None, 5, || {
+            format!("no connection to the broker at {host}:{port}: {why}")
+        });
+        sleep(RECONNECT).await;
+    }
+}
+
+fn options(broker: &Broker, recorder: &Recorder) -> Result<MqttOptions, Error> {
+    let is_dry_run = recorder.print.is_some();
+    let id = broker
+        .client_id
+        .as_deref()
+        .filter(|_| !is_dry_run)
+        .unwrap_or(recorder.site.name());
+    let url = broker.url.clone();
+    let mut options = MqttOptions::new(id, (url.host.as_str(), url.port));
+    options
+        .set_clean_session(is_dry_run)
+        .set_ack_mode(AckMode::Manual)
+        .set_keep_alive(KEEP_ALIVE_SECONDS)
+        .set_max_packet_size(MAX_PACKET, MAX_PACKET);
+    if let Some(username) = &broker.username {
+        let password = broker
+            .password_file
+            .as_ref()
+            .map(|path| std::fs::read_to_string(path).map_err(Error::io(path.display())));
+        let password = password.transpose()?.unwrap_or_default();
+        options.set_credentials(username, password.trim_end_matches(['\r', '\n']).to_owned());
+    }
+    if url.is_tls {
+        let tls = tls_connector(broker)?;
+        options.set_socket_connector(move |_, _| {
+            let (tls, url) = (tls.clone(), url.clone());
+            async move {
+                let name = ServerName::try_from(url.host.clone()).map_err(io::Error::other)?;
+                tls.connect(name, connect(url).await?).await
+            }
+        });
+    } else {
+        options.set_socket_connector(move |_, _| connect(url.clone()));
+    }
+    Ok(options)
+}
+
+async fn connect(url: Url) -> io::Result<TcpStream> {
+    let stream = TcpStream::connect((url.host, url.port)).await?;
+    stream.set_nodelay(true)?;
+    Ok(stream)
+}
+
+fn tls_connector(broker: &Broker) -> Result<TlsConnector, Error> {
+    let mut roots = RootCertStore::empty();
+    roots.add_parsable_certificates(match &broker.ca {
+        Some(path) => https::certificates(path).map_err(Error::Config)?,
+        None => rustls_native_certs::load_native_certs().certs,
+    });
+    let builder =
+        ClientConfig::builder_with_provider(https::provider()).with_safe_default_protocol_versions();
+    let builder = builder.map_err(|error| Error::Config(format!("TLS: {error}")))?;
+    Ok(Arc::new(builder.with_root_certificates(roots).with_no_client_auth()).into())
+}
+
+/// Runs one connection. Each has its own client, so that no acknowledgement reaches a later connection.
+async fn session(
+    options: MqttOptions,
+    topics: &[&str],
+    recorder: &Mutex<Recorder>,
+) -> Result<Infallible, Lost> {
+    let (client, connection) = AsyncClient::builder(options).unbounded().try_build()?;
+    // The stream keeps a poll alive while the timer interrupts it.
+    let mut events = pin!(stream::unfold(connection, |mut connection| async {
+        Some((connection.poll().await, connection))
+    }));
+    let mut unconfirmed = topics.chunks(TOPICS_PER_REQUEST);
+    let (mut unsaved, mut queue, mut save_at) = (Vec::new(), Queue::default(), Instant::now() + IDLE);
+    loop {
+        let event = tokio::select! {
+            event = events.next() => event.transpose()?,
+            () = sleep_until(save_at) => None,
+        };
+        let mut recorder = recorder.lock();
+        match event {
+            Some(Event::Incoming(Packet::ConnAck(accepted))) => {
+                queue.empty_at = (!accepted.session_present).then(Instant::now);
+                for chunk in unconfirmed.clone() {
+                    client.try_subscribe_many(
+                        chunk
+                            .iter()
+                            .map(|topic| SubscribeFilter::new((*topic).to_owned(), QoS::AtLeastOnce)),
+                    )?;
+                }
+            }
+            Some(Event::Incoming(Packet::SubAck(granted))) => {
+                for (topic, code) in unconfirmed
+                    .next()
+                    .unwrap_or_default()
+                    .iter()
+                    .zip(granted.return_codes)
+                {
+                    if code != SubscribeReasonCode::Success(QoS::AtLeastOnce) {
+                        recorder.report.problem("subscription", None, 10, || {
+                            format!(
+                                "the broker refuses to deliver `{topic}` with QoS 1; check its access rules"
+                            )
+                        });
+                    }
+                }
+                if unconfirmed.len() == 0 {
+                    recorder.report.is_connected = Some(true);
+                    tracing::info!("connected to the broker for {} topic(s)", topics.len());
+                }
+            }
+            Some(Event::Incoming(Packet::Publish(message))) => {
+                recorder.receive(
+                    &message.topic,
+                    &message.payload,
+                    !message.retain && queue.is_short(),
+                );
+                let ack = client.prepare_ack(&message);
+                queue.note_message(ack.is_some());
+                unsaved.extend(ack);
+                save_at = save_at.min(Instant::now() + SYNC_DELAY);
+            }
+            Some(Event::Outgoing(Outgoing::PubAck(_))) => {
+                queue.unacknowledged = queue.unacknowledged.saturating_sub(1)
+            }
+            Some(Event::Incoming(Packet::UnsubAck(_))) => queue.end_probe(),
+            _ => {}
+        }
+        if unsaved.len() >= SYNC_MESSAGES || Instant::now() >= save_at {
+            save_at = Instant::now() + IDLE;
+            if recorder.save() {
+                for ack in unsaved.drain(..) {
+                    client.try_manual_ack(ack)?;
+                }
+            }
+        }
+        if unconfirmed.len() == 0 && queue.begin_probe() {
+            client.try_unsubscribe("gridseal/probe/#")?;
+        }
+    }
+}
+
+/// Tells live messages from those that waited at the broker, which MQTT doesn't flag.
+///
+/// A broker sends queued messages as soon as the earlier ones are acknowledged. So its queue is empty if it answers a later request
+/// without sending a message first. That request, the probe, cancels a subscription that doesn't exist.
+#[derive(Default)]
+struct Queue {
+    /// When the queue was last known to be empty.
+    empty_at: Option<Instant>,
+    /// When the open probe was sent, and whether no message has arrived since.
+    probe: Option<(Instant, bool)>,
+    unacknowledged: usize,
+}
+
+impl Queue {
+    const PROBE_EVERY: Duration = Duration::from_secs(3);
+    /// A message that can have waited longer is not live.
+    const LONGEST_WAIT: Duration = Duration::from_secs(15);
+
+    fn is_short(&self) -> bool {
+        self.empty_at.is_some_and(|at| at.elapsed() < Self::LONGEST_WAIT)
+    }
+
+    fn note_message(&mut self, needs_ack: bool) {
+        self.unacknowledged += usize::from(needs_ack);
+        self.probe = self.probe.map(|(sent, _)| (sent, false));
+    }
+
+    fn begin_probe(&mut self) -> bool {
+        let is_due = self.probe.is_none()
+            && self.unacknowledged == 0
+            && self.empty_at.is_none_or(|at| at.elapsed() > Self::PROBE_EVERY);
+        if is_due {
+            self.probe = Some((Instant::now(), true));
+        }
+        is_due
+    }
+
+    fn end_probe(&mut self) {
+        if let Some((sent, true)) = self.probe.take() {
+            self.empty_at = Some(sent);
+        }
+    }
+}

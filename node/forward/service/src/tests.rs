@@ -1,0 +1,188 @@
+//! The shipped examples, bad input and the folder. The program's tests add a broker and a cluster.
+
+use std::path::Path;
+
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+use serde_json::json;
+
+use super::*;
+
+const METER: &str =
+    "[[meter]]\nid = 'm'\ntopic = 'a b'\nunit = 'Wh'\nregisters = [{ direction = 'drawn' }]\n";
+
+fn config(text: &str) -> Result<Config, Error> {
+    Config::parse(Path::new("f.toml"), text)
+}
+
+fn example(name: &str) -> String {
+    std::fs::read_to_string(format!(
+        "{}/../../deploy/forward/{name}.toml",
+        env!("CARGO_MANIFEST_DIR")
+    ))
+    .unwrap()
+}
+
+fn fed(text: &str, lines: &str) -> Recorder {
+    let config = config(text).unwrap();
+    let recorder = Mutex::new(Recorder::new(&config, new_site(&config).unwrap(), None));
+    futures::executor::block_on(lines::receive(lines.as_bytes(), &recorder)).unwrap();
+    recorder.into_inner()
+}
+
+fn sums(recorder: &mut Recorder) -> Vec<i64> {
+    let mut sums = vec![0; recorder.inputs.len()];
+    for due in recorder.due(true) {
+        sums[due.register] += due.total.drawn;
+    }
+    sums
+}
+
+#[test]
+fn the_examples_read_their_devices_messages() {
+    let tasmota = r#"tele/plug/SENSOR {"Time":"2026-03-04T10:15:00","ENERGY":{"Total":412.337,"Power":96}}
+        tele/reader/SENSOR {"Time":"2026-03-04T10:15:00+01:00","SML":{"Total_in":8350.274,"Total_out":70.5}}
+        tele/plug/SENSOR {"Time":"2026-03-04T10:30:00","ENERGY":{"Total":412.361,"Power":96}}
+        tele/reader/SENSOR {"Time":"2026-03-04T10:30:00+01:00","SML":{"Total_in":8350.3,"Total_out":71}}"#;
+    let shelly = r#"shellypro3em-ID/events/rpc {"params":{"ts":1772615700.00,"emdata:0":{"total_act":81234.56,"total_act_ret":920.4}}}
+        shellypro3em-ID/events/rpc {"params":{"ts":1772615710.12,"em:0":{"a_act_power":3}}}
+        shellypro3em-ID/events/rpc {"params":{"ts":1772616600.00,"emdata:0":{"total_act":81300.1,"total_act_ret":925}}}"#;
+    let assistant = "homeassistant/sensor/grid_import/state 12.5\nhomeassistant/sensor/grid_export/state 3\n\
+        homeassistant/sensor/grid_import/state 12.51\nhomeassistant/sensor/grid_export/state 3.002";
+    let eaf = "stromdao-eaf/metering/updateReading/house 1000\r\n\nstromdao-eaf/metering/updateReading/house 001042";
+    for (name, lines, expected) in [
+        ("tasmota", tasmota, &[24, 26, -500][..]),
+        ("shelly", shelly, &[65, -5]),
+        ("home-assistant", assistant, &[10, -2]),
+        ("eaf", eaf, &[42]),
+    ] {
+        let mut recorder = fed(&example(name), lines);
+        assert_eq!(sums(&mut recorder), expected, "{name}");
+        assert!(recorder.report.problems.is_empty(), "{name}");
+        if recorder.inputs[0].source.time.is_some() {
+            assert!(
+                recorder
+                    .due(true)
+                    .iter()
+                    .all(|due| due.epoch == 1_772_615_700 / 900 && !due.total.is_estimate)
+            );
+        }
+    }
+}
+
+#[test]
+fn bad_messages_are_counted_and_stop_nothing() {
+    let bad = [
+        "unavailable",
+        "-1",
+        "NaN",
+        "1e99",
+        "{}",
+        "1,5",
+        "",
+        &"1".repeat(600_000),
+        &"[".repeat(9_000),
+    ]
+    .map(|bad| format!("a b {bad}\n"));
+    let mut recorder = fed(
+        METER,
+        &format!("{}{}other 5\na b 130", "a b 100\n".repeat(1_300), bad.concat()),
+    );
+    assert_eq!(sums(&mut recorder), [30]);
+    let page = metrics::render(&recorder);
+    for line in [
+        "{kind=\"unreadable\"} 9\n",
+        "{kind=\"unknown_topic\"} 1\n",
+        "{kind=\"flood\"}",
+    ] {
+        assert!(page.contains(line), "{line} in {page}");
+    }
+    assert!(matches!(
+        fed(METER, "other 5").report.outcome(),
+        Err(Error::NoReadings)
+    ));
+}
+
+#[test]
+fn times_and_paths_have_several_forms() {
+    let zone = jiff::tz::TimeZone::get("Europe/Berlin").unwrap();
+    // 02:30 occurs twice in this night.
+    let (local, first) = (json!("2025-10-26T02:30:00"), 1_761_438_600_000);
+    for expected in [first, first + 3_600_000] {
+        assert_eq!(
+            payload::time_ms(&local, Some(&zone), [0, expected - 300_000]),
+            Ok(expected)
+        );
+    }
+    assert_eq!(
+        payload::time_ms(&local, None, [0; 2]),
+        Err(payload::Invalid::NoZone)
+    );
+    for time in [json!(first), json!(first / 1_000), json!("2025-10-26 00:30:00Z")] {
+        assert_eq!(payload::time_ms(&time, None, [0; 2]), Ok(first));
+    }
+    assert_eq!(
+        payload::find(&json!({"SML": {"1.8.0": [4, 5]}}), "SML.1.8.0.1"),
+        Some(&json!(5))
+    );
+}
+
+#[test]
+fn a_wrong_file_is_explained() {
+    for (text, part) in [
+        (String::new(), "needs a [[meter]]"),
+        (METER.replace("Wh", "kW"), "f.toml: line 4: unknown variant `kW`"),
+        (METER.replace("a b", "a/#"), "meter \"m\": it or each"),
+        (METER.repeat(2), "same label"),
+        (METER.replace("'m'", "'n'") + METER, "count twice"),
+        (format!("{METER}max_kw = nan"), "`max_kw`"),
+        (format!("{METER}time = 't'"), "needs a `path`"),
+        (
+            format!("{METER}[mqtt]\nurl = 'localhost'"),
+            "line 7: expected mqtt://",
+        ),
+        (
+            format!("{METER}[mqtt]\nurl = 'mqtt://[::1]'\nca = 'ca.pem'"),
+            "mqtts://",
+        ),
+    ] {
+        let error = config(&text).unwrap_err().to_string();
+        assert!(error.contains(part), "{error}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_folder_has_one_user_and_recovers_from_a_full_disk() {
+    let (folder, config) = (tempfile::tempdir().unwrap(), config(METER).unwrap());
+    let open = || {
+        Store::open(folder.path(), new_site(&config)?)
+            .map(|(store, site)| Recorder::new(&config, site, Some(store)))
+    };
+    let mut recorder = open().unwrap();
+    assert!(matches!(open(), Err(Error::InUse(_))));
+    std::os::unix::fs::symlink("/dev/full", folder.path().join("journal.new")).unwrap();
+    for (payload, is_saved) in [(b"100", false), (b"110", true), (b"125", true)] {
+        recorder.receive(b"a b", payload, true);
+        assert_eq!(
+            (recorder.save(), recorder.report.is_disk_failing),
+            (is_saved, !is_saved)
+        );
+        tokio::time::advance(Duration::from_secs(3)).await;
+    }
+    drop(recorder);
+    assert_eq!(sums(&mut open().unwrap()), [25]);
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn any_message_is_a_reading_or_a_problem(
+        time in r#"-?[0-9]{1,20}(e[0-9]{1,3})?|"[0-9]{4}-[01][0-9]-[0-3][0-9]T[0-2][0-9]:00Z?"|[ -~]{0,9}"#,
+        value in r"-?[0-9]{1,18}(\.[0-9]{1,9})?|[ -~ä]{0,9}",
+    ) {
+        let mut recorder = fed(&example("tasmota"), &format!(r#"tele/plug/SENSOR {{"Time":{time},"ENERGY":{{"Total":{value}}}}}"#));
+        prop_assert_eq!(sums(&mut recorder), [0; 3]);
+        prop_assert_eq!(recorder.report.readings + recorder.report.problems.get("unreadable").unwrap_or(&0), 1);
+    }
+}

@@ -1,0 +1,133 @@
+//! What the ledger is known to have of a total, and what to send for it.
+
+use std::collections::BTreeMap;
+
+use ledger::model::estimate::Estimates;
+use serde::{Deserialize, Serialize};
+
+use crate::totals::Total;
+
+/// An unanswered request can take effect until its envelope expires, which is within 15 minutes.
+const IN_DOUBT_MS: i64 = 20 * 60_000;
+
+/// A total that the ledger may lack.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Due {
+    /// Its epoch.
+    pub epoch: i64,
+    /// Its register's position.
+    pub register: usize,
+    /// What the ledger should have.
+    pub total: Total,
+}
+
+/// What to do about a total, given the ledger's statements.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Plan {
+    /// The ledger has it.
+    Known,
+    /// It is an estimate, and the ledger has a measured value from another source, which stays.
+    Outranked,
+    /// The ledger has energy in the same direction under this other label, which may be the same energy.
+    Overlaps(String),
+    /// Set the total.
+    Send {
+        /// The value that it replaces.
+        old: i64,
+        /// The label of a total of 0 that must follow it, to say whether it is an estimate.
+        mark: Option<String>,
+    },
+}
+
+/// A step in the delivery of a total.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Progress {
+    /// A request is about to be sent.
+    Sending,
+    /// That request has taken effect.
+    Booked,
+    /// That request has certainly had no effect.
+    Refused,
+    /// The plan was [`Plan::Known`] or [`Plan::Outranked`].
+    Unneeded,
+}
+
+/// A request for the counterparties' consent to values beyond the correction window.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Consent {
+    /// The digest of the pending action.
+    pub digest: String,
+    /// The number of old totals at the time, and the sum of their magnitudes.
+    pub scope: (u64, u128),
+}
+
+/// The delivery of one register's total for one epoch.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Delivery {
+    /// The total that needs no further request.
+    delivered: Option<Total>,
+    /// The last value that this site has booked.
+    booked: Option<i64>,
+    /// The number of requests that could still overwrite a newer total. The ledger is read again when they have expired.
+    unanswered: u32,
+    sent_ms: i64,
+}
+
+impl Delivery {
+    pub(crate) fn is_due(&self, total: Total, now_ms: i64) -> bool {
+        self.delivered != Some(total) || self.unanswered > 0 && now_ms > self.sent_ms + IN_DOUBT_MS
+    }
+
+    pub(crate) fn after(mut self, progress: Progress, total: Total, now_ms: i64) -> Self {
+        self.delivered = matches!(progress, Progress::Booked | Progress::Unneeded).then_some(total);
+        if self.delivered.is_some() && self.unanswered > 0 {
+            self.booked = Some(total.drawn);
+        }
+        match progress {
+            Progress::Sending => {
+                (self.unanswered, self.sent_ms) = (self.unanswered.saturating_add(1), now_ms)
+            }
+            Progress::Booked | Progress::Refused => self.unanswered = self.unanswered.saturating_sub(1),
+            Progress::Unneeded if now_ms > self.sent_ms + IN_DOUBT_MS => self.unanswered = 0,
+            Progress::Unneeded => {}
+        }
+        self
+    }
+
+    pub(crate) fn plan(
+        &self,
+        label: &str,
+        total: Total,
+        statements: &[(String, i64)],
+        is_separate: &dyn Fn(&str) -> bool,
+    ) -> Plan {
+        let (mut sums, mut estimates) = (BTreeMap::<&str, i64>::new(), Estimates::default());
+        for (label, drawn) in statements {
+            let sum = sums.entry(label).or_default();
+            *sum = sum.saturating_add(*drawn);
+            estimates.add(label, *drawn);
+        }
+        let stored = sums.remove(label).map(|drawn| Total {
+            drawn,
+            is_estimate: estimates.has(label),
+        });
+        let old = stored.map_or(0, |stored| stored.drawn);
+        let is_foreign = self.unanswered == 0 && self.booked != Some(old);
+        if stored == Some(total) {
+            return Plan::Known;
+        } else if total.is_estimate && is_foreign && stored.is_some_and(|stored| !stored.is_estimate) {
+            return Plan::Outranked;
+        }
+        let mut others = sums.into_iter();
+        if let Some((other, _)) =
+            others.find(|(other, drawn)| drawn.signum() * total.drawn.signum() > 0 && !is_separate(other))
+        {
+            return Plan::Overlaps(other.to_owned());
+        }
+        estimates.add(label, total.drawn.saturating_sub(old));
+        Plan::Send {
+            old,
+            mark: estimates.mark(label, total.is_estimate),
+        }
+    }
+}

@@ -1,0 +1,258 @@
+//! The core of `gridseal forward`, without clock or I/O: a site's readings, their totals, and what remains to be sent.
+//!
+//! The caller gives readings to [`Site::record`], appends [`Site::take_unsaved`] to a file, and acknowledges them once that is synced.
+//! To deliver, it compares each of [`Site::due`] with the ledger by [`Site::plan`], and notes each step with [`Site::progress`].
+//!
+//! `tests/` has the laws. Times are Unix milliseconds, and energy is in watt-hours.
+
+mod delivery;
+mod journal;
+mod register;
+#[cfg(test)]
+mod tests;
+mod totals;
+
+use serde::{Deserialize, Serialize};
+
+pub use counter::Event;
+pub use delivery::{Consent, Due, Plan, Progress};
+pub use journal::Damaged;
+pub use register::{Definition, Irregularity, WINDOW_MS};
+pub use totals::Total;
+
+use delivery::Delivery;
+use register::{Register, Sample};
+
+/// How far a reading may be ahead of the site's clock.
+const AHEAD_MS: i64 = 5 * 60_000;
+/// The start of 2010. Devices without a time source begin in 1970 or 2000.
+const EARLIEST_MS: i64 = 1_262_304_000_000;
+
+/// When a register was read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum When {
+    /// At the time that its message states.
+    At(i64),
+    /// Just before it arrived.
+    Now,
+    /// At some time before it arrived.
+    Earlier,
+}
+
+impl When {
+    /// Whether a stated time can be right. A reading with another counts as [`When::Earlier`].
+    pub fn is_possible(time_ms: i64, now_ms: i64) -> bool {
+        (EARLIEST_MS..=now_ms + AHEAD_MS).contains(&time_ms)
+    }
+}
+
+/// A change of the state, as the journal stores it. Registers are given by their positions.
+#[derive(Debug, Serialize, Deserialize)]
+enum Record {
+    Define(Definition),
+    Reading(usize, Sample),
+    Delivery(usize, i64, Delivery),
+    Rewind(usize, i64),
+    Consent(Option<Consent>),
+}
+
+/// The state of one forwarder.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Site {
+    name: String,
+    epoch_ms: i64,
+    registers: Vec<Register>,
+    consent: Option<Consent>,
+    #[serde(skip)]
+    unsaved: Vec<Record>,
+}
+
+impl Site {
+    /// Creates a site without registers. `epoch_ms` must be positive.
+    pub fn new(name: String, epoch_ms: i64) -> Self {
+        Site {
+            name,
+            epoch_ms,
+            registers: Vec::new(),
+            consent: None,
+            unsaved: Vec::new(),
+        }
+    }
+
+    /// Restores a site from a [snapshot](Self::snapshot) and what was appended to it. An incomplete last append is ignored, so write a
+    /// new snapshot before appending again.
+    pub fn restore(file: &[u8]) -> Result<Self, Damaged> {
+        let (snapshot, appended) = journal::frames(file)?;
+        let mut site: Site = snapshot.decode()?;
+        for frame in appended {
+            for record in frame.decode::<Vec<Record>>()? {
+                site.apply(&record).ok_or(frame.damaged())?;
+            }
+        }
+        Ok(site)
+    }
+
+    /// The content of a new journal file, which includes all unsaved changes.
+    pub fn snapshot(&mut self) -> Vec<u8> {
+        self.unsaved = Vec::new();
+        journal::begin(self)
+    }
+
+    /// The bytes to append to the journal file, if anything has changed.
+    pub fn take_unsaved(&mut self) -> Option<Vec<u8>> {
+        let records = std::mem::take(&mut self.unsaved);
+        (!records.is_empty()).then(|| journal::frame(Vec::new(), &records))
+    }
+
+    /// The name with which it was created.
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// The length of an epoch.
+    pub fn epoch_ms(&self) -> i64 {
+        self.epoch_ms
+    }
+
+    /// Adds a register or updates the one with this meter and label, and returns its position.
+    pub fn define(&mut self, definition: &Definition) -> usize {
+        let position = self.position(definition).unwrap_or(self.registers.len());
+        self.commit(Record::Define(definition.clone()));
+        position
+    }
+
+    /// A register's definition.
+    pub fn definition(&self, register: usize) -> &Definition {
+        &self.registers[register].definition
+    }
+
+    /// The time of a register's newest reading.
+    pub fn newest_ms(&self, register: usize) -> Option<i64> {
+        self.registers[register].newest_ms()
+    }
+
+    /// Records a reading that arrives at `now_ms`.
+    pub fn record(&mut self, register: usize, wh: i64, when: When, now_ms: i64) {
+        /// Arrivals get distinct times, so a burst may run this far ahead of the clock.
+        const BURST_MS: i64 = 5_000;
+        let arrival_ms = now_ms.max(self.newest_ms(register).map_or(0, |newest| newest + 1));
+        let (time_ms, is_delayed) = match when {
+            When::At(time_ms) if When::is_possible(time_ms, now_ms) => (time_ms, false),
+            When::Now => (arrival_ms, arrival_ms - now_ms > BURST_MS),
+            When::At(_) | When::Earlier => (arrival_ms, true),
+        };
+        self.registers[register].heard_ms = Some(now_ms);
+        self.commit(Record::Reading(
+            register,
+            Sample {
+                time_ms,
+                wh,
+                is_delayed,
+            },
+        ));
+    }
+
+    /// Drops the readings that a wrong clock has dated after the true time, and returns whether there were any.
+    pub fn drop_future(&mut self, true_ms: i64) -> bool {
+        let ahead = (0..self.registers.len())
+            .filter(|register| self.newest_ms(*register) > Some(true_ms + 2 * AHEAD_MS));
+        let ahead: Vec<usize> = ahead.collect();
+        for register in &ahead {
+            self.commit(Record::Rewind(*register, true_ms));
+        }
+        !ahead.is_empty()
+    }
+
+    /// The totals that the ledger may lack, by epoch and register. The epoch of a register's last reading is included once the register
+    /// has fallen silent, or if the input `has_ended`.
+    pub fn due(&mut self, now_ms: i64, has_ended: bool) -> Vec<Due> {
+        let mut all = Vec::new();
+        for (register, state) in self.registers.iter_mut().enumerate() {
+            let totals = state.due(self.epoch_ms, now_ms, has_ended).into_iter();
+            all.extend(totals.map(|(epoch, total)| Due {
+                epoch,
+                register,
+                total,
+            }));
+        }
+        all.sort_by_key(|due| due.epoch);
+        all
+    }
+
+    /// The irregular readings that [`due`](Self::due) has found since the last call, each with its register.
+    pub fn take_irregularities(&mut self) -> Vec<(usize, Irregularity)> {
+        let registers = self.registers.iter_mut().enumerate();
+        registers
+            .flat_map(|(register, state)| {
+                std::mem::take(&mut state.unreported)
+                    .into_iter()
+                    .map(move |found| (register, found))
+            })
+            .collect()
+    }
+
+    /// Decides what to send for a total. `statements` are the meter's own in that epoch, in booking order, each as a label and the
+    /// energy drawn. Energy under the `separate` labels is not the registers'.
+    pub fn plan(&self, due: &Due, statements: &[(String, i64)], separate: &[String]) -> Plan {
+        let register = &self.registers[due.register];
+        let is_separate = |label: &str| {
+            let mut all = self.registers.iter().map(|other| &other.definition);
+            separate.iter().any(|own| own == label)
+                || all.any(|other| other.meter == register.definition.meter && other.label == label)
+        };
+        register
+            .delivery(due.epoch)
+            .plan(&register.definition.label, due.total, statements, &is_separate)
+    }
+
+    /// Notes a step in the delivery of a total. Save [`Progress::Sending`] before the request leaves.
+    pub fn progress(&mut self, due: &Due, progress: Progress, now_ms: i64) {
+        let delivery = self.registers[due.register].delivery(due.epoch);
+        self.commit(Record::Delivery(
+            due.register,
+            due.epoch,
+            delivery.after(progress, due.total, now_ms),
+        ));
+    }
+
+    /// The open request for consent to old values.
+    pub fn consent(&self) -> Option<&Consent> {
+        self.consent.as_ref()
+    }
+
+    /// Remembers or forgets that request.
+    pub fn set_consent(&mut self, consent: Option<Consent>) {
+        self.commit(Record::Consent(consent));
+    }
+
+    fn position(&self, of: &Definition) -> Option<usize> {
+        let mut all = self.registers.iter().map(|register| &register.definition);
+        all.position(|known| known.meter == of.meter && known.label == of.label)
+    }
+
+    fn commit(&mut self, record: Record) {
+        self.apply(&record);
+        self.unsaved.push(record);
+    }
+
+    /// Returns `None` if the record names an unknown register.
+    fn apply(&mut self, record: &Record) -> Option<()> {
+        match record {
+            Record::Define(definition) => match self.position(definition) {
+                Some(known) => self.registers[known].redefine(definition.clone()),
+                None => self.registers.push(Register::new(definition.clone())),
+            },
+            Record::Reading(register, sample) => {
+                self.registers.get_mut(*register)?.add(*sample, self.epoch_ms)
+            }
+            Record::Delivery(register, epoch, delivery) => {
+                self.registers.get_mut(*register)?.set_delivery(*epoch, *delivery)
+            }
+            Record::Rewind(register, time_ms) => {
+                self.registers.get_mut(*register)?.rewind(*time_ms, self.epoch_ms)
+            }
+            Record::Consent(consent) => self.consent.clone_from(consent),
+        }
+        Some(())
+    }
+}

@@ -1,0 +1,55 @@
+//! Single cases: wrong clocks, other sources' values, storage.
+
+use super::*;
+
+#[test]
+fn an_unfinished_epoch_waits_until_the_register_falls_silent() {
+    let mut rig = Rig::with(&[(0, 100), (EPOCH, 200), (EPOCH + MINUTE, 207)]);
+    assert_eq!(rig.site.due(LATER, false).len(), 1);
+    assert_eq!(rig.site.due(LATER + 2 * EPOCH, false).len(), 2);
+    assert_eq!(rig.totals(), [(0, 100, false), (1, 7, true)]);
+}
+
+#[test]
+fn an_impossible_time_makes_an_estimate_at_the_arrival() {
+    for wrong in [5_000, LATER, i64::MAX, i64::MIN] {
+        let mut rig = Rig::with(&[(0, 100)]);
+        rig.site.record(0, 150, When::At(wrong), START + EPOCH);
+        assert_eq!(rig.totals(), [(0, 50, true)]);
+    }
+}
+
+#[test]
+fn readings_of_a_clock_that_was_ahead_are_replaced() {
+    let mut rig = Rig::with(&[(0, 100)]);
+    rig.site.record(0, 150, When::Now, LATER);
+    assert!(rig.site.drop_future(START + MINUTE));
+    rig.site.record(0, 160, When::Now, START + EPOCH);
+    assert_eq!(rig.totals(), [(0, 60, false)]);
+}
+
+#[test]
+fn a_gap_that_was_filled_from_a_file_is_not_booked_again() {
+    for (label, waiting) in [(LABEL, 0), ("logger", 2)] {
+        let mut rig = Rig::with(&[(0, 1_000), (2 * EPOCH, 1_400)]);
+        rig.set(START / EPOCH, label, 100);
+        rig.set(START / EPOCH + 1, label, 300);
+        assert_eq!(rig.totals(), [(0, 100, false), (1, 300, false)]);
+        let due = rig.site.due(LATER, true);
+        assert_eq!(due.len(), waiting);
+        for due in due {
+            let plan = rig.site.plan(&due, &rig.ledger[&due.epoch], &[label.to_owned()]);
+            assert!(matches!(plan, Plan::Send { old: 0, .. }));
+        }
+    }
+}
+
+#[test]
+fn neither_a_week_nor_a_flood_makes_the_state_large() {
+    for (interval_ms, most) in [(MINUTE, 6_000), (1, 24_000)] {
+        let series: Vec<_> = (0..=7 * 1_440).map(|n| (n * interval_ms, n)).collect();
+        let mut rig = Rig::with(&series);
+        assert_eq!(rig.sum(), 7 * 1_440);
+        assert!(rig.site.snapshot().len() < most);
+    }
+}

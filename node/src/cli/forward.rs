@@ -1,0 +1,94 @@
+//! `gridseal forward`: the command line of the crate `gridseal-forward`.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use forward::{Config, Error};
+use tokio::signal::unix::{SignalKind, signal};
+use tracing_subscriber::EnvFilter;
+
+use super::Failure;
+use super::support::client::Connection;
+
+/// Records the readings of a site's meters from MQTT, and books their totals whenever the cluster can be reached.
+///
+/// The key needs only the role `metering`. Without a broker, it reads lines of `TOPIC PAYLOAD` until standard input ends, and then
+/// succeeds only if every total is delivered.
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLE)]
+pub(super) struct Forward {
+    /// The TOML file that names the broker and the meters.
+    #[arg(value_name = "FILE", default_value = "forward.toml")]
+    file: PathBuf,
+    /// Show what arrives and what would be booked. Nothing is stored or sent.
+    #[arg(long)]
+    dry_run: bool,
+    /// Read standard input, even if the file names a broker.
+    #[arg(long)]
+    stdin: bool,
+    /// How long a request is retried before the cluster counts as unreachable.
+    #[arg(long, value_name = "SECONDS", default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=300))]
+    timeout: u64,
+    #[command(flatten)]
+    connection: Connection,
+}
+
+const EXAMPLE: &str = r#"An example of the file (docs/cluster/forwarding.md has all keys):
+
+  [mqtt]
+  url = "mqtt://localhost"
+
+  [[meter]]
+  id = "roof"
+  topic = "tele/roof/SENSOR"
+  unit = "kWh"
+  max_kw = 12
+  time = "Time"
+  registers = [{ direction = "fed-in", path = "ENERGY.Total" }]"#;
+
+impl Forward {
+    pub(super) async fn run(self) -> Result<(), Failure> {
+        let text = study::toml_file::read(&self.file);
+        let text = text.map_err(|error| Failure::Usage(format!("{}: {error}", self.file.display())))?;
+        let mut config = Config::parse(&self.file, &text)?;
+        if self.stdin {
+            config.use_stdin();
+        }
+        let filter =
+            EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new("gridseal_forward=info"));
+        let log = tracing_subscriber::fmt()
+            .with_env_filter(filter)
+            .with_writer(std::io::stderr)
+            .with_target(false);
+        let installed = log.log_internal_errors(false).with_ansi(false).try_init();
+        installed.map_err(|error| Failure::Broken(format!("can't set up logging: {error}")))?;
+
+        let listen = |kind| {
+            signal(kind).map_err(|error| Failure::Broken(format!("can't install a signal handler: {error}")))
+        };
+        let (mut interrupt, mut terminate) =
+            (listen(SignalKind::interrupt())?, listen(SignalKind::terminate())?);
+        let stop = async {
+            tokio::select! {
+                _ = interrupt.recv() => {}
+                _ = terminate.recv() => {}
+            }
+        };
+        if self.dry_run {
+            return Ok(forward::dry_run(&config, |line| server::outln!("{line}"), stop).await?);
+        }
+        let client = self.connection.client(Duration::from_secs(self.timeout))?;
+        Ok(forward::run(&config, &client, stop).await?)
+    }
+}
+
+impl From<Error> for Failure {
+    fn from(error: Error) -> Self {
+        match error {
+            Error::Cluster(error) => error.into(),
+            Error::Unsaved(_) => Failure::Broken(error.to_string()),
+            _ => Failure::Usage(error.to_string()),
+        }
+    }
+}
