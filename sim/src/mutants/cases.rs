@@ -28,6 +28,7 @@ pub(super) const CASES: &[(&str, &[&str])] = &[
     ("false-signer", &["alarmed-by-one"]),
     ("services", &[
         "bill-of-first-seals", "resumed-one-entry-late", "reading-rounded", "kept-log-not-restored", "billed-again", "fees-vanish",
+        "appended-readings-lost",
     ]),
     ("market", &["gate-with-grace"]),
     ("parties", &["read-without-scope", "peers-in-plain-text"]),

@@ -136,6 +136,7 @@ pub const MUTANTS: &[Mutant] = &[
     mutant(4, "bill-of-first-seals", &["bills"], "a bill has the first version of each seal instead of the newest"),
     mutant(4, "resumed-one-entry-late", &["events"], "a resumed event stream skips the entry after the client's id"),
     mutant(5, "reading-rounded", &["readings"], "a meter reading is rounded down to tens of watt-hours"),
+    mutant(0, "appended-readings-lost", &["forward"], "a forwarder restarts without the readings since its last snapshot"),
     mutant(1, "kept-log-not-restored", &["audit"], "a node that starts from a snapshot drops the kept log before it"),
     mutant(7, "billed-again", &["billing"], "a billing run corrects a month as if nothing had been billed for it"),
     mutant(7, "fees-vanish", &["billing"], "the community's account omits the members' fees"),

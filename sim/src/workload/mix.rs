@@ -45,13 +45,14 @@ const KINDS: [(&str, u64); OPERATIONS + SERVICES.len()] = [
     ("audit", 0),
     ("billing", 0),
     ("market", 0),
+    ("forward", 0),
 ];
 
 /// How many of [`KINDS`] are operations, which clients draw by weight.
 const OPERATIONS: usize = 15;
 
 /// The services, each with the oldest initial rules that it needs. Any weight above 0 adds one client for a service.
-const SERVICES: [(&str, Option<u32>); 6] = [
+const SERVICES: [(&str, Option<u32>); 7] = [
     ("bills", None),
     ("events", None),
     ("readings", Some(2)),
@@ -59,6 +60,7 @@ const SERVICES: [(&str, Option<u32>); 6] = [
     ("audit", Some(1)),
     ("billing", Some(3)),
     ("market", Some(4)),
+    ("forward", Some(5)),
 ];
 
 /// The weight of each kind of operation. In a scenario file, a kind that is not listed has weight 0.
@@ -158,7 +160,13 @@ impl Mix {
         let (rules, features): (_, &[(&str, u64)]) = match Rng::fork(seed, "rules").below(10) {
             0..3 => (
                 Some(NEWEST),
-                &[("newer", 20), ("readings", 1), ("audit", 1), ("billing", 1)],
+                &[
+                    ("newer", 20),
+                    ("readings", 1),
+                    ("audit", 1),
+                    ("billing", 1),
+                    ("forward", 1),
+                ],
             ),
             3..6 => (Some(NEWEST), &[("newer", 20)]),
             6 => (Some(NEWEST), &[]),

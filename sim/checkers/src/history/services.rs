@@ -1,5 +1,6 @@
 //! What clients received from the services that build on the ledger: bills, the event stream, audits, billing runs and markets.
 
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use serde_json::Value;
@@ -16,6 +17,7 @@ pub struct Services {
     pub bills: Vec<IssuedBill>,
     pub events: Vec<EventBatch>,
     pub audits: Vec<Audit>,
+    pub forwarded: Vec<Forwarded>,
     pub billing_runs: Vec<BillingRun>,
     /// The responses to `community.runs`, by node, after the last run was recorded.
     pub run_lists: Vec<(u64, Value)>,
@@ -25,6 +27,17 @@ pub struct Services {
     pub market_reads: Vec<(u64, MarketRead)>,
     /// The writes of users' programs, in the order in which they were sent.
     pub program_writes: Vec<ProgramWrite>,
+}
+
+/// What a meter measured, recorded when its forwarder had delivered everything.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "self-explanatory fields")]
+pub struct Forwarded {
+    pub at_ms: u64,
+    pub meter: String,
+    /// Watt-hours by epoch.
+    pub drawn: BTreeMap<u64, i128>,
 }
 
 /// A response to `balancing.bill`.

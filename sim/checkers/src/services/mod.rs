@@ -4,6 +4,7 @@ pub mod audit;
 pub mod billing;
 pub mod bills;
 pub mod events;
+pub mod forward;
 pub mod readings;
 
 use std::collections::BTreeMap;
@@ -24,7 +25,7 @@ pub(crate) fn check(
     services: &Services,
     log: &BTreeMap<u64, Payload>,
     book: &Book,
-) -> [(&'static str, &'static str, Findings); 5] {
+) -> [(&'static str, &'static str, Findings); 6] {
     [
         (
             "audit",
@@ -45,6 +46,11 @@ pub(crate) fn check(
             "events",
             "event(s) compared with the log",
             events::check(services, book),
+        ),
+        (
+            "forward",
+            "forwarded epoch(s) booked exactly",
+            forward::check(services, book),
         ),
         (
             "readings",

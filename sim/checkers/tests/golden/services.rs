@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use checkers::history::services::{Audit, BillingRun, EventBatch, IssuedBill, Services};
+use checkers::history::services::{Audit, BillingRun, EventBatch, Forwarded, IssuedBill, Services};
 use checkers::history::{History, Operation, Outcome, write_response};
 use checkers::oracle::book::Book;
 use checkers::oracle::comparison::Payload;
-use checkers::services::{Findings, audit, billing, bills, events, readings};
+use checkers::services::{Findings, audit, billing, bills, events, forward, readings};
 use ledger::Body;
 use serde_json::{Value, json};
 
@@ -70,6 +70,22 @@ fn assert_violated(findings: &Findings, part: &str) {
 
 /// A part of the expected message, and a function that introduces the defect.
 type Defect<T> = (&'static str, fn(&mut T));
+
+#[test]
+fn a_forwarded_meter_has_what_it_measured_in_each_epoch() {
+    let book = log_and_book(&run(&TRADE).0).1;
+    let check = |meter: &str, drawn: &[(u64, i128)]| {
+        let (mut services, mut forwarded) = (Services::default(), Forwarded::default());
+        (forwarded.meter, forwarded.drawn) = (meter.to_owned(), drawn.iter().copied().collect());
+        services.forwarded.push(forwarded);
+        forward::check(&services, &book)
+    };
+    assert_met(&check(FLAT, &[(7, 705), (8, 0)]), 2);
+    assert_met(&check("roof", &[(7, -1_000)]), 1);
+    let shifted = check(FLAT, &[(8, 705)]);
+    assert_violated(&shifted, "0 Wh in epoch 7, but 705 Wh");
+    assert_violated(&shifted, "705 Wh in epoch 8, but 0 Wh");
+}
 
 #[test]
 fn a_bill_must_verify_and_equal_the_newest_certified_seals() {

@@ -46,6 +46,7 @@ pub(crate) const CHECKERS: &[&str] = &[
     "exactly once",
     "fail-stop",
     "forgery",
+    "forward",
     "honest answers",
     "immutability",
     "isolation",

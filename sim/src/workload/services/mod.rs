@@ -1,4 +1,4 @@
-//! Clients of the services that build on the ledger: bills, the event stream, meter readings, audits, a community's billing and a market.
+//! Clients of the services that build on the ledger: bills, the event stream, meter readings, a forwarder, audits, a community's billing and a market.
 //!
 //! Each service that the mix enables has one client. They only record the responses; [`checkers::services`] checks them.
 
@@ -6,6 +6,7 @@ mod audit;
 mod billing;
 mod bills;
 mod events;
+mod forward;
 mod market;
 mod readings;
 
@@ -15,6 +16,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 pub(super) use self::billing::Biller;
+use self::forward::Forwarder;
 pub(crate) use self::market::Trader;
 use super::Workload;
 use super::client::Client;
@@ -26,7 +28,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Workload {
     /// Runs the clients of the enabled services until the faults end. Returns those that continue in the final checks.
-    pub(super) async fn use_services(&self) -> (Option<Biller>, Option<Trader>) {
+    pub(super) async fn use_services(&self) -> (Option<Biller>, Option<Trader>, Option<Forwarder>) {
         let is_enabled = |service: &str| self.load.mix[service] > 0;
         let client = |service: &str| is_enabled(service).then(|| self.client(service));
         let mut biller = client("billing").map(|client| Biller::new(client, self.gateway.clone()));
@@ -40,6 +42,7 @@ impl Workload {
                 Arc::clone(&self.services),
             )
         });
+        let mut forwarder = client("forward").map(Forwarder::new);
         let all = async {
             futures::join!(
                 run(client("bills").map(Client::request_bills)),
@@ -48,19 +51,20 @@ impl Workload {
                 run(client("audit").map(Client::audit_amid_faults)),
                 run(biller.as_mut().map(Biller::work)),
                 run(trader.as_mut().map(Trader::work)),
+                run(forwarder.as_mut().map(Forwarder::work)),
             )
         };
         let remaining = Duration::from_millis(self.load.until_ms.saturating_sub(self.time.now_ms()));
         // Most of the clients never end by themselves. An interrupted request has an unknown outcome.
         let _ = tokio::time::timeout(remaining, all).await;
-        (biller, trader)
+        (biller, trader, forwarder)
     }
 
     /// Uses the services once more, after everything has been sealed and certified.
     pub(super) async fn check_services(
         &self,
         verifier: &mut Client,
-        (biller, trader): (Option<Biller>, Option<Trader>),
+        (biller, trader, forwarder): (Option<Biller>, Option<Trader>, Option<Forwarder>),
     ) -> Result<(), String> {
         if self.load.mix["bills"] > 0 {
             self.begin_phase("bills are issued");
@@ -69,6 +73,10 @@ impl Workload {
         if let Some(biller) = biller {
             self.begin_phase("the community's months are billed");
             biller.finish().await?;
+        }
+        if let Some(forwarder) = forwarder {
+            self.begin_phase("the forwarder delivers its backlog");
+            Box::pin(forwarder.finish()).await?;
         }
         if let Some(trader) = trader {
             self.begin_phase("the market trades");
