@@ -82,6 +82,17 @@ fn a_workload_that_does_not_exist_is_said() {
 }
 
 #[test]
+fn the_forward_experiment_delivers_what_an_import_would() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let place = dir.path().display().to_string();
+    let flags = "bench --forward 2 --forward-meters 2 --seconds 1 --json --dir".split(' ');
+    let (code, out, error) = gridseal(&flags.chain([place.as_str()]).collect::<Vec<_>>());
+    assert_eq!(code, 0, "{error}");
+    let result: Value = serde_json::from_str(&out).expect("JSON");
+    assert_eq!(result["experiments"]["forward"]["compared"], 2 * 2 * 96);
+}
+
+#[test]
 fn the_import_experiment_compares_every_value() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let place = dir.path().display().to_string();

@@ -35,7 +35,7 @@ use server::runtime::admin_command::AdminTask;
 pub(super) const EPOCHS_A_DAY: u64 = 96;
 /// 1 January 2015, 00:00 UTC, so that the longest file ends in the past.
 pub(super) const FIRST_EPOCH: u64 = 1_577_856;
-const LABEL: &str = "Verbrauch";
+pub(super) const LABEL: &str = "Verbrauch";
 /// Journals that are read at once.
 const AT_ONCE: usize = 6;
 /// The archives count as complete when they haven't grown for this long.
@@ -43,12 +43,12 @@ const QUIET: Duration = Duration::from_secs(1);
 /// A restart includes an election, whose duration is random.
 const RESTARTS: usize = 3;
 
-fn meter(number: u64) -> String {
+pub(super) fn meter(number: u64) -> String {
     format!("AT002000000000000000000000{number:07}")
 }
 
 /// What a meter drew, in Wh.
-fn drawn(epoch: u64, meter: u64, meters: u64) -> u64 {
+pub(super) fn drawn(epoch: u64, meter: u64, meters: u64) -> u64 {
     1 + mixed(epoch * meters + meter) % 999
 }
 
@@ -60,11 +60,11 @@ pub(super) async fn run(setup: &Setup, days: u64, meters: u64) -> Result<Finding
 
     let cpu = || Ok::<f64, Failure>(cluster.cpu_s()?.iter().sum());
     let idle = cpu()?;
-    let seconds = import(setup, &cluster, &file, [values, 0, epochs]).await?;
+    let seconds = import(setup, &cluster, &file, &["--seal"], [values, 0, epochs]).await?;
     let cpu_s = cpu()? - idle;
     let (files, stored) = (archived(&cluster).await?, cluster.stored()?);
     let peak_rss = cluster.peak_rss()?;
-    let repeat = import(setup, &cluster, &file, [0, values, 0]).await?;
+    let repeat = import(setup, &cluster, &file, &["--seal"], [0, values, 0]).await?;
 
     let restart_s = cluster.crash().await?.as_secs_f64();
     cluster.agreed().await?;
@@ -133,7 +133,7 @@ async fn time_snapshot(cluster: &mut Cluster) -> Result<Finding, Failure> {
 }
 
 /// Writes a row for each epoch and a column for each meter.
-fn write(path: &Path, epochs: u64, meters: u64) -> io::Result<()> {
+pub(super) fn write(path: &Path, epochs: u64, meters: u64) -> io::Result<()> {
     let mut out = BufWriter::new(File::create(path)?);
     write!(out, "start")?;
     for number in 0..meters {
@@ -160,9 +160,15 @@ struct Summary {
 }
 
 /// Runs the import and returns its seconds. It must report the `expected` new values, known values and sealed epochs.
-async fn import(setup: &Setup, cluster: &Cluster, file: &Path, expected: [u64; 3]) -> Result<f64, Failure> {
+pub(super) async fn import(
+    setup: &Setup,
+    cluster: &Cluster,
+    file: &Path,
+    flags: &[&str],
+    expected: [u64; 3],
+) -> Result<f64, Failure> {
     let mut command = Command::new(&setup.program);
-    command.args(["import", "--seal", "--json", "--cluster"]);
+    command.arg("import").args(flags).args(["--json", "--cluster"]);
     command.arg(cluster.path("cluster.toml")).arg(file);
     let begun = Instant::now();
     let output = command.stdin(Stdio::null()).kill_on_drop(true).output().await;

@@ -4,6 +4,7 @@ mod actors;
 mod billing;
 mod catch_up;
 mod failover;
+mod forward;
 mod history;
 mod hostile_key;
 mod import;
@@ -56,6 +57,12 @@ pub(super) struct Experiments {
     /// The meters in that file.
     #[arg(long, value_name = "N", default_value_t = 200, requires = "import", value_parser = clap::value_parser!(u64).range(1..=1_000))]
     import_meters: u64,
+    /// Measure a forwarder's backlog of 30 days by default, and its memory and CPU time with live meters for a minute, or --seconds.
+    #[arg(long, value_name = "DAYS", num_args = 0..=1, default_missing_value = "30", value_parser = clap::value_parser!(u64).range(1..=366))]
+    forward: Option<u64>,
+    /// The meters of that backlog. Ten times as many report live.
+    #[arg(long, value_name = "N", default_value_t = 100, requires = "forward", value_parser = clap::value_parser!(u64).range(2..=1_000))]
+    forward_meters: u64,
     #[command(flatten)]
     billing: billing::BillingOptions,
     #[command(flatten)]
@@ -80,6 +87,7 @@ impl Experiments {
             || self.hostile_key
             || self.history.is_some()
             || self.import.is_some()
+            || self.forward.is_some()
             || self.billing.members.is_some()
             || self.auctions.market.is_some()
             || self.study.homes.is_some()
@@ -130,6 +138,12 @@ impl Experiments {
         }
         if let Some(days) = self.import {
             take("import", import::run(setup, days, self.import_meters).await)?;
+        }
+        if let Some(days) = self.forward {
+            take(
+                "forward",
+                forward::run(setup, days, self.forward_meters, seconds).await,
+            )?;
         }
         if let Some(members) = self.billing.members {
             take("billing", billing::run(setup, members, &self.billing).await)?;
