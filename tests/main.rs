@@ -8,6 +8,7 @@ mod cluster;
 mod common;
 mod compat;
 mod docs;
+mod forward;
 mod import;
 mod layers;
 mod parties;

@@ -8,7 +8,7 @@
 //! | `sh`, `python` | is run, in the order of the page, in a folder with a running cluster, as after `gridseal up` |
 //! | `sh drill` | is run likewise, in a folder with a cluster file, where nothing runs yet |
 //! | `text` after one | is what it prints; `…` stands for anything, on a line of its own for any number of lines |
-//! | `toml` | is read as a cluster file, or merged into a small community and studied |
+//! | `toml` | is read as a cluster's or a forwarder's file, or merged into a small community and studied |
 //! | `toml NAME` | is also first written to that file |
 //! | `sh not-run` | takes too long, or changes the machine: its commands are only run with their options and `--help` |
 //!
@@ -64,6 +64,11 @@ fn the_three_uses_of_the_readme_work_beside_the_demonstration() {
 #[test]
 fn the_cluster_tutorial_ends_with_a_verified_bill() {
     Shell::new(&Plan::nodes(3).prepare()).run_beside_up(&Page::read("docs/cluster/getting-started.md"));
+}
+
+#[test]
+fn a_meters_messages_become_a_verified_bill() {
+    Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/cluster/forwarding.md"));
 }
 
 #[test]

@@ -1,0 +1,86 @@
+//! Totals that the cluster refuses, or that need consent, are kept and hold no others up.
+
+use std::fs::{self, File};
+
+use ledger::Role;
+use serde_json::json;
+
+use super::{bill, command, has_estimates, meter, trading, work};
+
+#[test]
+fn old_and_refused_totals_wait_until_they_are_released() {
+    let parties = trading(900, &["roof"]);
+    let [coop, factory, grid] = &parties.all;
+    let recent = coop.now().get() / 900_000 - 20;
+    let old = recent - 100 * 96;
+    let config = ["coop/roof", "factory/roof", "stranger"]
+        .map(|id| meter(id, true))
+        .concat();
+    // The forwarder is told to ignore the readings' labels, so that the ledger has to refuse.
+    let config = format!("separate = ['virtual_1', 'virtual_2']\n{config}");
+    let forward = |readings: &[(&str, u64, u64)]| {
+        let lines: Vec<_> = readings
+            .iter()
+            .map(|(id, epoch, wh)| format!("{id} {}", json!({"t": epoch * 900, "wh": wh})))
+            .collect();
+        let input = grid.dir.join("lines");
+        fs::write(&input, lines.join("\n")).expect("a file");
+        let output = command(grid, &config)
+            .stdin(File::open(input).expect("the file"))
+            .output()
+            .expect("it runs");
+        (
+            output.status.code(),
+            String::from_utf8_lossy(&output.stderr).into_owned(),
+        )
+    };
+    let digest = |log: &str| log.split_once("gridseal approve ").expect(log).1[..64].to_owned();
+    // Readings have booked the first of two epochs.
+    for (epoch, wh) in [(recent, 50), (recent + 1, 80)] {
+        work(
+            grid,
+            &format!(
+                "call metering.updateReading meterId=factory/roof reading={wh} time={}",
+                epoch * 900_000
+            ),
+        );
+    }
+
+    let (code, log) = forward(&[
+        ("coop/roof", old, 1_000),
+        ("coop/roof", old + 3, 1_600),
+        ("factory/roof", recent, 50),
+        ("factory/roof", recent + 1, 80),
+        ("factory/roof", recent + 2, 120),
+        ("stranger", recent, 10),
+        ("stranger", recent + 1, 15),
+    ]);
+    assert_eq!(code, Some(1), "{log}");
+    for part in [
+        "3 total(s) of coop/roof wait",
+        "1 total(s) of factory/roof wait",
+        "1 total(s) of stranger wait",
+    ] {
+        assert!(log.contains(part), "{part} in {log}");
+    }
+    assert_eq!(
+        bill(factory, "factory/roof", recent..recent + 2)["drawnKwh"],
+        "0.070"
+    );
+    assert_eq!(digest(&forward(&[]).1), digest(&log));
+    let asked = grid
+        .read(&grid.key("work.key"), "access.pending", &json!({"signed": true}))
+        .ok();
+    assert_eq!(asked["actions"].as_array().map(Vec::len), Some(1), "{asked}");
+
+    let (_, release) = log.split_once("first run `gridseal ").expect(&log);
+    work(grid, release.split('`').next().expect("a command"));
+    parties.grant(&grid.key("work.key"), Role::Metering, "stranger");
+    for party in [coop, factory] {
+        work(party, &format!("approve {}", digest(&log)));
+    }
+    let (code, log) = forward(&[]);
+    assert!(code == Some(0) && log.contains("booked 5 total(s)"), "{log}");
+    let bill = bill(coop, "coop/roof", old..old + 3);
+    assert!(bill["fedInKwh"] == "0.600" && has_estimates(&bill), "{bill}");
+}

@@ -1,0 +1,161 @@
+//! `gridseal forward` between three parties: `coop` sells its roofs' power to `factory`, and `grid` meters both.
+
+mod broker;
+mod held;
+mod outage;
+
+use std::fs::{self, File};
+use std::ops::Range;
+use std::process::{Child, Command, Stdio};
+
+use ledger::Role;
+use local_cluster::free_address;
+use serde_json::Value;
+
+use crate::common::cluster::SOON;
+use crate::common::http::Request;
+use crate::common::parties::{Parties, Party};
+use crate::common::{binary, eventually};
+
+/// A process that is killed with -9 when it is dropped.
+struct Process(Child);
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+/// Starts the parties, with a contract from `coop/NAME` to `factory/NAME` for each name. Each party has a `work.key`.
+fn trading(epoch_seconds: u64, names: &[&str]) -> Parties {
+    let mut parties = Parties::found_with("", &["--epoch-seconds", &epoch_seconds.to_string()]);
+    parties.all.iter_mut().for_each(Party::spawn);
+    parties.all.iter_mut().for_each(Party::wait_ready);
+    let [coop, factory, grid] = &parties.all;
+    for (party, scope) in [(coop, "coop/"), (factory, "factory/")] {
+        parties.grant(&party.key("work.key"), Role::Operator, scope);
+        parties.grant(&grid.key("work.key"), Role::Metering, scope);
+    }
+    for name in names {
+        work(coop, &format!("call asset.upsert assetId=coop/{name}"));
+        work(factory, &format!("call asset.upsert assetId=factory/{name}"));
+        let terms = "direction=to delivery=matched energy=2000 price=400000 valid_from=1";
+        work(
+            coop,
+            &format!(
+                "call contract.propose contractId={name} assetId=coop/{name} partnerId=factory/{name} {terms}"
+            ),
+        );
+        work(factory, &format!("approve {name}"));
+    }
+    parties
+}
+
+/// Runs a command with the party's `work.key`.
+#[track_caller]
+fn work(party: &Party, command: &str) -> String {
+    party.ok(&command
+        .split(' ')
+        .chain(["--key", "work.key"])
+        .collect::<Vec<_>>())
+}
+
+/// The period of a final bill, which has been verified.
+#[track_caller]
+fn bill(party: &Party, asset: &str, epochs: Range<u64>) -> Value {
+    let command = format!(
+        "bill {asset} --from {} --to {} --wait --timeout 90 --format json --out bill --force",
+        epochs.start,
+        epochs.end - 1
+    );
+    let mut bill: Value = serde_json::from_str(&work(party, &command)).expect("JSON");
+    party.ok(&[
+        "verify",
+        "bill.proof.json",
+        "--strict",
+        "--genesis",
+        "data/genesis.json",
+    ]);
+    bill["period"].take()
+}
+
+fn has_estimates(bill: &Value) -> bool {
+    bill["remarks"].to_string().contains("\"estimated\"")
+}
+
+/// A meter whose topic is its id. Those of `coop` feed in.
+fn meter(id: &str, has_time: bool) -> String {
+    let direction = if id.starts_with("coop/") {
+        "fed-in"
+    } else {
+        "drawn"
+    };
+    let (time, path) = if has_time {
+        ("time = 't'", ", path = 'wh'")
+    } else {
+        ("", "")
+    };
+    format!(
+        "[[meter]]\nid = '{id}'\ntopic = '{id}'\nunit = 'Wh'\n{time}\nregisters = [{{ direction = '{direction}'{path} }}]\n"
+    )
+}
+
+/// The command for a forwarder at a party's site, which knows only that party's node.
+fn command(party: &Party, config: &str) -> Command {
+    fs::write(party.dir.join("forward.toml"), config).expect("the file");
+    let mut command = Command::new(binary());
+    command
+        .args(["forward", "--key", "../grid/work.key", "--node", &party.api])
+        .current_dir(&party.dir);
+    command
+}
+
+/// A running forwarder.
+struct Forwarder {
+    _process: Process,
+    metrics: String,
+    log: std::path::PathBuf,
+}
+
+impl Forwarder {
+    /// Starts it, and waits until it has subscribed.
+    fn start(party: &Party, config: &str) -> Forwarder {
+        let (metrics, log) = (
+            free_address().expect("a free port"),
+            party.dir.join("forward.log"),
+        );
+        let mut command = command(party, &format!("metrics = '{metrics}'\n{config}"));
+        command
+            .args(["--timeout", "3"])
+            .stdin(Stdio::null())
+            .stderr(File::create(&log).expect("a log"));
+        let forwarder = Forwarder {
+            _process: Process(command.spawn().expect("it starts")),
+            metrics,
+            log,
+        };
+        forwarder.wait_for("broker_connected", 1);
+        forwarder
+    }
+
+    /// Waits until a metric has at least this value.
+    #[track_caller]
+    fn wait_for(&self, metric: &str, least: u64) {
+        let prefix = format!("gridseal_forward_{metric} ");
+        eventually(&format!("{metric} is {least}"), SOON, || {
+            let page = Request::get(&self.metrics, "/metrics").send()?.body;
+            let value = page
+                .as_str()?
+                .lines()
+                .find_map(|line| line.strip_prefix(&prefix))?;
+            (value.parse::<u64>().ok()? >= least).then_some(())
+        });
+    }
+}
+
+impl Drop for Forwarder {
+    fn drop(&mut self) {
+        eprintln!("{}", local_cluster::read_log(&self.log));
+    }
+}
