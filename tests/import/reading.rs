@@ -32,7 +32,10 @@ fn a_dry_run_says_what_a_file_means_and_asks_where_it_could_mean_two_things() {
         "time,use (kWh)\n2026-06-01 00:00,0.1\n2026-06-01 00:15,0.2\n",
     );
     let (code, _, said) = gridseal(&["import", "--dry-run", &unclear]);
-    assert!(code == 2 && said.contains("--time-zone Europe/Vienna"), "{said}");
+    assert!(
+        code == 2 && said.contains("\ntime_zone = \"?\"") && said.contains("\nstamp = \"?\""),
+        "{said}"
+    );
     let (code, _, said) = gridseal(&["import", "--dry-run", "--time-zone", "UTC", &unclear]);
     assert_eq!(code, 0, "{said}");
 
@@ -159,4 +162,38 @@ fn a_saved_layout_serves_strict_imports_and_studies() {
     std::fs::write(&day, DAY.replace("kWh", "kW")).expect("written");
     run(&strict, 2, "changed shape");
     run(&["study", &community], 2, "changed shape");
+}
+
+#[test]
+fn a_layout_that_is_saved_without_guessing_leaves_its_guesses_open() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let (day, layout) = (
+        write(folder.path(), "day.csv", DAY),
+        folder.path().join("layout.toml").display().to_string(),
+    );
+    let run = |options: &[&str], expected, words: &str| {
+        let (code, out, said) = gridseal(&[&["import", "--no-guess", &day], options].concat());
+        assert!(
+            code == expected && format!("{out}{said}").contains(words),
+            "{options:?}: {out}{said}"
+        );
+    };
+    run(&["--dry-run"], 2, "0.350 kWh at stake: use --time-zone");
+    run(&["--save-layout", &layout], 0, "open points (1)");
+    run(
+        &["--dry-run", "--layout", &layout],
+        2,
+        "\"time_zone\" is still \"?\"",
+    );
+    let saved = std::fs::read_to_string(&layout).expect("saved");
+    write(
+        folder.path(),
+        "layout.toml",
+        &saved.replace("\"?\"", "'Europe/Lisbon'"),
+    );
+    run(
+        &["--dry-run", "--layout", &layout],
+        0,
+        "quarter-hours of Europe/Lisbon",
+    );
 }

@@ -23,7 +23,11 @@ LABEL = "the table of meter values"
 
 
 def read_meters(
-    paths: StrPath | Iterable[StrPath], *, layout: Mapping[str, Any] | None = None, time_zone: str | None = None
+    paths: StrPath | Iterable[StrPath],
+    *,
+    layout: Mapping[str, Any] | None = None,
+    time_zone: str | None = None,
+    no_guess: bool = False,
 ) -> pd.DataFrame:
     """Reads meter files in any supported format, and returns a row for each meter and quarter-hour.
 
@@ -33,10 +37,13 @@ def read_meters(
         paths: Files; `*` is a wildcard. Values that are in several files count once.
         layout: What the files don't specify, as `layout` in a community file.
         time_zone: The zone of files that specify none, and of the column `time`, which is otherwise in UTC.
+        no_guess: Whether a guess raises a `StudyError` with a draft layout, instead of a warning.
     """
     files = [os.fspath(path) for path in ([paths] if isinstance(paths, str | os.PathLike) else paths)]
     if not files:
         raise StudyError("`paths` is empty; name at least one meter file")
+    if no_guess:
+        layout = {**(layout or {}), "no_guess": True}
     columns, notes, warnings = _native.read_meters(files, to_toml(layout or {}), time_zone)
     frame = to_frame(columns)
     if frame.empty:

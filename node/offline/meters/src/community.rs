@@ -5,7 +5,7 @@ use std::io::{self, Read};
 
 use crate::base::energy::{EPOCH_SECONDS, Flow};
 use crate::base::error::Error;
-use crate::file;
+
 use crate::heading::Heading;
 use crate::layout::shape::Daily;
 use crate::options::{Column, RegisterKind, Values};
@@ -43,7 +43,7 @@ impl Layout {
         open: impl Fn() -> io::Result<R>,
         sink: &mut dyn FnMut(&Value),
     ) -> Result<(), Error> {
-        let report = file::read(name, &mut open()?, self, &mut |_| ())?;
+        let report = self.read(name, open()?, &mut |_| ())?;
         let names = (self.tables.iter().flat_map(|table| &table.headings))
             .chain(self.options.columns.keys())
             .chain(&report.ignored);
@@ -76,11 +76,11 @@ impl Layout {
                 .insert(name.to_owned(), RegisterKind::Drawn);
         }
         let mut failure = Ok(());
-        for mut layout in [as_columns, as_registers] {
+        for layout in [as_columns, as_registers] {
             // The first reading was strict, and has checked the file's shape.
-            (layout.strict, layout.is_recording) = (false, true);
+            let layout = layout.to_recording();
             let mut is_found = false;
-            let result = file::read(name, &mut open()?, &layout, &mut |value| {
+            let result = layout.read(name, open()?, &mut |value| {
                 if names.contains(&*value.label) {
                     is_found = true;
                     sink(value);

@@ -5,6 +5,7 @@
 //! | module | job |
 //! | --- | --- |
 //! | `community` | checks for an energy community's files |
+//! | `draft` | collects a file's open points in one draft layout |
 //! | `file` | detects the format and opens archives |
 //! | `table`, `formats` | read tables, and the standard formats |
 //! | `layout` | detects what a table's columns mean |
@@ -14,11 +15,12 @@
 //! | `heading`, `options`, `base` | interpret headings; the user's options; numbers, times and errors |
 //!
 //! A file is read in one pass and in bounded memory. Amounts stay exact until a quarter-hour is complete. An ambiguous file
-//! gives [`Error::Ask`].
+//! gives [`Error::Ask`]. The [`Report`] records the [`Reason`] for each decision.
 
 mod base;
 mod community;
 mod compat;
+mod draft;
 mod file;
 mod formats;
 mod heading;
@@ -32,6 +34,7 @@ mod table;
 
 use std::io::Read;
 
+pub use base::decision::{Assumption, Reason};
 pub use base::energy::{EPOCH_SECONDS, Flow, Unit};
 pub use base::error::{Error, Problem};
 pub use base::number::DecimalMark;
@@ -39,11 +42,13 @@ pub use base::timestamp::{DateOrder, IntervalLabel};
 pub use community::DailyProfile;
 #[doc(hidden)]
 pub use compat::*;
+#[doc(hidden)]
+pub use draft::Draft;
 pub use file::records::Records;
 pub use options::{Column, Options, RegisterKind, Role, Values};
 pub use output::Value;
 pub use output::coverage::{Clock, Coverage};
-pub use output::report::{Assumption, Report, Skipped};
+pub use output::report::{Report, Skipped};
 pub use output::summary::Summary;
 pub use saved::Layout;
 
@@ -76,7 +81,25 @@ impl Layout {
         mut input: impl Read,
         sink: &mut dyn FnMut(&Value),
     ) -> Result<Report, Error> {
-        file::read(name, &mut input, self, sink)
+        file::read(name, &mut input, self, sink).map_err(Error::published)
+    }
+
+    /// Like [`Self::read`], but a question comes with a draft layout that has all open points. Finding them opens the file again.
+    pub fn read_or_draft<R: Read>(
+        &self,
+        name: &str,
+        mut input: impl Read,
+        reopen: impl Fn() -> std::io::Result<R>,
+        sink: &mut dyn FnMut(&Value),
+    ) -> Result<Report, Error> {
+        match file::read(name, &mut input, self, sink) {
+            Err(Error::Question(first)) => {
+                let mut draft = Draft::new(self);
+                draft.examine(name, reopen);
+                Err(draft.question(*first))
+            }
+            result => result,
+        }
     }
 }
 

@@ -49,6 +49,13 @@ pub struct Options {
 /// An entry of a suggested layout that the user has to choose.
 pub(crate) const OPEN: &str = "?";
 
+const IGNORE: &str = "ignore";
+
+/// Whether a column's entry has `flow = "ignore"`, which makes its other settings irrelevant.
+pub(crate) fn is_ignored(entry: &toml::Value) -> bool {
+    entry.get("flow").and_then(toml::Value::as_str) == Some(IGNORE)
+}
+
 /// Reads `columns` or `registers`, and names the entry that is invalid or still open.
 fn entries<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
     input: D,
@@ -59,6 +66,7 @@ fn entries<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
                 "{name:?} is still {OPEN:?}: replace that with its direction or \"ignore\""
             )));
         }
+        let value = if is_ignored(&value) { IGNORE.into() } else { value };
         let value = T::deserialize(value)
             .map_err(|error| D::Error::custom(format!("{name:?}: {}", error.message())))?;
         Ok((name, value))

@@ -8,15 +8,29 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::energy::{EPOCH_SECONDS, Flow, Unit};
 use crate::base::error::Error;
-use crate::options::{Column, Options, Values};
+use crate::options::{Column, OPEN, Options, Values, is_ignored};
 
 /// How to read files: the user's options, and the tables that `--save-layout` has recorded.
 #[derive(Clone, Debug, Default)]
 pub struct Layout {
     /// The options for all tables.
     pub options: Options,
-    /// Refuse tables that would need a guess. A layout with saved tables always does.
+    /// Refuse tables that no layout describes. A layout with saved tables always does.
     pub strict: bool,
+    /// Refuse every guess.
+    pub no_guess: bool,
+    /// How times are written, in the notation of `strptime`.
+    pub time_format: Option<String>,
+    /// Whether each power holds until the next row.
+    pub hold: Option<bool>,
+    /// The number of columns before the first heading, where rows have more cells than headings.
+    pub(crate) heading_offset: Option<u16>,
+    /// The drawn columns whose negative numbers are drawn.
+    pub(crate) inverted: BTreeSet<String>,
+    /// Whether the file is read only to find its open points for a draft.
+    pub(crate) is_drafting: bool,
+    /// Whether a draft has made up a unit, so that any number may be a power.
+    pub(crate) has_open_unit: bool,
     pub(crate) tables: Vec<SavedTable>,
     /// Assumptions that no option expresses, and that the user has seen.
     pub(crate) accepted: BTreeSet<String>,
@@ -44,6 +58,49 @@ pub(crate) struct SavedTable {
     pub(crate) read: Options,
 }
 
+/// The keys of a layout that [`Options`] lacks, because its fields are fixed.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct FurtherKeys {
+    table: Vec<SavedTable>,
+    accepted: Option<Accepted>,
+    no_guess: bool,
+    time_format: Option<String>,
+    hold: Option<bool>,
+    heading_offset: Option<u16>,
+    inverted: BTreeSet<String>,
+}
+
+impl FurtherKeys {
+    const NAMES: [&str; 7] = [
+        "table",
+        "accepted",
+        "no_guess",
+        "time_format",
+        "hold",
+        "heading_offset",
+        "inverted",
+    ];
+}
+
+#[derive(Deserialize)]
+#[serde(
+    untagged,
+    expecting = "expected a list of sentences, or true or false for each"
+)]
+enum Accepted {
+    List(BTreeSet<String>),
+    Answers(BTreeMap<String, bool>),
+}
+
+/// The path of a value that a draft has left to the user.
+fn first_open(table: &toml::Table) -> Option<String> {
+    table.iter().find_map(|(key, value)| match value {
+        toml::Value::Table(inner) if !is_ignored(value) => Some(format!("{key:?}.{}", first_open(inner)?)),
+        _ => (value.as_str() == Some(OPEN)).then(|| format!("{key:?}")),
+    })
+}
+
 impl From<Options> for Layout {
     fn from(options: Options) -> Self {
         Self {
@@ -56,21 +113,28 @@ impl From<Options> for Layout {
 impl Layout {
     /// Parses a layout, hand-written or saved.
     pub fn from_toml(text: &str) -> Result<Self, toml::de::Error> {
-        #[derive(Deserialize)]
-        struct Saved {
-            #[serde(default)]
-            table: Vec<SavedTable>,
-            #[serde(default)]
-            accepted: BTreeSet<String>,
-        }
         let mut rest: toml::Table = toml::from_str(text)?;
-        if rest.remove("table").or(rest.remove("accepted")).is_none() {
+        if let Some(path) = first_open(&rest) {
+            return Err(toml::de::Error::custom(format!(
+                "{path} is still {OPEN:?}: replace that with your answer"
+            )));
+        }
+        let keys = rest.len();
+        rest.retain(|key, _| !FurtherKeys::NAMES.contains(&key));
+        if rest.len() == keys {
+            // Parsing the text gives errors with their lines.
             return Options::from_toml(text).map(Self::from);
         }
-        let Saved {
-            table: tables,
-            accepted,
-        } = toml::from_str(text)?;
+        let further: FurtherKeys = toml::from_str(text)?;
+        let tables = further.table;
+        let accepted = match further.accepted {
+            None => BTreeSet::new(),
+            Some(Accepted::List(all)) => all,
+            Some(Accepted::Answers(all)) => all
+                .into_iter()
+                .filter_map(|(what, is_right)| is_right.then_some(what))
+                .collect(),
+        };
         for table in &tables {
             let mut names = table.read.columns.keys().chain(table.fallbacks.values());
             if let Some(name) = names.find(|name| !table.headings.contains(name)) {
@@ -83,6 +147,11 @@ impl Layout {
             options: rest.try_into()?,
             tables,
             accepted,
+            no_guess: further.no_guess,
+            time_format: further.time_format,
+            hold: further.hold,
+            heading_offset: further.heading_offset,
+            inverted: further.inverted,
             ..Self::default()
         })
     }
@@ -115,7 +184,7 @@ impl Layout {
     }
 
     pub(crate) fn is_strict(&self) -> bool {
-        (self.strict || self.is_saved()) && !self.is_recording
+        (self.strict || self.is_saved()) && !self.is_recording && !self.is_drafting
     }
 
     pub(crate) fn table(&self, headings: &[String]) -> Option<&SavedTable> {

@@ -1,6 +1,8 @@
 //! Inferences are reported with their option; contradicting data gives a question.
 
-use crate::support::{JUNE, clock, kwh, load, quarters, question, read, read_as_suggested, surplus};
+use crate::support::{
+    JUNE, clock, kwh, load, quarters, question, read, read_as_chosen, read_as_suggested, surplus,
+};
 
 /// A roof's watt-hours in a quarter-hour of the day.
 fn sun(at: usize) -> i64 {
@@ -34,7 +36,7 @@ fn a_drawn_series_that_follows_the_sun_is_asked_about() {
     let day: i64 = (0..96).map(sun).sum();
     for heading in ["Zeit;Wert (kWh)", "Zeit;kWh", "Zeit;Verbrauch (kWh)"] {
         let text = table(heading, 96, |at| kwh(sun(at)));
-        assert_eq!(question("a.csv", &text, "").1, "--flow fed-in or --flow drawn");
+        assert_eq!(question("a.csv", &text, "").1, "--flow drawn or --flow fed-in");
         assert_eq!(read("a.csv", &text, "flow = 'fed-in'").totals(), (0, day));
         assert_eq!(read("a.csv", &text, "flow = 'drawn'").totals(), (day, 0));
     }
@@ -46,10 +48,11 @@ fn a_drawn_series_that_follows_the_sun_is_asked_about() {
     assert!(question("a.csv", &counter, "").0.contains("solar roof"));
     let rows = quarters(96, |at| format!("A1;{}", kwh(load(at))))
         + &quarters(96, |at| format!("B2;{}", kwh(sun(at))));
-    let meters = read_as_suggested(
+    let meters = read_as_chosen(
         "a.csv",
         format!("Zeit;Zählpunkt;Wert (kWh)\n{rows}").as_bytes(),
         "",
+        &[("B2", "'fed-in'")],
     );
     assert_eq!(meters.meters(), [("A1", 36_000), ("B2", -day)]);
     let shop = table("Zeit;Verbrauch (kWh)", 96, |at| {
@@ -313,7 +316,7 @@ fn times_may_have_the_abbreviation_of_a_zone() {
 fn feed_in_with_a_trickle_at_night_is_asked_about() {
     let fed_in = |at| sun(at).max(20);
     let text = table("Datum;kWh;Status", 96, |at| format!("{};VALID", kwh(fed_in(at))));
-    assert_eq!(question("a.csv", &text, "").1, "--flow fed-in or --flow drawn");
+    assert_eq!(question("a.csv", &text, "").1, "--flow drawn or --flow fed-in");
     let day = (0..96).map(fed_in).sum();
     assert_eq!(read("a.csv", &text, "flow = 'fed-in'").totals(), (0, day));
 
@@ -334,7 +337,10 @@ fn a_known_layout_leaves_the_direction_of_lieferung_open() {
     };
     assert_eq!(read("a.csv", &profile(load), "").totals(), (36_000, 0));
     let (roof, day) = (profile(sun), (0..96).map(sun).sum());
-    assert_eq!(read_as_suggested("a.csv", &roof, "").totals(), (0, day));
+    assert_eq!(
+        read_as_chosen("a.csv", &roof, "", &[("Lastprofil Wirk Lieferung", "'fed-in'")]).totals(),
+        (0, day)
+    );
     assert_eq!(read("a.csv", &roof, "flow = 'fed-in'").totals(), (0, day));
     assert_eq!(read("a.csv", &roof, "flow = 'drawn'").totals(), (day, 0));
 }

@@ -1,6 +1,6 @@
 //! Columns beside a metered one that must not be added to it.
 
-use crate::support::{kwh, load, quarters, read, read_as_suggested, surplus};
+use crate::support::{DRAWN, IGNORE, kwh, load, quarters, read, read_as_chosen, read_as_suggested, surplus};
 
 const VIENNA: &str = "time_zone = 'Europe/Vienna'";
 
@@ -78,8 +78,9 @@ fn columns_of_other_periods_are_asked_about() {
         "Verbrauch 15min (kWh);Verbrauch 24h (kWh)",
     ] {
         let file = beside_load(headings, |at| 9_000 + surplus(at));
+        let choices: Vec<_> = headings.split(';').zip([DRAWN, IGNORE]).collect();
         assert_eq!(
-            read_as_suggested("a.csv", &file, VIENNA).totals(),
+            read_as_chosen("a.csv", &file, VIENNA, &choices).totals(),
             (6_000, 0),
             "{headings}"
         );
@@ -108,14 +109,20 @@ fn a_rating_in_a_heading_is_not_its_unit() {
 }
 
 #[test]
-fn actual_and_estimated_values_are_suggested_as_one_meter() {
+fn actual_and_estimated_values_can_be_one_meter() {
     let rows = quarters(16, |at| match at % 4 {
         0 => format!(";{}", kwh(load(at))),
         _ => format!("{};", kwh(load(at))),
     });
     let file = format!("Zeit;Actual usage (kWh);Estimated usage (kWh)\n{rows}");
     assert_eq!(
-        read_as_suggested("a.csv", file.as_bytes(), VIENNA).meters(),
+        read_as_chosen(
+            "a.csv",
+            file.as_bytes(),
+            VIENNA,
+            &[("Actual usage (kWh)", DRAWN), ("Estimated usage (kWh)", DRAWN)]
+        )
+        .meters(),
         [("a", 6_000)]
     );
 }

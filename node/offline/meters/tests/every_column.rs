@@ -340,7 +340,7 @@ fn the_communitys_zone_is_an_assumption_that_strict_reading_accepts() {
         &layout,
     );
     read.expect("accepted")
-        .assert_notes("assumed: times are those of Asia/Tokyo");
+        .assert_notes("stated: times are those of Asia/Tokyo");
 }
 
 #[test]

@@ -1,9 +1,11 @@
 //! Damaged files of every kind: they are refused or read in part, and never crash.
 
-use meters::Options;
+use meters::Layout;
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 
 const SEEDS: &[&str] = &[
+    "Hour,2026-06-15 (kWh),PV 16.06.2026 (kWh),Total\n1 a.m.,0.1,0.2,0.3\n2 a.m.,0.2,0.1,0.3\n3 p. m.,0,1,1\n",
+    "Solar (W),Solar+ (W),gen\n2026-03-10 10:00,1,1,2\n2026-03-10 10:07,5,5,10\n2026-03-10 24:00,unavailable,2,4\n",
     "Messzeitpunkt;Verbrauch (kWh);Qualität;\n07.09.2026 08:15;0,120000;G;\n07.09.2026 08:30;0,095;G;\n",
     "time,Import T1 kWh\n2026-03-10 10:00,8350.274\n2026-03-10 10:15,8350.9\n2026-03-10 10:30,0.1\n",
     "POD;Giorno;00:00-00:15;00:15-00:30\nIT001E00000000;01/06/2026;0,1;0,2\n",
@@ -53,9 +55,14 @@ fn damaged_files_never_crash() {
             }
         }
         let mut values = 0;
-        let result = meters::read("x.csv", bytes.as_slice(), &Options::default(), &mut |_| {
-            values += 1
-        });
+        let layouts = [
+            "",
+            "",
+            "hold = true\ntime_zone = 'UTC'\nheading_offset = 1",
+            "time_format = '%Y-%m-%d %H:%M'",
+        ];
+        let layout = Layout::from_toml(layouts[round % layouts.len()]).expect("a layout");
+        let result = layout.read_or_draft("x.csv", &bytes[..], || Ok(&bytes[..]), &mut |_| values += 1);
         if let Ok(summary) = result {
             assert_eq!(summary.values, values, "{}", String::from_utf8_lossy(&bytes));
         }

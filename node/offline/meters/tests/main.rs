@@ -8,6 +8,7 @@ mod days;
 mod every_column;
 mod formats;
 mod fuzz;
+mod guesses;
 mod houses;
 mod layouts;
 mod once;

@@ -297,13 +297,8 @@ fn what_a_community_left_over_is_the_whole_only_while_nothing_is_shared() {
 fn suggested_layouts_count_once_and_lose_nothing() {
     let zone = "time_zone = 'UTC'";
     let two = |at| format!("{};{}", kwh(load(at) / 4), kwh(load(at)));
-    let suggested =
-        |heading: &str| read_as_suggested("a.csv", table(&format!("Start;{heading}"), two).as_bytes(), zone);
-    assert_eq!(
-        suggested("Kitchen consumption (kWh);House consumption (kWh)").meters(),
-        [("a", 3_000)]
-    );
     for names in [
+        ["Kitchen consumption (kWh)", "House consumption (kWh)"],
         ["Export (kWh)", "Production (kWh)"],
         ["Anna consumption (kWh)", "Ben consumption (kWh)"],
     ] {

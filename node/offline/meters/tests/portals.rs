@@ -268,7 +268,10 @@ fn members_may_stand_in_columns_or_in_rows() {
     expected.extend((0..96).map(|quarter| ("Ben", JUNE + quarter, 7)));
     reads(&columns, layout, &expected);
     reads(&rows, layout, &expected);
-    assert!(asks(&columns, "time_zone = 'Europe/Vienna'").contains("--flow drawn if all was drawn"));
+    assert!(
+        asks(&columns, "time_zone = 'Europe/Vienna'")
+            .contains("use --layout FILE with columns = { \"Anna\" = \"?\"")
+    );
 }
 
 #[test]

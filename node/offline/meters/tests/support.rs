@@ -18,10 +18,11 @@ pub(crate) struct Read {
 }
 
 pub(crate) fn try_read(name: &str, bytes: &[u8], layout: &str) -> Result<Read, Error> {
-    let options = Options::from_toml(layout).unwrap_or_else(|error| panic!("{layout}: {error}"));
-    let mut values = Vec::new();
-    let summary = meters::read_report(name, bytes, &options, &mut |value| values.push(value))?;
-    Ok(Read { values, summary })
+    read_by(
+        name,
+        bytes,
+        &Layout::from_toml(layout).unwrap_or_else(|error| panic!("{layout}: {error}")),
+    )
 }
 
 pub(crate) fn read_by(name: &str, bytes: &[u8], layout: &Layout) -> Result<Read, Error> {
@@ -32,13 +33,14 @@ pub(crate) fn read_by(name: &str, bytes: &[u8], layout: &Layout) -> Result<Read,
 
 /// The layout that `--save-layout` writes.
 pub(crate) fn save(name: &str, bytes: &[u8], options: &str) -> Result<String, Error> {
-    let mut layout = Layout::recording(Options::from_toml(options).expect("options"));
+    let mut layout = Layout::from_toml(options).expect("options").to_recording();
     layout.record(&read_by(name, bytes, &layout)?.summary);
     layout.accept(&read_by(name, bytes, &layout)?.summary);
     Ok(layout.to_toml(&[]))
 }
 
-/// Reads a file that must have no bad rows. If it is small, its saved layout must give the same energy.
+/// Reads a file that must have no bad rows. If it is small, its saved layout must give the same energy, and
+/// `no_guess` must give either that or a draft.
 #[track_caller]
 pub(crate) fn read(name: &str, bytes: &[u8], layout: &str) -> Read {
     let start = String::from_utf8_lossy(&bytes[..bytes.len().min(400)]);
@@ -54,8 +56,43 @@ pub(crate) fn read(name: &str, bytes: &[u8], layout: &str) -> Read {
             .map(|again| (again.flows(true), again.summary.bad_rows))
             .map_err(|error| error.to_string());
         assert_eq!(again, Ok((read.flows(true), 0)), "{saved}\n{start}");
+        match read_or_draft(
+            name,
+            bytes,
+            &format!("no_guess = true\n{}", layout.replace("no_guess = true", "")),
+        ) {
+            Ok(sure) => assert_eq!(
+                (sure.flows(true), read.summary.guesses().count()),
+                (read.flows(true), 0),
+                "{start}"
+            ),
+            Err(draft) => assert!(
+                read.summary.guesses().count() > 0 && draft.contains("\"?\""),
+                "{draft}"
+            ),
+        }
     }
     read
+}
+
+/// Reads a file as the commands do. The error is the draft layout of its question.
+#[track_caller]
+pub(crate) fn read_or_draft(name: &str, bytes: &[u8], layout: &str) -> Result<Read, String> {
+    let (given, mut values) = (
+        Layout::from_toml(layout).unwrap_or_else(|error| panic!("{layout}: {error}")),
+        Vec::new(),
+    );
+    match given.read_or_draft(name, bytes, || Ok(bytes), &mut |value| values.push(value.clone())) {
+        Ok(summary) => Ok(Read { values, summary }),
+        Err(error) => {
+            let message = error.to_string();
+            let (_, draft) = message
+                .split_once("these lines:\n")
+                .unwrap_or_else(|| panic!("no draft: {message}"));
+            draft.parse::<toml::Table>().expect(draft);
+            Err(draft.to_owned())
+        }
+    }
 }
 
 /// The question about a file, and the options that it names.

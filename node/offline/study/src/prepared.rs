@@ -25,6 +25,8 @@ pub struct Supplied {
     pub mechanisms: Vec<String>,
     /// Whether meter files need a saved or known layout, or a standard format.
     pub strict: bool,
+    /// Whether every guess about a meter file is refused, whatever the community says.
+    pub no_guess: bool,
 }
 
 impl Supplied {
@@ -39,6 +41,7 @@ impl Supplied {
             block.file = None;
         }
         community.terms.strict = self.strict;
+        community.terms.no_guess |= self.no_guess;
         let mut others = Vec::new();
         for (kind, path) in community.terms.files_mut() {
             match self

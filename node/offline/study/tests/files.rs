@@ -158,8 +158,10 @@ fn errors_suggest_valid_toml() {
             "Datum;Zeit;Abc (kWh);Xyz (kWh)\n01.06.2026;00:00;0,1;0\n01.06.2026;00:15;0,2;0\n",
         )],
         &[
-            "Abc (kWh) could be drawn or fed in: set in the file's `layout` flow = \"drawn\" if all was drawn, or columns = \
-             { \"Abc (kWh)\" = \"?\", \"Xyz (kWh)\" = \"?\" }",
+            "Abc (kWh) could be drawn or fed in: set in the file's `layout` these lines:\n",
+            "flow = \"?\"",
+            "# 0.300 kWh\n",
+            "\nstamp = \"?\"",
         ],
     );
 }
@@ -172,4 +174,26 @@ fn a_file_whose_clock_is_known_keeps_it() {
     let roof = "time,P,G(i)\n20190601:0010,0.0,0.0\n20190601:0110,400.0,9.0\n";
     let (study, _folder) = study(community, &[("roof.csv", roof)]).expect("it runs");
     assert_eq!(study.values.epochs(), 1_732_608..1_732_616);
+}
+
+#[test]
+fn no_guess_needs_a_layout_that_settles_every_point() {
+    let file = [(
+        "m.csv",
+        "Zeit;Verbrauch (W)\n0h00 2026-152;400\n0h30 2026-152;800\n0h45 2026-152;0\n",
+    )];
+    let terms = |layout: &str| {
+        let entry = format!("'m.csv', layout = {{ time_format = '%Hh%M %Y-%j', {layout} }}");
+        "no_guess = true\n".to_owned()
+            + &crate::folder::community(&["m"], "buy = '24 ct'").replace("'m.csv'", &entry)
+    };
+    refused(
+        &terms("hold = false"),
+        &file,
+        &["it would be a guess", "stamp = \"?\""],
+    );
+    assert_eq!(
+        used(&study(&terms("hold = true"), &file).expect("it runs").0),
+        [400]
+    );
 }

@@ -94,3 +94,34 @@ fn files_of_the_same_name_are_told_apart_by_their_folders() {
         .collect();
     assert_eq!(used, [700, 300]);
 }
+
+#[test]
+fn a_later_entry_corrects_an_earlier_one_unless_it_is_only_estimated() {
+    let entries = format!("{}, {}", ALL.replace('*', "[12]"), ALL.replace('*', "3"));
+    let month = file("Verbrauch (kWh)", ["0,4", "0,3"]);
+    let rival = file("Verbrauch (kWh)", ["0,4", "0,9"]);
+    for (second, correction, used) in [
+        (&month, file("Verbrauch (kWh)", ["", "0,1"]), 500),
+        (
+            &month,
+            file("Bezug HT (kWh);Bezug NT (kWh)", ["0,1;0,1", "0,3;0"]),
+            500,
+        ),
+        (&month, file("Verbrauch (kWh)", ["", "0"]), 400),
+        (
+            &month,
+            file("Verbrauch (kWh);Status", ["0,1;geschätzt", "0,2;gemessen"]),
+            600,
+        ),
+        (&rival, month.clone(), 700),
+    ] {
+        assert_eq!(
+            totals(&entries, &[&month, second, &correction]),
+            [used, 0],
+            "{correction}"
+        );
+    }
+    let files = [("1.csv", &*month), ("3.csv", &*rival)];
+    let (study, _) = study(&one(&entries), &files).expect("it runs");
+    assert!(study.values.warnings().concat().contains("those of 3.csv count"));
+}

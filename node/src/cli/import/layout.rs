@@ -19,6 +19,9 @@ pub(super) struct Layout {
     /// How to read 03/04/2026.
     #[arg(long, value_name = "ORDER", value_parser = ["day-first", "month-first"])]
     dates: Option<String>,
+    /// How times are written, in the notation of strptime, such as "%d/%m/%Y %I %p".
+    #[arg(long, value_name = "FORMAT")]
+    time_format: Option<String>,
     /// The decimal mark.
     #[arg(long, value_name = "MARK", value_parser = ["comma", "point"])]
     decimal: Option<String>,
@@ -34,6 +37,9 @@ pub(super) struct Layout {
     /// The numbers are a counter's readings.
     #[arg(long)]
     counter: bool,
+    /// Each power holds until the next row.
+    #[arg(long)]
+    hold: bool,
     /// The meter's id, where the file has none.
     #[arg(long, value_name = "ID")]
     meter: Option<String>,
@@ -46,9 +52,12 @@ pub(super) struct Layout {
     /// A TOML file with these options and the role of each column: see docs/research/meter-files.md.
     #[arg(long, value_name = "FILE")]
     layout: Option<PathBuf>,
-    /// Never guess: read only by a saved or known layout, or a standard format.
+    /// Read only by a saved or known layout, or a standard format.
     #[arg(long)]
     strict: bool,
+    /// Refuse every guess, and print a draft layout with the open points instead.
+    #[arg(long)]
+    no_guess: bool,
 }
 
 impl Layout {
@@ -57,11 +66,20 @@ impl Layout {
         let (mut given, mut base) = (self.options()?, base.clone());
         if self.layout.is_none() {
             base.options = given.options.or(base.options);
+            self.apply_further_flags(&mut base);
             return Ok(base);
         }
         given.options.meter = given.options.meter.or(base.options.meter);
         (given.options.usual_zone, given.strict) = (base.options.usual_zone, base.strict);
+        given.no_guess |= base.no_guess;
         Ok(given)
+    }
+
+    /// The flags that are no part of [`Options`].
+    fn apply_further_flags(&self, layout: &mut meters::Layout) {
+        layout.no_guess |= self.no_guess;
+        layout.hold = self.hold.then_some(true).or(layout.hold);
+        layout.time_format = self.time_format.clone().or(layout.time_format.take());
     }
 
     /// The flags, completed by the layout file.
@@ -99,6 +117,7 @@ impl Layout {
         }
         layout.options = said.or(layout.options);
         layout.strict = self.strict;
+        self.apply_further_flags(&mut layout);
         Ok(layout)
     }
 }

@@ -11,7 +11,7 @@ mod layout;
 mod lookup;
 mod pace;
 mod plan;
-mod precedence;
+
 mod reading;
 mod registers;
 mod review;
@@ -37,13 +37,13 @@ type Counts = BTreeMap<u64, u64>;
 
 /// Book the values of meter files: CSV and spreadsheets of grid operators, MSCONS, NEM12, Green Button.
 ///
-/// The layout is detected and summarised in one line. If a file is ambiguous, the error names the option that settles it. Values are
+/// The layout is detected and summarised in one line. If a file is ambiguous, the error has a draft layout to complete. Values are
 /// booked as totals: the same energy counts once under any heading, and a changed value is a correction.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples: gridseal import --dry-run readings.csv            summarise the file; needs no cluster
           gridseal import --dry-run --json readings.csv     a line of JSON for each value
-          gridseal import --seal 2026/*.csv")]
+          gridseal import --no-guess --seal 2026/*.csv")]
 pub(super) struct Import {
     /// The files.
     #[arg(value_name = "FILE", required = true)]

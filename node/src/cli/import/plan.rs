@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use clap::Args;
 use ledger::model::flow::Flow;
-use meters::overlap::{Amount, Channel, Fate, Verdict, compare};
+use meters::overlap::{Amount, Channel, Fate, Verdict, compare, precedence};
 
 use super::super::table::thousands;
 use super::lookup::{Stored, Total};

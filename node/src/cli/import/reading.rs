@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-use meters::{Layout, Report, Value};
+use meters::{Draft, Layout, Report, Value};
 
 use super::super::Failure;
 use super::super::progress::Progress;
@@ -38,7 +38,9 @@ impl Reading {
             bytes: 0,
         };
         layout
-            .read(&name(path), counted, &mut |value| sink(value.clone()))
+            .read_or_draft(&name(path), counted, || Draft::reopen(path), &mut |value| {
+                sink(value.clone())
+            })
             .map_err(failed)
     }
 

@@ -5,7 +5,7 @@ use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use meters::{Clock, Layout, Report, Value};
+use meters::{Clock, Draft, Layout, Report, Value};
 use server::outln;
 
 use super::super::{Failure, table, text};
@@ -37,9 +37,13 @@ pub(super) fn run(files: &[PathBuf], given: Layout, target: &Path) -> Result<(),
             &"it exists and is no saved layout, so it was not changed: name another file",
         ));
     }
-    let guessing = Layout::recording(given.options);
+    let mut draft = Draft::new(&given);
+    let guessing = given.to_recording();
     let (mut layout, mut comments, mut guessed) = (guessing.clone(), Vec::new(), Vec::new());
     for path in files {
+        if given.no_guess {
+            draft.examine(&name(path), || Draft::reopen(path));
+        }
         let (report, digest) = read_with_digest(path, &guessing, |_| {})?;
         if let Some(problem) = report.problems.first() {
             return Err(Failure::Usage(format!(
@@ -84,6 +88,11 @@ pub(super) fn run(files: &[PathBuf], given: Layout, target: &Path) -> Result<(),
             )));
         }
     }
+    let toml = if given.no_guess {
+        draft.to_toml(&layout, &comments)
+    } else {
+        toml
+    };
     std::fs::write(target, toml).map_err(|error| failed(&error))?;
     comments.iter().for_each(|line| text::note(line));
     outln!(
@@ -91,8 +100,14 @@ pub(super) fn run(files: &[PathBuf], given: Layout, target: &Path) -> Result<(),
         figures(&profiles)
     );
     let target = target.to_string_lossy();
+    let next = match draft.open_points() {
+        0 => "If these figures are right,".to_owned(),
+        count => {
+            format!("These figures rest on guesses. Answer the layout's open points ({count}), and then")
+        }
+    };
     outln!(
-        "\nNothing was booked. If these figures are right, read such files with --layout {}",
+        "\nNothing was booked. {next} read such files with --layout {}",
         text::printable(&target)
     );
     Ok(())

@@ -6,13 +6,12 @@ use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use meters::overlap::{Amount, Channel, Channels, Fate, Verdict, compare};
+use meters::overlap::{Amount, Channel, Channels, Fate, Verdict, compare, precedence};
 use meters::{Clock, Layout, Value};
 
 use super::super::Failure;
 use super::super::table::thousands;
 use super::Counts;
-use super::precedence;
 use super::reading::read;
 
 /// Values in memory at once.
@@ -221,12 +220,11 @@ impl Files<'_> {
 
     /// Why one value counts rather than another, whichever file is named later.
     fn outranks(&self, one: &Entry, other: &Entry) -> Option<&'static str> {
-        match one.estimated != other.estimated && !self.replace_measured {
-            true => other.estimated.then_some(", because they are measured"),
-            false => (1..one.issued)
-                .contains(&other.issued)
-                .then_some(", because they were issued later"),
-        }
+        let standing = |entry: &Entry| precedence::Standing {
+            estimated: entry.estimated && !self.replace_measured,
+            issued: entry.issued.into(),
+        };
+        standing(one).outranks(standing(other))
     }
 
     /// Puts a later file's values of one meter and epoch over the earlier ones that don't outrank them. Returns how many were repeated.

@@ -35,6 +35,9 @@ pub(super) struct Command {
     /// Read meter files only by a saved or known layout, or as a standard format.
     #[arg(long, conflicts_with = "example")]
     strict: bool,
+    /// Refuse every guess about a meter file, as `no_guess = true` in the community's file does.
+    #[arg(long, conflicts_with = "example")]
+    no_guess: bool,
     #[command(flatten)]
     certify: certify::Certify,
 }
@@ -56,7 +59,9 @@ impl Command {
         }
         let file = self.file.unwrap_or_default();
         let out = self.out.unwrap_or_else(|| file.with_file_name("results"));
-        let study = compare(&file, &out, self.strict)?;
+        let mut supplied = study::Supplied::default();
+        (supplied.strict, supplied.no_guess) = (self.strict, self.no_guess);
+        let study = compare(&file, &out, &supplied)?;
         self.certify.run(&study, &out).await
     }
 }
@@ -64,11 +69,9 @@ impl Command {
 /// A study that takes longer than this shows its progress.
 const QUIET: Duration = Duration::from_secs(2);
 
-fn simulate(file: &Path, strict: bool) -> Result<Study, study::Error> {
+fn simulate(file: &Path, supplied: &study::Supplied) -> Result<Study, study::Error> {
     let (start, mut progress) = (Instant::now(), None::<Progress>);
-    let mut supplied = study::Supplied::default();
-    supplied.strict = strict;
-    let study = study::Source::read(file)?.prepare(&supplied)?.run(|done, total| {
+    let study = study::Source::read(file)?.prepare(supplied)?.run(|done, total| {
         match &progress {
             Some(progress) => progress.add(1),
             None if done < total && start.elapsed() > QUIET => {
@@ -84,8 +87,8 @@ fn simulate(file: &Path, strict: bool) -> Result<Study, study::Error> {
     study
 }
 
-fn compare(file: &Path, out: &Path, strict: bool) -> Result<Study, Failure> {
-    let study = simulate(file, strict)?;
+fn compare(file: &Path, out: &Path, supplied: &study::Supplied) -> Result<Study, Failure> {
+    let study = simulate(file, supplied)?;
     let assessment = study.assess()?;
     for line in study
         .values

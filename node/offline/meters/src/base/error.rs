@@ -1,5 +1,7 @@
 //! Errors for a whole file, and for single rows.
 
+use crate::base::decision::Point;
+
 /// Why a file, or a row of it, can't be read.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -18,7 +20,9 @@ pub enum Error {
     )]
     NoFeed,
     /// A table's rows are whole days.
-    #[error("line {0}: the table has days, but no times: values of an hour or less are needed")]
+    #[error(
+        "line {0}: the table has days, but no times: values of an hour or less are needed. If it has times, state their `time_format` in a layout"
+    )]
     OnlyDays(u64),
     /// A layout names a column that no table of the file has.
     #[error(
@@ -52,15 +56,42 @@ pub enum Error {
         /// The option that decides.
         flag: String,
     },
+    /// A question within this crate. Callers get it as [`Error::Ask`], whose fields are fixed.
+    #[doc(hidden)]
+    #[error("{}", .0.finding)]
+    Question(Box<Question>),
+}
+
+/// What only the user can tell, and where a layout would say it.
+#[derive(Debug)]
+pub struct Question {
+    pub(crate) point: Point,
+    pub(crate) finding: String,
+    /// A sentence that leads up to `advice`: `If rows are missing`.
+    condition: Option<String>,
+    pub(crate) advice: String,
 }
 
 impl Error {
-    pub(crate) const NO_HEADING: &str = "the table has no heading";
+    /// The error as callers see it.
+    pub(crate) fn published(self) -> Self {
+        let Self::Question(asked) = self else { return self };
+        let question = match asked.condition {
+            Some(condition) => format!("{}. {condition}", asked.finding),
+            None => asked.finding,
+        };
+        Self::Ask {
+            question,
+            flag: asked.advice,
+        }
+    }
 
-    /// Whether it asks for the columns of a table without a heading. The fields of [`Error::Ask`] are released, so it can't get a code.
-    #[doc(hidden)]
-    pub fn lacks_heading(&self) -> bool {
-        matches!(self, Self::Ask { question, .. } if question.contains(Self::NO_HEADING))
+    /// Says when a question's advice applies.
+    pub(crate) fn provided(mut self, condition: impl Into<String>) -> Self {
+        if let Self::Question(asked) = &mut self {
+            asked.condition = Some(condition.into());
+        }
+        self
     }
 
     pub(crate) fn broken(line: u64, message: impl Into<String>) -> Self {
@@ -80,17 +111,26 @@ impl Error {
     /// This error, with the name of the file in an archive that caused it.
     pub(crate) fn in_file(self, name: &str) -> Self {
         match self {
-            Self::Ask { question, flag } => Self::ask(format!("{name}: {question}"), flag),
+            Self::Question(mut asked) => {
+                asked.finding.insert_str(0, &format!("{name}: "));
+                Self::Question(asked)
+            }
             Self::TooLarge { .. } => self,
             other => Self::Unreadable(format!("{name}: {other}")),
         }
     }
 
-    pub(crate) fn ask(question: impl Into<String>, flag: impl Into<String>) -> Self {
-        Self::Ask {
-            question: question.into(),
-            flag: flag.into(),
-        }
+    pub(crate) fn ask(
+        point: impl Into<Point>,
+        finding: impl Into<String>,
+        advice: impl Into<String>,
+    ) -> Self {
+        Self::Question(Box::new(Question {
+            point: point.into(),
+            finding: finding.into(),
+            condition: None,
+            advice: advice.into(),
+        }))
     }
 }
 

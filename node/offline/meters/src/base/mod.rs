@@ -1,5 +1,6 @@
 //! Numbers, units, times, limits and errors.
 
+pub(crate) mod decision;
 pub(crate) mod energy;
 pub(crate) mod error;
 pub(crate) mod fast_path;

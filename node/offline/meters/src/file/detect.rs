@@ -5,12 +5,14 @@ use std::io::{BufReader, Cursor, Read};
 use encoding_rs::{UTF_16BE, UTF_16LE};
 use encoding_rs_io::DecodeReaderBytesBuilder;
 
+use crate::base::decision::Reason;
 use crate::base::error::Error;
 use crate::base::limits;
 use crate::formats::channels::Channels;
 use crate::formats::{consumption_record, green_button, mscons, nem12, sdat};
 use crate::input::csv::{self, Rows};
 use crate::input::sheet;
+use crate::input::time_format;
 use crate::input::zip::{self, Archive};
 use crate::options::Options;
 use crate::output::Value;
@@ -44,6 +46,7 @@ impl Standard {
         name: &str,
         out: &mut Channels<'_>,
     ) -> Result<bool, Error> {
+        out.report.settle(Reason::Known, "standard format");
         match self {
             Self::Mscons => mscons::read(BufReader::new(input), name, out)?,
             Self::Nem12 => nem12::read(input, out)?,
@@ -62,6 +65,10 @@ pub(crate) fn read_table(
     sink: &mut dyn FnMut(&Value),
     report: &mut Report,
 ) -> Result<(), Error> {
+    let rows = match &layout.time_format {
+        Some(format) => time_format::apply(rows, format),
+        None => rows,
+    };
     let mut into = Collector::new(sink);
     let result = table::read(rows, name, layout, &mut into, report);
     into.check_limits().and(result)?;

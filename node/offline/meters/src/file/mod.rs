@@ -24,18 +24,43 @@ pub(crate) fn read(
     layout: &Layout,
     sink: &mut dyn FnMut(&Value),
 ) -> Result<Report, Error> {
+    let mut report = Report::default();
+    read_into(name, input, layout, sink, &mut report)?;
+    if let Some(guess) = report.guesses().next().filter(|_| layout.no_guess) {
+        let finding = format!("it would be a guess that {}", guess.with_stake());
+        let advice = format!("--layout FILE with `{}`", guess.point.key());
+        return Err(Error::ask(guess.point.clone(), finding, advice));
+    }
+    Ok(report)
+}
+
+/// Allows guesses, and leaves in `report` what was decided before an error.
+pub(crate) fn read_into(
+    name: &str,
+    input: &mut dyn Read,
+    layout: &Layout,
+    sink: &mut dyn FnMut(&Value),
+    report: &mut Report,
+) -> Result<(), Error> {
+    report.series_period.clone_from(&layout.series_period);
+    let result = read_format(name, input, layout, sink, report);
+    report.weigh_guesses(&layout.accepted);
+    result
+}
+
+fn read_format(
+    name: &str,
+    input: &mut dyn Read,
+    layout: &Layout,
+    sink: &mut dyn FnMut(&Value),
+    report: &mut Report,
+) -> Result<(), Error> {
     let options = &layout.options;
-    let mut report = Report {
-        series_period: layout.series_period.clone(),
-        ..Report::default()
-    };
     match open(input, options)? {
-        File::Archive(archive) => {
-            archive::read(archive, name, layout, &mut |value| sink(&value), &mut report)?
-        }
-        File::Table(rows) => read_table(rows, name, layout, sink, &mut report)?,
+        File::Archive(archive) => archive::read(archive, name, layout, &mut |value| sink(&value), report)?,
+        File::Table(rows) => read_table(rows, name, layout, sink, report)?,
         File::Standard(format, mut input) => {
-            let mut channels = Channels::new(options, Collector::new(sink), &mut report);
+            let mut channels = Channels::new(options, Collector::new(sink), report);
             if !format.read(&mut input, name, &mut channels)? {
                 return Err(Error::NoFeed);
             }
@@ -45,5 +70,5 @@ pub(crate) fn read(
     if let Some((first, last)) = report.first.zip(report.last) {
         limits::check_span((last - first) * crate::base::energy::EPOCH_SECONDS)?;
     }
-    Ok(report)
+    Ok(())
 }

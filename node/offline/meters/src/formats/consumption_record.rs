@@ -2,6 +2,7 @@
 
 use std::io::Read;
 
+use crate::base::decision::Reason;
 use crate::base::error::Error;
 use crate::base::limits;
 use crate::base::number::Decimal;
@@ -123,7 +124,7 @@ impl Record<'_, '_> {
         let (out, register) = (&mut *self.out, std::mem::take(&mut self.register));
         let (code, unit_name) = (register.code.trim(), register.unit.to_ascii_lowercase());
         if self.is_gas || unit_name.contains("va") {
-            out.report.skip(code, "not active electric energy");
+            out.report.skip(Reason::Known, code, "not active electric energy");
             return Ok(());
         }
         if self.meter.is_empty() {
@@ -146,14 +147,14 @@ impl Record<'_, '_> {
                 position.start.zip(position.end.unwrap_or_else(by_step)),
                 position.quantity,
             ) {
-                (_, None) => out.report.skip(format!("values of {code}"), GAP),
+                (_, None) => out.report.skip(Reason::Known, format!("values of {code}"), GAP),
                 (_, Some(None)) => out.problem(position.line, "its quantity is not a number"),
                 (None, _) => out.problem(
                     position.line,
                     "it needs a start and an end with an offset from UTC",
                 ),
                 (_, Some(Some(number))) if position.is_provisional && number.is_zero() => {
-                    out.report.skip(format!("values of {code}"), GAP);
+                    out.report.skip(Reason::Known, format!("values of {code}"), GAP);
                 }
                 (Some(span), Some(Some(number))) => {
                     let raw = Raw {

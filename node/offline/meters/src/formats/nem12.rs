@@ -3,6 +3,7 @@
 
 use std::io::Read;
 
+use crate::base::decision::{Key, Reason};
 use crate::base::energy::Unit;
 use crate::base::error::Error;
 use crate::base::number::Decimal;
@@ -110,6 +111,7 @@ pub(crate) fn read(input: impl Read, out: &mut Channels<'_>) -> Result<(), Error
             }
             ("100", _) if !is_settled && cell(&row, 3).starts_with("WPNT") => {
                 return Err(Error::ask(
+                    Key::Zone,
                     "the file is from Western Power, so its times may be UTC+8 rather than NEM12's UTC+10",
                     "--time-zone Australia/Perth or --time-zone Australia/Brisbane",
                 ));
@@ -177,7 +179,7 @@ fn open(row: &Row, out: &mut Channels<'_>) -> Result<Option<Stream>, Error> {
         let is_other = lower.contains("va") || ["v", "kv", "a", "ka", "pf"].contains(&lower.as_str());
         if is_other || channel(suffix).is_none() && !suffix.is_empty() {
             out.report
-                .skip(suffix, format!("{unit_name} is not active energy"));
+                .skip(Reason::Known, suffix, format!("{unit_name} is not active energy"));
             return Ok(None);
         }
         return Err(Error::broken(
@@ -297,8 +299,11 @@ fn book(day: Option<Day>, stream: Option<&Option<Stream>>, out: &mut Channels<'_
         return Ok(());
     };
     if day.qualities.contains(&Quality::Null) {
-        out.report
-            .skip(format!("values of {}", stream.name), "marked as null");
+        out.report.skip(
+            Reason::Known,
+            format!("values of {}", stream.name),
+            "marked as null",
+        );
     }
     for ((value, quality), index) in day.values.into_iter().zip(day.qualities).zip(0..) {
         let Some(number) = value.filter(|_| quality != Quality::Null) else {

@@ -2,6 +2,7 @@
 
 use std::io::Read;
 
+use crate::base::decision::Reason;
 use crate::base::error::Error;
 use crate::base::limits;
 use crate::base::number::Decimal;
@@ -143,12 +144,16 @@ impl Document<'_, '_> {
     fn add(&mut self, series: &Series, line: u64) -> Result<(), Error> {
         let (out, name) = (&mut *self.out, series.name());
         if self.is_cancellation {
-            out.report
-                .skip("cancelled document", "it removes nothing that was imported");
+            out.report.skip(
+                Reason::Known,
+                "cancelled document",
+                "it removes nothing that was imported",
+            );
             return Ok(());
         }
         if series.meter.is_empty() {
-            out.report.skip("aggregated series", "not a metering point");
+            out.report
+                .skip(Reason::Known, "aggregated series", "not a metering point");
             return Ok(());
         }
         let unit = match series.unit.to_ascii_lowercase().as_str() {
@@ -198,9 +203,11 @@ impl Document<'_, '_> {
                     };
                     out.add(place, &raw)?;
                 }
-                _ => out
-                    .report
-                    .skip(format!("values of {name}"), "empty, or a temporary 0"),
+                _ => out.report.skip(
+                    Reason::Known,
+                    format!("values of {name}"),
+                    "empty, or a temporary 0",
+                ),
             }
         }
         Ok(())

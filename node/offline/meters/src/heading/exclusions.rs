@@ -2,11 +2,35 @@
 
 use crate::heading::quantity::Quantity;
 
-pub(crate) const BATTERY: &str = "battery";
-pub(crate) const PRICE: &str = "price or cost";
-pub(crate) const NOT_METERED: &str = "forecast, limit or target";
-pub(crate) const NOT_ENERGY: &str = "not energy";
-pub(crate) const OTHER_MEDIUM: &str = "gas, water or heat";
+/// Why something is no metered electricity.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Exclusion {
+    Battery,
+    Price,
+    NotMetered,
+    NotEnergy,
+    OtherMedium,
+    Derived,
+    Reactive,
+    OtherCode,
+    Ignored,
+}
+
+impl Exclusion {
+    pub(crate) fn text(self) -> &'static str {
+        match self {
+            Self::Battery => "battery",
+            Self::Price => "price or cost",
+            Self::NotMetered => "forecast, limit or target",
+            Self::NotEnergy => "not energy",
+            Self::OtherMedium => "gas, water or heat",
+            Self::Derived => "derived from metered values",
+            Self::Reactive => "reactive or apparent energy",
+            Self::OtherCode => "its OBIS code is not that of metered active energy",
+            Self::Ignored => "ignored by the layout",
+        }
+    }
+}
 
 /// Shares and remainders that follow from what the meter counted.
 const DERIVED: &[&str] = &[
@@ -214,7 +238,7 @@ fn without_remark(words: &[String]) -> &[String] {
 }
 
 /// Why a heading or a register is no metered electricity, if it says so.
-pub(crate) fn reason(text: &str, words: &[String], has_energy_unit: bool) -> Option<&'static str> {
+pub(crate) fn reason(text: &str, words: &[String], has_energy_unit: bool) -> Option<Exclusion> {
     let lower = text.to_lowercase();
     let is_per_energy = ["/kwh", "/mwh"]
         .iter()
@@ -244,17 +268,17 @@ pub(crate) fn reason(text: &str, words: &[String], has_energy_unit: bool) -> Opt
     let is_storage_heater = has_stem(subject, &["speicherheiz", "speicherofen"]);
     let is_battery = has_stem(subject, BATTERY_STEMS) && !is_storage_heater || has(subject, &["accu"]);
     Some(match () {
-        () if has(subject, DERIVED) => "derived from metered values",
-        () if has(words, REACTIVE) => "reactive or apparent energy",
-        () if is_fuel(words) && !is_electricity(words) => OTHER_MEDIUM,
-        () if is_heat_output(words) && !is_electricity(words) => OTHER_MEDIUM,
-        () if is_battery => BATTERY,
-        () if is_per_energy || has(words, MONEY) || words.iter().any(is_charge) => PRICE,
-        () if is_ratio || has(words, &["temperature", "co2"]) => NOT_ENERGY,
+        () if has(subject, DERIVED) => Exclusion::Derived,
+        () if has(words, REACTIVE) => Exclusion::Reactive,
+        () if is_fuel(words) && !is_electricity(words) => Exclusion::OtherMedium,
+        () if is_heat_output(words) && !is_electricity(words) => Exclusion::OtherMedium,
+        () if is_battery => Exclusion::Battery,
+        () if is_per_energy || has(words, MONEY) || words.iter().any(is_charge) => Exclusion::Price,
+        () if is_ratio || has(words, &["temperature", "co2"]) => Exclusion::NotEnergy,
         () if has_energy_unit => return None,
-        () if is_other_medium(words) || is_volume(text) && text.trim().len() > 2 => OTHER_MEDIUM,
-        () if text.contains(['\u{20ac}', '$', '\u{a3}']) => PRICE,
-        () if text.contains(['\u{b0}', '%']) || has(words, MEASUREMENTS) => NOT_ENERGY,
+        () if is_other_medium(words) || is_volume(text) && text.trim().len() > 2 => Exclusion::OtherMedium,
+        () if text.contains(['\u{20ac}', '$', '\u{a3}']) => Exclusion::Price,
+        () if text.contains(['\u{b0}', '%']) || has(words, MEASUREMENTS) => Exclusion::NotEnergy,
         () => return None,
     })
 }

@@ -5,10 +5,12 @@ use crate::base::text::words;
 use crate::base::timestamp::IntervalLabel;
 use crate::base::unit::unit;
 use crate::base::zone;
+use crate::heading::exclusions::Exclusion;
 use crate::heading::obis::Obis;
 use crate::heading::quantity::Quantity;
 use crate::heading::rank::{Form, Measure};
 
+mod certainty;
 pub(crate) mod exclusions;
 pub(crate) mod flag;
 pub(crate) mod obis;
@@ -69,7 +71,7 @@ pub(crate) struct Heading {
     /// What is left of it without the meter, the unit and brackets.
     pub(crate) label: String,
     /// Why it is no metered electricity.
-    pub(crate) foreign: Option<&'static str>,
+    pub(crate) foreign: Option<Exclusion>,
     /// It has a short text in brackets that is no unit of energy: `Strom L1 (A)`.
     pub(crate) has_other_unit: bool,
     /// How its OBIS number expresses energy, and whether that is a tariff.
@@ -111,8 +113,7 @@ impl Heading {
                 .any(|word| quantity::is_tariff(word) || is_numbered_part(word));
             inside.chars().count() <= 5 && !is_tariff && !inside.starts_with(|c: char| c.is_ascii_digit())
         };
-        let other_code =
-            (obis == Some(Obis::Other)).then_some("its OBIS code is not that of metered active energy");
+        let other_code = (obis == Some(Obis::Other)).then_some(Exclusion::OtherCode);
         Self {
             foreign: exclusions::reason(text, &said, has_unit).or(other_code),
             has_other_unit: !has_unit && text.split(['(', '[']).skip(1).any(is_short),
@@ -312,14 +313,14 @@ impl Heading {
     }
 
     pub(crate) fn is_battery(&self) -> bool {
-        self.foreign == Some(exclusions::BATTERY)
+        self.foreign == Some(Exclusion::Battery)
     }
 
     /// Why rows of this type are no metered electricity. A long text, as a tariff's name, is not taken at its word.
-    pub(crate) fn other_kind(&self) -> Option<&'static str> {
+    pub(crate) fn other_kind(&self) -> Option<Exclusion> {
         let is_attribute =
-            self.words.len() > 1 && matches!(self.foreign, Some(exclusions::PRICE | exclusions::NOT_ENERGY));
-        let medium = self.is_other_medium().then_some(exclusions::OTHER_MEDIUM);
+            self.words.len() > 1 && matches!(self.foreign, Some(Exclusion::Price | Exclusion::NotEnergy));
+        let medium = self.is_other_medium().then_some(Exclusion::OtherMedium);
         medium
             .or(self.foreign)
             .filter(|_| self.obis.is_some() || self.words.len() <= 4 && !is_attribute)

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{Sample, is_stamp};
+use crate::base::decision::Point;
 use crate::base::number::{Decimal, DecimalMark, is_number, is_present, split_unit};
 use crate::base::timestamp::ParsedTime;
 use crate::base::unit::Unit;
@@ -10,7 +11,7 @@ use crate::heading::Heading;
 use crate::layout::known::KnownLayout;
 use crate::layout::shape::{Daily, Trend};
 use crate::options::{Column, Options, Role, Values};
-use crate::saved::SavedTable;
+use crate::saved::{self, SavedTable};
 
 pub(super) struct Candidate<'a> {
     /// The line of the heading.
@@ -26,6 +27,8 @@ pub(super) struct Candidate<'a> {
     /// The user's options, completed by the known layout.
     pub(super) options: &'a Options,
     pub(super) user: &'a Options,
+    /// The layout as it was given, whose options lack those of its saved tables.
+    pub(super) given: &'a saved::Layout,
     pub(super) known: Option<&'a KnownLayout>,
     pub(super) saved: Option<&'a SavedTable>,
     /// Only the saved table gives the decimal mark.
@@ -41,6 +44,7 @@ impl<'a> Candidate<'a> {
         sample: Sample,
         (user, options): (&'a Options, &'a Options),
         known: Option<&'a KnownLayout>,
+        given: &'a saved::Layout,
     ) -> Self {
         let mut names: Vec<String> = cells.iter().map(|cell| cell.trim().to_owned()).collect();
         names.resize(names.len().max(sample.width()), String::new());
@@ -63,6 +67,7 @@ impl<'a> Candidate<'a> {
             sample,
             times: Vec::new(),
             options,
+            given,
             user,
             known,
             saved: None,
@@ -92,6 +97,23 @@ impl<'a> Candidate<'a> {
 
     pub(super) fn role(&self, column: usize) -> Option<&'a Column> {
         self.roles[column]
+    }
+
+    /// Whether only a saved table lists a column, which may have been a guess when it was saved.
+    pub(super) fn is_only_saved(&self, column: usize) -> bool {
+        self.saved.is_some()
+            && self.known.is_none()
+            && self.given.options.column(&self.names[column]).is_none()
+    }
+
+    /// The entries of these columns in a layout.
+    pub(super) fn point(&self, columns: impl IntoIterator<Item = usize>) -> Point {
+        Point::Columns(
+            columns
+                .into_iter()
+                .map(|column| self.names[column].clone())
+                .collect(),
+        )
     }
 
     /// What a layout says of a column of values.

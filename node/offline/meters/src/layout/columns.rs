@@ -7,6 +7,7 @@ use super::{
     Descriptors, Notes, Series, Title, companion, duplicate, house, patterns, row_types, series, strict,
     suggest, unknown_columns,
 };
+use crate::base::decision::{Assumption, Key, Point, Reason};
 use crate::base::error::Error;
 use crate::base::number::split_unit;
 use crate::heading::Heading;
@@ -50,7 +51,7 @@ pub(super) fn choose(
         let is_alone = distinct.series.len() == 1;
         let mut choice = house::choose(table, distinct.series, descriptors.meter, notes);
         if let Some(doubt) = choice.doubt.filter(|_| is_alone) {
-            return Err(ask(table, doubt, "--flow drawn or --flow fed-in".to_owned()));
+            return Err(ask_for_flow(table, descriptors, doubt));
         }
         (distinct.series, pair, doubt, open) = (choice.series, choice.pair, choice.doubt, choice.open);
         others.append(&mut choice.others);
@@ -65,6 +66,7 @@ pub(super) fn choose(
         let question = || {
             ask(
                 table,
+                Key::Flow.into(),
                 (one.column, &why),
                 "--flow drawn or --flow fed-in".to_owned(),
             )
@@ -85,7 +87,7 @@ pub(super) fn choose(
     if is_meter_open {
         patterns::note_sums(table, series, notes);
     }
-    let doubtful = unknown_columns::account(table, series, &others, notes)?;
+    let doubtful = unknown_columns::account(table, series, &others, notes);
     let first = doubtful
         .first()
         .map(|one| (one.column, "may be metered electricity too"));
@@ -101,13 +103,41 @@ pub(super) fn choose(
             false => _ = open.insert(one.meter),
         }
     }
-    Err(ask(table, doubt, answer(table, numeric, &all, series, open)))
+    Err(ask(
+        table,
+        table.point([doubt.0]),
+        doubt,
+        answer(table, numeric, &all, series, open),
+    ))
 }
 
-fn ask(table: &Candidate<'_>, (column, why): (usize, &str), answer: String) -> Error {
+fn ask(table: &Candidate<'_>, point: Point, (column, why): (usize, &str), answer: String) -> Error {
     Error::ask(
+        point,
         format!("line {}: {} {why}", table.line, table.name(column)),
         answer,
+    )
+}
+
+/// One direction for the only column would override those that the meters' names give.
+fn ask_for_flow(table: &Candidate<'_>, descriptors: &Descriptors, doubt: (usize, &str)) -> Error {
+    let meter = descriptors
+        .meter
+        .filter(|column| table.headings[*column].is_meter());
+    let names: Vec<String> = meter
+        .iter()
+        .flat_map(|column| table.texts(*column))
+        .map(str::to_owned)
+        .collect();
+    if names.iter().any(|name| Heading::read(name).flow().is_some()) {
+        let advice = suggest::registers(&names.iter().map(|name| (name.clone(), None)).collect());
+        return ask(table, Point::Registers(names), doubt, advice);
+    }
+    ask(
+        table,
+        Key::Flow.into(),
+        doubt,
+        "--flow drawn or --flow fed-in".to_owned(),
     )
 }
 
@@ -119,15 +149,8 @@ fn answer(
     chosen: &[Series],
     mut open: BTreeSet<Option<String>>,
 ) -> String {
-    // These are skipped by default, but a layout that omits them may lose energy.
-    let may_count = |column: &usize| {
-        let heading = &table.headings[*column];
-        let is_at_grid = ["grid", "togrid", "fromgrid", "netz"]
-            .iter()
-            .any(|word| heading.is(word));
-        heading.is_battery() && is_at_grid || heading.is_derived() && heading.may_be_heater()
-    };
-    let mut columns: Vec<usize> = numeric.iter().copied().filter(may_count).collect();
+    let mut columns = numeric.to_vec();
+    columns.retain(|column| series::may_count(&table.headings[*column]));
     open.extend((!columns.is_empty()).then_some(None));
     columns.extend(
         all.iter()
@@ -139,19 +162,7 @@ fn answer(
         .filter(|one| !open.contains(&one.meter))
         .cloned()
         .collect();
-    let layout = suggest::layout(table, &settled, &columns);
-    // One direction for all would count a main meter and its circuits.
-    let is_plain = |one: &Series| {
-        let heading = &table.headings[one.column];
-        one.flow.is_none()
-            && !["main", "mains", "whole", "grid", "netz"]
-                .iter()
-                .any(|word| heading.is(word))
-    };
-    match chosen.is_empty() && all.iter().all(is_plain) {
-        true => format!("--flow drawn if all was drawn, or {layout}"),
-        false => layout,
-    }
+    suggest::layout(table, &settled, &columns)
 }
 
 /// Ranks the columns, and adds those that are fallbacks for one that is taken.
@@ -187,10 +198,7 @@ pub(super) fn add_spares(
                 flow: of.flow,
                 ..spare
             }),
-            None => notes.skip(
-                table.name(spare.column),
-                format!("counted in {}", table.name(spare.spare_for.unwrap_or_default())),
-            ),
+            None => notes.counted_in(table, spare.column, spare.spare_for.unwrap_or_default()),
         }
     }
 }
@@ -230,10 +238,12 @@ pub(super) fn ask_for_units(
     };
     Err(match table.headings[unknown.column].is("pload") {
         true => Error::ask(
+            Key::Peak,
             format!("line {}: {name} is a share of a peak", table.line),
             "--peak-kw, as in --peak-kw 3.5",
         ),
         false => Error::ask(
+            Key::Unit,
             format!("line {}: {name} has no unit", table.line),
             "--unit kWh, Wh, W or kW",
         ),
@@ -265,6 +275,7 @@ pub(super) fn compare_units(
         };
         if let (None, Some(unit)) = (table.own_unit(one.column), needless) {
             return Err(Error::ask(
+                Point::Other,
                 format!(
                     "line {}: the file has {name} in {stated}, but the options say {unit}. Leave the unit out, or if the file is wrong",
                     table.line
@@ -273,9 +284,13 @@ pub(super) fn compare_units(
             ));
         }
         if let Some(unit) = table.own_unit(one.column).filter(|unit| *unit != stated) {
-            notes.assume(
-                format!("{name} is in {unit}, although the file says {stated}"),
-                "--layout FILE with no `unit` for it",
+            notes.decide(
+                Assumption::inferred(
+                    table.point([one.column]),
+                    format!("{name} is in {unit}, although the file says {stated}"),
+                    "--layout FILE with no `unit` for it",
+                )
+                .because(Reason::Stated),
             );
         }
     }
@@ -293,6 +308,6 @@ fn remove_idle_twins(table: &Candidate<'_>, series: &mut Vec<Series>, notes: &mu
         table.sample.is_complete && table.is_zero(one.column) && busy.contains(&(one.meter.clone(), one.flow))
     };
     for idle in series.extract_if(.., is_idle) {
-        notes.skip(table.name(idle.column), "only zeros");
+        notes.skip(Reason::Proved, table.name(idle.column), "only zeros");
     }
 }

@@ -5,7 +5,8 @@ use super::candidate::Candidate;
 use super::containment::{Containment, Relation};
 use super::duplicate::agree;
 use super::series::Series;
-use crate::heading::exclusions::NOT_METERED;
+use crate::base::decision::Reason;
+use crate::heading::exclusions::Exclusion;
 
 /// With more columns than this, a table lists houses, and its numbers are not compared.
 const MOST_COMPARED: usize = 48;
@@ -21,7 +22,11 @@ pub(super) fn remove(table: &Candidate<'_>, series: &mut Vec<Series>, notes: &mu
         .any(|one| !is_planned(one) && one.quantity.is_some())
     {
         for one in series.extract_if(.., |one| is_planned(one)) {
-            notes.skip(table.name(one.column), NOT_METERED);
+            notes.skip(
+                Reason::Known,
+                table.name(one.column),
+                Exclusion::NotMetered.text(),
+            );
         }
     }
     if !(2..=MOST_COMPARED).contains(&series.len()) {
@@ -38,15 +43,15 @@ pub(super) fn remove(table: &Candidate<'_>, series: &mut Vec<Series>, notes: &mu
             .iter()
             .filter(is_peer)
             .find_map(|other| reason(table, one, other, notes));
-        if let Some(reason) = reason {
+        if let Some((basis, reason)) = reason {
             series.retain(|other| other.column != one.column);
-            notes.skip(table.name(one.column), reason);
+            notes.omit(table, one.column, basis, reason);
         }
     }
 }
 
 /// Why `one` adds nothing to `of`, which has the same meter, quantity and unit.
-fn reason(table: &Candidate<'_>, one: &Series, of: &Series, notes: &mut Notes) -> Option<String> {
+fn reason(table: &Candidate<'_>, one: &Series, of: &Series, notes: &mut Notes) -> Option<(Reason, String)> {
     let (heading, other) = (&table.headings[one.column], &table.headings[of.column]);
     let (own, theirs) = (table.numbers(one.column), table.numbers(of.column));
     let both = own
@@ -61,7 +66,7 @@ fn reason(table: &Candidate<'_>, one: &Series, of: &Series, notes: &mut Notes) -
         && filled.iter().any(|(_, theirs)| *theirs != 0.0)
         || both.clone().all(|(own, theirs)| own <= theirs);
     if one.is_power() && heading.is_peak() && !other.is_part() && !other.is_peak() && is_extreme {
-        return Some("peak power".to_owned());
+        return Some((Reason::Known, "peak power".to_owned()));
     }
     // With further tariffs, their sum is compared instead.
     let tariffs = table
@@ -86,11 +91,16 @@ fn reason(table: &Candidate<'_>, one: &Series, of: &Series, notes: &mut Notes) -
             .checks
             .push(Containment::new(table, &[one], Relation::Growth, &[of]));
     }
-    (is_repeated || is_running).then(|| format!("counted in {}", table.name(of.column)))
+    let basis = if is_repeated {
+        Reason::Proved
+    } else {
+        Reason::Known.only_if(heading.names_same_as(other))
+    };
+    (is_repeated || is_running).then(|| (basis, format!("counted in {}", table.name(of.column))))
 }
 
 /// Whether `totals` grows by `amounts`, before or after each row. It may restart, as a day's total does.
-fn accumulates(totals: &[Option<f64>], amounts: &[Option<f64>], slack: f64) -> bool {
+pub(super) fn accumulates(totals: &[Option<f64>], amounts: &[Option<f64>], slack: f64) -> bool {
     [0, 1].into_iter().any(|offset| {
         let steps = totals.windows(2).zip(amounts.iter().skip(offset));
         let steps = steps.filter_map(|(pair, amount)| Some((pair[1]? - pair[0]?, (*amount)?)));
@@ -123,8 +133,10 @@ fn remove_inverter_inputs(table: &Candidate<'_>, series: &mut Vec<Series>, notes
             .push(Containment::new(table, &inputs, Relation::Roughly, &[output]));
         let output = output.column;
         for input in series.extract_if(.., |one| is_input(one)) {
-            notes.skip(
-                table.name(input.column),
+            notes.omit(
+                table,
+                input.column,
+                Reason::Guessed,
                 format!("counted in {}", table.name(output)),
             );
         }

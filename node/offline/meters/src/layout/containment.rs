@@ -6,6 +6,7 @@ use super::candidate::Candidate;
 use super::counter::Counters;
 use super::suggest::Template;
 use super::{Notes, Series, suggest};
+use crate::base::decision::Point;
 use crate::base::error::Error;
 use crate::base::number::{Decimal, DecimalMark, split_unit};
 use crate::base::unit::Unit;
@@ -321,7 +322,11 @@ impl Checks {
         if check.relation != Relation::WithinIfComplete {
             answer.unsettle(&open);
         }
-        Error::ask(format!("line {line}: {omitted} {doubt}"), answer.option(&open))
+        Error::ask(
+            Point::Columns(open.iter().map(|column| self.names[*column].clone()).collect()),
+            format!("line {line}: {omitted} {doubt}"),
+            answer.option(&open),
+        )
     }
 }
 
@@ -329,6 +334,7 @@ impl Checks {
 pub(super) fn has_more(table: &Candidate<'_>, column: usize, of: usize, all: &[Series]) -> Error {
     let open: Vec<usize> = all.iter().map(|one| one.column).collect();
     Error::ask(
+        table.point([column, of]),
         format!(
             "line {}: {} shows energy that {} doesn't have",
             table.line,

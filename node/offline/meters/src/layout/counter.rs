@@ -7,7 +7,9 @@ use super::descriptors::Descriptors;
 use super::registers::{Registers, RowMeaning, RowType};
 use super::series::Series;
 use super::{Notes, TimeColumns, clean, suggest};
+use crate::base::decision::{Assumption, Key, Point, Reason};
 use crate::base::error::Error;
+use crate::base::timestamp::IntervalLabel;
 use crate::heading::Heading;
 use crate::heading::rank::Form;
 use crate::layout::shape::Trend;
@@ -139,17 +141,48 @@ impl Evidence<'_, '_> {
         }
         for (hint, group) in &groups {
             let is_counter = self.is_counter(*hint, group, counters.others, series)?;
+            let reason = self.reason(*hint, group, is_counter);
+            // One key can't describe a table that has both counters and amounts.
+            let is_mixed =
+                groups.len() > 1 || !is_counter && group.iter().any(|one| self.is_counter_like(&one.trend));
+            let point = match (is_mixed, descriptors.register) {
+                (false, _) => Key::Counter.into(),
+                (true, None) => table.point(group.iter().map(|one| one.series.column)),
+                (true, Some(_)) => Point::Other,
+            };
             if !matches!(hint, Hint::Settled(_) | Hint::Word) && (is_counter || self.has_moments()) {
                 match is_counter {
-                    true => notes.assume(
-                        "the numbers are counter readings",
-                        "--layout FILE with counter = false",
+                    true => notes.decide(
+                        Assumption::inferred(
+                            point,
+                            "the numbers are counter readings",
+                            "--layout FILE with counter = false",
+                        )
+                        .because(reason),
                     ),
-                    false => notes.assume(
-                        "the numbers are amounts per interval, not counter readings",
-                        "--counter",
+                    false => notes.decide(
+                        Assumption::inferred(
+                            point,
+                            "the numbers are amounts per interval, not counter readings",
+                            "--counter",
+                        )
+                        .because(reason),
                     ),
                 }
+            } else if reason == Reason::Guessed {
+                notes.decide(Assumption::guess(
+                    point,
+                    "the numbers are amounts per interval, not counter readings",
+                ));
+            } else {
+                notes.settle(
+                    if counters.is_stated {
+                        Reason::Stated
+                    } else {
+                        reason
+                    },
+                    "counter or amounts",
+                );
             }
             counters.others |= is_counter;
             let keys = group
@@ -158,6 +191,31 @@ impl Evidence<'_, '_> {
             counters.decided.extend(keys);
         }
         Ok(counters)
+    }
+
+    /// Numbers can prove that they are no counter's readings, but not that they are.
+    fn reason(&self, hint: Hint, group: &[Sequence<'_>], is_counter: bool) -> Reason {
+        let is_zero = |trend: &Trend| trend.first == 0.0 && trend.rises + trend.falls == 0;
+        let may_be_counter = |trend: &Trend| {
+            self.is_counter_like(trend)
+                || trend.starts_above(20.0)
+                    && (trend.rises > 0 || trend.first > 100.0 && trend.first.fract() != 0.0)
+        };
+        let names_start = |column: usize| self.table.headings[column].names() == Some(IntervalLabel::Start);
+        let has_intervals = !self.has_moments() || self.when.columns().into_iter().any(names_start);
+        let mut trends = group.iter().map(|one| &one.trend);
+        match hint {
+            Hint::Settled(_) | Hint::Word => Reason::Known,
+            _ if is_counter => Reason::Known.only_if(hint == Hint::Code),
+            _ if trends
+                .clone()
+                .all(|trend| is_zero(trend) || trend.is_erratic() && !trend.starts_above(20.0)) =>
+            {
+                Reason::Proved
+            }
+            _ => Reason::Known
+                .only_if(has_intervals && trends.all(|trend| trend.is_erratic() || !may_be_counter(trend))),
+        }
     }
 
     /// Whether each row names one moment, as a counter's readings do, and not an interval.
@@ -175,12 +233,20 @@ impl Evidence<'_, '_> {
     ) -> Result<bool, Error> {
         let find = |is: &dyn Fn(&Trend) -> bool| group.iter().find(|one| is(&one.trend));
         let ask = |one: &Sequence<'_>, why: &str, answer: String| {
+            let is_mixed =
+                find(&Trend::is_erratic).is_some() && group.len() > 1 || group.len() < series.len();
+            let point = match (is_mixed, one.register.is_empty()) {
+                (false, _) => Key::Counter.into(),
+                (true, true) => self.table.point([one.series.column]),
+                (true, false) => Point::Other,
+            };
             let name = if one.register.is_empty() {
                 self.table.name(one.series.column)
             } else {
                 one.register.clone()
             };
             Err(Error::ask(
+                point,
                 format!("line {}: {name} {why}", self.table.line),
                 answer,
             ))

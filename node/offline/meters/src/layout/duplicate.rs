@@ -6,6 +6,7 @@ use super::candidate::Candidate;
 use super::containment::{self, Containment, Relation};
 use super::series::{Series, is_name};
 use super::{Notes, suggest};
+use crate::base::decision::Reason;
 use crate::base::energy::Flow;
 use crate::base::error::Error;
 use crate::heading::rank::{Form, Measure, Rank};
@@ -97,7 +98,7 @@ fn remove_grand_totals(table: &Candidate<'_>, series: &mut Vec<Series>, notes: &
                     &members,
                 ));
             }
-            notes.skip(table.name(total.column), "sum of other columns");
+            notes.skip(Reason::Known, table.name(total.column), "sum of other columns");
         }
     }
 }
@@ -160,10 +161,7 @@ impl Comparison<'_, '_> {
                 spare_for: Some(of),
                 ..one
             }),
-            None => self.notes.skip(
-                self.table.name(column),
-                format!("counted in {}", self.table.name(of)),
-            ),
+            None => self.notes.counted_in(self.table, column, of),
         }
     }
 
@@ -277,7 +275,8 @@ impl Comparison<'_, '_> {
             };
             if heading.is_peak() && one.is_power() {
                 self.series.retain(|other| other.column != one.column);
-                self.notes.skip(table.name(one.column), "peak power");
+                self.notes
+                    .skip(Reason::Known, table.name(one.column), "peak power");
                 continue;
             }
             let is_idle = |other: &&Series| other.is_power() || table.is_zero(other.column);
@@ -310,8 +309,12 @@ impl Comparison<'_, '_> {
             let check = self.power_check(&one, of);
             if check.is_none() && !is_whole {
                 self.series.retain(|other| other.column != one.column);
-                self.notes
-                    .skip(table.name(one.column), "power beside energy, not compared");
+                self.notes.omit(
+                    table,
+                    one.column,
+                    Reason::Guessed,
+                    "power beside energy, not compared",
+                );
                 continue;
             }
             self.remove(
@@ -407,7 +410,8 @@ impl Comparison<'_, '_> {
                 }
                 self.series.retain(|other| other.column != one.column);
                 let what = format!("{} in column {}", table.name(one.column), one.column + 1);
-                self.notes.skip(what, "sums of shorter intervals that were taken");
+                self.notes
+                    .skip(Reason::Proved, what, "sums of shorter intervals that were taken");
             }
         }
     }
@@ -501,6 +505,7 @@ impl Comparison<'_, '_> {
                 });
                 let open: Vec<usize> = all.iter().map(|other| other.column).collect();
                 return Err(Error::ask(
+                    table.point([one.column, share]),
                     format!(
                         "line {}: {} is only the part that the community did not cover",
                         table.line,

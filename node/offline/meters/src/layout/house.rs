@@ -6,6 +6,7 @@ use super::Notes;
 use super::candidate::Candidate;
 use super::containment::{Containment, Relation};
 use super::series::Series;
+use crate::base::decision::Reason;
 use crate::base::number::is_number;
 use crate::base::timestamp::ParsedTime;
 use crate::heading::Heading;
@@ -117,10 +118,36 @@ fn consistent(
                 return (None, pair);
             };
             chosen.extend(columns);
-        } else {
-            same.iter()
-                .for_each(|one| notes.skip(table.name(one.column), format!("overlaps {pair}")));
         }
+    }
+    for one in all
+        .iter()
+        .filter(|one| one.quantity.is_some_and(|quantity| !wanted.contains(&quantity)))
+    {
+        let taken: Vec<&Series> = chosen.iter().filter(|other| other.flow == one.flow).collect();
+        // Only all of the consumption contains the import, and only all of the production the export.
+        let is_known = !(has(Used) && has(Made))
+            || table.known.is_some()
+            || taken
+                .iter()
+                .all(|other| table.headings[other.column].is_whole_quantity());
+        let is_comparable = taken.iter().all(|other| other.is_power() == one.is_power())
+            && !table.headings.iter().any(Heading::is_battery)
+            && !rises(table, one);
+        if !is_known && is_comparable {
+            notes.checks.push(Containment::new(
+                table,
+                &[one],
+                Relation::WithinIfComplete,
+                &taken,
+            ));
+        }
+        notes.omit(
+            table,
+            one.column,
+            Reason::Known.only_if(is_known),
+            format!("overlaps {pair}"),
+        );
     }
     (Some(chosen), pair)
 }
@@ -136,8 +163,10 @@ fn once(
     let totals: Vec<&Series> = same.iter().filter(|one| heading(one).is_total()).collect();
     if let [total] = totals[..] {
         for part in same.iter().filter(|one| one.column != total.column) {
-            notes.skip(
-                table.name(part.column),
+            notes.omit(
+                table,
+                part.column,
+                Reason::Known.only_if(heading(part).is_part()),
                 format!("counted in {}", table.name(total.column)),
             );
         }
@@ -165,9 +194,9 @@ fn once(
     };
     let has_plain_and_parts =
         same.iter().filter(|one| heading(one).is_part()).count() + 1 == same.len() && same.len() > 2;
-    let of_period = of_one_period(table, &same);
+
     if !has_plain_and_parts
-        && of_period.is_none()
+        && !are_of_different_periods(table, &same)
         && same
             .iter()
             .all(|one| heading(one).subject() == heading(first).subject())
@@ -178,83 +207,34 @@ fn once(
         first.column,
         "is one of several columns that may count the same energy",
     ));
-    if let Some(one) = of_period {
-        return Some(vec![one.clone()]);
-    }
-    // A column of the whole house is never less than its circuits together.
-    let numbers: Vec<_> = same.iter().map(|one| table.numbers(one.column)).collect();
-    let holds_the_others = |at: &usize| {
-        let sum = |row: usize| {
-            numbers
-                .iter()
-                .filter_map(|column| column[row])
-                .map(f64::abs)
-                .sum::<f64>()
-        };
-        numbers[*at]
-            .iter()
-            .enumerate()
-            .all(|(row, own)| own.is_none_or(|own| 2.02 * own.abs() >= sum(row)))
-    };
-    let is_whole = |at: &usize| {
-        let words = [
-            "house", "home", "haus", "whole", "main", "mains", "site", "grid", "net", "netz",
-        ];
-        words.iter().any(|word| heading(&same[*at]).is(word))
-    };
-    let wholes: Vec<usize> = (0..same.len()).filter(is_whole).collect();
-    let whole = Some(wholes)
-        .filter(|wholes| wholes.len() == 1)
-        .and_then(|wholes| wholes.into_iter().find(holds_the_others));
-    // Before and after an inverter, the same energy differs by a few per cent.
-    let sums: Vec<f64> = numbers
-        .iter()
-        .map(|column| column.iter().flatten().sum())
-        .collect();
-    let is_one_plant = first.quantity == Some(Quantity::Made)
-        && same.len() == 2
-        && (0.93..1.07).contains(&(sums[0] / sums[1]))
-        && same.iter().all(|one| {
-            heading(one)
-                .topic()
-                .iter()
-                .all(|word| ["pv", "ac", "dc", "solar"].contains(word))
-        });
-    // Measured and estimated values of one meter fill each other's gaps.
-    let is_single = |row: usize| numbers.iter().filter_map(|column| column[row]).count() <= 1;
-    if (0..table.sample.rows.len()).all(is_single) {
-        return Some(same);
-    }
-    let at = whole.or(is_one_plant.then_some(usize::from(sums[1] < sums[0])))?;
-    Some(vec![same[at].clone()])
+    None
 }
 
-/// The likeliest of columns for different periods: this year beside last year, or `15min` beside `24h`.
-fn of_one_period<'a>(table: &Candidate<'_>, same: &'a [Series]) -> Option<&'a Series> {
+/// Whether they are like this year beside last year, or `15min` beside `24h`.
+fn are_of_different_periods(table: &Candidate<'_>, same: &[Series]) -> bool {
     let period = |one: &Series| table.headings[one.column].period();
-    if same.iter().all(|one| period(one) == period(&same[0])) {
-        return None;
-    }
-    if same
+    let mut periods = same.iter().filter_map(period);
+    // Flats may be numbered like years, so the numbers must be near the table's year.
+    let mut cells = table
+        .sample
+        .rows
         .iter()
-        .filter_map(period)
-        .any(|period| period.ends_with(char::is_alphabetic))
-    {
-        let sum = |one: &Series| table.numbers(one.column).into_iter().flatten().sum::<f64>();
-        return same.iter().min_by(|a, b| sum(a).total_cmp(&sum(b)));
-    }
-    // Flats may be numbered like years, so one of the numbers must be near the table's year.
-    let mut cells = table.sample.rows.first()?.iter().filter(|cell| !is_number(cell));
-    let year = cells.find_map(|cell| ParsedTime::parse(cell, None)?.date)?.year();
-    let distance = |one: &Series| {
-        period(one)
-            .and_then(|own| own.parse::<i16>().ok())
-            .map(|own| own.abs_diff(year))
+        .take(1)
+        .flatten()
+        .filter(|cell| !is_number(cell));
+    let year = cells.find_map(|cell| Some(ParsedTime::parse(cell, None)?.date?.year()));
+    let is_recent = |period: &str| {
+        period
+            .parse::<i16>()
+            .ok()
+            .zip(year)
+            .is_some_and(|(own, year)| own.abs_diff(year) <= 5)
     };
-    let is_recent = same.iter().filter_map(distance).all(|years| years <= 5);
-    same.iter()
-        .min_by_key(|one| distance(one).unwrap_or(0))
-        .filter(|_| is_recent)
+    same.iter().any(|one| period(one) != period(&same[0]))
+        && (periods
+            .clone()
+            .any(|period| period.ends_with(char::is_alphabetic))
+            || periods.all(is_recent))
 }
 
 /// Whether a meter's only column may be either way: `Energy (Wh)` may be a roof's. A plain `Value` beside a meter's number is what it

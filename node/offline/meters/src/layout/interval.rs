@@ -6,6 +6,7 @@ use jiff::tz::TimeZone;
 
 use super::candidate::Candidate;
 use super::{Notes, TimeCell, TimeColumns, locale, periods};
+use crate::base::decision::{Assumption, Key, Point, Reason};
 use crate::base::error::Error;
 use crate::base::step::{STEPS, stated_step};
 use crate::base::timestamp::{DateOrder, IntervalLabel, Moment, ParsedTime};
@@ -21,6 +22,8 @@ pub(super) struct Stamps {
     pub(super) descending: bool,
     /// Each row's stamp in seconds, as the file's clock shows it.
     pub(super) shown: Vec<Option<i64>>,
+    /// The first row's offset from UTC in seconds, if it has one.
+    pub(super) offset: Option<i64>,
     is_utc: bool,
     has_hour_24: bool,
 }
@@ -155,6 +158,9 @@ impl Stamps {
             step_changes: is_short_and_uneven(&distinct, step),
             descending: direction < 0 || direction == 0 && times.first() > times.last(),
             shown: all.iter().map(|row| row.map(|(shown, ..)| shown)).collect(),
+            offset: written()
+                .next()
+                .and_then(|first| Some(first.offset?.seconds().into())),
             is_utc: written().all(|written| written.offset.is_some_and(|offset| offset.seconds() == 0)),
             has_hour_24: written().any(|written| written.seconds == Some(DAY)),
         }
@@ -191,11 +197,7 @@ impl Stamps {
         if columns().any(|column| table.written(column).is_some_and(|written| written.is_span)) {
             return Ok(IntervalLabel::Start);
         }
-        let said = columns().find_map(|column| match table.role(column) {
-            Some(Column::Role(Role::Start)) => Some(IntervalLabel::Start),
-            Some(Column::Role(Role::End)) => Some(IntervalLabel::End),
-            _ => table.headings[column].names(),
-        });
+        let said = columns().find_map(|column| stated_label(table, column));
         if let Some(given) = table.user.stamp.filter(|given| said != Some(*given))
             && let Some(column) = columns().find(|column| table.headings[*column].contradicts(given))
         {
@@ -205,6 +207,7 @@ impl Stamps {
             };
             let name = table.name(column);
             return Err(Error::ask(
+                Point::Other,
                 format!(
                     "line {}: the heading {name} states the {stated} of each interval, not the {given}",
                     table.line
@@ -217,8 +220,15 @@ impl Stamps {
         if let Some(said) = table.options.stamp.or(said) {
             return Ok(said);
         }
-        let names = self.infer(table).ok_or_else(|| {
+        let inferred = match self.infer(table) {
+            // Prices are published by their start, and whole days of another time zone only look like ends.
+            Some(IntervalLabel::End) if table.is_series && !self.has_hour_24 => None,
+            None if table.is_series => Some(IntervalLabel::Start),
+            inferred => inferred,
+        };
+        let names = inferred.ok_or_else(|| {
             Error::ask(
+                Key::Stamp,
                 format!(
                     "line {}: {} could be where a value's time starts, or where it ends",
                     table.line,
@@ -227,7 +237,11 @@ impl Stamps {
                 "--stamp start or --stamp end",
             )
         })?;
-        assume(names, notes);
+        assume(
+            names,
+            Reason::Proved.only_if(self.has_hour_24 && names == IntervalLabel::End),
+            notes,
+        );
         Ok(names)
     }
 
@@ -261,15 +275,30 @@ impl Stamps {
     }
 }
 
-pub(super) fn assume(names: IntervalLabel, notes: &mut Notes) {
-    match names {
-        IntervalLabel::Start => notes.assume("times are the start of each interval", "--stamp end"),
-        IntervalLabel::End => notes.assume("times are the end of each interval", "--stamp start"),
+/// The end of an interval that a column's role or heading names.
+fn stated_label(table: &Candidate<'_>, column: usize) -> Option<IntervalLabel> {
+    match table.role(column) {
+        Some(Column::Role(Role::Start)) => Some(IntervalLabel::Start),
+        Some(Column::Role(Role::End)) => Some(IntervalLabel::End),
+        _ => table.headings[column].names(),
     }
 }
 
+fn assume(names: IntervalLabel, reason: Reason, notes: &mut Notes) {
+    let (what, option) = match names {
+        IntervalLabel::Start => ("times are the start of each interval", "--stamp end"),
+        IntervalLabel::End => ("times are the end of each interval", "--stamp start"),
+    };
+    notes.decide(Assumption::inferred(Key::Stamp, what, option).because(reason));
+}
+
 /// Whether the hours of a day are counted from 0, and so name where they start, or from 1 to 24. Some write 0 for the 24th.
-pub(super) fn hours(table: &Candidate<'_>, date: usize, hour: usize) -> Result<IntervalLabel, Error> {
+pub(super) fn hours(
+    table: &Candidate<'_>,
+    date: usize,
+    hour: usize,
+    notes: &mut Notes,
+) -> Result<IntervalLabel, Error> {
     if let Some(said) = table.options.stamp {
         return Ok(said);
     }
@@ -290,22 +319,31 @@ pub(super) fn hours(table: &Candidate<'_>, date: usize, hour: usize) -> Result<I
         .any(|heading| heading.zone() == Some("Europe/Madrid"));
     // A file begins with a day.
     let first = rows.first().map(|(_, hour)| *hour);
-    if rows.iter().any(|(_, hour)| *hour > 23) || descriptors(23, 0) || is_spanish {
-        Ok(IntervalLabel::End)
-    } else if descriptors(0, 1) || first == Some(0) {
-        Ok(IntervalLabel::Start)
-    } else if first == Some(1) {
-        Ok(IntervalLabel::End)
-    } else {
-        Err(Error::ask(
-            format!(
-                "line {}: {} could count from 0 or from 1",
-                table.line,
-                table.names[hour].trim()
-            ),
-            "--stamp start for 0 to 23, or --stamp end for 1 to 24",
-        ))
-    }
+    let (said, ends_day) = (
+        stated_label(table, hour),
+        rows.iter().any(|(_, hour)| *hour > 23) || descriptors(23, 0),
+    );
+    let (names, reason) = match said {
+        _ if ends_day => (IntervalLabel::End, Reason::Proved),
+        Some(said) => (said, Reason::Known),
+        None if is_spanish => (IntervalLabel::End, Reason::Known),
+        None if descriptors(0, 1) || first == Some(0) => (IntervalLabel::Start, Reason::Guessed),
+        None if first == Some(1) && !table.is_series => (IntervalLabel::End, Reason::Guessed),
+        None if first != Some(1) && table.is_series => (IntervalLabel::Start, Reason::Guessed),
+        None => {
+            return Err(Error::ask(
+                Key::Stamp,
+                format!(
+                    "line {}: {} could count from 0 or from 1",
+                    table.line,
+                    table.names[hour].trim()
+                ),
+                "--stamp start for 0 to 23, or --stamp end for 1 to 24",
+            ));
+        }
+    };
+    assume(names, reason, notes);
+    Ok(names)
 }
 
 /// `7`, `07:00`

@@ -9,12 +9,12 @@ use super::candidate::Candidate;
 use super::descriptors::Descriptors;
 use super::series::Series;
 use super::{Notes, TimeColumns, Title, clean, stated_zone};
+use crate::base::decision::{Assumption, Key, Reason, Strict};
 use crate::base::error::Error;
 use crate::base::number::{DecimalMark, is_number};
 use crate::base::timestamp::{DateOrder, ParsedTime};
 use crate::base::zone;
 use crate::heading::Heading;
-use crate::output::report::Assumption;
 
 /// Whether the headings are in a language of continental Europe.
 pub(super) fn is_european(table: &Candidate<'_>) -> bool {
@@ -71,10 +71,15 @@ pub(super) fn mark(
         _ if cells.is_empty() => Ok(None),
         // Where people write such headings, a comma never groups thousands.
         _ if is_european(table) && !cells.iter().any(|cell| cell.contains('.')) => {
-            notes.assume("commas are decimal marks", "--decimal point");
+            notes.decide(Assumption::inferred(
+                Key::Decimal,
+                "commas are decimal marks",
+                "--decimal point",
+            ));
             Ok(Some(DecimalMark::Comma))
         }
         _ => Err(Error::ask(
+            Key::Decimal,
             format!(
                 "line {}: {} could be a fraction or thousands",
                 table.line + 1,
@@ -97,6 +102,7 @@ fn check_saved_mark(table: &Candidate<'_>, own: &[usize], mark: DecimalMark) -> 
         .find(is_ambiguous)
     {
         Some(cell) if !table.sample.rows.iter().flatten().any(confirms) => Err(Error::ask(
+            Key::Decimal,
             format!("line {}: {cell} could be a fraction or thousands", table.line + 1),
             "--decimal comma or --decimal point",
         )),
@@ -152,10 +158,19 @@ pub(super) fn order(
         .or(title.order)
         .or(is_european(table).then_some(DateOrder::DayFirst));
     match order {
-        Some(DateOrder::DayFirst) => notes.assume("dates have the day first", "--dates month-first"),
-        Some(DateOrder::MonthFirst) => notes.assume("dates have the month first", "--dates day-first"),
+        Some(DateOrder::DayFirst) => notes.decide(Assumption::inferred(
+            Key::Dates,
+            "dates have the day first",
+            "--dates month-first",
+        )),
+        Some(DateOrder::MonthFirst) => notes.decide(Assumption::inferred(
+            Key::Dates,
+            "dates have the month first",
+            "--dates day-first",
+        )),
         None => {
             return Err(Error::ask(
+                Key::Dates,
                 format!("{cell} could be two dates"),
                 "--dates day-first or --dates month-first",
             ));
@@ -180,24 +195,38 @@ pub(super) fn zone(
     if is_local && let Some(zone) = stated_zone::find(table, when, title, preferred, notes)? {
         return Ok(zone);
     }
-    let mut assume = |zone: &str| {
+    let mut assume = |zone: &str, reason| {
         if is_local {
-            notes.assume(format!("times are those of {zone}"), "--time-zone");
+            notes.decide(
+                Assumption::inferred(Key::Zone, format!("times are those of {zone}"), "--time-zone")
+                    .because(reason),
+            );
         }
         Ok(zone.to_owned())
     };
     match (&table.user.time_zone, &table.options.time_zone) {
         (Some(zone), _) => return Ok(zone.clone()),
-        (None, Some(zone)) => return assume(zone),
+        (None, Some(zone)) => return assume(zone, Reason::Known),
         (None, None) => {}
     }
     let of_words = || Heading::read(&table.names.join(" ")).zone();
     match (of_meter, &table.options.usual_zone) {
-        (Some(zone), _) => assume(zone),
-        (None, Some(zone)) => assume(&format!("{zone}{}", Assumption::USUAL_ZONE)).map(|_| zone.clone()),
+        (Some(zone), usual) => assume(zone, Reason::Stated.only_if(usual.as_deref() == Some(zone))),
+        (None, Some(zone)) => {
+            if is_local {
+                let what = format!("times are those of {zone}, the community's time zone");
+                notes.decide(
+                    Assumption::inferred(Key::Zone, what, "--time-zone")
+                        .because(Reason::Stated)
+                        .strict(Strict::Passes),
+                );
+            }
+            Ok(zone.clone())
+        }
         (None, None) => match of_words().or(title.zone.as_deref()) {
-            Some(zone) => assume(zone),
+            Some(zone) => assume(zone, Reason::Guessed),
             None if is_local => Err(Error::ask(
+                Key::Zone,
                 format!("line {}: the times have no offset from UTC", table.line + 1),
                 "--time-zone, as in --time-zone Europe/Vienna",
             )),

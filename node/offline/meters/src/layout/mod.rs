@@ -1,6 +1,6 @@
 //! Detects what a table's columns mean from its heading and sampled rows, or returns a question.
 //!
-//! Every numeric column ends up as a series or in [`Notes::skipped`], and every inference in [`Notes::assumed`].
+//! Every numeric column ends up as a series or in [`Notes::skipped`], and every guess in [`Notes::assumed`].
 
 mod candidate;
 mod columns;
@@ -15,6 +15,7 @@ pub(crate) mod known;
 mod locale;
 mod patterns;
 mod quality;
+mod reasons;
 mod registers;
 mod rows;
 mod series;
@@ -34,11 +35,14 @@ use std::ops::Range;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 
+use crate::base::decision::{Assumption, Key, Point, Reason, Strict};
 use crate::base::error::Error;
 use crate::base::number::{Decimal, DecimalMark};
 pub(crate) use crate::base::step::{STEPS, stated_step};
 use crate::base::timestamp::{DateOrder, IntervalLabel, LocalTime, ParsedTime};
 use crate::input::csv::Row;
+use crate::output::outline::Outline;
+use crate::output::report::Skipped;
 use crate::saved::{self, SavedTable};
 use candidate::Candidate;
 pub(crate) use containment::Term;
@@ -53,8 +57,8 @@ pub(crate) use registers::{RowMeaning, RowType};
 pub(crate) use rows::fill_down::Fill;
 use rows::{row_keys, row_types};
 pub(crate) use series::Series;
-pub(crate) use tally::Tally;
-use time::{day_rows, periods, stated_zone, time_columns};
+pub(crate) use tally::{Excess, Tally};
+use time::{day_rows, periods, spacing, stated_zone, time_columns};
 pub(crate) use time_columns::{TimeCell, TimeColumns};
 pub(crate) use title::Title;
 
@@ -112,21 +116,53 @@ impl Sample {
 /// What the summary says about a table.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Notes {
-    /// What, and why.
-    pub(crate) skipped: Vec<(String, String)>,
-    /// What, and the option that overrides it.
-    pub(crate) assumed: Vec<(String, String)>,
+    pub(crate) skipped: Vec<Skipped>,
+    pub(crate) assumed: Vec<Assumption>,
+    /// The topics of routine decisions.
+    pub(crate) settled: Vec<(Reason, &'static str)>,
     /// What every row must confirm about the skipped columns.
     checks: Vec<Containment>,
 }
 
 impl Notes {
-    fn skip(&mut self, what: String, reason: impl Into<String>) {
-        self.skipped.push((what, reason.into()));
+    fn skip(&mut self, basis: Reason, what: String, why: impl Into<String>) {
+        self.skipped.push(Skipped::new(basis, what, why));
     }
 
-    fn assume(&mut self, what: impl Into<String>, option: &str) {
-        self.assumed.push((what.into(), option.to_owned()));
+    /// Leaves out a column that may be energy.
+    fn omit(&mut self, table: &Candidate<'_>, column: usize, basis: Reason, why: impl Into<String>) {
+        let is_described = basis == Reason::Guessed && table.known.is_some();
+        let basis = if is_described { Reason::Known } else { basis };
+        if basis == Reason::Guessed {
+            self.guess_is_contained(table, column);
+        }
+        self.skip(basis, table.name(column), why);
+    }
+
+    fn guess_is_contained(&mut self, table: &Candidate<'_>, column: usize) {
+        let point = if table.listed(column).is_some() {
+            Point::Other
+        } else {
+            table.point([column])
+        };
+        self.decide(Assumption::guess(
+            point,
+            format!("{} has no further energy of the meter", table.name(column)),
+        ));
+    }
+
+    /// Leaves out a column as another form of the column `of`.
+    fn counted_in(&mut self, table: &Candidate<'_>, column: usize, of: usize) {
+        let basis = Reason::Known.only_if(table.headings[column].names_same_as(&table.headings[of]));
+        self.omit(table, column, basis, format!("counted in {}", table.name(of)));
+    }
+
+    fn decide(&mut self, decision: Assumption) {
+        self.assumed.push(decision);
+    }
+
+    fn settle(&mut self, reason: Reason, topic: &'static str) {
+        self.settled.push((reason, topic));
     }
 }
 
@@ -159,6 +195,10 @@ pub(crate) struct Layout {
     /// Nothing states the step, so a run of rows at another distance changes it.
     pub(crate) infers_steps: bool,
     pub(crate) has_local_times: bool,
+    /// Whether each power holds until the next row; `None` if nothing says how long it lasts.
+    pub(crate) holds: Option<bool>,
+    /// The times' offset from UTC, if that is all that tells where the meter is.
+    pub(crate) bare_offset: Option<i64>,
     /// The first rows don't show which date the file gives to midnight.
     pub(crate) is_midnight_unseen: bool,
     /// How it was read, if that is to be saved.
@@ -185,13 +225,15 @@ pub(crate) enum Detected {
 }
 
 impl Layout {
+    /// Also fills `outlines` if a draft or a guess needs them, even where it returns a question.
     pub(crate) fn recognise(
         header: &Row,
         sample: Sample,
         title: &Title,
         given: &saved::Layout,
+        outlines: &mut Vec<Outline>,
     ) -> Result<Detected, Error> {
-        let found = Self::detect(header, sample, title, given);
+        let found = Self::detect(header, sample, title, given, outlines);
         let is_described = || {
             let is_listed = |name: &String| name.trim().is_empty() || given.options.column(name).is_some();
             match given.is_saved() {
@@ -205,7 +247,13 @@ impl Layout {
         found
     }
 
-    fn detect(header: &Row, sample: Sample, title: &Title, given: &saved::Layout) -> Result<Detected, Error> {
+    fn detect(
+        header: &Row,
+        sample: Sample,
+        title: &Title,
+        given: &saved::Layout,
+        outlines: &mut Vec<Outline>,
+    ) -> Result<Detected, Error> {
         let (saved, is_series) = (given.table(&header.cells), given.series_period.is_some());
         let prices = is_series.then(|| known::find_prices(&header.cells)).flatten();
         let known = prices.or_else(|| known::find(&header.cells));
@@ -215,7 +263,13 @@ impl Layout {
         let options = known.map_or(Cow::Borrowed(&*user), |known| {
             Cow::Owned(user.completed_by(&known.layout))
         });
-        let mut table = Candidate::new((header.line, &header.cells), sample, (&user, &options), known);
+        let mut table = Candidate::new(
+            (header.line, &header.cells),
+            sample,
+            (&user, &options),
+            known,
+            given,
+        );
         (table.saved, table.is_series) = (saved, is_series);
         let stated_mark = given
             .options
@@ -240,11 +294,16 @@ impl Layout {
         if let Some(reason) = title.other().filter(|_| !given.options.lists_values()) {
             return Ok(Detected::Other(reason));
         }
+        reasons::check_width(&table, &when)?;
         let mut notes = Notes::default();
         if let Some(known) = known {
-            notes.assume(
-                format!("the file has the known layout {}", known.name),
-                "--layout FILE",
+            notes.decide(
+                Assumption::inferred(
+                    Point::Other,
+                    format!("the file has the known layout {}", known.name),
+                    "--layout FILE",
+                )
+                .because(Reason::Known),
             );
         }
         let order = locale::order(&table, when.date(), title, &mut notes);
@@ -268,7 +327,35 @@ impl Layout {
         }
         table.sample.fill(Fill::new(&when, &descriptors, likely_order));
         let is_daily = stamps.step >= SHORTEST_DAY;
-        match Self::decide(&table, (when, &stamps, order), descriptors, title, notes) {
+        let found = Self::decide(
+            &table,
+            (when.clone(), &stamps, order),
+            descriptors.clone(),
+            title,
+            notes,
+        );
+        let layout = match &found {
+            Ok(Detected::Table(layout)) => Some(&**layout),
+            _ => None,
+        };
+        // What is booked has its total anyway.
+        let has_guessed = layout.is_some_and(|layout| {
+            layout
+                .notes
+                .skipped
+                .iter()
+                .any(|one| one.basis == Reason::Guessed)
+                || layout.series.iter().any(|one| one.spare_for.is_some())
+                    && layout
+                        .notes
+                        .assumed
+                        .iter()
+                        .any(|one| matches!(one.point, Point::Columns(_)))
+        });
+        if has_guessed || given.is_drafting && (layout.is_some() || !is_daily) {
+            *outlines = reasons::outlines(&table, (&when, stamps.step), &descriptors, title, layout);
+        }
+        match found {
             Err(question) if is_daily => Ok(Detected::Daily(question)),
             Ok(Detected::Table(mut layout)) => {
                 // A saved guess is still checked against the numbers.
@@ -330,23 +417,28 @@ impl Layout {
         let is_day = matches!(when, TimeColumns::Day { .. });
         let registers = row_types::registers(table, &descriptors, &series, is_day, &mut notes)?;
         if is_day && !has_day_columns(&table.names) {
-            notes.assume(
+            notes.decide(Assumption::inferred(
+                Point::Other,
                 format!(
                     "columns like {} are the intervals of a day",
                     table.name(series[0].column)
                 ),
                 "a table with a time in each row",
-            );
+            ));
         }
         if is_day && descriptors.register.is_none() && series[0].flow.is_none() {
             let question = format!("line {}: the values could be drawn or fed in", table.line);
-            return Err(Error::ask(question, "--flow drawn or --flow fed-in"));
+            return Err(Error::ask(Key::Flow, question, "--flow drawn or --flow fed-in"));
         }
         if !is_day && descriptors.kinds.is_empty() {
             unknown_columns::ask_about_medium(table, &series, &numeric, title, &mut notes)?;
         }
         if title.is_house && options.meter.is_none() && descriptors.meter.is_none() {
-            notes.assume("each sheet is a meter, named after the sheet", "--meter");
+            notes.decide(Assumption::inferred(
+                Point::Other,
+                "each sheet is a meter, named after the sheet",
+                "--meter",
+            ));
         }
         columns::ask_for_units(table, &series, &descriptors, is_day)?;
         columns::compare_units(table, &series, title, &mut notes)?;
@@ -382,9 +474,37 @@ impl Layout {
                 .spare_for
                 .filter(|of| spare.is_power() && counters.has(*of, ""))
             {
-                Some(of) => notes.skip(table.name(spare.column), format!("counted in {}", table.name(of))),
+                Some(of) => notes.counted_in(table, spare.column, of),
                 None => series.push(spare),
             }
+        }
+        if !is_day && !table.is_series {
+            reasons::review_columns(
+                table,
+                (&series, &numeric),
+                (&descriptors, title),
+                stamps.step,
+                &mut notes,
+            )?;
+        }
+        let is_step_stated =
+            options.step_minutes.is_some() || descriptors.step.is_some() || title.step.is_some();
+        let holds = match when {
+            TimeColumns::One(..) => table.given.hold.or(is_step_stated.then_some(false)),
+            _ => Some(false),
+        };
+        if matches!(when, TimeColumns::One(..))
+            && !counters.are_all()
+            && !table.is_series
+            && descriptors.step.is_none()
+        {
+            spacing::review(
+                table,
+                &descriptors,
+                &series,
+                (stamps.step, is_step_stated),
+                &mut notes,
+            )?;
         }
         let checks = Checks::new(table, &series, &counters, stamps.step, &mut notes);
         let unread = row_keys::unread(table, &when, &descriptors, &series);
@@ -400,6 +520,7 @@ impl Layout {
         )?;
         let clock = TimeZone::get(&zone).map(LocalTime::new).map_err(|_| {
             Error::ask(
+                Key::Zone,
                 format!("unknown time zone {zone:?}"),
                 "--time-zone, as in --time-zone Europe/Vienna",
             )
@@ -407,7 +528,14 @@ impl Layout {
         match &mut when {
             TimeColumns::One(at, _) if at.time == Some(at.date) && options.first_day.is_none() => {
                 let question = format!("line {}: the profile has times, but no day", table.line);
-                return Err(Error::ask(question, "--first-day, as in --first-day 2026-05-12"));
+                return Err(Error::ask(
+                    Key::FirstDay,
+                    question,
+                    "--first-day, as in --first-day 2026-05-12",
+                ));
+            }
+            TimeColumns::One(_, names) if holds == Some(true) && series.iter().all(Series::is_power) => {
+                *names = options.stamp.unwrap_or(*names)
             }
             TimeColumns::One(at, names) if !counters.are_all() => {
                 *names = stamps.names(table, *at, &mut notes)?
@@ -418,10 +546,7 @@ impl Layout {
                 *names = periods::label(table, *hour, &mut notes)?;
             }
             TimeColumns::Hour { date, hour, names } => {
-                *names = interval::hours(table, *date, *hour)?;
-                if options.stamp.is_none() {
-                    interval::assume(*names, &mut notes);
-                }
+                *names = interval::hours(table, *date, *hour, &mut notes)?;
             }
             _ => {}
         }
@@ -436,6 +561,7 @@ impl Layout {
         {
             let [stated, found] = [stated / 60, stamps.step / 60];
             return Err(Error::ask(
+                Key::Step,
                 format!(
                     "line {}: the title states a step of {stated} minutes, but the rows are {found} apart",
                     table.line
@@ -443,7 +569,8 @@ impl Layout {
                 format!("--step-minutes {stated} or --step-minutes {found}"),
             ));
         }
-        let is_step_open = is_step_open && title.step.is_none();
+        reasons::record_routine(table, &when, &series, &mut notes);
+        let is_step_open = is_step_open && title.step.is_none() && holds != Some(true);
         let step_changes = is_step_open
             && stamps.step_changes
             && matches!(when, TimeColumns::One(_, IntervalLabel::End))
@@ -451,16 +578,22 @@ impl Layout {
         if step_changes {
             // With the date, a saved layout accepts this for no later file.
             let first = table.cells(when.date()).next().unwrap_or_default().trim();
-            notes.assume(
-                format!(
-                    "in the table from {first}, each power holds since the row before, for up to an hour"
-                ),
-                "--step-minutes",
+            notes.decide(
+                Assumption::inferred(
+                    Point::Other,
+                    format!(
+                        "in the table from {first}, each power holds since the row before, for up to an hour"
+                    ),
+                    "--step-minutes",
+                )
+                .strict(Strict::Refuses),
             );
         }
         Ok(Detected::Table(Box::new(Self {
             infers_steps: is_step_open && !step_changes && STEPS.contains(&stamps.step),
             has_local_times: stamps.local,
+            holds,
+            bare_offset: stamps.offset.filter(|_| zone == "UTC"),
             is_midnight_unseen: stamps.midnight_ends_day(table.sample.head).is_none(),
             record: None,
             fill: Fill::new(&when, &descriptors, order),

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::candidate::Candidate;
 use super::{Notes, Series};
+use crate::base::decision::Assumption;
 use crate::base::energy::Flow;
 use crate::heading::Heading;
 
@@ -64,14 +65,15 @@ pub(super) fn note_sums(table: &Candidate<'_>, series: &[Series], notes: &mut No
     }
     for columns in sums.values() {
         if let [first, second, ..] = columns[..] {
-            notes.assume(
+            notes.decide(Assumption::inferred(
+                table.point(columns.iter().copied()),
                 format!(
                     "columns like {} and {} add up to one meter",
                     table.name(first),
                     table.name(second)
                 ),
                 "--layout FILE with a `meter` for each column",
-            );
+            ));
         }
     }
 }

@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::candidate::Candidate;
 use super::suggest::quoted;
 use super::{Descriptors, Notes, TimeColumns};
+use crate::base::decision::{Point, Reason};
 use crate::base::error::Error;
-use crate::heading::exclusions::PRICE;
+use crate::heading::exclusions::Exclusion;
 use crate::heading::{Heading, flag};
 use crate::options::Column;
 
@@ -121,7 +122,7 @@ pub(super) fn find(table: &Candidate<'_>, when: &TimeColumns, descriptors: &mut 
             && !times.contains(column)
             && !descriptors.has(*column)
             && !heading.is_time_zone()
-            && heading.foreign != Some(PRICE)
+            && heading.foreign != Some(Exclusion::Price)
             && (!table.cells(*column).next().is_some_and(is_amount) || is_code())
     };
     let free: Vec<usize> = (0..table.names.len()).filter(is_free).collect();
@@ -239,6 +240,7 @@ pub(super) fn flags(
                 .map(quoted)
                 .collect();
             return Err(Error::ask(
+                Point::Flags(name.clone()),
                 format!(
                     "line {}: {} in {name} could mark measured or estimated values",
                     table.line,
@@ -254,6 +256,7 @@ pub(super) fn flags(
             ));
         }
         notes.skip(
+            Reason::Known,
             format!("the flags {} in {name}", unknown.join(", ")),
             "not understood; their values count as measured",
         );

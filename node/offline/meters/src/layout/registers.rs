@@ -5,11 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Descriptors, clean};
 use crate::base::energy::{Flow, Unit};
 use crate::heading::Heading;
-use crate::heading::exclusions::{NOT_METERED, OTHER_MEDIUM};
+use crate::heading::exclusions::Exclusion;
 use crate::heading::quantity::Quantity;
 use crate::heading::rank::Rank;
 use crate::options::RegisterKind;
-use crate::output::report::Skipped;
 
 /// The cells of a row that say whose its values are, and of what.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -68,7 +67,7 @@ pub(crate) enum RowMeaning {
         rank: Rank,
     },
     /// Nothing that the meter drew or fed in.
-    Nothing { what: String, reason: &'static str },
+    Nothing { what: String, reason: Exclusion },
 }
 
 /// What the registers of a table mean.
@@ -209,7 +208,7 @@ impl Registers {
             .chain([&row.meter])
             .find(|text| said(text) == Some(RegisterKind::Ignore))
         {
-            return nothing(text, Skipped::IGNORED_REGISTER);
+            return nothing(text, Exclusion::Ignored);
         }
         let stated = row.texts().chain([&row.meter]).filter_map(said).last();
         let stated = stated.map(|says| {
@@ -229,7 +228,7 @@ impl Registers {
                 return nothing(text, reason);
             }
             if self.has_metered && heading.is_planned() && heading.flow().is_some() {
-                return nothing(text, NOT_METERED);
+                return nothing(text, Exclusion::NotMetered);
             }
         }
         if stated.is_none() && (self.gas.contains(row) || Heading::read(&row.meter).is_other_medium()) {
@@ -239,7 +238,7 @@ impl Registers {
                 } else {
                     &row.meter
                 },
-                OTHER_MEDIUM,
+                Exclusion::OtherMedium,
             );
         }
         let is_electric = |heading: &Heading| {

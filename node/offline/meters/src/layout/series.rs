@@ -6,12 +6,13 @@ use super::candidate::Candidate;
 use super::descriptors::{Descriptors, describing};
 use super::title::Title;
 use super::{Notes, day_rows};
+use crate::base::decision::{Assumption, Point, Reason};
 use crate::base::energy::{Flow, Unit};
 use crate::base::error::Error;
 use crate::base::number::{DecimalMark, is_number, split_unit};
 use crate::base::timestamp::ParsedTime;
 use crate::heading::Heading;
-use crate::heading::exclusions::PRICE;
+use crate::heading::exclusions::Exclusion;
 use crate::heading::quantity::Quantity;
 use crate::heading::rank::Rank;
 use crate::options::{Column, Values};
@@ -28,6 +29,8 @@ pub(crate) struct Series {
     pub(crate) quantity: Option<Quantity>,
     /// The user or a known layout states the direction.
     pub(crate) is_flow_stated: bool,
+    /// Only a saved table states it, so it may have been a guess.
+    pub(crate) is_flow_saved: bool,
     /// A layout lists it.
     pub(crate) is_listed: bool,
     /// The columns with each row's unit and quality.
@@ -38,7 +41,7 @@ pub(crate) struct Series {
     pub(crate) rank: Rank,
     /// The column that has the same energy and comes first.
     pub(crate) spare_for: Option<usize>,
-    /// If it is fed in and has numbers of both signs: whether the positive ones are fed in.
+    /// If its signs give the direction: whether the positive ones are fed in.
     pub(crate) positive_is_fed_in: Option<bool>,
 }
 
@@ -59,6 +62,7 @@ impl Series {
         };
         if let Some(rival) = times.rival {
             return Err(Error::ask(
+                Point::Other,
                 format!(
                     "line {}: each day has the columns {} and {}. Read the file once for each, ignoring the other",
                     table.line,
@@ -157,18 +161,22 @@ pub(super) fn series(
             (Some(Column::Role(_)), _) if table.user.column(&table.names[column]).is_some() => {}
             (Some(Column::Role(_)), None) if !is_replaced(column) => columns.push(column),
             (Some(Column::Role(_)), reason) => notes.skip(
+                Reason::Known,
                 table.name(column),
                 reason.unwrap_or("not metered energy in this portal's layout"),
             ),
             (Some(Column::Values(_)), _) if title.is_total(column) => notes.skip(
+                Reason::Known,
                 format!("totals of {}", table.name(column)),
                 "sum of other columns",
             ),
             (Some(Column::Values(_)), _) => columns.push(column),
-            (None, _) if table.user.lists_values() => {
-                notes.skip(table.name(column), "not in the layout's `columns`")
-            }
-            (None, Some(reason)) => notes.skip(table.name(column), reason),
+            (None, _) if table.user.lists_values() => notes.skip(
+                Reason::Stated,
+                table.name(column),
+                "not in the layout's `columns`",
+            ),
+            (None, Some(reason)) => notes.skip(Reason::Known, table.name(column), reason),
             (None, None) => columns.push(column),
         }
     }
@@ -202,6 +210,32 @@ pub(super) fn series(
     (found, unknown)
 }
 
+/// Whether a column that is skipped by default may have energy that the meter counted.
+pub(super) fn may_count(heading: &Heading) -> bool {
+    heading.is_battery() && heading.is_at_grid() || heading.is_derived() && heading.may_be_heater()
+}
+
+/// All columns that a layout might list as values, whichever it does list.
+pub(super) fn possible(
+    table: &Candidate<'_>,
+    numbers: &[usize],
+    descriptors: &Descriptors,
+    title: &Title,
+) -> Vec<Series> {
+    let is_possible = |column: &&usize| match table.role(**column) {
+        Some(role) => matches!(role, Column::Values(_)),
+        None => {
+            may_count(&table.headings[**column])
+                || other(table, **column, numbers, descriptors, title).is_none()
+        }
+    };
+    numbers
+        .iter()
+        .filter(is_possible)
+        .map(|column| describe(table, *column, (descriptors, numbers), title))
+        .collect()
+}
+
 /// Why a column of numbers is certainly no metered electricity.
 fn other(
     table: &Candidate<'_>,
@@ -225,14 +259,14 @@ fn other(
         .map(|unit| table.texts(unit))
         .is_some_and(|texts| !texts.is_empty() && texts.into_iter().all(is_foreign));
     let is_plain = heading.unit().is_none() && heading.flow().is_none() && !heading.is_amount();
-    heading.foreign.or_else(|| match () {
+    heading.foreign.map(Exclusion::text).or_else(|| match () {
         () if title.is_total(column) => Some("sum of other columns"),
         () if heading.is_only_price()
             && numbers
                 .iter()
                 .any(|other| table.headings[*other].unit().is_some()) =>
         {
-            Some(PRICE)
+            Some(Exclusion::Price.text())
         }
         () if has_foreign_unit => Some("its unit is not one of active energy"),
         () if is_plain && numbers.len() > 1 && is_row_number() => Some("row number"),
@@ -315,6 +349,12 @@ fn describe(
         quantity: heading.quantity(),
         is_flow_stated: said.flow.is_some() || flow.is_some() && flow == table.options.flow,
         is_listed: table.listed(column).is_some(),
+        is_flow_saved: table.is_only_saved(column) && table.options.flow.is_none(),
+        positive_is_fed_in: table
+            .given
+            .inverted
+            .contains(&table.names[column])
+            .then_some(true),
         unit_column,
         quality_column: describing(&descriptors.qualities, column, numbers),
         ..Series::default()
@@ -348,14 +388,15 @@ fn infer_drawn(table: &Candidate<'_>, all: &mut [Series], notes: &mut Notes) {
         };
         if let Some(other) = counterpart {
             (one.flow, one.quantity) = (Some(Flow::Drawn), Some(Quantity::Imported));
-            notes.assume(
+            notes.decide(Assumption::inferred(
+                table.point([one.column]),
                 format!(
                     "{} is drawn, since {} is fed in",
                     table.name(one.column),
                     table.name(*other)
                 ),
                 "--layout FILE with `columns`",
-            );
+            ));
         }
     }
 }
@@ -408,9 +449,13 @@ pub(super) fn find_signs(table: &Candidate<'_>, series: &mut [Series], notes: &m
             let is_positive = one.quantity != Some(Quantity::Made) || negative < 20.0 * positive;
             one.positive_is_fed_in = Some(is_positive);
             if is_positive {
-                notes.assume(
-                    format!("negative values of {} are drawn", table.name(one.column)),
-                    "--flow drawn",
+                notes.decide(
+                    Assumption::inferred(
+                        table.point([one.column]),
+                        format!("negative values of {} are drawn", table.name(one.column)),
+                        "--flow drawn",
+                    )
+                    .because(Reason::Stated.only_if(one.is_flow_stated)),
                 );
             }
         }

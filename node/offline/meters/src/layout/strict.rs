@@ -125,10 +125,11 @@ pub(super) fn check(table: &Candidate<'_>, layout: &Layout) -> Result<(), Error>
     }
     let Some(saved) = table.saved else { return Ok(()) };
     // A logger's step varies a little.
-    if !saved
-        .step_seconds
-        .iter()
-        .any(|step| step.abs_diff(layout.step) <= step.unsigned_abs() / 10)
+    if layout.holds != Some(true)
+        && !saved
+            .step_seconds
+            .iter()
+            .any(|step| step.abs_diff(layout.step) <= step.unsigned_abs() / 10)
     {
         return refuse(format!(
             "its step of {} seconds is not in the layout's `step_seconds`",

@@ -71,10 +71,7 @@ pub(crate) struct Tally {
     window: Window,
     /// The taken less the omitted energy, by alignment.
     balances: [f64; 2],
-    /// The most omitted energy in a row since the balance became negative.
-    peak: f64,
-    /// The hours with omitted energy since the taken columns last had any.
-    unmatched_hours: f64,
+    excess: Excess,
     /// The first line that contradicts each alignment.
     refuted: [Option<u64>; 2],
 }
@@ -100,7 +97,7 @@ impl Tally {
         if !(1..=step.abs() * 3 / 2).contains(&distance) {
             self.readings.clear();
             self.readings.resize(check.omitted.len() + check.taken.len(), 0.0);
-            (self.window, self.balances) = Default::default();
+            (self.window, self.balances, self.excess.sum) = Default::default();
         }
         let seconds = match check.relation {
             Relation::Roughly => distance.min(step.abs()).max(1) * step.signum(),
@@ -119,7 +116,7 @@ impl Tally {
             if omitted.lacks_reading && is_unknown || is_outage {
                 own.fill(0.0);
             }
-            (self.window, self.balances) = Default::default();
+            (self.window, self.balances, self.excess.sum) = Default::default();
             self.window.first = (!is_unknown).then_some((0.0, amount));
             return;
         }
@@ -130,7 +127,16 @@ impl Tally {
         } = self.window;
         match check.relation {
             Relation::MeanPower => {}
-            Relation::Roughly => self.compare_roughly(check, energy, amount, hours.abs()),
+            Relation::Roughly => {
+                if !self.excess.add(
+                    [energy, amount],
+                    hours.abs(),
+                    check.is_power(),
+                    [check.slack, check.counter_slack],
+                ) {
+                    self.refute(AFTER);
+                }
+            }
             // Its first change may include energy from before the first row or a gap.
             Relation::Growth
                 if energy > 0.0 && check.lags && first.is_none_or(|(growth, _)| growth == 0.0) => {}
@@ -201,18 +207,39 @@ impl Tally {
             self.compare(check, AFTER, omitted * seconds as f64 / step.abs() as f64, taken);
         }
     }
+}
 
-    fn compare_roughly(&mut self, check: &Containment, omitted: f64, taken: f64, hours: f64) {
-        let factor = if check.is_power() {
+/// The watt-hours that an omitted source has shown beyond the taken ones. The two may be sampled at different moments, so only a
+/// difference that builds up over hours is a contradiction.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Excess {
+    sum: f64,
+    /// The most omitted energy in an interval since the sum was 0.
+    peak: f64,
+    /// The hours with omitted energy since any was taken.
+    unmatched_hours: f64,
+}
+
+impl Excess {
+    /// Adds an interval, and returns whether the taken energy may still contain the omitted. Rounding explains `slack` in each
+    /// interval, and `counter_slack` once.
+    pub(crate) fn add(
+        &mut self,
+        [omitted, taken]: [f64; 2],
+        hours: f64,
+        is_power: bool,
+        [slack, counter_slack]: [f64; 2],
+    ) -> bool {
+        let factor = if is_power {
             MOMENTARY_EXCESS
         } else {
             1.0 + TOLERANCE
         };
-        if self.balances[AFTER] == 0.0 {
+        if self.sum == 0.0 {
             self.peak = LOWEST_PEAK * hours;
         }
         self.peak = self.peak.max(omitted);
-        self.balances[AFTER] = (self.balances[AFTER] + taken * factor + check.slack - omitted).min(0.0);
+        self.sum = (self.sum + omitted - taken * factor - slack).max(0.0);
         if taken > 0.0 {
             self.unmatched_hours = 0.0;
         } else if omitted > LOWEST_PEAK * hours {
@@ -223,8 +250,6 @@ impl Tally {
         } else {
             self.peak * LAG_HOURS / hours.min(1.0)
         };
-        if -self.balances[AFTER] > lag + check.counter_slack {
-            self.refute(AFTER);
-        }
+        self.sum <= lag + counter_slack
     }
 }

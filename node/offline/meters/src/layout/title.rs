@@ -10,7 +10,7 @@ use crate::base::text::words;
 use crate::base::timestamp::{DateOrder, ParsedTime};
 use crate::base::unit::unit;
 use crate::base::zone;
-use crate::heading::exclusions::OTHER_MEDIUM;
+use crate::heading::exclusions::Exclusion;
 use crate::heading::obis::Obis;
 use crate::heading::{Heading, flow_of_title};
 use crate::input::csv::Row;
@@ -69,7 +69,7 @@ impl Title {
         let heading = Heading::read(name);
         (self.label, self.is_other_medium) = (None, false);
         self.columns.clear();
-        self.sheet_is_other = heading.is_other_medium().then_some(OTHER_MEDIUM);
+        self.sheet_is_other = heading.is_other_medium().then_some(Exclusion::OtherMedium.text());
         if let Some(house) = house {
             let is_sum = heading.is_total().then_some("sum of the other sheets");
             self.sheet_is_other = self.sheet_is_other.or(is_sum);
@@ -93,7 +93,7 @@ impl Title {
     /// Why the next table is not of metered electricity.
     pub(super) fn other(&self) -> Option<&'static str> {
         self.sheet_is_other
-            .or(self.is_other_medium.then_some(OTHER_MEDIUM))
+            .or(self.is_other_medium.then_some(Exclusion::OtherMedium.text()))
     }
 
     pub(crate) fn name_column(&mut self, column: usize, meter: &str) {

@@ -4,15 +4,24 @@ use super::candidate::Candidate;
 use super::containment::{Containment, Relation};
 use super::series::Series;
 use super::{Notes, Title, suggest};
+use crate::base::decision::{Assumption, Reason};
 use crate::base::energy::{Flow, Unit};
 use crate::base::error::Error;
 use crate::base::number::is_number;
-use crate::heading::exclusions::{NOT_ENERGY, PRICE};
+use crate::heading::exclusions::Exclusion;
 use crate::heading::quantity::Quantity;
 
 const MOST_COMPARED: usize = 32;
-const ZEROS: &str = "only zeros";
-const PART: &str = "a part or the balance of the columns that were taken";
+
+/// Why a column is left out.
+#[derive(Clone, Copy)]
+enum Omission {
+    Zeros,
+    /// It never exceeds the columns that are taken, which proves nothing.
+    Smaller,
+    Named(&'static str),
+    Guessed(&'static str),
+}
 
 /// Lists the `others` as skipped, except those that may be energy that the `taken` columns do not have. Returns these.
 pub(super) fn account(
@@ -20,15 +29,9 @@ pub(super) fn account(
     taken: &[Series],
     others: &[Series],
     notes: &mut Notes,
-) -> Result<Vec<Series>, Error> {
+) -> Vec<Series> {
     let mut doubtful = Vec::new();
     for one in others {
-        if is_split_number(table, one, taken) {
-            return Err(Error::broken(
-                table.line + 1,
-                "the rows have more cells than the heading: if commas are decimal marks, put the numbers in quotes or separate the columns with `;`",
-            ));
-        }
         // Of a wide table, the same meter's columns are compared, or else the first.
         let is_near =
             |other: &&Series| taken.len() <= MOST_COMPARED || one.meter.is_none() || other.meter == one.meter;
@@ -40,8 +43,10 @@ pub(super) fn account(
             .collect();
         let reason = reason(table, one, &near);
         let containing = match reason {
-            Some(PART) if table.known.is_none() => Some(Vec::from_iter(&near)),
-            Some(ZEROS) if !table.sample.is_complete && table.headings[one.column].may_be_energy() => {
+            Some(Omission::Smaller) if table.known.is_none() => Some(Vec::from_iter(&near)),
+            Some(Omission::Zeros)
+                if !table.sample.is_complete && table.headings[one.column].may_be_energy() =>
+            {
                 Some(Vec::new())
             }
             _ => None,
@@ -49,12 +54,23 @@ pub(super) fn account(
         notes.checks.extend(
             containing.map(|taken| Containment::new(table, &[one], Relation::WithinIfComplete, &taken)),
         );
-        match reason {
-            Some(reason) => notes.skip(table.name(one.column), reason),
-            None => doubtful.push(one.clone()),
-        }
+        let heading = &table.headings[one.column];
+        let (basis, why) = match reason {
+            Some(Omission::Zeros) => (Reason::Proved, "only zeros"),
+            Some(Omission::Smaller) => (
+                Reason::Known.only_if(heading.is_netted()),
+                "a part or the balance of the columns that were taken",
+            ),
+            Some(Omission::Named(why)) => (Reason::Known, why),
+            Some(Omission::Guessed(why)) => (Reason::Guessed, why),
+            None => {
+                doubtful.push(one.clone());
+                continue;
+            }
+        };
+        notes.omit(table, one.column, basis, why);
     }
-    Ok(doubtful)
+    doubtful
 }
 
 /// Whether a column mostly has values while a drawn column has none. A connection rarely draws and feeds in at the same time.
@@ -72,34 +88,19 @@ fn alternates(table: &Candidate<'_>, one: &Series, known: &[Series]) -> bool {
     })
 }
 
-/// `0,412` in a file that separates its columns with commas.
-fn is_split_number(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> bool {
-    let is_whole = |column: usize| {
-        table.cells(column).all(|cell| {
-            cell.trim_start_matches('-')
-                .bytes()
-                .all(|byte| byte.is_ascii_digit())
-        })
-    };
-    one.column >= table.width
-        && !table.is_zero(one.column)
-        && is_whole(one.column)
-        && taken.iter().all(|other| is_whole(other.column))
-}
-
 /// Why a column is no further metered electricity; `None` if it may be.
-fn reason(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> Option<&'static str> {
+fn reason(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> Option<Omission> {
     let heading = &table.headings[one.column];
     // `Peak (kWh)` is a tariff, and `Peak (kW)` a maximum.
     let is_tariff = heading.is_tariff() && heading.unit().is_some_and(|unit| !unit.is_power());
     if table.is_zero(one.column) {
-        return Some(ZEROS);
+        return Some(Omission::Zeros);
     } else if heading.has_other_unit || heading.is_peak() && !is_tariff {
-        return Some(NOT_ENERGY);
+        return Some(Omission::Named(Exclusion::NotEnergy.text()));
     } else if heading.is_only_price() && heading.flow().is_none() {
-        return Some(PRICE);
+        return Some(Omission::Named(Exclusion::Price.text()));
     } else if heading.is_netted() && heading.unit().is_none() {
-        return Some("a balance");
+        return Some(Omission::Named("a balance"));
     }
     let has = |flow| {
         taken
@@ -117,11 +118,11 @@ fn reason(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> Option<&'sta
         };
         return match () {
             () if table.known.is_some() && heading.flow().is_some() => None,
-            () if is_explained => Some(PART),
-            () if one.is_power() != taken.iter().all(Series::is_power) => {
-                Some("the columns that were taken have both directions")
-            }
-            () if is_counter() => Some("a counter beside the columns that were taken"),
+            () if is_explained => Some(Omission::Smaller),
+            () if one.is_power() != taken.iter().all(Series::is_power) => Some(Omission::Guessed(
+                "the columns that were taken have both directions",
+            )),
+            () if is_counter() => Some(Omission::Guessed("a counter beside the columns that were taken")),
             () => None,
         };
     }
@@ -164,7 +165,7 @@ fn reason(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> Option<&'sta
     };
     let may_be_energy =
         shares_topic || !is_complete && table.known.is_none() && looks_like_energy() && is_suspect();
-    (!may_be_energy).then_some("its heading names no energy")
+    (!may_be_energy).then_some(Omission::Guessed("its heading names no energy"))
 }
 
 /// Whether a column is often more than all energy columns together, and so cannot be a part of them.
@@ -197,7 +198,7 @@ pub(super) fn list_others(table: &Candidate<'_>, columns: &[usize], notes: &mut 
         };
         if table.cells(column).next().is_none() {
             if heading.may_be_energy() || heading.meter.is_some() {
-                notes.skip(table.name(column), "empty");
+                notes.skip(Reason::Known, table.name(column), "empty");
             }
             empty.extend(
                 (!heading.is_derived() && !table.user.lists_values() || table.listed(column).is_some())
@@ -205,13 +206,21 @@ pub(super) fn list_others(table: &Candidate<'_>, columns: &[usize], notes: &mut 
             );
         } else if heading.unit().is_some() || table.cells(column).all(is_measurement) {
             notes.skip(
+                Reason::Known,
                 table.name(column),
-                heading.foreign.unwrap_or("no values of energy"),
+                heading
+                    .foreign
+                    .map(Exclusion::text)
+                    .unwrap_or("no values of energy"),
             );
         } else if table.varies(column) && table.written(column).is_none() && !heading.is_time_zone() {
             notes.skip(
+                Reason::Known,
                 table.name(column),
-                heading.foreign.unwrap_or("text that is not understood"),
+                heading
+                    .foreign
+                    .map(Exclusion::text)
+                    .unwrap_or("text that is not understood"),
             );
         }
     }
@@ -239,20 +248,21 @@ pub(super) fn ask_about_medium(
     let column = table.name(series[0].column);
     if let Some(doubt) = &title.doubt {
         return Err(Error::ask(
-            format!(
-                "{doubt:?} suggests gas, water or heat, which cannot be booked. If {column} is electricity"
-            ),
+            table.point([series[0].column]),
+            format!("{doubt:?} suggests gas, water or heat, which cannot be booked"),
             suggest::layout(table, series, &[]),
-        ));
+        )
+        .provided(format!("If {column} is electricity")));
     }
     if let Some(name) = &title.medium_in_name {
-        notes.assume(
+        notes.decide(Assumption::inferred(
+            table.point([series[0].column]),
             format!("{column} is electricity, although {name:?} mentions gas, water or heat"),
             &format!(
                 "--layout FILE with columns = {{ {} = \"ignore\" }}",
                 suggest::quoted(&column)
             ),
-        );
+        ));
     }
     Ok(())
 }

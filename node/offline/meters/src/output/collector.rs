@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use jiff::tz::TimeZone;
 
+use crate::base::decision::Reason;
 use crate::base::energy::{EPOCH_SECONDS, Energy, Flow, epoch_of, span_of, spread};
 use crate::base::error::Problem;
 use crate::base::fast_path;
@@ -30,7 +31,7 @@ pub(crate) struct Collector<'a> {
     rounding: Rounding,
     repeats: Repeats,
     repeated: u64,
-    began_anew: u64,
+
     spread: crate::base::limits::Spread,
     /// Once a limit is exceeded, nothing more is added.
     too_large: Option<crate::base::error::Error>,
@@ -54,6 +55,8 @@ struct Series {
 struct Totals {
     exact: Energy,
     rounded: i64,
+    /// The watt-hours without their signs.
+    gross: u64,
     values: u64,
     estimated: u64,
     drawn: bool,
@@ -96,7 +99,7 @@ impl<'a> Collector<'a> {
             rounding: Rounding::new(),
             repeats: Repeats::default(),
             repeated: 0,
-            began_anew: 0,
+
             spread: crate::base::limits::Spread::default(),
             too_large: None,
         }
@@ -296,9 +299,20 @@ impl<'a> Collector<'a> {
         self.repeats.count(series, span)
     }
 
-    /// Records that a counter has restarted.
-    pub(crate) fn count_restart(&mut self) {
-        self.began_anew += 1;
+    /// The watt-hours of a series' remembered readings that start in a span.
+    pub(crate) fn sum(&mut self, series: usize, span: (i64, i64)) -> f64 {
+        self.repeats.sum(series, span)
+    }
+
+    /// The watt-hours of a series so far, in either direction.
+    pub(crate) fn gross(&self, series: usize) -> f64 {
+        let own = &self.series[series];
+        let open = own
+            .open
+            .iter()
+            .chain(&own.sole)
+            .map(|open| open.amount.lossy().abs());
+        own.totals.gross as f64 + open.sum::<f64>()
     }
 
     pub(crate) fn check_limits(&mut self) -> Result<(), crate::base::error::Error> {
@@ -306,11 +320,10 @@ impl<'a> Collector<'a> {
     }
 
     pub(crate) fn finish(mut self, report: &mut Report) {
-        report.began_anew += self.began_anew;
         if self.repeated > 0 {
             let plural = if self.repeated == 1 { "" } else { "s" };
             let what = format!("{} repeated value{plural}", self.repeated);
-            report.skip(what, "identical to an earlier row");
+            report.skip(Reason::Proved, what, "identical to an earlier row");
         }
         let mut meters = std::collections::BTreeSet::new();
         for mut series in self.series {
@@ -334,12 +347,14 @@ impl<'a> Collector<'a> {
             let Totals {
                 exact,
                 rounded,
+                gross,
                 values,
                 estimated,
                 drawn,
                 fed_in,
             } = series.totals;
             report.values += values;
+            report.energy += gross as f64;
             report.estimated += estimated;
             report.drawn |= drawn;
             report.fed_in |= fed_in;
@@ -379,6 +394,7 @@ impl Series {
         let drawn = rounding.whole(self.meter_number, open.epoch * EPOCH_SECONDS, open.amount);
         let totals = &mut self.totals;
         totals.rounded = totals.rounded.saturating_add(drawn);
+        totals.gross = totals.gross.saturating_add(drawn.unsigned_abs());
         totals.values += 1;
         totals.estimated += u64::from(open.estimated);
         totals.drawn |= drawn > 0;

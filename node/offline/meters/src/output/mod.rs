@@ -1,13 +1,15 @@
 //! Collects, rounds and reports the values of a file.
 
+pub(crate) mod advances;
 pub(crate) mod collector;
 pub(crate) mod coverage;
 pub(crate) mod grid;
 pub(crate) mod issued;
+pub(crate) mod outline;
 pub(crate) mod repeats;
 pub(crate) mod report;
 pub(crate) mod rounding;
-mod saved_layout;
+pub(crate) mod saved_layout;
 pub(crate) mod summary;
 
 use std::sync::Arc;

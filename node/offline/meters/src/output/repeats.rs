@@ -84,6 +84,11 @@ impl Repeats {
         self.store();
         self.series[series].count(span)
     }
+
+    pub(crate) fn sum(&mut self, series: usize, span: (i64, i64)) -> f64 {
+        self.store();
+        self.series[series].within(span).2
+    }
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -178,6 +183,12 @@ impl Recent {
         {
             return Some((1, found.watt_hours));
         }
+        let (count, seconds, sum) = self.within((start, end));
+        (seconds == end - start).then_some((count, sum))
+    }
+
+    /// The number, the seconds and the watt-hours of the readings that start within a span.
+    fn within(&self, (start, end): (i64, i64)) -> (usize, i64, f64) {
         let (mut count, mut seconds, mut sum) = (0, 0, 0.0);
         for block in start.div_euclid(BLOCK)..=end.div_euclid(BLOCK) {
             let is_within =
@@ -188,6 +199,6 @@ impl Recent {
                 sum += entry.watt_hours;
             }
         }
-        (seconds == end - start).then_some((count, sum))
+        (count, seconds, sum)
     }
 }

@@ -1,10 +1,13 @@
-//! The full result of reading a file: its summary, what was skipped and what was assumed.
+//! The full result of reading a file: its summary, and the record of every decision with its reason.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::{Deref, DerefMut, Range};
 
+use crate::base::decision::{Assumption, Point, Reason};
 use crate::base::error::Problem;
 use crate::output::issued::Issued;
+use crate::output::outline::Outline;
 use crate::output::summary::Summary;
 use crate::saved::SavedTable;
 
@@ -19,7 +22,7 @@ pub struct Report {
     pub(crate) issued: Issued,
     /// Columns, registers, sheets and channels that were not taken, with the reason.
     pub skipped: Vec<Skipped>,
-    /// What the reader inferred because the file does not state it.
+    /// Every guess, and the other decisions that a user may want to override.
     pub assumed: Vec<Assumption>,
     /// For a series: the texts around its column that may state its unit, the nearest first.
     pub captions: Vec<String>,
@@ -27,9 +30,16 @@ pub struct Report {
     pub(crate) series_period: Option<Range<i64>>,
     /// The first line next to a gap that leaves a quarter-hour incomplete, and the number of such gaps.
     pub(crate) short_gaps: Option<(u64, u64)>,
-    /// The question about the first inferred change of step in power, and the option that answers it.
-    pub(crate) step_question: Option<(String, String)>,
+    /// The first inferred change of step in power: its line, and the guess.
+    pub(crate) step_question: Option<(u64, Assumption)>,
     pub(crate) tables: Vec<SavedTable>,
+    /// The topics of the routine decisions, by their reason.
+    pub(crate) settled: BTreeMap<Reason, BTreeSet<&'static str>>,
+    /// The columns that may be energy, if a draft or a guess needs them.
+    pub(crate) outlines: Vec<Outline>,
+    /// The watt-hours that were booked in either direction: in all, and by heading or type of row.
+    pub(crate) energy: f64,
+    pub(crate) energy_of: BTreeMap<String, f64>,
 }
 
 /// Data in a file that was not taken.
@@ -40,38 +50,32 @@ pub struct Skipped {
     pub what: String,
     /// Why: `reactive energy`, `counted in 1.8.0`.
     pub reason: String,
+    /// How certain that is.
+    pub basis: Reason,
+    concerns_rows: bool,
 }
 
 impl Skipped {
-    const OUTSIDE_PERIOD: &str = "outside the period";
-    pub(crate) const IGNORED_REGISTER: &str = "ignored by the layout";
-    pub(crate) const OTHER_ZONE: &str = "the file says";
+    pub(crate) fn new(basis: Reason, what: impl Into<String>, reason: impl Into<String>) -> Self {
+        Self {
+            what: what.into(),
+            reason: reason.into(),
+            basis,
+            concerns_rows: false,
+        }
+    }
+
+    pub(crate) fn of_rows(self) -> Self {
+        Self {
+            concerns_rows: true,
+            ..self
+        }
+    }
 
     /// Whether it concerns rows or their times, and so matters even to a caller that reads only one column.
     #[doc(hidden)]
     pub fn concerns_rows(&self) -> bool {
-        [Self::OUTSIDE_PERIOD, Self::IGNORED_REGISTER, Self::OTHER_ZONE]
-            .iter()
-            .any(|reason| self.reason.starts_with(reason))
-    }
-}
-
-/// Something that the reader inferred.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Assumption {
-    /// What was inferred: `times are the start of each interval`.
-    pub what: String,
-    /// The option of `gridseal import` that overrides it: `--stamp end`.
-    pub option: String,
-}
-
-impl Assumption {
-    pub(crate) const USUAL_ZONE: &str = ", the community's time zone";
-
-    /// Whether it is that times are in the options' `usual_zone`. Strict reading accepts that.
-    pub fn is_usual_zone(&self) -> bool {
-        self.what.ends_with(Self::USUAL_ZONE)
+        self.concerns_rows
     }
 }
 
@@ -95,7 +99,7 @@ impl Report {
     pub(crate) fn problem_at(&mut self, span: Option<(i64, i64)>, problem: Problem) {
         match (span, &self.series_period) {
             (Some((start, end)), Some(period)) if end <= period.start || start >= period.end => {
-                self.skip("invalid rows", Skipped::OUTSIDE_PERIOD)
+                self.leave_out(Skipped::new(Reason::Stated, "invalid rows", "outside the period").of_rows())
             }
             _ => self.problem(problem),
         }
@@ -109,31 +113,88 @@ impl Report {
         ))
     }
 
+    pub(crate) fn skip(&mut self, basis: Reason, what: impl Into<String>, reason: impl Into<String>) {
+        self.leave_out(Skipped::new(basis, what, reason));
+    }
+
     /// Lists data as not taken, once per name.
-    pub(crate) fn skip(&mut self, what: impl Into<String>, reason: impl Into<String>) {
-        let (mut what, mut reason) = (what.into(), reason.into());
-        if self.ignored.len() >= Self::MOST_NOTES && !self.ignored.contains(&what) {
-            (what, reason) = ("further data".to_owned(), "too much to list".to_owned());
+    pub(crate) fn leave_out(&mut self, mut skipped: Skipped) {
+        if self.ignored.len() >= Self::MOST_NOTES && !self.ignored.contains(&skipped.what) {
+            skipped = Skipped::new(skipped.basis, "further data", "too much to list");
         }
-        if !self.ignored.contains(&what) {
-            self.ignored.push(what.clone());
-            self.skipped.push(Skipped { what, reason });
+        if !self.ignored.contains(&skipped.what) {
+            self.settle(skipped.basis, "omissions");
+            self.ignored.push(skipped.what.clone());
+            self.skipped.push(skipped);
         }
     }
 
-    /// Records an inference once, with the option that overrides it.
-    pub(crate) fn assume(&mut self, what: impl Into<String>, option: impl Into<String>) {
-        let (what, option) = (what.into(), option.into());
-        let assumption = Assumption { what, option };
-        if self.assumed.len() < Self::MOST_NOTES && !self.assumed.contains(&assumption) {
-            self.assumed.push(assumption);
+    /// Records a routine decision. A guess is never routine, and needs [`Self::decide`].
+    pub(crate) fn settle(&mut self, reason: Reason, topic: &'static str) {
+        if reason != Reason::Guessed {
+            self.settled.entry(reason).or_default().insert(topic);
+        }
+    }
+
+    /// Records a decision that is spelled out. If it is made again, it keeps the weaker reason and covers both cases.
+    pub(crate) fn decide(&mut self, mut new: Assumption) {
+        let place = |all: &[Assumption], new: &Assumption| all.iter().position(|one| one.what == new.what);
+        if self.assumed.len() >= Self::MOST_NOTES && place(&self.assumed, &new).is_none() {
+            new = Assumption::guess(new.point, "further decisions, too many to list, are right")
+                .because(new.reason);
+        }
+        let Some(at) = place(&self.assumed, &new) else {
+            return self.assumed.push(new);
+        };
+        let known = &mut self.assumed[at];
+        known.reason = known.reason.max(new.reason);
+        known.watt_hours = known
+            .watt_hours
+            .zip(new.watt_hours)
+            .map(|(a, b)| a.saturating_add(b));
+        known.point.extend(new.point);
+    }
+
+    /// The decisions that are only likely.
+    pub fn guesses(&self) -> impl Iterator<Item = &Assumption> {
+        self.assumed.iter().filter(|one| one.reason == Reason::Guessed)
+    }
+
+    /// Marks the `accepted` guesses as stated, and finds the energy at stake in the others.
+    pub(crate) fn weigh_guesses(&mut self, accepted: &BTreeSet<String>) {
+        let energy_of = |name: &String| {
+            let columns = self.outlines.iter().filter(|one| one.name == *name);
+            let unbooked = || {
+                columns
+                    .filter_map(|one| one.total.watt_hours())
+                    .reduce(|a, b| a + b)
+            };
+            self.energy_of.get(name).copied().or_else(unbooked)
+        };
+        for one in self
+            .assumed
+            .iter_mut()
+            .filter(|one| one.reason == Reason::Guessed)
+        {
+            if accepted.contains(&one.what) {
+                one.reason = Reason::Stated;
+            } else if self.series_period.is_none() {
+                let energy = match &one.point {
+                    Point::Columns(names) | Point::Registers(names) => BTreeSet::from_iter(names)
+                        .into_iter()
+                        .filter_map(energy_of)
+                        .reduce(|a, b| a + b),
+                    _ => Some(self.energy),
+                };
+                one.watt_hours = one.watt_hours.or(energy.map(|energy| energy.round() as i64));
+            }
         }
     }
 
     /// Lines to print below the summary: what was skipped and why, and what was assumed. They contain text from the file.
     pub fn notes(&self) -> Vec<String> {
         let mut reasons: Vec<(&str, Vec<&str>)> = Vec::new();
-        for Skipped { what, reason } in &self.skipped {
+        for Skipped { what, reason, .. } in &self.skipped {
             match reasons.iter_mut().find(|(known, _)| known == reason) {
                 Some((_, names)) => names.push(what),
                 None => reasons.push((reason, vec![what])),
@@ -142,11 +203,24 @@ impl Report {
         let skipped = reasons
             .into_iter()
             .map(|(reason, names)| format!("not taken: {} ({reason})", names.join(", ")));
-        let assumed = self
-            .assumed
+        let settled = self
+            .settled
             .iter()
-            .map(|Assumption { what, option }| format!("assumed: {what} (otherwise use {option})"));
-        skipped.chain(assumed).chain(self.incomplete()).collect()
+            .map(|(reason, topics)| format!("{reason}: {}", Vec::from_iter(topics.clone()).join(", ")));
+        let settled = settled.reduce(|line, more| format!("{line}; {more}"));
+        let assumed = self.assumed.iter().map(|one| match one.reason {
+            Reason::Guessed => format!(
+                "warning: assumed that {} (otherwise use {})",
+                one.with_stake(),
+                one.option
+            ),
+            reason => format!("{reason}: {} (otherwise use {})", one.what, one.option),
+        });
+        skipped
+            .chain(settled)
+            .chain(assumed)
+            .chain(self.incomplete())
+            .collect()
     }
 }
 

@@ -20,6 +20,16 @@ impl Layout {
         }
     }
 
+    /// Like [`Self::recording`], with all that this layout states. It allows guesses.
+    #[doc(hidden)]
+    pub fn to_recording(&self) -> Self {
+        Self {
+            is_recording: true,
+            no_guess: false,
+            ..self.clone()
+        }
+    }
+
     /// Saves the tables of a file.
     pub fn record(&mut self, report: &Report) {
         for table in &report.tables {
@@ -35,12 +45,7 @@ impl Layout {
 
     /// The layout as a file, with `comments` at its top.
     pub fn to_toml(&self, comments: &[String]) -> String {
-        let mut lines = vec![Self::FIRST_LINE.to_owned()];
-        lines.extend(
-            comments
-                .iter()
-                .map(|line| format!("# {}", line.replace(char::is_control, " "))),
-        );
+        let mut lines = head(comments);
         if !self.accepted.is_empty() {
             lines.push("\naccepted = [".to_owned());
             lines.extend(
@@ -50,15 +55,56 @@ impl Layout {
             );
             lines.push("]".to_owned());
         }
-        section("", &self.options, &mut lines);
+        section("", &self.keys(), &mut lines);
+        lines.extend(self.table_lines());
+        lines.join("\n") + "\n"
+    }
+
+    /// All that it states, except `accepted` and its saved tables.
+    pub(crate) fn keys(&self) -> Table {
+        let further = [
+            ("no_guess", self.no_guess.then_some(Value::from(true))),
+            ("time_format", self.time_format.clone().map(Value::from)),
+            ("hold", self.hold.map(Value::from)),
+            (
+                "heading_offset",
+                self.heading_offset.map(|count| i64::from(count).into()),
+            ),
+            (
+                "inverted",
+                (!self.inverted.is_empty()).then(|| Vec::from_iter(self.inverted.clone()).into()),
+            ),
+        ];
+        let mut keys = Table::try_from(&self.options).expect("layouts have only TOML's types");
+        keys.extend(
+            further
+                .into_iter()
+                .filter_map(|(key, value)| Some((key.to_owned(), value?))),
+        );
+        keys
+    }
+
+    pub(crate) fn table_lines(&self) -> Vec<String> {
+        let mut lines = Vec::new();
         for table in &self.tables {
             lines.push("\n[[table]]".to_owned());
             section("table.", table, &mut lines);
             lines.push("\n[table.read]".to_owned());
             section("table.read.", &table.read, &mut lines);
         }
-        lines.join("\n") + "\n"
+        lines
     }
+}
+
+/// The first lines of a saved layout.
+pub(crate) fn head(comments: &[String]) -> Vec<String> {
+    std::iter::once(Layout::FIRST_LINE.to_owned())
+        .chain(comments.iter().map(|line| comment(line)))
+        .collect()
+}
+
+pub(crate) fn comment(text: &str) -> String {
+    format!("# {}", text.replace(char::is_control, " "))
 }
 
 /// Appends the fields that are not empty, with a line for each entry of a map.
@@ -82,7 +128,7 @@ fn section(prefix: &str, fields: &impl Serialize, lines: &mut Vec<String>) {
 }
 
 /// Unlike a value, a key can't be a multi-line string.
-fn quoted_key(name: &str) -> String {
+pub(crate) fn quoted_key(name: &str) -> String {
     let escape = |c: char| match c {
         '"' | '\\' => format!("\\{c}"),
         _ if c.is_control() => format!("\\u{:04X}", u32::from(c)),

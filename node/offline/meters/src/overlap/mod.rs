@@ -5,6 +5,8 @@
 
 mod channel;
 mod label;
+#[doc(hidden)]
+pub mod precedence;
 #[cfg(test)]
 mod tests;
 

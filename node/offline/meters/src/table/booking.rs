@@ -2,22 +2,25 @@
 //!
 //! A possible duplicate is buffered, and booked only where the preferred source has no value.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use crate::base::decision::{Assumption, Point, Reason};
 use crate::base::energy::{EPOCH_SECONDS, Energy, Flow, epoch_of};
 use crate::base::error::Error;
 use crate::base::limits;
 use crate::heading::rank::{Form, Rank};
+use crate::layout::{Excess, SHORTEST_DAY};
 use crate::output::collector::{Collector, Conflict};
 use crate::output::coverage::Epochs;
 use crate::output::report::Report;
-use crate::table::excess::Excess;
 
 /// Readings that are held back at most, at 64 bytes each.
 const MOST_HELD: usize = 200_000;
 /// Readings of fewer seconds, and meters with more sources in one direction, would take too long to compare.
 const SHORTEST_COMPARED: i64 = 300;
 const MOST_COMPARED: usize = 32;
+/// In watt-hours: an amount may be rounded to hundredths of a kilowatt-hour, and a counter to whole ones.
+const SLACK: [f64; 2] = [5.0, 1_000.0];
 
 /// A column, or a register in it, of one meter.
 pub(crate) struct Source {
@@ -40,6 +43,8 @@ pub(crate) struct Source {
     pub(crate) is_compared: bool,
     /// It needs no comparison over hours: it is checked in the rows that it shares, a layout's fallback, or peak power.
     pub(crate) is_explained: bool,
+    /// Its table has intervals of an hour or less, so a row of a day or longer may be their sum.
+    pub(crate) may_have_sums: bool,
 }
 
 /// An amount, and when it flowed.
@@ -61,6 +66,11 @@ impl Amount {
         } else {
             0
         }
+    }
+
+    /// Portals round a sum and its parts separately.
+    fn agrees_with(&self, watt_hours: f64) -> bool {
+        (watt_hours - self.energy.lossy()).abs() <= 10.0 + watt_hours.abs() / 50.0
     }
 
     fn epochs(&self) -> impl Iterator<Item = i64> + use<> {
@@ -200,22 +210,21 @@ impl<'a, 'b> Booking<'a, 'b> {
 
     #[cold]
     fn report_conflict(&mut self, source: usize, amount: &Amount, twice: &Conflict, report: &mut Report) {
-        let (
-            entry,
-            Amount {
-                span, energy, line, ..
-            },
-        ) = (&self.entries[source], *amount);
-        // Portals round an hour and its quarters separately.
-        let agrees = |sum: f64| (sum - energy.lossy()).abs() <= 10.0 + sum.abs() / 50.0;
-        if amount.coarseness() > 0
+        let (entry, Amount { span, line, .. }) = (&self.entries[source], *amount);
+        let agrees = |sum| amount.agrees_with(sum);
+        if amount.coarseness() == 0
+            && self.spans_shorter_rows(source, amount)
+            && agrees(self.into.sum(entry.series, span))
+        {
+            self.skip_sum(source, amount, report);
+        } else if amount.coarseness() > 0
             && self
                 .into
                 .count(entry.series, span)
                 .is_some_and(|(count, sum)| count > 1 && agrees(sum))
         {
             let what = format!("longer intervals of {}", entry.source.name);
-            report.skip(what, "sums of shorter intervals that were taken");
+            report.skip(Reason::Proved, what, "sums of shorter intervals that were taken");
         } else {
             let before = report.bad_rows;
             report.problem_at(Some(span), twice.problem(line));
@@ -239,10 +248,17 @@ impl<'a, 'b> Booking<'a, 'b> {
             // Each level stops before the better ones do, so that it sees all that they cover.
             let end = held.len() - keep * (level + 1) / levels.len();
             let mut parts = Vec::new();
-            for at in readings {
+            // This is decided first, so that rows of the same length don't count as each other's parts.
+            let are_sums: Vec<bool> = readings
+                .iter()
+                .map(|at| self.spans_shorter_rows(held[*at].0, &held[*at].1))
+                .collect();
+            for (at, is_sum) in readings.iter().zip(are_sums) {
                 let (source, amount) = &held[*at];
                 if *at >= end {
                     kept.push(*at);
+                } else if is_sum {
+                    self.skip_sum(*source, amount, report);
                 } else if let Some(better) = self.better(*source, amount) {
                     self.entries[*source].yielded_to = Some(better);
                     if !self.is_part_of(*source, better) {
@@ -252,6 +268,7 @@ impl<'a, 'b> Booking<'a, 'b> {
                     }
                 } else if self.is_stray_total(*source) {
                     report.skip(
+                        Reason::Known,
                         self.entries[*source].source.name.clone(),
                         "totals of days or longer",
                     );
@@ -267,6 +284,44 @@ impl<'a, 'b> Booking<'a, 'b> {
         }
         held.truncate(kept.len());
         self.held = held;
+    }
+
+    /// Whether a row lasts a day or longer, and its meter has other values in that time.
+    fn spans_shorter_rows(&self, source: usize, amount: &Amount) -> bool {
+        let own = &self.entries[source];
+        let has_values = |other: &usize| {
+            amount
+                .epochs()
+                .any(|epoch| self.entries[*other].booked.has(epoch))
+        };
+        own.source.may_have_sums
+            && amount.span.1 - amount.span.0 >= SHORTEST_DAY
+            && self.groups[own.group].iter().any(has_values)
+    }
+
+    /// Leaves out such a row, which is a guess unless the others add up to it.
+    fn skip_sum(&mut self, source: usize, amount: &Amount, report: &mut Report) {
+        let own = &self.entries[source];
+        let series: BTreeSet<usize> = self.groups[own.group]
+            .iter()
+            .map(|other| self.entries[*other].series)
+            .collect();
+        let all: f64 = series
+            .into_iter()
+            .map(|series| self.into.sum(series, amount.span))
+            .sum();
+        let is_proved = [all, self.into.sum(own.series, amount.span)]
+            .into_iter()
+            .any(|sum| amount.agrees_with(sum));
+        if !is_proved {
+            let what = "rows of a day or longer are sums, although the shorter rows don't add up to them";
+            report.decide(Assumption::guess(Point::Other, what).risking(amount.energy.rounded()));
+        }
+        report.skip(
+            Reason::Proved.only_if(is_proved),
+            "rows of a day or longer",
+            "sums among shorter intervals",
+        );
     }
 
     /// Whether one source is a tariff or phase of another, and must not exceed it.
@@ -305,11 +360,13 @@ impl<'a, 'b> Booking<'a, 'b> {
                     .is_some_and(|(_, whole)| sum > whole.abs() + slack)
             {
                 let question = format!(
-                    "line {}: {} is less than its parts, such as {}. If it is right, ignore its parts in a layout; if they are right",
+                    "line {}: {} is less than its parts, such as {}",
                     amount.line, total.source.name, part.name
                 );
-                self.error
-                    .get_or_insert(Error::ask(question, ignoring(&total.source)));
+                self.error.get_or_insert(
+                    Error::ask(point(&total.source, part), question, ignoring(&total.source))
+                        .provided("If it is right, ignore its parts in a layout; if they are right"),
+                );
                 return;
             }
         }
@@ -338,7 +395,7 @@ impl<'a, 'b> Booking<'a, 'b> {
             self.entries[source].excess = Some(Excess::default());
             return;
         };
-        let is_contained = excess.add(omitted, booked, seconds, is_power);
+        let is_contained = excess.add([omitted, booked], seconds as f64 / 3_600.0, is_power, SLACK);
         self.entries[source].excess = is_contained.then_some(excess);
         if !is_contained {
             self.report_excess(source, better, amount.line, report);
@@ -371,7 +428,11 @@ impl<'a, 'b> Booking<'a, 'b> {
                 "{} is right, although {} has more energy in the hours up to line {line}",
                 taken.name, omitted.name
             );
-            return report.assume(what, "a file without the wrong rows");
+            return report.decide(Assumption::inferred(
+                Point::Other,
+                what,
+                "a file without the wrong rows",
+            ));
         };
         let [without_omitted, without_taken] =
             names.map(|name| format!("{key} = {{ {} = \"ignore\" }}", toml::Value::from(name.as_str())));
@@ -385,11 +446,14 @@ impl<'a, 'b> Booking<'a, 'b> {
             _ => ("the latter is right", without_omitted, without_taken),
         };
         let question = format!(
-            "line {line}: {} seems to be counted in {}, but has more energy in the hours up to this row. If {condition}, use a layout with {rarer}; otherwise",
+            "line {line}: {} seems to be counted in {}, but has more energy in the hours up to this row",
             omitted.name, taken.name
         );
         let answer = format!("--layout FILE with {likelier}");
-        self.error.get_or_insert(Error::ask(question, answer));
+        self.error.get_or_insert(
+            Error::ask(point(omitted, taken), question, answer)
+                .provided(format!("If {condition}, use a layout with {rarer}; otherwise")),
+        );
     }
 
     /// A source of a better rank that has the same energy.
@@ -442,13 +506,24 @@ impl<'a, 'b> Booking<'a, 'b> {
         let are_uniform: Vec<bool> = self.groups.iter().map(is_uniform).collect();
         for entry in &self.entries {
             let name = &entry.source.name;
+            if entry.booked.last().is_some() {
+                let Source {
+                    heading,
+                    register,
+                    meter,
+                    ..
+                } = &entry.source;
+                for key in BTreeSet::from([heading, register, meter]) {
+                    *report.energy_of.entry(key.clone()).or_default() += self.into.gross(entry.series);
+                }
+            }
             if let Some(better) = entry.yielded_to {
                 let better = &self.entries[better].source.name;
                 let reason = match entry.booked.range() {
                     None => format!("counted in {better}"),
                     Some(_) => format!("taken only where {better} has no value"),
                 };
-                report.skip(name.clone(), reason);
+                report.skip(Reason::Known, name.clone(), reason);
             }
             if are_uniform[entry.group] {
                 continue;
@@ -468,6 +543,15 @@ impl<'a, 'b> Booking<'a, 'b> {
     }
 }
 
+/// Where a layout chooses between two sources.
+fn point(one: &Source, other: &Source) -> Point {
+    match [one, other].map(|source| source.register.clone()) {
+        [a, b] if a != b && !a.is_empty() && !b.is_empty() => Point::Registers(vec![a, b]),
+        _ if one.heading != other.heading => Point::Columns(vec![one.heading.clone(), other.heading.clone()]),
+        _ => Point::Other,
+    }
+}
+
 /// The option that leaves a source out.
 fn ignoring(source: &Source) -> String {
     let key = if source.name == source.heading {
@@ -481,6 +565,7 @@ fn ignoring(source: &Source) -> String {
 
 fn ask(one: &Source, other: &Source) -> Error {
     Error::ask(
+        point(one, other),
         format!(
             "{} and {} both have values of meter {} for the same times, and may count the same energy (if they add up, list both in `columns`)",
             one.name, other.name, one.meter

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::base::decision::Point;
 use crate::base::error::Error;
 use crate::base::number::{is_filled, is_number};
 use crate::base::text::words;
@@ -12,6 +13,7 @@ use crate::heading::Heading;
 use crate::input::csv::Row;
 use crate::layout::{Sample, Title, clean, has_day_columns, is_stamp, known};
 use crate::options::{Column, Options};
+use crate::saved::Layout;
 
 fn cell(row: &Row, column: usize) -> &str {
     row.cells
@@ -49,7 +51,8 @@ pub(super) fn is_heading(row: &Row, stamp: usize) -> bool {
 }
 
 /// If two rows are values, a heading for them and the column of their dates, or the question that stands in for a heading.
-pub(super) fn substitute(row: &Row, next: &Row, options: &Options) -> Option<Result<(Row, usize), Error>> {
+pub(super) fn substitute(row: &Row, next: &Row, given: &Layout) -> Option<Result<(Row, usize), Error>> {
+    let options = &given.options;
     let columns = || 0..row.cells.len();
     let has_date = |column: &usize| {
         [row, next]
@@ -79,6 +82,7 @@ pub(super) fn substitute(row: &Row, next: &Row, options: &Options) -> Option<Res
                 has_fraction,
             )
         })?;
+        let point = Point::Columns(numeric.clone().map(|column| cells[column].clone()).collect());
         let examples: Vec<String> = numeric
             .take(8)
             .map(|column| format!("{} has {}", cells[column], cell(row, column)))
@@ -88,13 +92,19 @@ pub(super) fn substitute(row: &Row, next: &Row, options: &Options) -> Option<Res
         } else {
             ""
         };
+        let finding = format!(
+            "line {}: the table has no heading, so its columns are called \"column 1\" and so on ({})",
+            row.line,
+            examples.join(", ")
+        );
+        if given.series_period.is_some() {
+            return Some(Err(Error::Unreadable(format!(
+                "{finding}; write such a name as `column`"
+            ))));
+        }
         return Some(Err(Error::ask(
-            format!(
-                "line {}: {}, so its columns are called \"column 1\" and so on ({})",
-                row.line,
-                Error::NO_HEADING,
-                examples.join(", ")
-            ),
+            point,
+            finding,
             format!(
                 "{flags}--layout FILE with columns = {{ \"column {}\" = {{ unit = \"?\", flow = \"?\" }} }}",
                 likeliest + 1
@@ -125,7 +135,7 @@ pub(super) fn unreadable_time(row: &Row, next: &Row, options: &Options) -> Optio
         .filter(has_digits)
         .find(|column| Heading::read(cell(row, *column)).is_time())?;
     let message = format!(
-        "{:?} in {} is not a time like 2026-06-01 10:15",
+        "{:?} in {} is not a time like 2026-06-01 10:15: state its `time_format` in a layout",
         cell(next, column),
         cell(row, column)
     );
@@ -168,6 +178,28 @@ impl Header<'_> {
         });
         self.name_groups(&heading, &values, title);
         heading
+    }
+
+    /// Where the rows have more cells than a heading, moves it right by up to `offset` columns, and numbers those without a name.
+    pub(super) fn widen(&self, heading: &mut Row, offset: usize) {
+        let width = |cells: &[String]| {
+            cells
+                .iter()
+                .rposition(|cell| is_filled(cell))
+                .map_or(0, |last| last + 1)
+        };
+        let (named, used) = (
+            width(&heading.cells),
+            self.sample.rows.iter().map(|row| width(row)).max().unwrap_or(0),
+        );
+        if named < used {
+            let offset = offset.min(used - named);
+            let name = |column: usize| match column.checked_sub(offset).filter(|own| *own < named) {
+                Some(own) => heading.cells[own].clone(),
+                None => format!("column {}", column + 1),
+            };
+            heading.cells = (0..used).map(name).collect();
+        }
     }
 
     /// The texts that may state the unit of the listed column: its heading, columns of units, the cells around its heading, and titles.

@@ -3,7 +3,7 @@
 //! Each table is surveyed before its layout is decided. Numeric data that is not taken is listed in the report.
 
 pub(crate) mod booking;
-mod excess;
+mod day_columns;
 mod header;
 mod lookahead;
 pub(crate) mod register;
@@ -14,6 +14,7 @@ mod survey;
 
 use std::ops::Range;
 
+use crate::base::decision::{Reason, Strict};
 use crate::base::error::Error;
 use crate::base::limits;
 use crate::base::number::{is_filled, is_number};
@@ -57,7 +58,7 @@ struct Reader<'a, 'b, 'c> {
     given: &'a saved::Layout,
     /// Where this file's assumptions begin in the report, if they must have been accepted.
     checked_from: Option<usize>,
-    /// A known layout settles a portal's conventions, but not whether rows are missing.
+
     has_known_layout: bool,
     booking: Booking<'b, 'c>,
     report: &'a mut Report,
@@ -131,7 +132,15 @@ pub(crate) fn read(
         daily_question: None,
         strays: None,
         unread: None,
-        missing: options.columns.keys().filter(|key| !key.contains('*')).collect(),
+        missing: options
+            .columns
+            .keys()
+            .filter(|key| {
+                !key.contains('*')
+                    && !given.is_drafting
+                    && !given.tables.iter().any(|table| table.headings.contains(key))
+            })
+            .collect(),
     };
     let mut row = Row::default();
     while rows.next(&mut row)? {
@@ -196,6 +205,12 @@ impl Reader<'_, '_, '_> {
         self.outside = (self.outside.0 + 1, self.outside.1 + row.cells.len());
         limits::STRAY_ROWS.check(self.outside.0)?;
         limits::STRAY_CELLS.check(self.outside.1)?;
+        if self.options.first_day.is_none()
+            && self.given.series_period.is_none()
+            && day_columns::unfold(row, rows, self.report)?
+        {
+            return Ok(());
+        }
         let (mut stamp, mut below) = (None, None);
         let is_near_top = self.tables.is_empty() && self.run < MOST_ABOVE;
         rows.scan(|next| {
@@ -220,7 +235,7 @@ impl Reader<'_, '_, '_> {
             self.catch_up_on_title();
             let scanned = rows.scanned();
             let sample = survey::survey(rows, row, stamp)?;
-            if self.begin_tables(row, stamp, &sample)? {
+            if self.begin_tables(row, stamp, &sample, rows)? {
                 self.above.clear();
                 self.last = Some(row.cells.clone());
                 return Ok(());
@@ -259,14 +274,15 @@ impl Reader<'_, '_, '_> {
     ) -> Result<bool, Error> {
         let is_first = self.above.iter().all(|row| header::said(row) == 1);
         let reason = match is_first
-            .then(|| header::substitute(row, below, self.options))
+            .then(|| header::substitute(row, below, self.given))
             .flatten()
         {
             Some(Ok((heading, stamp))) => {
                 rows.put_back(row);
                 let sample = survey::survey(rows, &heading, stamp)?;
+                let has_begun = self.begin_tables(&heading, stamp, &sample, rows)?;
                 rows.next(&mut Row::default())?;
-                if self.begin_tables(&heading, stamp, &sample)? {
+                if has_begun {
                     return self.take(row);
                 }
                 None
@@ -288,14 +304,23 @@ impl Reader<'_, '_, '_> {
     }
 
     /// Starts reading or skipping the rows below `last`; `false` if they are no table.
-    fn begin_tables(&mut self, last: &Row, stamp: usize, sample: &Sample) -> Result<bool, Error> {
+    fn begin_tables(
+        &mut self,
+        last: &Row,
+        stamp: usize,
+        sample: &Sample,
+        rows: &mut Lookahead<'_>,
+    ) -> Result<bool, Error> {
         let header = Header {
             above: &self.above,
             last,
             stamp,
             sample,
         };
-        let heading = header.compose(&mut self.title, self.options);
+        let mut heading = header.compose(&mut self.title, self.options);
+        if let Some(offset) = self.given.heading_offset {
+            header.widen(&mut heading, offset.into());
+        }
         if self.given.series_period.is_some() && self.found == 0 {
             self.report.captions = header.captions(&heading, self.options);
         }
@@ -312,7 +337,15 @@ impl Reader<'_, '_, '_> {
                 ..heading.clone()
             };
             let title = self.title.above(&columns);
-            match Layout::recognise(&own, sample.part(&columns), &title, self.given) {
+            let mut outlines = Vec::new();
+            let found = Layout::recognise(&own, sample.part(&columns), &title, self.given, &mut outlines);
+            if !outlines.is_empty()
+                && (!may_be_title || matches!(found, Ok(Detected::Table(_))) || sample.rows.len() > 1)
+            {
+                survey::add_up(rows, last, (stamp, columns.start), &mut outlines)?;
+                self.report.outlines.append(&mut outlines);
+            }
+            match found {
                 Ok(Detected::Table(layout)) => layouts.push((columns, *layout, own, title)),
                 Ok(Detected::Other(reason)) => skipped = Some(reason),
                 Ok(Detected::Daily(error)) => {
@@ -337,18 +370,20 @@ impl Reader<'_, '_, '_> {
         self.list_long_strays();
         self.stamp = Some(stamp);
         if heading.line < last.line && last.cells.iter().any(|cell| is_number(cell)) {
-            self.report.skip(format!("line {}", last.line), "no time");
+            self.report
+                .skip(Reason::Known, format!("line {}", last.line), "no time");
         }
         self.missing
             .retain(|name| !heading.cells.iter().any(|cell| cell.trim() == name.as_str()));
         if let Some(reason) = skipped {
-            self.report.skip(self.place(heading.line), reason);
+            self.report.skip(Reason::Known, self.place(heading.line), reason);
         }
         if layouts.iter().any(|(_, layout, ..)| !layout.is_daily)
             && layouts.iter().any(|(_, layout, ..)| layout.is_daily)
         {
             layouts.retain(|(_, layout, ..)| !layout.is_daily);
             self.report.skip(
+                Reason::Known,
                 format!("part of {}", self.place(heading.line)),
                 "totals of days or longer",
             );
@@ -415,8 +450,11 @@ impl Reader<'_, '_, '_> {
         if timed >= MANY_ROWS {
             self.unread.get_or_insert(line);
         }
-        self.report
-            .skip(self.place(line.saturating_sub(1)), "no values by date and time");
+        self.report.skip(
+            Reason::Known,
+            self.place(line.saturating_sub(1)),
+            "no values by date and time",
+        );
     }
 
     fn finish(mut self) -> Result<(), Error> {
@@ -440,19 +478,26 @@ impl Reader<'_, '_, '_> {
             return Err(Error::broken(line, message));
         }
         // A saved layout answers it with the assumptions that it accepts.
-        if let Some((question, option)) = self.report.step_question.take()
-            && !self.given.is_recording
-            && !self.given.is_strict()
+        if let Some((line, guess)) = self.report.step_question.take()
+            && !(self.given.is_recording
+                || self.given.is_drafting
+                || self.given.is_strict()
+                || self.given.accepted.contains(&guess.what))
         {
-            return Err(Error::ask(question, option));
+            let finding = format!("line {line}: either {}, or rows have been lost", guess.what);
+            let condition = "If it changes, split the file there, or read it by a layout from `gridseal import --save-layout`. If rows are missing";
+            return Err(Error::ask(guess.point, finding, guess.option).provided(condition));
         }
         let mut assumed = self
             .report
             .assumed
             .iter()
             .skip(self.checked_from.unwrap_or(usize::MAX))
-            .filter(|one| !one.is_usual_zone())
-            .filter(|one| !self.has_known_layout || one.option.starts_with("--step-minutes"));
+            .filter(|one| match one.strict {
+                Strict::Passes => false,
+                Strict::NeedsKnownLayout => !self.has_known_layout,
+                Strict::Refuses => true,
+            });
         if let Some(guess) = assumed.find(|one| !self.given.accepted.contains(&one.what)) {
             return Err(Error::Unreadable(format!(
                 "the layout doesn't say that {}, and strict reading doesn't guess. If that is right, save a new layout with `gridseal import --save-layout`; otherwise use {}",
@@ -476,11 +521,14 @@ fn describe(report: &mut Report, layout: &Layout, is_further: bool) {
     report.unit = report
         .unit
         .or(layout.series.first().and_then(|series| series.unit));
-    for (what, reason) in &layout.notes.skipped {
-        report.skip(what, reason);
+    for skipped in &layout.notes.skipped {
+        report.leave_out(skipped.clone());
     }
-    for (what, option) in &layout.notes.assumed {
-        report.assume(what, option);
+    for decision in &layout.notes.assumed {
+        report.decide(decision.clone());
+    }
+    for (reason, topic) in &layout.notes.settled {
+        report.settle(*reason, topic);
     }
 }
 

@@ -4,7 +4,7 @@ use jiff::civil::DateTime;
 
 use crate::base::fast_path;
 use crate::base::timestamp::{IntervalLabel, Moment};
-use crate::layout::Layout;
+use crate::layout::{Layout, TimeColumns};
 
 /// When a value was, as its row says.
 #[derive(Clone, Copy, Debug)]
@@ -124,6 +124,10 @@ pub(super) fn length(start: i64, from: Moment, until: Moment, layout: &Layout) -
         (_, -86_399..=-82_800) => by_clock + 86_400,
         (_, -3_599..=-1) if matches!(until, Moment::Local(end) if layout.clock.is_twice(end)) => {
             by_clock + 3_600
+        }
+        // A session from 22:00 to 06:00 has only the date of its start.
+        (_, -86_399..=-1) if matches!(layout.when, TimeColumns::Between(start, end) if start.date == end.date) => {
+            by_clock + 86_400
         }
         _ => layout.step,
     })

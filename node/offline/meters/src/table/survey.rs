@@ -8,6 +8,7 @@ use crate::base::error::Error;
 use crate::base::number::{DecimalMark, is_filled};
 use crate::input::csv::Row;
 use crate::layout::{Sample, is_stamp};
+use crate::output::outline::Outline;
 
 /// Consecutive rows at the start, which show the step and the trend. A wide table has fewer.
 const HEAD_ROWS: usize = 1_000;
@@ -119,4 +120,31 @@ pub(super) fn survey(rows: &mut Lookahead<'_>, heading: &Row, stamp: usize) -> R
     })?;
     sample.rows.extend((!last.is_empty()).then_some(last));
     Ok(sample)
+}
+
+/// Adds up the outlined columns of the same table, which begins at column `first`.
+pub(super) fn add_up(
+    rows: &mut Lookahead<'_>,
+    heading: &Row,
+    (stamp, first): (usize, usize),
+    outlines: &mut [Outline],
+) -> Result<(), Error> {
+    let is_complete = rows.scan(|row| {
+        if row.sheet.is_some() {
+            return false;
+        }
+        // A date may be written only where it changes.
+        let has_time = match row.cells.get(stamp).filter(|cell| is_filled(cell)) {
+            Some(cell) => is_stamp(cell),
+            None => row.cells.iter().any(|cell| is_stamp(cell) && cell.contains(':')),
+        };
+        for Outline { total, .. } in outlines.iter_mut().filter(|_| has_time) {
+            total.add(row.cells.get(first + total.column).map_or("", String::as_str));
+        }
+        has_time || row.cells == heading.cells || !is_heading(row, stamp)
+    })?;
+    outlines
+        .iter_mut()
+        .for_each(|one| one.total.is_partial = !is_complete);
+    Ok(())
 }

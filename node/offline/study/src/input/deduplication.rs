@@ -1,10 +1,13 @@
-//! Merges each meter's values across files: duplicates count once, and conflicting values are an error.
+//! Merges each meter's values across files: duplicates count once, and differing values are ranked as `community import` does.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::sync::Arc;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
 
+use meters::overlap::precedence::{self, Standing};
 use meters::overlap::{Amount, Channel, Channels, Fate, Verdict, compare};
+use meters::{Flow, Report};
 
 /// No value of that quarter-hour.
 const MISSING: i32 = i32::MIN;
@@ -107,6 +110,71 @@ pub(crate) struct FileValues {
     pending: Vec<(usize, u64, i32)>,
     /// The first value above [`LARGEST`].
     pub(crate) too_large: Option<meters::Value>,
+    /// By channel and page: a bit for each estimated value.
+    estimated: BTreeMap<usize, BTreeMap<u64, u64>>,
+    pub(crate) origin: Origin,
+}
+
+/// What decides between a file's values and another's.
+#[derive(Default)]
+pub(crate) struct Origin {
+    path: PathBuf,
+    /// Its entry in `files`.
+    entry: usize,
+    /// The direction that its layout gives all values.
+    flow: Option<Flow>,
+    report: Report,
+}
+
+impl Origin {
+    pub(crate) fn new(path: &Path, flow: Option<Flow>, mut report: Report) -> Self {
+        // Only the dates of issue are needed.
+        report.summary = meters::Summary::default();
+        Self {
+            path: path.to_owned(),
+            entry: 0,
+            flow,
+            report,
+        }
+    }
+
+    /// Files of the same name in different folders may be of two meters.
+    fn is_namesake_of(&self, other: &Self) -> bool {
+        self.path.file_stem() == other.path.file_stem() && self.path.parent() != other.path.parent()
+    }
+}
+
+/// The indexes of the file that lost and of the one that won, and why.
+type Ruling = ([usize; 2], &'static str);
+
+/// How many values of one file gave way to another's. Clones share the counts.
+#[derive(Clone, Default)]
+pub(crate) struct Overruled(Arc<Mutex<BTreeMap<Ruling, u64>>>);
+
+impl Overruled {
+    fn add(&self, loser: &Held<'_>, winner: &Held<'_>) {
+        let why = winner
+            .standing
+            .outranks(loser.standing)
+            .unwrap_or(", because it comes later in `files`");
+        let mut counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        *counts
+            .entry(([loser.source.file, winner.source.file], why))
+            .or_default() += 1;
+    }
+
+    pub(crate) fn lines(&self, names: &[String]) -> Vec<String> {
+        let line = |((files, why), count): (&Ruling, &u64)| {
+            let [loser, winner] = files.map(|file| &names[file]);
+            format!("{loser} and {winner} differ in {count} values: those of {winner} count{why}")
+        };
+        self.0
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .iter()
+            .map(line)
+            .collect()
+    }
 }
 
 impl FileValues {
@@ -117,6 +185,10 @@ impl FileValues {
                 .push(is_wanted(&value.meter).then(SeriesWriter::default));
         }
         if self.series[channel].is_some() {
+            if value.estimated {
+                let pages = self.estimated.entry(channel).or_default();
+                *pages.entry(value.epoch / PAGE as u64).or_default() |= 1 << (value.epoch % PAGE as u64);
+            }
             match i32::try_from(value.drawn)
                 .ok()
                 .filter(|_| value.drawn.abs() <= LARGEST)
@@ -143,27 +215,96 @@ impl FileValues {
 /// One channel of one file.
 struct Source {
     file: usize,
+    origin: Arc<Origin>,
     channel: Channel,
     series: Series,
+    estimated: BTreeMap<u64, u64>,
+    is_zero: bool,
+}
+
+impl Source {
+    /// A column of nothing but zeros is a direction that wasn't used, unless it corrects the same column of an earlier entry.
+    fn counts(&self, all: &[Self]) -> bool {
+        let has = |file: usize, label: &Arc<str>, is_zero: bool| {
+            all.iter()
+                .any(|one| (one.file, &one.channel.label, one.is_zero) == (file, label, is_zero))
+        };
+        let corrects = |earlier: &Self| {
+            // Some portals export a file for each direction, with zeros in the other's column.
+            let is_counterpart = || {
+                all.iter().any(|one| {
+                    one.file == self.file && !one.is_zero && has(earlier.file, &one.channel.label, true)
+                })
+            };
+            earlier.origin.entry < self.origin.entry
+                && (earlier.origin.flow, &earlier.channel.label) == (self.origin.flow, &self.channel.label)
+                && !is_counterpart()
+        };
+        !self.is_zero || all.iter().any(corrects)
+    }
+
+    fn at(&self, epoch: u64, drawn: i32) -> Held<'_> {
+        let Channel { meter, label, .. } = &self.channel;
+        let bits = self.estimated.get(&(epoch / PAGE as u64)).unwrap_or(&0);
+        let standing = Standing {
+            estimated: bits >> (epoch % PAGE as u64) & 1 == 1,
+            issued: self.origin.report.issued(meter, label, epoch).unwrap_or(0),
+        };
+        Held {
+            source: self,
+            drawn: drawn.into(),
+            standing,
+        }
+    }
+}
+
+/// A value while it is compared with other files'.
+#[derive(Clone, Copy)]
+struct Held<'a> {
+    source: &'a Source,
+    drawn: i64,
+    standing: Standing,
+}
+
+fn amounts<'a>(values: &[Held<'a>]) -> Vec<Amount<'a>> {
+    values
+        .iter()
+        .map(|one| Amount {
+            channel: &one.source.channel,
+            drawn: one.drawn,
+        })
+        .collect()
 }
 
 /// The channels of each meter, in the order of their files.
 #[derive(Default)]
 pub(crate) struct Deduplicator {
     meters: BTreeMap<Arc<str>, Vec<Source>>,
+    pub(crate) overruled: Overruled,
 }
 
 impl Deduplicator {
-    pub(crate) fn add_file(&mut self, mut file: FileValues, index: usize) {
+    pub(crate) fn add_file(&mut self, mut file: FileValues, index: usize, entry: usize) {
         file.store();
+        let origin = Arc::new(Origin { entry, ..file.origin });
         // Files begin at different moments and round from there, and portals round before they export.
-        for (channel, series) in file.channels.finish(true).into_iter().zip(file.series) {
-            if let Some(series) = series {
+        for (number, (channel, series)) in file
+            .channels
+            .finish(true)
+            .into_iter()
+            .zip(file.series)
+            .enumerate()
+        {
+            if let Some(series) = series.map(SeriesWriter::finish) {
+                let is_zero = series.values().all(|(_, value)| value == 0);
                 let sources = self.meters.entry(Arc::clone(&channel.meter)).or_default();
                 sources.push(Source {
                     file: index,
                     channel,
-                    series: series.finish(),
+                    series,
+                    origin: Arc::clone(&origin),
+                    estimated: file.estimated.remove(&number).unwrap_or_default(),
+                    is_zero,
                 });
             }
         }
@@ -190,16 +331,15 @@ impl Deduplicator {
             .filter_map(|meter| self.meters.remove_entry(meter));
         Self {
             meters: moved.collect(),
+            overruled: self.overruled.clone(),
         }
     }
 
     /// Passes each amount of a meter to `count` once, however many files have it, and frees the meter's values.
     pub(crate) fn drain(&mut self, meter: &str, mut count: impl FnMut(u64, i64)) -> Result<(), Conflict> {
-        let mut sources = self.meters.remove(meter).unwrap_or_default();
-        // A column of nothing but zeros is a direction that wasn't used, and contradicts nothing.
-        sources.retain(|source| source.series.values().any(|(_, value)| value != 0));
+        let sources = self.meters.remove(meter).unwrap_or_default();
         let mut pages: Vec<(u64, &Source, &Page)> = Vec::new();
-        for source in &sources {
+        for source in sources.iter().filter(|source| source.counts(&sources)) {
             pages.extend(
                 source
                     .series
@@ -211,7 +351,7 @@ impl Deduplicator {
         pages.sort_by_key(|(number, ..)| *number);
         for pages in pages.chunk_by(|one, other| one.0 == other.0) {
             if pages.iter().any(|(_, source, _)| source.file != pages[0].1.file) {
-                merge(meter, pages, &mut count)?;
+                merge(pages, &self.overruled, &mut count)?;
                 continue;
             }
             // The channels of one file add up.
@@ -225,78 +365,107 @@ impl Deduplicator {
 
 /// Passes each amount to `count` once. `pages` have the same number, and are in the order of their files.
 fn merge(
-    meter: &str,
     pages: &[(u64, &Source, &Page)],
+    overruled: &Overruled,
     count: &mut impl FnMut(u64, i64),
 ) -> Result<(), Conflict> {
-    let (mut known, mut files, mut new) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut known, mut all) = (Vec::new(), Vec::new());
     for (index, epoch) in (0..PAGE).zip(pages[0].0 * PAGE as u64..) {
-        known.clear();
-        files.clear();
-        for pages in pages.chunk_by(|one, other| one.1.file == other.1.file) {
-            let present = pages.iter().filter(|(.., page)| page[index] != MISSING);
-            new.clear();
-            new.extend(present.map(|(_, source, page)| Amount {
-                channel: &source.channel,
-                drawn: page[index].into(),
-            }));
-            if new.is_empty() {
-                continue;
+        all.clear();
+        let present = pages.iter().filter(|(.., page)| page[index] != MISSING);
+        all.extend(present.map(|(_, source, page)| source.at(epoch, page[index])));
+        for new in all.chunk_by(|one, other| one.source.file == other.source.file) {
+            let (replaced, added) = overlay(&mut known, new, overruled);
+            for loser in &replaced {
+                let winner = added.first().unwrap_or(&new[0]);
+                let (earlier, later) = (&loser.source.origin, &winner.source.origin);
+                // The names under one wildcard say nothing about which file is right. A later entry may.
+                let lost = amounts(std::slice::from_ref(loser))[0];
+                let is_decided = all
+                    .iter()
+                    .zip(amounts(&all))
+                    .any(|(one, amount)| one.source.origin.entry > earlier.entry && amount.overlaps(&lost));
+                let is_dated = loser.standing.issued != winner.standing.issued;
+                if earlier.is_namesake_of(later) && !is_dated
+                    || !is_decided && winner.standing.outranks(loser.standing).is_none()
+                {
+                    return Err(Conflict {
+                        meter: Arc::clone(&loser.source.channel.meter),
+                        epoch,
+                        files: [loser.source.file, winner.source.file],
+                        values: [&replaced, &added].map(|values| values.iter().map(|one| one.drawn).sum()),
+                    });
+                }
+                overruled.add(loser, winner);
             }
-            let file = pages[0].1.file;
-            join(&mut known, &new).map_err(|(index, values)| Conflict {
-                meter: meter.into(),
-                epoch,
-                files: [files[index], file],
-                values,
-            })?;
-            files.resize(known.len(), file);
         }
-        known.iter().for_each(|amount| count(epoch, amount.drawn));
+        known.drain(..).for_each(|one| count(epoch, one.drawn));
     }
     Ok(())
 }
 
-/// Appends a file's new amounts. On a conflict, returns the index of the known amount and both values.
-fn join<'a>(known: &mut Vec<Amount<'a>>, new: &[Amount<'a>]) -> Result<(), (usize, [i64; 2])> {
+/// Puts a file's values over the known ones that don't outrank them. Returns those that were replaced, and their corrections.
+fn overlay<'a>(
+    known: &mut Vec<Held<'a>>,
+    new: &[Held<'a>],
+    overruled: &Overruled,
+) -> (Vec<Held<'a>>, Vec<Held<'a>>) {
     if known.is_empty() {
         known.extend(new);
-        return Ok(());
+        return Default::default();
     }
     // Two files may use one label, such as "Wert", for the two directions.
-    let relevant = |amount: &Amount| {
-        !new.iter()
-            .any(|new| new.has_label_of(amount) && new.channel.is_reverse_of(amount.channel))
-    };
-    let indexes: Vec<usize> = (0..known.len())
-        .filter(|index| relevant(&known[*index]))
+    let is_reverse = |one: &Channel, other: &Channel| one.label == other.label && one.is_reverse_of(other);
+    let rivals: Vec<Held> = known
+        .extract_if(.., |one| {
+            !new.iter()
+                .any(|new| is_reverse(&new.source.channel, &one.source.channel))
+        })
         .collect();
-    let compared: Vec<Amount> = indexes.iter().map(|index| known[*index]).collect();
-    let comparison = compare(&compared, new);
-    let with = |wanted: Verdict| {
-        let amounts = new.iter().zip(&comparison.verdicts);
-        amounts
-            .filter(move |(_, verdict)| **verdict == wanted)
-            .map(|(amount, _)| *amount)
-    };
-    let corrections: Vec<Amount> = with(Verdict::Correction).collect();
-    if !corrections.is_empty() {
-        let is_corrected = |index: &usize| {
-            comparison.fates.contains(&(*index, Fate::Replaced))
-                || corrections
-                    .iter()
-                    .any(|amount| amount.has_label_of(&compared[*index]))
-        };
-        let corrected: Vec<usize> = (0..compared.len()).filter(is_corrected).collect();
-        let before = corrected.iter().map(|index| compared[*index].drawn).sum();
-        let after = corrections.iter().map(|amount| amount.drawn).sum();
-        return Err((
-            corrected.first().map_or(0, |index| indexes[*index]),
-            [before, after],
-        ));
+    let (before, after) = (amounts(&rivals), amounts(new));
+    let yields = precedence::yielding(&before, &after, |place, own| {
+        rivals[place].standing.outranks(new[own].standing).is_some()
+    });
+    let mut taken = Vec::new();
+    for (own, one) in new.iter().enumerate() {
+        match before
+            .iter()
+            .position(|amount| yields[own] && after[own].overlaps(amount))
+        {
+            Some(winner) => overruled.add(one, &rivals[winner]),
+            None => taken.push(*one),
+        }
     }
-    known.extend(with(Verdict::New));
-    Ok(())
+    let after = amounts(&taken);
+    let comparison = compare(&before, &after);
+    let with = |wanted: Verdict| {
+        taken
+            .iter()
+            .zip(&comparison.verdicts)
+            .filter_map(move |(one, verdict)| (*verdict == wanted).then_some(*one))
+    };
+    let (mut replaced, corrections): (_, Vec<Held>) = (Vec::new(), with(Verdict::Correction).collect());
+    for (place, mut one) in rivals.into_iter().enumerate() {
+        if comparison.fates.contains(&(place, Fate::Replaced))
+            || corrections
+                .iter()
+                .any(|new| new.source.channel.label == one.source.channel.label)
+        {
+            replaced.push(one);
+            continue;
+        }
+        // A value that a later file confirms takes on that file's standing, if it is better.
+        let repeats = precedence::successors(&before, &after, &comparison, place)
+            .into_iter()
+            .map(|own| taken[own].standing);
+        let weakest = repeats.min_by_key(|repeat| (!repeat.estimated, repeat.issued));
+        one.standing = weakest
+            .filter(|repeat| repeat.outranks(one.standing).is_some())
+            .unwrap_or(one.standing);
+        known.push(one);
+    }
+    known.extend(with(Verdict::New).chain(corrections.iter().copied()));
+    (replaced, corrections)
 }
 
 #[cfg(test)]

@@ -26,12 +26,10 @@ pub(crate) fn notes(summary: &Report) -> Vec<String> {
 
 /// What the reader assumed about a file, a sentence each.
 pub(crate) fn assumptions<'a>(file: &str, all: impl Iterator<Item = &'a Assumption>) -> Vec<String> {
-    // Nearly every file leaves unsaid that it has no counter readings, and its numbers show that.
-    let all = all.filter(|one| options(&one.option) != "counter = true");
     all.map(|one| {
         format!(
             "{file}: assumed that {}; `layout` with {} changes that",
-            one.what,
+            one.with_stake(),
             options(&one.option)
         )
     })

@@ -75,7 +75,11 @@ impl MeterTable {
         let (mut files, mut readings) = (MeterValues::default(), Deduplicator::default());
         let mut covered = Coverage::default();
         for (index, (path, name)) in paths.iter().zip(&names).enumerate() {
-            readings.add_file(files.read_file((path, name), &layout, None, &mut covered)?, index);
+            readings.add_file(
+                files.read_file((path, name), &layout, None, &mut covered)?,
+                index,
+                0,
+            );
         }
         let period = covered.time();
         limits::check_span(&period, covered.meters().count(), &clock)?;
@@ -97,6 +101,7 @@ impl MeterTable {
             table.push(id, period.start, &rows);
         }
         files.missing = abbreviated(missing);
+        files.add_warnings(&readings.overruled.lines(&names));
         let warnings = files.warnings();
         let reading = MeterReading {
             table,

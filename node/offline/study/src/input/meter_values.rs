@@ -9,7 +9,7 @@ use meters::{Clock, Coverage};
 
 use crate::input::community::assignment::{Assignment, meters_of};
 use crate::input::community::{Community, Member};
-use crate::input::deduplication::{Conflict, Deduplicator, FileValues};
+use crate::input::deduplication::{Conflict, Deduplicator, FileValues, Origin};
 use crate::input::market_files::MarketFiles;
 use crate::input::schedule::Schedules;
 use crate::input::series::Series;
@@ -88,14 +88,15 @@ impl MeterValues {
         let clock = Clock::of(community.time_zone.as_deref());
         let wanted: BTreeSet<&str> = community.member.iter().flat_map(meters_of).collect();
         let mut values = Self::default();
-        let mut paths = Vec::new();
-        for files in &community.files {
+        let (mut paths, mut entries) = (Vec::new(), Vec::new());
+        for (entry, files) in community.files.iter().enumerate() {
             let layout = Arc::new(community.layout_of(files, folder)?);
             paths.extend(
                 expand_glob(folder, &files.path)?
                     .into_iter()
                     .map(|path| (path, Arc::clone(&layout))),
             );
+            entries.resize(paths.len(), entry);
         }
         (values.sources).add_meter_files(folder, paths.iter().map(|(path, _)| path));
         let names = names(paths.iter().map(|(path, _)| path.as_path()), folder);
@@ -107,7 +108,7 @@ impl MeterValues {
             file.map(|file| (file, covered, part))
         })?;
         for (index, (file, own, part)) in files.into_iter().enumerate() {
-            readings.add_file(file, index);
+            readings.add_file(file, index, entries[index]);
             covered.join(&own);
             values.notes.extend(part.notes);
             values.missing.extend(part.missing);
@@ -119,9 +120,11 @@ impl MeterValues {
             |member, meter| unknown_meter(member, meter, &ids, &wanted),
         )?;
         (values.first, values.end) = (assignment.epochs.start, assignment.epochs.end);
+        let overruled = readings.overruled.clone();
         values.columns =
             columns(&assignment, readings).map_err(|found| conflict_error(&found, &names, &clock))?;
         values.add_warnings(&assignment.warnings);
+        values.add_warnings(&overruled.lines(&names));
         let unassigned: Vec<&str> = ids
             .iter()
             .map(|id| &**id)
@@ -234,7 +237,7 @@ impl MeterValues {
         let mut take =
             |value: &meters::Value| file.add(value, |meter| wanted.is_none_or(|ids| ids.contains(meter)));
         let summary = layout
-            .read(&name_of(path), input, &mut take)
+            .read_or_draft(&name_of(path), input, || meters::Draft::reopen(path), &mut take)
 .map_err(|error| match error {
  meters::Error::NoTable if !layout.options.columns.is_empty() => meters::Error::Unreadable(
   "no table has times, energy and the `columns` of its `layout`; correct the layout, or remove it".to_owned()),
@@ -266,9 +269,9 @@ impl MeterValues {
         covered.join(&summary.covered);
         let mut lines = vec![format!("{name}: {summary}")];
         lines.extend(layout_syntax::notes(&summary));
-        // The members' meters are in the community's zone, so that needs a note but no warning.
-        let guesses = summary.assumed.iter().filter(|one| !one.is_usual_zone());
-        self.assumed.extend(layout_syntax::assumptions(name, guesses));
+
+        self.assumed
+            .extend(layout_syntax::assumptions(name, summary.guesses()));
         self.missing
             .extend(summary.incomplete().map(|gaps| format!("{name}: {gaps}")));
         if summary.began_anew > 0 {
@@ -278,6 +281,7 @@ impl MeterValues {
             ));
         }
         self.notes.push(lines.join("; "));
+        file.origin = Origin::new(path, layout.options.flow, summary);
         Ok(file)
     }
 
@@ -407,7 +411,7 @@ pub(super) fn conflict_error(found: &Conflict, names: &[String], clock: &Clock) 
             "The meter is named after the files. If they are for different meters, list each in `files` with layout = { meter = \"…\" }; \
                  otherwise leave the wrong one out"
         }
-        false => "Remove the incorrect file from `files`",
+        false => "Add the right file as the last entry of `files`, or remove the other",
     };
     let message = format!(
         "{one} and {other} differ: for meter {} at {}, one has {first} Wh, the other {second}. {remedy}",

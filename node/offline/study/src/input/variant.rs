@@ -143,9 +143,17 @@ fn expand(text: &str, check_change: fn(&Table) -> Result<(), CommunityError>) ->
 
 /// Refuses changes that would affect the meter values or the series, which are read only once, or the choice of results.
 fn same_meters(described: &Community, change: &Table) -> Result<(), CommunityError> {
-    if let Some(key) = ["files", "series", "results", "time_zone", "currency", "operation"]
-        .iter()
-        .find(|key| change.contains_key(**key))
+    if let Some(key) = [
+        "files",
+        "no_guess",
+        "series",
+        "results",
+        "time_zone",
+        "currency",
+        "operation",
+    ]
+    .iter()
+    .find(|key| change.contains_key(**key))
     {
         return Err(CommunityError::about(
             key,

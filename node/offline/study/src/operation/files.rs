@@ -70,6 +70,7 @@ impl Operation {
             .unwrap_or_default();
         layout.options.usual_zone = Some(self.time_zone.clone());
         layout.strict = true;
+        layout.no_guess |= self.community.terms.no_guess;
         Ok(layout)
     }
 }

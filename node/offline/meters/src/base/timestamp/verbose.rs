@@ -52,6 +52,9 @@ fn is_weekday(token: &str) -> bool {
 
 /// The same moment in digits: `Sun, Oct 25, 2026 2:15` becomes `2026-10-25 2:15`. `None` if there is nothing to change.
 pub(super) fn plain(text: &str) -> Option<String> {
+    if let Some(clock) = twelve_hour_clock(text) {
+        return plain(&clock).or(Some(clock));
+    }
     if let Some(range) = hour_range(text) {
         return Some(range);
     }
@@ -109,4 +112,36 @@ fn hour_range(text: &str) -> Option<String> {
     };
     let (start, end) = (hour(start)?, hour(end.trim_start())?);
     ((start + 1) % 24 == end % 24).then(|| format!("{date} {start}:00 - {}:00", start + 1))
+}
+
+/// `1 p.m.`, `1pm` and `1:00 p. m.` as `1:00 pm`, anywhere in a text. `None` if there is nothing to change.
+fn twelve_hour_clock(text: &str) -> Option<String> {
+    if text.len() > 100 || !text.contains(['m', 'M']) {
+        return None;
+    }
+    let (mut clock, mut rest, mut has_changed) = (String::new(), text, false);
+    while let Some(start) = rest.find(|c: char| c.is_ascii_digit()) {
+        let after = rest[start..].trim_start_matches(|c: char| c.is_ascii_digit() || c == ':' || c == '.');
+        let end = rest.len() - after.len();
+        clock.push_str(&rest[..end]);
+        let is_hour = matches!(rest[start..end].parse::<u8>(), Ok(1..=12));
+        rest = after;
+        if let Some((half, tail)) = half_of_day(after.trim_start()) {
+            has_changed |= is_hour || after.trim_start().len() - tail.len() > 2;
+            clock.extend([if is_hour { ":00 " } else { " " }, half]);
+            rest = tail;
+        }
+    }
+    has_changed.then(|| clock + rest)
+}
+
+/// The `am` or `pm` that a text begins with in any spelling, and the rest.
+fn half_of_day(text: &str) -> Option<(&'static str, &str)> {
+    let rest = text.strip_prefix(['a', 'A', 'p', 'P'])?;
+    let rest = rest
+        .strip_prefix('.')
+        .map_or(rest, str::trim_start)
+        .strip_prefix(['m', 'M'])?;
+    let half = if text.starts_with(['a', 'A']) { "am" } else { "pm" };
+    (!rest.starts_with(char::is_alphanumeric)).then(|| (half, rest.trim_start_matches('.')))
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use crate::base::decision::Reason;
 use crate::base::energy::EPOCH_SECONDS;
 use crate::base::error::Error;
 use crate::base::limits;
@@ -151,7 +152,7 @@ impl<'a> Merge<'a> {
             report.called = None;
         }
         if self.repeated > 0 {
-            report.skip("values that are in two files", "counted once");
+            report.skip(Reason::Proved, "values that are in two files", "counted once");
         }
         self.check()?;
         self.check_copies()

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::io::Read;
 use std::path::Path;
 
+use crate::base::decision::Reason;
 use crate::base::error::Error;
 use crate::base::limits;
 use crate::file::detect::{self, File};
@@ -93,13 +94,13 @@ impl Reader<'_, '_> {
                 .unwrap_or_default()
                 .to_ascii_lowercase();
             if DOCUMENTS.iter().any(|known| extension == *known) {
-                self.channels.report.skip(path, "not a meter file");
+                self.channels.report.skip(Reason::Known, path, "not a meter file");
                 continue;
             }
             if let Some(feed) = self.feeds.get(&without_format(path)).filter(|_| is_page(path)) {
                 self.channels
                     .report
-                    .skip(path, format!("a printable copy of {feed}"));
+                    .skip(Reason::Known, path, format!("a printable copy of {feed}"));
                 continue;
             }
             if paths.len() > 1 {
@@ -109,10 +110,12 @@ impl Reader<'_, '_> {
             let mut input = archive.by_index(*index).map_err(damaged)?;
             match self.file(&mut input, path, &name, level) {
                 Err(Error::OnlyDays(_)) if paths.len() > 1 => {
-                    self.channels.report.skip(path, "only daily values")
+                    self.channels
+                        .report
+                        .skip(Reason::Known, path, "only daily values")
                 }
                 Err(Error::NoTable | Error::NoFeed) if paths.len() > 1 && is_note(path) => {
-                    self.channels.report.skip(path, "not a meter file");
+                    self.channels.report.skip(Reason::Known, path, "not a meter file");
                 }
                 result => result.map_err(|error| error.in_file(path))?,
             }
@@ -142,7 +145,9 @@ impl Reader<'_, '_> {
                 self.channels.boundary()?;
                 self.channels.begin_file(path);
                 if !format.read(&mut input, name, &mut self.channels)? {
-                    self.channels.report.skip(path, "a feed without readings");
+                    self.channels
+                        .report
+                        .skip(Reason::Known, path, "a feed without readings");
                     return Ok(());
                 }
                 self.feeds.insert(without_format(path), path.to_owned());

@@ -1,9 +1,11 @@
 //! Converts counter readings to energy per interval.
 
 use super::{Channel, Channels, Direction, Reading};
+use crate::base::decision::{Assumption, Key, Reason};
 use crate::base::energy::{Energy, Flow};
 use crate::base::error::Error;
 use crate::base::timestamp::IntervalLabel;
+use crate::output::advances::{Advance, Advances};
 
 /// With this many readings, numbers that often fall are certainly not a counter's.
 const ENOUGH: usize = 8;
@@ -62,16 +64,19 @@ fn of_counter(
     match out.options.counter {
         Some(false) if has_intervals => return Ok(readings),
         None if has_intervals && is_doubtful && is_redundant => {
-            out.report.skip(name, "counter readings beside interval values");
+            out.report
+                .skip(Reason::Known, name, "counter readings beside interval values");
             return Ok(Vec::new());
         }
         None if has_intervals && is_doubtful && readings.len() >= ENOUGH && falls > 1 => {
             let what = format!("{name} holds amounts, as its values often fall");
-            out.report.assume(what, "--counter");
+            out.report
+                .decide(Assumption::inferred(Key::Counter, what, "--counter"));
             return Ok(readings);
         }
         None if has_intervals && is_doubtful => {
             return Err(Error::ask(
+                Key::Counter,
                 format!("{name} is declared a counter, but could hold the energy of each interval"),
                 format!("--counter, or {AS_AMOUNTS}"),
             ));
@@ -82,10 +87,11 @@ fn of_counter(
     let amounts = differences(channel, &readings, at_start, out);
     if amounts.is_empty() {
         out.report
-            .skip(name, "a counter needs two readings to give energy");
+            .skip(Reason::Known, name, "a counter needs two readings to give energy");
     } else if has_intervals && out.options.stamp.is_none() {
         let what = format!("{name} was read at the end of each interval");
-        out.report.assume(what, "--stamp start");
+        out.report
+            .decide(Assumption::inferred(Key::Stamp, what, "--stamp start").because(Reason::Known));
     }
     Ok(amounts)
 }
@@ -101,8 +107,9 @@ fn differences(
     let mut steps: Vec<i64> = steps.filter(|step| *step > 0).collect();
     steps.sort_unstable();
     let usual = steps.get(steps.len().saturating_sub(1) / 2).copied().unwrap_or(0);
-    let mut amounts = Vec::new();
+    let (mut counter, mut advances) = (Advances::default(), Vec::new());
     let mut before = &readings[0];
+    counter.push(time(before), before.amount, before, out.report);
     for reading in &readings[1..] {
         let (start, end) = (time(before), time(reading));
         if end <= start {
@@ -111,18 +118,27 @@ fn differences(
             }
             continue;
         }
-        if reading.amount < before.amount && channel.direction != Direction::Net {
-            out.into.count_restart();
-        } else {
-            amounts.push(Reading {
-                start,
-                end,
-                amount: Energy(reading.amount.0 - before.amount.0),
-                estimated: reading.estimated || before.estimated || end - start > usual * 3 / 2,
-                ..*reading
-            });
+        match channel.direction {
+            // A net counter falls whenever energy is fed in.
+            Direction::Net => advances.push(Advance {
+                span: (start, end),
+                energy: Energy(reading.amount.0 - before.amount.0),
+                tags: [before, reading],
+            }),
+            _ => counter.push(end, reading.amount, reading, out.report),
         }
         before = reading;
     }
-    amounts
+    advances.extend(counter.finish(out.report));
+    let amount = |advance: Advance<&Reading>| {
+        let ((start, end), [before, reading]) = (advance.span, advance.tags);
+        Reading {
+            start,
+            end,
+            amount: advance.energy,
+            estimated: reading.estimated || before.estimated || end - start > usual * 3 / 2,
+            ..*reading
+        }
+    };
+    advances.into_iter().map(amount).collect()
 }

@@ -5,6 +5,7 @@ mod overlap;
 
 use std::collections::BTreeMap;
 
+use crate::base::decision::{Point, Reason};
 use crate::base::energy::{Energy, Flow, Unit};
 use crate::base::error::{Error, Problem};
 use crate::base::limits;
@@ -172,6 +173,7 @@ impl<'a> Channels<'a> {
             (None, None, Some(flow)) => Ok(separate(flow.into())),
             (None, None, None) => {
                 return Err(Error::ask(
+                    Point::Registers(vec![name.to_owned()]),
                     format!("the register {name:?} of {meter} could be drawn or fed in"),
                     format!(
                         "--flow drawn or --flow fed-in, or --layout FILE with registers = {{ {} = \"drawn\" }} (or \"fed-in\", \"ignore\")",
@@ -189,7 +191,12 @@ impl<'a> Channels<'a> {
                 ..channel
             }),
             Err(reason) => {
-                self.report.skip(name, reason);
+                let is_stated = self.options.registers.contains_key(name);
+                self.report.skip(
+                    if is_stated { Reason::Stated } else { Reason::Known },
+                    name,
+                    reason,
+                );
                 None
             }
         })
@@ -326,12 +333,14 @@ impl<'a> Channels<'a> {
             }
         }
         let series = self.into.series(meter, label);
+        let before = self.into.gross(series);
         for one in readings {
             let span = (one.start, one.end);
             if let Err(twice) = self.into.add(series, span, one.amount, one.estimated, one.line) {
                 self.reject(&one, &twice.problem(one.line).reason);
             }
         }
+        *self.report.energy_of.entry(label.to_owned()).or_default() += self.into.gross(series) - before;
     }
 }
 

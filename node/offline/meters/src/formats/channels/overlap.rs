@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Channel, Channels, Direction, HOUR, Reading};
+use crate::base::decision::Reason;
 
 /// A day has 23 hours when clocks are put forward.
 const SHORTEST_DAY: i64 = 23 * HOUR;
@@ -120,8 +121,11 @@ pub(super) fn once_each(
         });
         if let Some(rival) = counted_in {
             let part = if readings.is_empty() { "" } else { "part of " };
-            out.report
-                .skip(format!("{part}{}", channel.name), format!("counted in {rival}"));
+            out.report.skip(
+                Reason::Known,
+                format!("{part}{}", channel.name),
+                format!("counted in {rival}"),
+            );
         }
         if !readings.is_empty() {
             taken.push(Taken {
@@ -187,7 +191,8 @@ fn remove_repeats(channel: &Channel, readings: &mut Vec<Reading>, out: &mut Chan
         (has_sums, "sums", "counted in shorter intervals"),
     ] {
         if is_found {
-            out.report.skip(format!("{what} of {}", channel.name), reason);
+            out.report
+                .skip(Reason::Known, format!("{what} of {}", channel.name), reason);
         }
     }
 }

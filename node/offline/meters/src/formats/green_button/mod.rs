@@ -6,6 +6,7 @@ mod wall_clock;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 
+use crate::base::decision::{Assumption, Key, Reason};
 use crate::base::energy::Unit;
 use crate::base::error::Error;
 use crate::formats::channels::{Channel, Channels, Direction, Raw};
@@ -59,15 +60,15 @@ pub(crate) fn read(input: &mut dyn Read, file: &str, out: &mut Channels<'_>) -> 
         let has = |direction| energies.contains(&(one.point, direction));
         let name = name(one.kind, one.unit);
         if one.unit.is_power() && (has(direction(one.kind)) || has(Direction::Net)) {
-            out.report.skip(name, "power beside energy");
+            out.report.skip(Reason::Known, name, "power beside energy");
         } else if one.kind.flow == TOTAL
             && [Direction::Drawn, Direction::FedIn, Direction::Net]
                 .into_iter()
                 .any(has)
         {
-            out.report.skip(name, "the sum of both directions");
+            out.report.skip(Reason::Known, name, "the sum of both directions");
         } else if out.options.registers.get(&name) == Some(&RegisterKind::Ignore) {
-            out.report.skip(name, "the layout ignores it");
+            out.report.skip(Reason::Known, name, "the layout ignores it");
         } else {
             let next = meters.len() + 1;
             let meter = match *meters.entry(one.point).or_insert(next) {
@@ -95,7 +96,7 @@ fn series<'a>(
         ),
     };
     if service.is_some_and(|service| service != 0) {
-        out.report.skip(what(), "not electricity");
+        out.report.skip(Reason::Known, what(), "not electricity");
         return Ok(None);
     }
     let kind = links.reading_type(entry).ok_or_else(|| {
@@ -128,7 +129,8 @@ fn series<'a>(
             }));
         }
     };
-    out.report.skip(format!("{} with {code}", what()), reason);
+    out.report
+        .skip(Reason::Known, format!("{} with {code}", what()), reason);
     Ok(None)
 }
 
@@ -138,11 +140,15 @@ fn unit(kind: ReadingType, is_electric: bool, out: &mut Channels<'_>) -> Result<
         (WATTS, _) => Ok(Unit::W),
         (_, Some(unit)) => Ok(unit),
         _ if is_electric || kind.commodity != 0 => {
-            out.report
-                .assume("readings without a unit are in Wh", "--unit kWh");
+            out.report.decide(Assumption::inferred(
+                Key::Unit,
+                "readings without a unit are in Wh",
+                "--unit kWh",
+            ));
             Ok(Unit::Wh)
         }
         _ => Err(Error::ask(
+            Key::Unit,
             "the feed gives no unit and does not state that its readings are electricity",
             "--unit Wh or --unit kWh if they are",
         )),
@@ -182,9 +188,11 @@ fn add(series: &Series<'_>, meter: String, name: String, out: &mut Channels<'_>)
     if matches!(kind.flow, 0 | TOTAL) {
         match out.options.flow {
             Some(flow) => direction = flow.into(),
-            None => out
-                .report
-                .assume("readings without a direction were drawn", "--flow fed-in"),
+            None => out.report.decide(Assumption::inferred(
+                Key::Flow,
+                "readings without a direction were drawn",
+                "--flow fed-in",
+            )),
         }
     }
     let label = if direction == Direction::FedIn {
@@ -227,7 +235,8 @@ fn add_block(
         let fault = match (reading.invalid, number, start.zip(next)) {
             (Some(field), ..) => format!("its {field} is not a number"),
             (_, None, _) => {
-                out.report.skip(format!("values of {name}"), "empty");
+                out.report
+                    .skip(Reason::Known, format!("values of {name}"), "empty");
                 continue;
             }
             (_, _, None) => "it has no start or no duration".to_owned(),

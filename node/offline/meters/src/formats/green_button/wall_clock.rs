@@ -7,6 +7,7 @@ use jiff::civil::DateTime;
 use jiff::tz::Offset;
 
 use super::feed::Feed;
+use crate::base::decision::{Assumption, Key};
 use crate::base::error::Error;
 use crate::base::timestamp::LocalTime;
 use crate::base::zone;
@@ -34,12 +35,16 @@ pub(super) fn correct(feed: &mut Feed, out: &mut Channels<'_>) -> Result<(), Err
     let Some(name) = options.time_zone.clone().or_else(|| options.usual_zone.clone()) else {
         let question =
             "the feed has North American summer time but no offset from UTC, so its times may be local";
-        return Err(Error::ask(question, FLAG));
+        return Err(Error::ask(Key::Zone, question, FLAG));
     };
-    let zone = zone::named(&name).ok_or_else(|| Error::ask(format!("unknown time zone {name:?}"), FLAG))?;
+    let zone = zone::named(&name)
+        .ok_or_else(|| Error::ask(Key::Zone, format!("unknown time zone {name:?}"), FLAG))?;
     if options.time_zone.is_none() {
-        out.report
-            .assume(format!("the feed's times are those of {name}"), "--time-zone UTC");
+        out.report.decide(Assumption::inferred(
+            Key::Zone,
+            format!("the feed's times are those of {name}"),
+            "--time-zone UTC",
+        ));
     }
     out.report.zone = name;
     let clock = LocalTime::new(zone);

@@ -7,6 +7,7 @@ use std::io::BufRead;
 
 use jiff::tz::TimeZone;
 
+use crate::base::decision::Reason;
 use crate::base::energy::Unit;
 use crate::base::error::Error;
 use crate::base::timestamp::LocalTime;
@@ -140,7 +141,7 @@ impl Reader<'_, '_> {
             }
             ("UNT", declared) => {
                 if let Some((what, reason)) = message.skipped.take() {
-                    self.out.report.skip(what, reason);
+                    self.out.report.skip(Reason::Known, what, reason);
                 }
                 let count = segment.number + 1 - message.first_segment;
                 if message.has_positions && declared.parse().is_ok_and(|declared: u64| declared > count) {

@@ -3,6 +3,7 @@
 use jiff::tz::TimeZone;
 
 use super::{Item, Quantity, Reader, Target, time};
+use crate::base::decision::{Assumption, Key, Reason};
 use crate::base::energy::Unit;
 use crate::base::error::Error;
 use crate::base::number::Decimal;
@@ -34,7 +35,7 @@ impl Reader<'_, '_> {
         if let Some(reason) = gap {
             self.out
                 .report
-                .skip(format!("values of {}", item.register), reason);
+                .skip(Reason::Known, format!("values of {}", item.register), reason);
             return Ok(());
         }
         // Both decimal marks are in use whatever UNA declares, and numbers have no thousands separators.
@@ -64,21 +65,23 @@ impl Reader<'_, '_> {
     fn target(&mut self, item: &Item, code: &str, line: u64) -> Result<Option<Target>, Error> {
         let location = &self.message.location;
         if let Some(other) = &location.other {
-            self.out.report.skip(other, "not a metering point");
+            self.out.report.skip(Reason::Known, other, "not a metering point");
             return Ok(None);
         }
         let code = if code.is_empty() { &item.unit } else { code }.to_ascii_uppercase();
         let register = &item.register;
         if OTHER_UNITS.contains(&code.as_str()) {
-            self.out
-                .report
-                .skip(format!("{register} in {code}"), "not active energy");
+            self.out.report.skip(
+                Reason::Known,
+                format!("{register} in {code}"),
+                "not active energy",
+            );
             return Ok(None);
         }
         if matches!(register.as_str(), "AUA" | "FPA") && !self.out.options.registers.contains_key(register) {
             self.out
                 .report
-                .skip(register, "energy lost or shifted by redispatch");
+                .skip(Reason::Known, register, "energy lost or shifted by redispatch");
             return Ok(None);
         }
         let meter = location.meter.clone();
@@ -90,7 +93,9 @@ impl Reader<'_, '_> {
             "" if ObisFields::of(register).is_some_and(|fields| fields.is_power()) => {
                 self.out.options.unit.unwrap_or_else(|| {
                     let what = format!("{register} is mean power in kW");
-                    self.out.report.assume(what, "--unit kWh");
+                    self.out
+                        .report
+                        .decide(Assumption::inferred(Key::Unit, what, "--unit kWh"));
                     Unit::KW
                 })
             }
@@ -180,13 +185,16 @@ impl Reader<'_, '_> {
             (Some(declared), _) => declared.clone(),
             (None, Some(name)) => {
                 self.out.report.zone.clone_from(name);
-                TimeZone::get(name).map_err(|_| Error::ask(format!("unknown time zone {name:?}"), FLAG))?
+                TimeZone::get(name)
+                    .map_err(|_| Error::ask(Key::Zone, format!("unknown time zone {name:?}"), FLAG))?
             }
             (None, None) => {
                 "UTC".clone_into(&mut self.out.report.zone);
-                self.out
-                    .report
-                    .assume("times without an offset are UTC", "--time-zone");
+                self.out.report.decide(Assumption::inferred(
+                    Key::Zone,
+                    "times without an offset are UTC",
+                    "--time-zone",
+                ));
                 TimeZone::UTC
             }
         };

@@ -2,4 +2,5 @@
 
 pub(super) mod fill_down;
 pub(super) mod row_keys;
+mod row_sums;
 pub(super) mod row_types;

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::base::decision::Point;
 use crate::base::error::Error;
 use crate::layout::candidate::Candidate;
 use crate::layout::registers::{Registers, RowMeaning, RowType};
@@ -123,6 +124,7 @@ fn question(table: &Candidate<'_>, column: usize, texts: &BTreeSet<&str>) -> Err
     let columns = format!("columns = {{ {} = \"meter\" }}", quoted(&table.names[column]));
     if !table.is_series {
         return Error::ask(
+            Point::Role(table.names[column].clone()),
             format!("{found}, which may be different meters"),
             format!(
                 "--layout FILE with {columns} # or \"register\" if they add up to one meter, or \"ignore\""
@@ -137,6 +139,7 @@ fn question(table: &Candidate<'_>, column: usize, texts: &BTreeSet<&str>) -> Err
     };
     let ignored: Vec<String> = texts.iter().map(|text| format!("{text} = \"ignore\"")).collect();
     Error::ask(
+        Point::Other,
         format!("{found}, but a series has one value at a time"),
         format!(
             "--layout FILE with {columns}registers = {{ {} }} # remove the one that you want to read",

@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::row_sums;
+use crate::base::decision::{Assumption, Point};
 use crate::base::energy::{Flow, Unit};
 use crate::base::error::Error;
 use crate::heading::Heading;
-use crate::heading::exclusions::{BATTERY, is_volume};
+use crate::heading::exclusions::{Exclusion, is_volume};
 use crate::heading::rank::Measure;
 use crate::layout::Notes;
 use crate::layout::candidate::Candidate;
@@ -13,8 +15,6 @@ use crate::layout::descriptors::Descriptors;
 use crate::layout::registers::{Registers, RowMeaning, RowType};
 use crate::layout::series::Series;
 use crate::layout::suggest::{self, flow_name, quoted};
-
-const UNCLEAR_FLOW: &str = "could be drawn or fed in";
 
 /// Australian retailers name registers by their NEM12 suffix: `E1` is drawn, `B1` and `10309#B1` are fed in.
 fn flow_of_suffix(register: &str) -> Option<Flow> {
@@ -72,14 +72,25 @@ pub(in crate::layout) fn registers(
             "--layout FILE with registers = {{ {} = \"{other}\" }}",
             quoted(text)
         );
-        notes.assume(
+        notes.decide(Assumption::inferred(
+            Point::Registers(vec![text.to_owned()]),
             format!("{text} is {}", flow_name(flow).replace('-', " ")),
             &option,
-        );
+        ));
     }
     ask_about_remainders(table, descriptors, series, &types)?;
     ask_about_totals(table, descriptors, &registers, &types)?;
-    note_sums(&registers, &types, &power_types(table, descriptors), notes);
+    let curves = |rows: &[&RowType]| row_sums::curves(table, descriptors, series[0].column, rows);
+    let powers = power_types(table, descriptors);
+    if !table.is_series {
+        row_sums::review(
+            table.line,
+            (&registers, heading_flow),
+            (&types, &powers),
+            &curves,
+            notes,
+        )?;
+    }
     let has_directions = has_directions(table, descriptors);
     let needs_flow = series.iter().any(|one| one.flow.is_none());
     let takes_nothing = types
@@ -92,9 +103,9 @@ pub(in crate::layout) fn registers(
         {
             let is_unclear = !row.register.is_empty()
                 || has_directions && !row.kinds.iter().any(|kind| Heading::read(kind).is_electricity());
-            is_unclear.then(|| (row.name(), UNCLEAR_FLOW))
+            is_unclear.then(|| (row.name(), "could be drawn or fed in"))
         }
-        Ok(RowMeaning::Nothing { what, reason }) if reason == BATTERY && takes_nothing => {
+        Ok(RowMeaning::Nothing { what, reason }) if reason == Exclusion::Battery && takes_nothing => {
             Some((what, "is a battery's energy, and the table has nothing else"))
         }
         _ => registers
@@ -122,7 +133,7 @@ pub(in crate::layout) fn registers(
             }
             Ok(RowMeaning::Nothing { what, reason }) => (
                 what,
-                Some("ignore").filter(|_| reason != BATTERY || !takes_nothing),
+                Some("ignore").filter(|_| reason != Exclusion::Battery || !takes_nothing),
             ),
         };
         // Another meter's rows of the same name may differ.
@@ -135,16 +146,9 @@ pub(in crate::layout) fn registers(
         .or(descriptors.kinds.first().copied())
         .unwrap_or_default();
     Err(Error::ask(
+        Point::Registers(each.into_keys().collect()),
         format!("line {}: {text:?} in {} {why}", table.line, table.name(column)),
-        if why == UNCLEAR_FLOW
-            && !types
-                .iter()
-                .any(|row| flow_of_suffix(&row.register) == Some(Flow::FedIn))
-        {
-            format!("--flow drawn if all was drawn, or {layout}")
-        } else {
-            layout
-        },
+        layout,
     ))
 }
 
@@ -176,6 +180,7 @@ fn ask_about_remainders(
         let mut numbers = table.sample.rows.iter().zip(table.numbers(series[0].column));
         if numbers.any(|(row, number)| number > Some(0.0) && RowType::of(descriptors, row) == **share) {
             return Err(Error::ask(
+                Point::Registers(vec![rest.register.clone(), share.register.clone()]),
                 format!(
                     "line {}: {:?} is only the part that the community did not cover",
                     table.line, rest.register
@@ -243,6 +248,7 @@ fn ask_about_totals(
         return Ok(());
     };
     Err(Error::ask(
+        Point::Registers(types.iter().map(|row| row.meter.clone()).collect()),
         format!(
             "line {}: {:?} in {} may be the sum of the other rows",
             table.line,
@@ -270,44 +276,6 @@ fn power_types(table: &Candidate<'_>, descriptors: &Descriptors) -> BTreeSet<Row
     }
     power.retain(|row| !other.contains(row));
     power
-}
-
-/// States that two registers of a meter add up, where they have the same direction and are no tariffs.
-fn note_sums(
-    registers: &Registers,
-    types: &BTreeSet<RowType>,
-    powers: &BTreeSet<RowType>,
-    notes: &mut Notes,
-) {
-    let mut first = BTreeMap::new();
-    for row in types.iter().filter(|row| !row.register.is_empty()) {
-        let Ok(RowMeaning::Energy {
-            flow: Some(flow),
-            is_stated: false,
-            rank,
-            unit,
-            ..
-        }) = registers.counts(row)
-        else {
-            continue;
-        };
-        if !Heading::read(&row.register).is_part() {
-            let key = (
-                &row.meter,
-                flow == Flow::Drawn,
-                rank,
-                unit.is_some_and(Unit::is_power) || powers.contains(row),
-            );
-            let other = *first.entry(key).or_insert(&row.register);
-            if *other != row.register {
-                let option = format!(
-                    "--layout FILE with registers = {{ {} = \"ignore\" }}",
-                    quoted(&row.register)
-                );
-                notes.assume(format!("{other} and {} add up", row.register), &option);
-            }
-        }
-    }
 }
 
 /// The meters that count gas and give each value twice: as a volume, and as about ten times as many kilowatt-hours.

@@ -2,5 +2,6 @@
 
 pub(super) mod day_rows;
 pub(super) mod periods;
+pub(super) mod spacing;
 pub(super) mod stated_zone;
 pub(super) mod time_columns;

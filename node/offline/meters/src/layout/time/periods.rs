@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::base::decision::{Assumption, Key, Reason, Strict};
 use crate::base::error::Error;
 use crate::base::step::STEPS;
 use crate::base::timestamp::IntervalLabel;
@@ -45,12 +46,21 @@ pub(in crate::layout) fn label(
     let name = table.name(column);
     let Some(step) = step(table, column) else {
         let question = format!("line {}: {name} numbers intervals of unknown length", table.line);
-        return Err(Error::ask(question, "--step-minutes 15 or --step-minutes 30"));
+        return Err(Error::ask(
+            Key::Step,
+            question,
+            "--step-minutes 15 or --step-minutes 30",
+        ));
     };
     if table.options.step_minutes.is_none() {
-        notes.assume(
-            format!("{name} numbers each day's intervals of {} minutes", step / 60),
-            "--step-minutes",
+        notes.decide(
+            Assumption::inferred(
+                Key::Step,
+                format!("{name} numbers each day's intervals of {} minutes", step / 60),
+                "--step-minutes",
+            )
+            .because(Reason::Proved.only_if(highest(table, column) * step >= 86_400 - step))
+            .strict(Strict::Refuses),
         );
     }
     match (table.options.stamp, numbers(table, column).first()) {
@@ -58,6 +68,7 @@ pub(in crate::layout) fn label(
         (None, Some(0)) => Ok(IntervalLabel::Start),
         (None, Some(1)) => Ok(IntervalLabel::End),
         _ => Err(Error::ask(
+            Key::Stamp,
             format!("line {}: {name} could count from 0 or from 1", table.line),
             "--stamp start for 0, or --stamp end for 1",
         )),

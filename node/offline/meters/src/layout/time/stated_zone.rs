@@ -3,6 +3,7 @@
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
+use crate::base::decision::{Key, Reason};
 use crate::base::error::Error;
 use crate::base::timestamp::ParsedTime;
 use crate::base::zone::Stated;
@@ -59,9 +60,13 @@ pub(in crate::layout) fn find(
                 .or(preferred)
                 .filter(|other| offsets(other).is_none_or(|own| Some(own) == offsets(zone)));
             if let (None, Some(other)) = (same, &table.user.time_zone) {
-                notes.skip(
-                    format!("the time zone {other}"),
-                    format!("{} {text}", Skipped::OTHER_ZONE),
+                notes.skipped.push(
+                    Skipped::new(
+                        Reason::Known,
+                        format!("the time zone {other}"),
+                        format!("the file says {text}"),
+                    )
+                    .of_rows(),
                 );
             }
             return Ok(Some(same.unwrap_or(zone).to_owned()));
@@ -74,10 +79,13 @@ pub(in crate::layout) fn find(
         {
             return Ok(None);
         }
+        // The zone is one that a draft has made up.
+        (Stated::Offset(_), Some(_)) if table.given.is_drafting => return Ok(None),
         (Stated::Offset(_), Some(zone)) => format!("contradicts the time zone {zone}"),
         (Stated::Offset(_), None) => "could hold all year, or change in summer".to_owned(),
     };
     Err(Error::ask(
+        Key::Zone,
         format!("line {}: {text} {problem}", table.line),
         "--time-zone, as in --time-zone Etc/GMT-1 or --time-zone Europe/Vienna",
     ))

@@ -220,7 +220,10 @@ pub(in crate::layout) fn when(table: &Candidate<'_>) -> Option<TimeColumns> {
             ParsedTime::parse(cell, None).is_none_or(|w| w.seconds.is_none_or(|s| s % 3_600 == 0))
         })
     };
-    if table.headings[time].is_hour() && hours() {
+    // `13:00` may count the day's hours, but `1:00 PM` is a time on the clock.
+    let is_clock =
+        table.given.time_format.is_some() || table.cells(time).any(|cell| cell.contains(['m', 'M']));
+    if table.headings[time].is_hour() && hours() && !is_clock {
         return Some(TimeColumns::Hour {
             date,
             hour: time,

@@ -1,5 +1,7 @@
 //! Converts one register's readings to intervals and energy, across clock changes and counter restarts.
 
+mod count;
+mod hold;
 pub(crate) mod lane;
 mod pace;
 
@@ -11,8 +13,8 @@ use crate::base::energy::{Energy, Flow, Unit};
 use crate::base::error::Problem;
 use crate::base::number::Decimal;
 use crate::base::timestamp::{IntervalLabel, LocalTime, Moment};
+use crate::layout::Layout;
 use crate::layout::shape::{Daily, Trend};
-use crate::layout::{Layout, SHORTEST_DAY};
 use crate::output::report::Report;
 use crate::table::booking::{Amount, Booking};
 use crate::table::stamp::{Stamp, aligned, calendar_day, length, seconds_of};
@@ -37,7 +39,7 @@ pub(crate) struct RegisterSettings {
     /// Its number in the [`Booking`].
     pub(crate) source: usize,
     pub(crate) flow: Flow,
-    /// If it is fed in and has numbers of both signs: whether the positive ones are fed in.
+    /// If its signs give the direction: whether the positive ones are fed in.
     pub(crate) positive_is_fed_in: Option<bool>,
     pub(crate) is_counter: bool,
 }
@@ -47,7 +49,7 @@ impl RegisterSettings {
     #[inline]
     fn direct(&self, amount: Energy) -> Energy {
         match (self.flow, self.positive_is_fed_in) {
-            (Flow::FedIn, Some(true)) => Energy(-amount.0),
+            (_, Some(true)) => Energy(-amount.0),
             (Flow::FedIn, Some(false)) => amount,
             (flow, _) => flow.direct(amount),
         }
@@ -66,16 +68,15 @@ pub(crate) struct Register {
     pub(crate) meaning: RegisterSettings,
     waiting: Option<Reading>,
     pace: pace::Pace,
+    /// The time of the last row of a power that holds, and its value if it had one.
+    held: Option<(i64, Option<Reading>)>,
     /// The stamp of the reading before the waiting one.
     previous: Option<Stamp>,
     /// Times that its clock shows twice, and that have come an odd number of times.
     once: BTreeSet<DateTime>,
     /// The end of the last value, and how long it took.
     last: Option<(i64, i64)>,
-    /// A counter's last reading: when, and what.
-    counter: Option<(i64, Energy)>,
-    /// Readings of 0 since then, which may be errors or a restart.
-    zeros: Vec<(i64, Reading)>,
+    counter: Option<Box<count::Run>>,
     /// Zeros that end when the clocks go forward, by their end; `None` once another value has that end.
     fillers: BTreeMap<i64, Option<Amount>>,
     /// Seconds that its clock was ahead of UTC at the first value.
@@ -88,8 +89,7 @@ pub(crate) struct Register {
 /// Longest step of a meter that gives power: what is longer are rows that are missing.
 const LONGEST_STEP: i64 = 3_600;
 const DAY: i64 = 86_400;
-/// A counter that has shown 0 this often has restarted.
-const MOST_ZEROS: usize = 3_000;
+
 const NEVER: &str =
     "this local time does not exist in the time zone: is the file in another one, such as UTC?";
 const TOO_MUCH: &str = "more energy than any meter counts";
@@ -100,11 +100,12 @@ impl Register {
             meaning,
             waiting: None,
             pace: pace::Pace::default(),
+            held: None,
             previous: None,
             once: BTreeSet::new(),
             last: None,
             counter: None,
-            zeros: Vec::new(),
+
             fillers: BTreeMap::new(),
             offset: None,
             trend: Trend::default(),
@@ -117,6 +118,7 @@ impl Register {
         self.release(out);
         self.book_waiting(None, out);
         self.waiting = None;
+        self.end_run(out);
         // Steps shorter than a quarter-hour have given it a value already.
         let zeros = std::mem::take(&mut self.fillers).into_values().flatten();
         for zero in zeros.filter(|zero| zero.span.1 - zero.span.0 >= 900) {
@@ -131,10 +133,7 @@ impl Register {
         self.trend
             .add(if out.layout.descending { -number } else { number });
         let booked = match self.meaning.is_counter {
-            true if next.is_none() => self
-                .count(&reading, None, out)
-                .and_then(|()| self.accept_zeros(out)),
-            true => self.count(&reading, next, out),
+            true => self.count(&reading, out),
             false => self.book(&reading, next, out),
         };
         self.previous = Some(reading.stamp);
@@ -167,9 +166,8 @@ impl Register {
             Stamp::One(_, IntervalLabel::End) => (end - self.step(end, reading, next, out.layout), end),
             Stamp::Between(..) | Stamp::From(_) => (start, end),
         };
-        if let Some(amount) = self.amount(reading, span, out)? {
-            self.add(amount, out);
-        }
+        let amount = self.amount(reading, span, out)?;
+        self.add(amount, out);
         Ok(())
     }
 
@@ -234,9 +232,7 @@ impl Register {
                 (end - self.step(end, reading, next, layout), end)
             }
         };
-        let Some(amount) = self.amount(reading, span, out)? else {
-            return Ok(());
-        };
+        let amount = self.amount(reading, span, out)?;
         // 02:00 and 03:00 are the same moment in that night, and either may be the filler.
         if ends_at_change && is_zero {
             self.fillers.entry(span.1).or_insert(Some(amount));
@@ -248,22 +244,18 @@ impl Register {
         Ok(())
     }
 
-    /// The energy of a reading over a span; `None` if it is skipped.
+    /// The energy of a reading over a span.
     #[inline(always)]
     fn amount(
         &mut self,
         reading: &Reading,
         span: (i64, i64),
         out: &mut Output<'_, '_, '_>,
-    ) -> Result<Option<Amount>, &'static str> {
+    ) -> Result<Amount, &'static str> {
         if span.1 <= span.0 {
             return Err("it ends before it begins");
         }
-        if out.layout.step <= LONGEST_STEP && span.1 - span.0 >= SHORTEST_DAY {
-            out.report
-                .skip("rows of a day or longer", "sums among shorter intervals");
-            return Ok(None);
-        }
+
         let energy = reading
             .unit
             .energy(reading.number, span.1 - span.0)
@@ -275,16 +267,20 @@ impl Register {
             line: reading.line,
         };
         if span.1 - span.0 <= 600 {
-            self.check_short_gap(span, reading.line, out);
+            self.check_short_gap(span, reading, out);
         }
         self.last = Some((span.1, span.1 - span.0));
-        Ok(Some(amount))
+        Ok(amount)
     }
 
     #[inline(always)]
     fn add(&mut self, amount: Amount, out: &mut Output<'_, '_, '_>) {
         let (start, end) = amount.span;
-        let offset = *self.offset.get_or_insert_with(|| out.layout.clock.offset(start));
+        let offset = *self.offset.get_or_insert_with(|| {
+            out.layout
+                .bare_offset
+                .unwrap_or_else(|| out.layout.clock.offset(start))
+        });
         self.daily
             .add((start + offset, end + offset), amount.energy.lossy());
         let energy = self.meaning.direct(amount.energy);
@@ -377,100 +373,5 @@ impl Register {
             .or_else(|| self.last.map(|(_, step)| step))
             .or_else(until)
             .unwrap_or(layout.step)
-    }
-
-    /// Books what a counter has added since its last reading.
-    #[inline(never)]
-    fn count(
-        &mut self,
-        reading: &Reading,
-        next: Option<&Reading>,
-        out: &mut Output<'_, '_, '_>,
-    ) -> Result<(), &'static str> {
-        let layout = out.layout;
-        let at = match reading.stamp {
-            Stamp::One(moment, _) => self
-                .seconds(moment, &layout.clock, layout.descending)
-                .ok_or(NEVER)?,
-            Stamp::From(start) => start + layout.step,
-            Stamp::Between(from, until) => {
-                let start = self
-                    .seconds(from, &layout.clock, layout.descending)
-                    .ok_or(NEVER)?;
-                start + length(start, from, until, layout).ok_or(NEVER)?
-            }
-        };
-        let shown = |reading: &Reading| reading.unit.energy(reading.number, 0);
-        let now = shown(reading).ok_or(TOO_MUCH)?;
-        // Loggers write 0 when they cannot reach the meter, and the step back up would be all that it has ever counted.
-        if let Some((_, before)) = self.counter {
-            let continues = |after: Energy, low: Energy| {
-                let (earlier, later) = if layout.descending {
-                    (after, before)
-                } else {
-                    (before, after)
-                };
-                low < earlier && earlier <= later && later.0 - earlier.0 < earlier.0 / 10
-            };
-            if now == Energy(0) && before > now && self.zeros.len() < MOST_ZEROS {
-                self.zeros.push((at, *reading));
-                return Ok(());
-            }
-            let is_dip =
-                self.zeros.is_empty() && next.and_then(shown).is_some_and(|after| continues(after, now));
-            if is_dip || !self.zeros.is_empty() && continues(now, Energy(0)) {
-                out.report
-                    .skip("counter readings that drop and come back", "reading errors");
-                self.zeros.clear();
-            }
-            if is_dip {
-                return Ok(());
-            }
-        }
-        self.accept_zeros(out)?;
-        self.advance((at, now), reading, out)
-    }
-
-    /// The counter has really restarted at 0.
-    fn accept_zeros(&mut self, out: &mut Output<'_, '_, '_>) -> Result<(), &'static str> {
-        let zeros = std::mem::take(&mut self.zeros);
-        zeros
-            .iter()
-            .try_for_each(|(at, reading)| self.advance((*at, Energy(0)), reading, out))
-    }
-
-    fn advance(
-        &mut self,
-        now: (i64, Energy),
-        reading: &Reading,
-        out: &mut Output<'_, '_, '_>,
-    ) -> Result<(), &'static str> {
-        let layout = out.layout;
-        let Some(before) = self.counter.replace(now) else {
-            return Ok(());
-        };
-        let (first, second) = if layout.descending {
-            (now, before)
-        } else {
-            (before, now)
-        };
-        if first.0 == second.0 && first.1 != second.1 {
-            return Err("the counter has another reading for the same time in an earlier row");
-        } else if second.0 <= first.0 {
-            // A repeated row, or the start of another download.
-            return Ok(());
-        } else if second.1 < first.1 {
-            // Another meter, or one that began anew: what flowed meanwhile isn't known.
-            out.booking.into.count_restart();
-            return Ok(());
-        }
-        let amount = Amount {
-            span: (first.0, second.0),
-            energy: Energy(second.1.0 - first.1.0),
-            estimated: reading.estimated || second.0 - first.0 > layout.step,
-            line: reading.line,
-        };
-        self.add(amount, out);
-        Ok(())
     }
 }

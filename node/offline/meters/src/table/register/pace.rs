@@ -3,6 +3,7 @@
 use jiff::Timestamp;
 
 use super::{Output, Reading, Register};
+use crate::base::decision::{Assumption, Key, Point, Strict};
 use crate::base::error::Problem;
 use crate::base::timestamp::IntervalLabel;
 use crate::layout::STEPS;
@@ -45,7 +46,9 @@ impl Register {
                 .zip(next.usual_span);
             spans.is_some_and(|(last, next)| last.1 == next.0 || last.0 == next.1)
         };
-        if !out.layout.infers_steps || self.meaning.is_counter || self.pace.is_usual() && adjoins() {
+        if out.layout.holds == Some(true) && next.unit.is_power() {
+            self.hold(next.line, next.stamp, Some(*next), out);
+        } else if !out.layout.infers_steps || self.meaning.is_counter || self.pace.is_usual() && adjoins() {
             self.book_waiting(Some(next), out);
             self.waiting = Some(*next);
         } else {
@@ -101,9 +104,13 @@ impl Register {
             report_change(self.waiting.as_ref().unwrap_or(next), [step, distance], out);
         } else if self.pace.step.is_some() {
             let minutes = distance / 60;
-            out.report.assume(
-                format!("values last {minutes} minutes where the rows are regularly that far apart"),
-                "--step-minutes",
+            out.report.decide(
+                Assumption::inferred(
+                    Point::Other,
+                    format!("values last {minutes} minutes where the rows are regularly that far apart"),
+                    "--step-minutes",
+                )
+                .strict(Strict::Refuses),
             );
         }
         // The first distance of the run belongs to the waiting value if that lasts until the next row.
@@ -130,7 +137,13 @@ impl Register {
     }
 
     /// Reports missing rows between the last value and one of less than a quarter-hour, if they leave a quarter-hour incomplete.
-    pub(super) fn check_short_gap(&self, (start, end): (i64, i64), line: u64, out: &mut Output<'_, '_, '_>) {
+    pub(super) fn check_short_gap(
+        &self,
+        (start, end): (i64, i64),
+        reading: &Reading,
+        out: &mut Output<'_, '_, '_>,
+    ) {
+        let line = reading.line;
         let Some((last_end, length)) = self.last else {
             return;
         };
@@ -147,6 +160,16 @@ impl Register {
             out.report.problem_at(Some(gap), Problem { line, reason });
         } else {
             out.report.short_gaps.get_or_insert((line, 0)).1 += 1;
+            if out.layout.holds.is_none() && reading.unit.is_power() {
+                let energy = reading
+                    .unit
+                    .energy(reading.number, gap.1 - gap.0)
+                    .unwrap_or_default();
+                out.report.decide(
+                    Assumption::guess(Key::Hold, "no power flows where rows are missing")
+                        .risking(energy.rounded()),
+                );
+            }
         }
     }
 }
@@ -163,14 +186,10 @@ fn report_change(at: &Reading, mut steps: [i64; 2], out: &mut Output<'_, '_, '_>
     let place = time.map_or_else(|| format!("line {}", at.line), |time| time.to_string());
     let change = format!("the step changes from {from} to {to} minutes near {place}");
     let option = format!("--step-minutes {}", from.min(to));
-    if at.unit.is_power() && out.report.step_question.is_none() {
-        let question = format!(
-            "line {}: either {change}, or rows are missing. If it changes, split the file there, or read it by a layout \
-             from `gridseal import --save-layout`. If rows are missing",
-            at.line
-        );
-        out.report.step_question = Some((question, option.clone()));
+    let guess = Assumption::inferred(Point::Other, format!("{change}, with no rows missing"), option)
+        .strict(Strict::Refuses);
+    if at.unit.is_power() {
+        out.report.step_question.get_or_insert((at.line, guess.clone()));
     }
-    out.report
-        .assume(format!("{change}, with no rows missing"), option);
+    out.report.decide(guess);
 }

@@ -1,5 +1,6 @@
 //! Parses the numbers, units and quality flags of rows whose layout is known.
 
+mod direction;
 mod place;
 mod regular;
 mod run;
@@ -7,6 +8,7 @@ mod time;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::base::decision::{Assumption, Point, Reason};
 use crate::base::energy::Unit;
 use crate::base::error::{Error, Problem};
 use crate::base::number::{Decimal, DecimalMark, is_filled, is_number, is_present, split_unit};
@@ -129,6 +131,7 @@ impl RowReader {
             .find(|column| is_number(cell(&cells, **column)))
         {
             return Err(Error::ask(
+                Point::Columns(vec![cell(&self.cells.headings, *column).to_owned()]),
                 format!(
                     "line {line}: column {} {} has its first number here, and may be metered electricity",
                     column + 1,
@@ -185,14 +188,29 @@ impl RowReader {
             .filter(|cell| cell.contains(char::is_alphabetic))
             .any(is_statistic)
         {
-            return report.skip("rows of totals", "no time");
+            return report.skip(Reason::Known, "rows of totals", "no time");
         }
         if text.contains(|c: char| c.is_ascii_digit()) {
             let start: String = text.chars().take(60).collect();
             let reason = format!("{start:?} is not a valid time");
             self.doubtful.push(Problem { line, reason });
         }
-        report.skip(format!("line {line}"), "no time");
+        let energy = |series: &Series| {
+            let text = cell(cells, series.column);
+            let number = Decimal::parse(text, series.mark.unwrap_or_else(|| DecimalMark::in_cell(text)))?;
+            Some(series.unit?.energy(number, self.layout.step)?.rounded().abs())
+        };
+        if report.series_period.is_none() {
+            let mut guess = Assumption::guess(Point::Other, "rows without a time have no further energy");
+            guess.watt_hours = self
+                .layout
+                .series
+                .iter()
+                .filter_map(energy)
+                .reduce(i64::saturating_add);
+            report.decide(guess);
+        }
+        report.skip(Reason::Guessed, format!("line {line}"), "no time");
     }
 
     fn last_span(&self) -> Option<(i64, i64)> {
@@ -284,7 +302,8 @@ impl Cells {
                 if !std::mem::replace(&mut self.has_shared, true) {
                     let whole = cell(&self.headings, series.spare_for.unwrap_or_default());
                     let reason = format!("taken only where nothing is shared and {whole} has no value");
-                    out.report.skip(cell(&self.headings, series.column), reason);
+                    out.report
+                        .skip(Reason::Known, cell(&self.headings, series.column), reason);
                 }
             } else {
                 self.value(&row, (series.column, number), time, out)?;
@@ -309,6 +328,11 @@ impl Cells {
             _ => self.number_and_unit(row, column, series, out.report)?,
         };
         let Some((amount, unit)) = read else {
+            if layout.holds == Some(true)
+                && let Some(register) = self.places.power_register(row.kind, number)
+            {
+                register.hold(row.line, stamp, None, out);
+            }
             return Ok(());
         };
         let amount = match layout.peak {
@@ -359,7 +383,7 @@ impl Cells {
             let meaning = &layout.flags[&flags];
             if meaning.is_ungraded(flag) {
                 let what = format!("the flag {:?} in {}", flag.trim(), cell(&self.headings, flags));
-                report.skip(what, "no grade; its values count as estimated");
+                report.skip(Reason::Known, what, "no grade; its values count as estimated");
             }
             meaning.is_estimate(flag) == Some(true)
         };
@@ -437,7 +461,11 @@ impl Cells {
                 .map(Some)
                 .ok_or_else(|| format!("{said:?} is not a known unit: use --unit kWh, Wh, W or kW"));
         }
-        report.skip(format!("values in {said}"), "not a unit of active energy");
+        report.skip(
+            Reason::Known,
+            format!("values in {said}"),
+            "not a unit of active energy",
+        );
         Ok(None)
     }
 }

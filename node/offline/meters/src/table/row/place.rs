@@ -2,33 +2,24 @@
 
 use std::collections::BTreeMap;
 
-use crate::base::energy::{Flow, Unit};
+use super::direction::{self, Direction};
+use crate::base::decision::{Assumption, Key, Point, Reason, Strict};
+use crate::base::energy::Unit;
 use crate::base::error::Error;
+use crate::heading::Heading;
+use crate::heading::exclusions::Exclusion;
 use crate::heading::rank::{Form, Rank};
-use crate::heading::{Heading, flow_of_title};
 use crate::layout::{Layout, RowMeaning, RowType, Series, Tally, TimeColumns, counter};
-use crate::output::report::Report;
+use crate::output::report::{Report, Skipped};
 use crate::table::booking::{Booking, Source};
 use crate::table::register::{Output, Register, RegisterSettings};
-
-/// Where a register's direction comes from.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Basis {
-    /// The user or a known layout.
-    Stated,
-    /// A heading or a register.
-    Named,
-    /// A word that portals use for both directions.
-    Ambiguous,
-    /// Nothing says it.
-    Default,
-}
 
 /// One register of a meter.
 struct Place {
     register: Register,
     name: String,
-    basis: Basis,
+    direction: Direction,
+    rank: Rank,
     is_power: bool,
     /// The register or the meter under which a layout's `registers` can speak of it.
     key: Option<String>,
@@ -121,7 +112,10 @@ impl Places {
         let row = RowType::of(&layout.descriptors, cells);
         let counts = layout.registers.counts(&row);
         if let Ok(RowMeaning::Nothing { what, reason }) = &counts {
-            report.skip(what, *reason);
+            report.leave_out(match reason {
+                Exclusion::Ignored => Skipped::new(Reason::Stated, what, reason.text()).of_rows(),
+                _ => Skipped::new(Reason::Known, what, reason.text()),
+            });
         }
         self.keys.insert(self.key.clone(), self.kinds.len());
         self.kinds.push(Kind {
@@ -158,6 +152,11 @@ impl Places {
             at
         });
         &mut self.places[place].register
+    }
+
+    /// The register of a type of row in a series of power, if it has had a value.
+    pub(super) fn power_register(&mut self, kind: usize, series: usize) -> Option<&mut Register> {
+        Some(&mut self.places[self.kinds[kind].places[series][1]?].register)
     }
 
     /// For each series, the register of its energy in the last row's type, if it has had a value.
@@ -204,43 +203,42 @@ impl Places {
             .into_iter()
             .find(|name| !name.is_empty())
             .unwrap_or_default();
-        // A meter may be named after what it counts: `sensor.energy_export`.
-        let by_name = if own.is_some() {
-            Heading::read(meter).flow()
-        } else {
-            flow_of_title(meter)
+        let key = [row.name(), row.meter.clone()]
+            .into_iter()
+            .find(|key| !key.is_empty());
+        let clues = direction::Clues {
+            series,
+            of_row: of_row.map(|flow| (flow, is_stated)),
+            name,
+            heading,
+            key: key.as_deref(),
+            meter,
+            has_own_meter: own.is_some(),
         };
-        let (flow, basis) = match (of_row, series.flow, by_name) {
-            (Some(flow), ..) if is_stated => (flow, Basis::Stated),
-            (_, Some(flow), _) if series.is_flow_stated && of_row.is_none_or(|own| own == flow) => {
-                (flow, Basis::Stated)
-            }
-            (Some(flow), ..) | (None, Some(flow), _) if Heading::read(name).is_ambiguous() => {
-                (flow, Basis::Ambiguous)
-            }
-            (Some(flow), ..) | (None, Some(flow), _) => (flow, Basis::Named),
-            (None, None, flow) => (flow.unwrap_or(Flow::Drawn), Basis::Default),
-        };
-        if basis == Basis::Default || basis == Basis::Ambiguous && of_row.is_none() && flow == Flow::FedIn {
-            let whose = by_name
-                .filter(|_| basis == Basis::Default)
-                .map(|_| format!(" of {meter}"))
-                .unwrap_or_default();
-            match flow {
-                Flow::Drawn => out.report.assume(
-                    format!("positive values of {name}{whose} are drawn"),
-                    "--flow fed-in",
-                ),
-                Flow::FedIn => out
-                    .report
-                    .assume(format!("{name}{whose} is fed in"), "--flow drawn"),
-            }
-        }
+        let direction = clues.decide(out.layout, out.report);
+        let flow = direction.flow;
         let is_added = self.is_listed && label.is_empty() && adds_to_energy(out.layout, series);
         if is_added {
-            out.report.assume(
-                format!("{name} is a further load, which adds to the energy"),
-                "a layout that ignores it",
+            out.report.decide(
+                Assumption::inferred(
+                    Point::Other,
+                    format!("{name} is a further load, which adds to the energy"),
+                    "a layout that ignores it",
+                )
+                .because(Reason::Stated),
+            );
+        }
+        let is_energy_beside =
+            |other: &Series| !other.is_power() && (other.flow, &other.meter) == (series.flow, &series.meter);
+        if series.is_power()
+            && !is_added
+            && series.spare_for.is_none()
+            && out.layout.series.iter().any(is_energy_beside)
+        {
+            let what = format!("{name} is the power of the energy beside it");
+            out.report.decide(
+                Assumption::inferred(Point::Other, what, "--layout FILE with a `meter` for each column")
+                    .strict(Strict::Passes),
             );
         }
         let rank = Rank {
@@ -285,6 +283,9 @@ impl Places {
             flow,
             rank,
             table: self.table,
+            may_have_sums: out.layout.step <= 3_600
+                && matches!(out.layout.when, TimeColumns::Between(..))
+                && !is_counter,
             is_compared: !(is_counter || series.is_listed && series.spare_for.is_some()),
             is_explained: series.spare_for.is_some() && (series.is_listed || is_counter || unit.is_power())
                 || unit.is_power() && Heading::read(name).is_peak(),
@@ -302,15 +303,10 @@ impl Places {
             } else {
                 name.to_owned()
             },
-            basis: if series.spare_for.is_some() {
-                Basis::Stated
-            } else {
-                basis
-            },
+            rank,
+            direction,
             is_power: unit.is_power(),
-            key: [row.name(), row.meter.clone()]
-                .into_iter()
-                .find(|key| !key.is_empty()),
+            key,
         }
     }
 
@@ -334,15 +330,21 @@ impl Places {
             booking,
             report,
         };
+        // A counter may still hold many readings, and a fallback must come after what it stands in for.
+        self.places.sort_by_key(|place| place.rank);
         self.places
             .iter_mut()
             .for_each(|place| place.register.finish(&mut out));
         let is_alone = self.places.len() == 1;
-        self.places.iter().try_for_each(|place| {
-            place
-                .check_direction(layout, is_alone)
-                .and_then(|()| place.check_counter(layout, is_alone))
-        })
+        let shapes: Vec<_> = self
+            .places
+            .iter()
+            .map(|place| (place.name.as_str(), &place.direction, &place.register.daily))
+            .collect();
+        direction::check(&shapes, layout, report)?;
+        self.places
+            .iter()
+            .try_for_each(|place| place.check_counter(layout, is_alone))
     }
 }
 
@@ -380,47 +382,6 @@ impl Place {
         Some(format!("--layout FILE with registers = {{ {key} = \"{says}\" }}"))
     }
 
-    /// `is_alone` if the table has no other register.
-    fn check_direction(&self, layout: &Layout, is_alone: bool) -> Result<(), Error> {
-        const SOLAR: &str = "and peaks at noon like a solar roof, so it may be fed in rather than drawn";
-        let daily = &self.register.daily;
-        let solar = |at_night| (format!("is {at_night} at night {SOLAR}"), "fed-in", "drawn");
-        let (finding, likely, other) = match (self.register.meaning.flow, self.basis) {
-            (Flow::Drawn, Basis::Default | Basis::Ambiguous) if daily.is_diurnal() => solar("zero"),
-            (Flow::Drawn, Basis::Default | Basis::Ambiguous) if daily.is_solar_with_trickle() => {
-                solar("almost zero")
-            }
-            // UTC says nothing about where the meter is.
-            (Flow::Drawn, Basis::Default | Basis::Ambiguous)
-                if layout.zone == "UTC" && daily.is_solar_anywhere() =>
-            {
-                solar("zero")
-            }
-            (Flow::Drawn, Basis::Named) if is_alone && daily.is_solar() => solar("zero"),
-            (Flow::FedIn, Basis::Ambiguous) if is_alone && daily.runs_at_night() => {
-                let finding = "flows at night too, so it may be drawn rather than fed in";
-                (finding.to_owned(), "drawn", "fed-in")
-            }
-            _ => return Ok(()),
-        };
-        let has_own_flow =
-            self.basis != Basis::Default && self.key.as_ref().is_some_and(|key| self.name.starts_with(key));
-        Err(match self.answer(likely).filter(|_| !is_alone || has_own_flow) {
-            Some(answer) => Error::ask(
-                format!("{} {finding} (if not, write \"{other}\")", self.name),
-                answer,
-            ),
-            None if is_alone => Error::ask(
-                format!("{} {finding}", self.name),
-                format!("--flow {likely} or --flow {other}"),
-            ),
-            None => Error::ask(
-                format!("{} {finding}", self.name),
-                "--flow drawn if all was drawn, or --layout FILE with `columns` that give each column's flow",
-            ),
-        })
-    }
-
     fn check_counter(&self, layout: &Layout, is_alone: bool) -> Result<(), Error> {
         let (trend, is_counter) = (&self.register.trend, self.register.meaning.is_counter);
         let finding = match is_counter {
@@ -431,13 +392,14 @@ impl Place {
         };
         Err(match self.answer("ignore").filter(|_| !is_alone) {
             Some(answer) => Error::ask(
+                Point::Other,
                 format!(
                     "{} {finding}, unlike the rest of its table, and needs a file of its own",
                     self.name
                 ),
                 answer,
             ),
-            None => Error::ask(format!("{} {finding}", self.name), counter::ANSWER),
+            None => Error::ask(Key::Counter, format!("{} {finding}", self.name), counter::ANSWER),
         })
     }
 }

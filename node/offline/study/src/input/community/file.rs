@@ -32,6 +32,8 @@ pub(super) struct CommunityFile {
     #[serde(default)]
     files: Vec<FilesBlock>,
     #[serde(default)]
+    no_guess: bool,
+    #[serde(default)]
     series: Vec<SeriesBlock>,
     tariff: Vec<TariffBlock>,
     member: Vec<MemberBlock>,
@@ -134,8 +136,9 @@ impl From<CommunityFile> for Community {
             files: file.files.iter().map(FilesBlock::meter_files).collect(),
             tariff: file.tariff.iter().map(tariff).collect(),
             terms: Terms {
-                layouts: file.files.iter().map(FilesBlock::layout_file).collect(),
+                layouts: file.files.iter().map(|files| files.layout.clone()).collect(),
                 strict: false,
+                no_guess: file.no_guess,
                 series: file.series,
                 grid_co2: file.grid_co2,
                 tariffs: file.tariff,

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use meters::{Layout, Options};
 use serde::Deserialize;
 
+use super::terms::GivenLayout;
 use super::{Community, MeterFiles};
 use crate::Error;
 
@@ -12,45 +13,18 @@ use crate::Error;
 #[serde(deny_unknown_fields)]
 pub(super) struct FilesBlock {
     path: PathBuf,
-    layout: Option<Given>,
-}
-
-#[derive(Deserialize)]
-#[serde(try_from = "toml::Value")]
-enum Given {
-    Options(Box<Options>),
-    File(PathBuf),
-}
-
-impl TryFrom<toml::Value> for Given {
-    type Error = String;
-
-    fn try_from(value: toml::Value) -> Result<Self, String> {
-        match value {
-            toml::Value::String(path) => Ok(Self::File(path.into())),
-            options => Box::<Options>::deserialize(options)
-                .map(Self::Options)
-                .map_err(|error| error.message().to_owned()),
-        }
-    }
+    pub(super) layout: Option<GivenLayout>,
 }
 
 impl FilesBlock {
     pub(super) fn meter_files(&self) -> MeterFiles {
         let layout = match &self.layout {
-            Some(Given::Options(options)) => (**options).clone(),
+            Some(GivenLayout::Inline(layout)) => layout.options.clone(),
             _ => Options::default(),
         };
         MeterFiles {
             path: self.path.clone(),
             layout,
-        }
-    }
-
-    pub(super) fn layout_file(&self) -> Option<PathBuf> {
-        match &self.layout {
-            Some(Given::File(file)) => Some(file.clone()),
-            _ => None,
         }
     }
 }
@@ -62,7 +36,13 @@ impl Community {
         let entries = || self.files.iter().zip(&self.terms.layouts);
         let own = entries().find(|(entry, _)| std::ptr::eq(*entry, files));
         let mut layout = match own.or_else(|| entries().find(|(entry, _)| entry.path == files.path)) {
-            Some((_, Some(file))) => {
+            Some((_, Some(GivenLayout::Inline(layout)))) => {
+                // A program may have changed the entry's options.
+                let mut layout = (**layout).clone();
+                layout.options = files.layout.clone();
+                layout
+            }
+            Some((_, Some(GivenLayout::File(file)))) => {
                 let path = folder.join(file);
                 let text = gridseal_table::toml_file::read(&path)
                     .map_err(|error| Error::File(path.clone(), error.into()))?;
@@ -73,6 +53,7 @@ impl Community {
         };
         layout.options.usual_zone.clone_from(&self.time_zone);
         layout.strict = self.terms.strict;
+        layout.no_guess |= self.terms.no_guess;
         Ok(layout)
     }
 }

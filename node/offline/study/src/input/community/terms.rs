@@ -17,13 +17,46 @@ use super::timed::{KeyChange, Pricing, Rates, TimedRates};
 use super::trades::TradesBlock;
 use crate::input::quantity::{Factor, Intensity, MonthlyFee, Price, Share, WHOLE, millionths_in};
 
+/// The `layout` of an entry in `files`.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(try_from = "toml::Value")]
+pub(super) enum GivenLayout {
+    Inline(Box<meters::Layout>),
+    File(PathBuf),
+}
+
+impl GivenLayout {
+    fn file_mut(&mut self) -> Option<&mut PathBuf> {
+        match self {
+            Self::File(path) => Some(path),
+            Self::Inline(_) => None,
+        }
+    }
+}
+
+impl TryFrom<toml::Value> for GivenLayout {
+    type Error = String;
+
+    fn try_from(value: toml::Value) -> Result<Self, String> {
+        match value {
+            toml::Value::String(path) => Ok(Self::File(path.into())),
+            toml::Value::Table(keys) => meters::Layout::from_toml(&keys.to_string())
+                .map(|layout| Self::Inline(Box::new(layout)))
+                .map_err(|error| error.message().to_owned()),
+            other => Err(format!("a layout is a table or the path of a file, not {other}")),
+        }
+    }
+}
+
 /// The terms of one variant. The lists have the order of the community's.
 #[derive(Clone, Debug)]
 pub(crate) struct Terms {
-    /// The layout file of each entry in `files`.
-    pub(crate) layouts: Vec<Option<PathBuf>>,
+    /// The layout of each entry in `files`.
+    pub(super) layouts: Vec<Option<GivenLayout>>,
     /// Whether meter files are read strictly.
     pub(crate) strict: bool,
+    /// Whether every guess about a meter file is refused.
+    pub(crate) no_guess: bool,
     pub(crate) series: Vec<SeriesBlock>,
     pub(crate) grid_co2: Option<Rate<Intensity>>,
     /// The complete tariffs. The simulation uses these, not [`super::Tariff`].
@@ -57,7 +90,13 @@ impl Terms {
             .iter_mut()
             .map(|block| ("series", &mut block.path))
             .collect();
-        files.extend(self.layouts.iter_mut().flatten().map(|path| ("layout", path)));
+        files.extend(
+            self.layouts
+                .iter_mut()
+                .flatten()
+                .filter_map(GivenLayout::file_mut)
+                .map(|path| ("layout", path)),
+        );
         for block in &mut self.batteries {
             if let Control::Schedule(path) = &mut block.control {
                 files.push(("schedule", path));

@@ -6,12 +6,11 @@ mod column;
 mod unit;
 
 use std::collections::BTreeMap;
-use std::io::Read as _;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use meters::{Clock, IntervalLabel, Layout, Problem, Report};
+use meters::{Clock, Layout, Problem, Report};
 
 use crate::input::community::Community;
 use crate::input::community::terms::{Measure, SeriesBlock};
@@ -164,13 +163,7 @@ impl<'a> SeriesFiles<'a> {
         let clock = Clock::of(community.time_zone.as_deref());
         let mut layout = Layout::of_series(block.layout.clone(), &block.column, epochs);
         layout.options.usual_zone.clone_from(&community.time_zone);
-        let mut read = Rows::read(&path, &layout, epochs);
-        // Unlike meter values, prices are published by the start of their interval.
-        let is_unclear = matches!(&read, Err(meters::Error::Ask { flag, .. }) if flag.starts_with("--stamp"));
-        if is_unclear && layout.options.stamp.is_none() {
-            layout.options.stamp = Some(IntervalLabel::Start);
-            read = Rows::read(&path, &layout, epochs);
-        }
+        let read = Rows::read(&path, &layout, epochs);
         let about_column = |what: String| {
             Error::from(CommunityError::about(
                 &block.column,
@@ -181,20 +174,10 @@ impl<'a> SeriesFiles<'a> {
         let (rows, mut report) = read.map_err(|error| match error {
             meters::Error::NoTable => not_found(),
             meters::Error::NoColumn(name) if name == block.column => not_found(),
-            meters::Error::Ask { ref question, .. } if error.lacks_heading() => {
-                about_column(format!(": {question}; write such a name as `column`"))
-            }
+
             error => Error::File(path.clone(), error),
         })?;
         let guess = unit::check(block, &report.captions, &community.currency)?;
-        // Whole days of another time zone look like ends of intervals.
-        if report.assumed.iter().any(|one| one.option == "--stamp start") && !has_hour_24(&path) {
-            let message = format!(
-                "{}: do the times mark the start or the end of each interval? Give the series layout = {{ stamp = \"start\" }} or {{ stamp = \"end\" }}",
-                path.display()
-            );
-            return Err(CommunityError::about(&block.name, message).into());
-        }
         if let Some(problem) = report.problems.first() {
             return Err(invalid(report.bad_rows, problem.line, problem.reason.clone()));
         }
@@ -240,12 +223,7 @@ impl<'a> SeriesFiles<'a> {
             report.step / 60,
             report.zone
         )];
-        if is_unclear {
-            note.push(
-                "times are taken as the start of each interval; `layout` with stamp = \"end\" changes that"
-                    .to_owned(),
-            );
-        }
+
         let currency = &community.currency;
         if let Currency::Shared(sign) = &guess {
             note.push(format!(
@@ -267,16 +245,6 @@ impl<'a> SeriesFiles<'a> {
         self.notes.extend(note);
         Ok(())
     }
-}
-
-/// Whether the beginning of a file has the time 24:00, which only ends an interval.
-fn has_hour_24(path: &Path) -> bool {
-    let mut head = Vec::new();
-    let read = crate::digest::open(path).and_then(|file| file.take(1 << 16).read_to_end(&mut head));
-    read.is_ok()
-        && head
-            .windows(6)
-            .any(|text| text[0] != b':' && text.ends_with(b"24:00"))
 }
 
 /// The values of a file that fall into the study.

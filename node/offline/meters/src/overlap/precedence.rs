@@ -1,15 +1,32 @@
 //! Which of two values for the same energy counts, where the later one doesn't simply win. Amounts are given by their places.
 
-use meters::overlap::{Amount, Comparison, Fate, Verdict, compare};
+use super::{Amount, Comparison, Fate, Verdict, compare};
+
+/// What may make a value count rather than another, whichever file comes later.
+#[derive(Clone, Copy)]
+pub struct Standing {
+    /// Whether it is an estimate.
+    pub estimated: bool,
+    /// When it was issued, in Unix seconds; 0 if its format doesn't say.
+    pub issued: i64,
+}
+
+impl Standing {
+    /// Why it counts rather than `other`, as the end of a sentence about several values.
+    pub fn outranks(self, other: Self) -> Option<&'static str> {
+        match self.estimated == other.estimated {
+            false => other.estimated.then_some(", because they are measured"),
+            true => (1..self.issued)
+                .contains(&other.issued)
+                .then_some(", because they were issued later"),
+        }
+    }
+}
 
 /// For each new amount, whether it is left out because it would change a known one that `outranks(known, new)` it.
 ///
 /// The other registers of the same energy are left out with it: alone, they would replace a total with a part of it.
-pub(super) fn yielding(
-    known: &[Amount],
-    new: &[Amount],
-    outranks: impl Fn(usize, usize) -> bool,
-) -> Vec<bool> {
+pub fn yielding(known: &[Amount], new: &[Amount], outranks: impl Fn(usize, usize) -> bool) -> Vec<bool> {
     let mut yields = vec![false; new.len()];
     for (place, amount) in known.iter().enumerate() {
         let rivals = || (0..new.len()).filter(|own| new[*own].overlaps(amount));
@@ -22,12 +39,7 @@ pub(super) fn yielding(
 }
 
 /// The new amounts that confirm or replace the whole of a known one.
-pub(super) fn successors(
-    known: &[Amount],
-    new: &[Amount],
-    comparison: &Comparison,
-    place: usize,
-) -> Vec<usize> {
+pub fn successors(known: &[Amount], new: &[Amount], comparison: &Comparison, place: usize) -> Vec<usize> {
     let amount = &known[place];
     let rivals: Vec<usize> = (0..new.len()).filter(|own| new[*own].overlaps(amount)).collect();
     // One tariff register's 0 says nothing about the total.

@@ -1,0 +1,246 @@
+//! The reason for each decision about a file, and the part of a layout that would state it.
+
+use std::fmt;
+
+/// Why the reader adds, leaves out, repairs, scales, dates or directs energy as it does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Reason {
+    /// The layout or a flag says so.
+    Stated,
+    /// The format, or an unambiguous heading, says so.
+    Known,
+    /// The rows allow nothing else.
+    Proved,
+    /// It is only likely.
+    Guessed,
+}
+
+impl Reason {
+    /// This reason if its condition holds, and otherwise a guess.
+    pub(crate) fn only_if(self, holds: bool) -> Self {
+        if holds { self } else { Self::Guessed }
+    }
+}
+
+impl fmt::Display for Reason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Stated => "stated",
+            Self::Known => "known",
+            Self::Proved => "proved",
+            Self::Guessed => "guessed",
+        })
+    }
+}
+
+/// A key of a layout that applies to a whole file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Key {
+    Flow,
+    Unit,
+    Peak,
+    Counter,
+    Decimal,
+    Zone,
+    Dates,
+    FirstDay,
+    Stamp,
+    Step,
+    Hold,
+    HeadingOffset,
+}
+
+impl Key {
+    /// Its name, its possible values, and its flag if that can express all of them.
+    pub(crate) fn syntax(self) -> (&'static str, &'static str, Option<&'static str>) {
+        match self {
+            Self::Flow => (
+                "flow",
+                r#""drawn" or "fed-in""#,
+                Some("--flow drawn or --flow fed-in"),
+            ),
+            Self::Unit => (
+                "unit",
+                r#""kWh", "Wh", "kW" or "W""#,
+                Some("--unit kWh, Wh, W or kW"),
+            ),
+            Self::Peak => (
+                "peak_kw",
+                r#"such as "3.5""#,
+                Some("--peak-kw, as in --peak-kw 3.5"),
+            ),
+            Self::Counter => ("counter", "true for a counter's readings, else false", None),
+            Self::Decimal => (
+                "decimal",
+                r#""comma" or "point""#,
+                Some("--decimal comma or --decimal point"),
+            ),
+            Self::Zone => (
+                "time_zone",
+                r#"such as "Europe/Vienna""#,
+                Some("--time-zone, as in --time-zone Europe/Vienna"),
+            ),
+            Self::Dates => (
+                "dates",
+                r#""day-first" or "month-first""#,
+                Some("--dates day-first or --dates month-first"),
+            ),
+            Self::FirstDay => (
+                "first_day",
+                r#"such as "2026-05-12""#,
+                Some("--first-day, as in --first-day 2026-05-12"),
+            ),
+            Self::Stamp => (
+                "stamp",
+                r#""start" or "end""#,
+                Some("--stamp start or --stamp end"),
+            ),
+            Self::Step => (
+                "step_minutes",
+                "how long each value lasts",
+                Some("--step-minutes"),
+            ),
+            Self::Hold => (
+                "hold",
+                "true if each power holds until the next row, else false",
+                None,
+            ),
+            Self::HeadingOffset => (
+                "heading_offset",
+                "the number of columns before the first heading",
+                None,
+            ),
+        }
+    }
+}
+
+/// The part of a layout that answers a question or replaces a guess.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Point {
+    Key(Key),
+    /// Whether and how to read the numbers under these headings.
+    Columns(Vec<String>),
+    /// The same for these types of row.
+    Registers(Vec<String>),
+    /// What the texts under this heading identify.
+    Role(String),
+    /// Which flags under this heading mark estimates.
+    Flags(String),
+    /// No key expresses it. Such a guess is confirmed by listing it under `accepted`.
+    Other,
+}
+
+impl Point {
+    /// Adds the columns or registers of another point of the same kind.
+    pub(crate) fn extend(&mut self, other: Self) {
+        if let (Self::Columns(names), Self::Columns(more)) | (Self::Registers(names), Self::Registers(more)) =
+            (self, other)
+        {
+            names.extend(more);
+        }
+    }
+
+    /// Its key in a layout.
+    pub(crate) fn key(&self) -> &'static str {
+        match self {
+            Self::Key(key) => key.syntax().0,
+            Self::Columns(_) | Self::Role(_) | Self::Flags(_) => "columns",
+            Self::Registers(_) => "registers",
+            Self::Other => "accepted",
+        }
+    }
+}
+
+impl From<Key> for Point {
+    fn from(key: Key) -> Self {
+        Self::Key(key)
+    }
+}
+
+/// What strict reading does with an assumption that the layout hasn't accepted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Strict {
+    Passes,
+    NeedsKnownLayout,
+    /// A known layout settles a portal's conventions, but not whether rows are missing.
+    Refuses,
+}
+
+/// A decision that the report spells out. Every guess is one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Assumption {
+    /// What was decided: `times are the start of each interval`.
+    pub what: String,
+    /// The option of `gridseal import` that overrides it: `--stamp end`.
+    pub option: String,
+    /// Why it was decided so.
+    pub reason: Reason,
+    /// For a guess, the watt-hours that depend on it; `None` if they have no known unit.
+    pub watt_hours: Option<i64>,
+    pub(crate) point: Point,
+    pub(crate) strict: Strict,
+}
+
+impl Assumption {
+    /// A guess that strict reading refuses too. Saved layouts identify it by `what`, so that wording is part of their format.
+    pub(crate) fn inferred(
+        point: impl Into<Point>,
+        what: impl Into<String>,
+        option: impl Into<String>,
+    ) -> Self {
+        Self {
+            what: what.into(),
+            option: option.into(),
+            reason: Reason::Guessed,
+            watt_hours: None,
+            point: point.into(),
+            strict: Strict::NeedsKnownLayout,
+        }
+    }
+
+    /// A guess that only `no_guess` refuses.
+    pub(crate) fn guess(point: impl Into<Point>, what: impl Into<String>) -> Self {
+        let point = point.into();
+        let option = match point {
+            Point::Other => "a corrected file".to_owned(),
+            _ => format!("--layout FILE with `{}`", point.key()),
+        };
+        Self::inferred(point, what, option).strict(Strict::Passes)
+    }
+
+    pub(crate) fn because(self, reason: Reason) -> Self {
+        Self { reason, ..self }
+    }
+
+    pub(crate) fn strict(self, strict: Strict) -> Self {
+        Self { strict, ..self }
+    }
+
+    /// Sets the energy at stake, which is otherwise that of its columns, its registers or the file.
+    pub(crate) fn risking(self, watt_hours: i64) -> Self {
+        Self {
+            watt_hours: Some(watt_hours.saturating_abs()),
+            ..self
+        }
+    }
+
+    /// Whether it is that times are in the options' `usual_zone`. Strict reading accepts that.
+    pub fn is_usual_zone(&self) -> bool {
+        self.point == Key::Zone.into() && self.strict == Strict::Passes
+    }
+
+    /// What was decided, with the energy at stake.
+    #[doc(hidden)]
+    pub fn with_stake(&self) -> String {
+        match self.watt_hours {
+            Some(energy) => format!("{}, with {} at stake", self.what, kilowatt_hours(energy as f64)),
+            None => self.what.clone(),
+        }
+    }
+}
+
+pub(crate) fn kilowatt_hours(watt_hours: f64) -> String {
+    format!("{:.3} kWh", watt_hours / 1e3)
+}

@@ -1,0 +1,259 @@
+//! Collects all open points of a file in one draft layout.
+//!
+//! Reading stops at the first question. So the draft notes each question, makes up an answer, and reads again until nothing new
+//! comes up. The made-up answers are never shown, and no value that is read with them is used.
+
+mod text;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::io::{self, Read};
+use std::path::Path;
+
+use crate::base::decision::{Key, Point};
+use crate::base::energy::{Flow, Unit};
+use crate::base::error::Error;
+use crate::base::number::DecimalMark;
+use crate::base::timestamp::{DateOrder, IntervalLabel};
+use crate::file;
+use crate::heading::Heading;
+use crate::options::{Column, RegisterKind, Role, Values};
+use crate::output::outline::Outline;
+use crate::output::report::Report;
+use crate::saved::Layout;
+
+/// How often a file is read at most. Each reading but the last finds a new point.
+const MOST_READINGS: usize = 20;
+
+/// The user's layout, and what it leaves open about some files. The maps give the finding behind each point.
+pub struct Draft {
+    given: Layout,
+    /// The same with the made-up answers.
+    trial: Layout,
+    keys: BTreeMap<Key, String>,
+    roles: BTreeMap<String, String>,
+    flags: BTreeMap<String, String>,
+    /// Guesses that no key expresses, and the option that overrides each.
+    confirmations: BTreeMap<String, String>,
+    /// Types of row, and their watt-hours.
+    registers: BTreeMap<String, Option<f64>>,
+    /// The columns that may be energy. A layout reads only those that it lists, so the draft has all of them if any is open.
+    columns: Vec<Outline>,
+    open_columns: BTreeSet<String>,
+    /// What was found about columns and registers.
+    findings: BTreeSet<String>,
+    guesses: BTreeSet<String>,
+}
+
+impl Draft {
+    /// A draft without open points.
+    pub fn new(given: &Layout) -> Self {
+        Self {
+            given: given.clone(),
+            trial: Layout {
+                is_drafting: true,
+                ..given.clone()
+            },
+            keys: BTreeMap::new(),
+            roles: BTreeMap::new(),
+            flags: BTreeMap::new(),
+            confirmations: BTreeMap::new(),
+            registers: BTreeMap::new(),
+            columns: Vec::new(),
+            open_columns: BTreeSet::new(),
+            findings: BTreeSet::new(),
+            guesses: BTreeSet::new(),
+        }
+    }
+
+    /// Opens a file again, unless it is a pipe, which would wait for another writer.
+    pub fn reopen(path: &Path) -> io::Result<File> {
+        if path.is_file() {
+            File::open(path)
+        } else {
+            Err(io::ErrorKind::NotSeekable.into())
+        }
+    }
+
+    /// The number of points that the user has to answer.
+    pub fn open_points(&self) -> usize {
+        self.keys.len()
+            + self.roles.len()
+            + self.flags.len()
+            + self.confirmations.len()
+            + self.registers.len()
+            + self.open_columns.len()
+    }
+
+    /// Adds the open points of a file, as far as it can be read.
+    pub fn examine<R: Read>(&mut self, name: &str, open: impl Fn() -> io::Result<R>) {
+        for _ in 0..MOST_READINGS {
+            if !open().is_ok_and(|mut input| self.read(name, &mut input)) {
+                break;
+            }
+        }
+    }
+
+    /// Returns whether it has found a new point.
+    fn read(&mut self, name: &str, input: &mut dyn Read) -> bool {
+        let (before, mut report) = (self.open_points(), Report::default());
+        let result = file::read_into(name, input, &self.trial, &mut |_| (), &mut report);
+        self.add_columns(std::mem::take(&mut report.outlines));
+        if let Err(Error::Question(question)) = result {
+            self.open(&question.point, question.finding);
+        }
+        for guess in report.guesses() {
+            self.guesses.insert(guess.what.clone());
+            match &guess.point {
+                Point::Other => {
+                    _ = self
+                        .confirmations
+                        .insert(guess.what.clone(), guess.option.clone())
+                }
+                point => self.open(point, format!("it is a guess that {}", guess.what)),
+            }
+        }
+        if !self.open_columns.is_empty() {
+            self.list_columns();
+        }
+        if !self.trial.has_open_unit {
+            for (name, energy) in &mut self.registers {
+                *energy = report.energy_of.get(name).copied().or(*energy);
+            }
+        }
+        self.open_points() > before
+    }
+
+    fn add_columns(&mut self, found: Vec<Outline>) {
+        let (options, is_listing) = (&self.given.options, !self.open_columns.is_empty());
+        let mut seen = BTreeSet::new();
+        for mut new in found {
+            if options.lists_values() && options.column(&new.name).is_none() {
+                continue;
+            }
+            if self.trial.has_open_unit {
+                new.total.unit = Heading::read(&new.name).unit();
+            }
+            // Once the trial lists columns, it takes no others.
+            new.is_taken = new.is_taken.filter(|_| !is_listing);
+            let is_first = seen.insert(new.name.clone());
+            match self.columns.iter_mut().find(|known| known.name == new.name) {
+                None => self.columns.push(new),
+                Some(known) if !is_first => {
+                    known.total.sum += new.total.sum;
+                    known.is_taken = known.is_taken.zip(new.is_taken).map(|(one, other)| one || other);
+                }
+                Some(known) if is_listing => known.total = new.total,
+                Some(known) => *known = new,
+            }
+        }
+    }
+
+    fn open(&mut self, point: &Point, finding: String) {
+        let options = &mut self.trial.options;
+        match point {
+            Point::Key(key) => {
+                self.keys.entry(*key).or_insert(finding);
+                return make_up(*key, &mut self.trial);
+            }
+            Point::Role(name) => {
+                options.columns.insert(name.clone(), Column::Role(Role::Meter));
+                self.roles.insert(name.clone(), finding);
+                return;
+            }
+            Point::Flags(name) => {
+                options.columns.insert(
+                    name.clone(),
+                    Column::Quality {
+                        estimated: Vec::new(),
+                    },
+                );
+                self.flags.insert(name.clone(), finding);
+                return;
+            }
+            Point::Registers(names) => {
+                for name in names {
+                    options.registers.insert(name.clone(), RegisterKind::Drawn);
+                    self.registers.entry(name.clone()).or_default();
+                }
+            }
+            Point::Columns(names) => {
+                for name in names {
+                    if self.open_columns.insert(name.clone())
+                        && !self.columns.iter().any(|one| one.name == *name)
+                    {
+                        self.columns.push(Outline {
+                            name: name.clone(),
+                            ..Outline::default()
+                        });
+                    }
+                }
+            }
+            Point::Other => {}
+        }
+        self.findings.insert(finding);
+    }
+
+    /// Opens every column whose entry would be a guess, and lists all in the trial.
+    fn list_columns(&mut self) {
+        // Where nothing was decided, a meter's columns are clear only if each has a direction of its own.
+        let (mut flows, mut unclear) = (BTreeSet::new(), BTreeSet::new());
+        for one in &self.columns {
+            if one
+                .entry
+                .flow
+                .is_none_or(|flow| !flows.insert((&one.meter, flow == Flow::Drawn)))
+            {
+                unclear.insert(&one.meter);
+            }
+        }
+        for one in &self.columns {
+            if one.is_taken.map_or(unclear.contains(&one.meter), |is_taken| {
+                is_taken && one.entry.flow.is_none()
+            }) {
+                self.open_columns.insert(one.name.clone());
+            }
+            let entry = if self.open_columns.contains(&one.name) {
+                self.trial.has_open_unit |= !one.has_unit;
+                // As meters of their own, the open columns are all read and not compared.
+                Column::Values(Values {
+                    meter: Some(one.name.clone()),
+                    label: Some(one.name.clone()),
+                    flow: Some(Flow::Drawn),
+                    unit: one.entry.unit.or((!one.has_unit).then_some(Unit::Wh)),
+                    counter: one.entry.counter.or((!one.has_form).then_some(false)),
+                })
+            } else {
+                settled(one)
+            };
+            self.trial.options.columns.insert(one.name.clone(), entry);
+        }
+    }
+}
+
+/// The entry of a column that is not open.
+fn settled(column: &Outline) -> Column {
+    match column.is_taken {
+        Some(false) => Column::Role(Role::Ignore),
+        _ => Column::Values(column.entry.clone()),
+    }
+}
+
+/// Gives a key the value that brings up the most further points.
+fn make_up(key: Key, trial: &mut Layout) {
+    let options = &mut trial.options;
+    match key {
+        Key::Flow => options.flow = Some(Flow::Drawn),
+        Key::Unit => (options.unit, trial.has_open_unit) = (Some(Unit::Wh), true),
+        Key::Peak => options.peak_kw = Some("1".to_owned()),
+        Key::Counter => options.counter = Some(false),
+        Key::Decimal => options.decimal = Some(DecimalMark::Point),
+        Key::Zone => options.time_zone = Some("UTC".to_owned()),
+        Key::Dates => options.dates = Some(DateOrder::DayFirst),
+        Key::FirstDay => options.first_day = Some("2001-01-01".to_owned()),
+        Key::Stamp => options.stamp = Some(IntervalLabel::Start),
+        Key::Step => options.step_minutes = Some(15),
+        Key::Hold => trial.hold = Some(true),
+        Key::HeadingOffset => trial.heading_offset = Some(u16::MAX),
+    }
+}

@@ -1,0 +1,98 @@
+//! Tells what a heading says unambiguously from what it only suggests.
+
+use super::Heading;
+use super::quantity::{self, Quantity};
+use super::vocabulary::{AMOUNT, COUNTER, ENERGY, POWER};
+
+/// Words whose direction depends on who speaks: a utility delivers what a producer receives.
+const RELATIVE: &[&str] = &["delivered", "received", "lieferung"];
+const GRID: &[&str] = &["grid", "togrid", "fromgrid", "netz", "net"];
+const TOWARDS: &[&str] = &["to", "into", "ins", "zu", "zum", "naar", "vers"];
+/// Words that name no particular load or plant.
+const GENERAL: &[&str] = &[
+    "in", "active", "ac", "dc", "meter", "reading", "house", "site", "mean", "average", "strom",
+];
+
+fn quantity_of(word: &str) -> Option<Quantity> {
+    Quantity::of(&[word.to_owned()])
+}
+
+fn is_general(word: &str) -> bool {
+    [AMOUNT, COUNTER, ENERGY, POWER, GENERAL, GRID]
+        .iter()
+        .any(|list| list.contains(&word))
+        || quantity::is_total(word)
+}
+
+impl Heading {
+    /// Whether the direction that it names is a guess: `Delivered`, `Solar consumption`, `Solar pump`.
+    pub(crate) fn has_doubtful_flow(&self) -> bool {
+        let Some(flow) = self.flow() else { return false };
+        if self.obis.is_some() || self.has(&["togrid", "fromgrid"]) {
+            return false;
+        }
+        let mut words = self.subject();
+        // A house may be where any energy is metered.
+        words.retain(|word| {
+            !(is_general(word) || self.has_direction_word() && ["home", "haus"].contains(word))
+        });
+        let is_mixed = words
+            .iter()
+            .filter_map(|word| quantity_of(word))
+            .any(|other| other.flow() != flow);
+        let is_definite = match self.has_direction_word() {
+            true => self
+                .words
+                .iter()
+                .any(|word| Quantity::of_word(word).is_some() && !RELATIVE.contains(&word.as_str())),
+            false => words.last().is_some_and(|word| quantity_of(word).is_some()),
+        };
+        is_mixed || !is_definite
+    }
+
+    /// The words that narrow it down to some load or plant: `heat pump` of `Heat pump consumption`.
+    fn qualifiers(&self) -> impl Iterator<Item = &str> {
+        self.subject()
+            .into_iter()
+            .filter(|word| !is_general(word) && quantity_of(word).is_none())
+    }
+
+    /// Whether it names all of a quantity, and not that of some device.
+    pub(crate) fn is_whole_quantity(&self) -> bool {
+        self.qualifiers().next().is_none() && !self.has_doubtful_flow()
+    }
+
+    /// Whether both name the same energy, perhaps as a counter, a power or a tariff.
+    pub(crate) fn names_same_as(&self, other: &Self) -> bool {
+        self.obis.is_some() && other.obis.is_some() || self.qualifiers().eq(other.qualifiers())
+    }
+
+    /// Whether they differ only in punctuation, as `Solar` and `Solar+` do.
+    pub(crate) fn has_words_of(&self, other: &Self) -> bool {
+        self.words == other.words
+    }
+
+    /// Whether they number two things of a kind: `Inverter 1` and `Inverter 2`, `Flat A` and `Flat B`.
+    pub(crate) fn is_sibling_of(&self, other: &Self) -> bool {
+        let is_number = |word: &String| word.len() == 1 || word.ends_with(|c: char| c.is_ascii_digit());
+        self.words.len() == other.words.len()
+            && self
+                .words
+                .iter()
+                .zip(&other.words)
+                .all(|(a, b)| a == b || is_number(a) && is_number(b))
+    }
+
+    pub(crate) fn is_at_grid(&self) -> bool {
+        self.has(GRID)
+    }
+
+    /// Whether it names one of the flows between a roof, a house, a battery and the grid: `PV to Home`.
+    pub(crate) fn is_route(&self) -> bool {
+        let is_source = |word: &str| ["pv", "solar", "battery", "grid", "netz"].contains(&word);
+        self.label.contains(['>', '\u{2192}'])
+            || self.words.windows(2).any(|pair| {
+                is_source(&pair[0]) && (TOWARDS.contains(&pair[1].as_str()) || pair[1] == "togrid")
+            })
+    }
+}

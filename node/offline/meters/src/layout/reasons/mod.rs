@@ -1,0 +1,102 @@
+//! Reviews a detected layout: gives its decisions their reasons, and asks where the file contradicts a guess.
+
+mod outline;
+pub(super) mod relations;
+mod sums;
+
+use crate::base::decision::{Key, Point, Reason};
+use crate::base::error::Error;
+use crate::base::number::{is_filled, is_number};
+use crate::layout::candidate::Candidate;
+use crate::layout::{Notes, Series, TimeColumns};
+
+pub(super) use outline::outlines;
+pub(super) use sums::review_columns;
+
+/// Asks if the rows have more cells than the heading, since R and pandas leave out the first heading and others the last.
+pub(super) fn check_width(table: &Candidate<'_>, when: &TimeColumns) -> Result<(), Error> {
+    let named = table
+        .names
+        .iter()
+        .rposition(|name| is_filled(name))
+        .map_or(0, |last| last + 1);
+    let is_used = |column: &usize| table.cells(*column).count() * 2 > table.sample.rows.len();
+    let Some(last) = (named..table.names.len()).rfind(is_used) else {
+        return Ok(());
+    };
+    let above_times = &table.headings[when.date()];
+    let is_shifted = !above_times.is_time() && (above_times.may_be_energy() || above_times.is_derived());
+    // A layout that lists the columns has settled those without a heading.
+    let has_numbers =
+        (table.width..=last).any(|column| !table.is_zero(column) && table.cells(column).all(is_number));
+    if named == 0 || table.known.is_some() || !(is_shifted || has_numbers && !table.user.lists_values()) {
+        return Ok(());
+    }
+    let finding = format!(
+        "line {}: the rows have more cells than the heading, {} instead of {named} (numbers with a decimal comma may need quotes)",
+        table.line + 1,
+        last + 1
+    );
+    let advice = format!(
+        "--layout FILE with heading_offset = {} # or 0 if the last columns have none",
+        last + 1 - named
+    );
+    Err(Error::ask(Key::HeadingOffset, finding, advice).provided("If the first columns have no heading"))
+}
+
+/// Records the reasons for the decisions that every table needs, unless they have been spelled out.
+pub(super) fn record_routine(
+    table: &Candidate<'_>,
+    when: &TimeColumns,
+    series: &[Series],
+    notes: &mut Notes,
+) {
+    let user = table.user;
+    let has_units = user.unit.is_some() || series.iter().all(|one| table.own_unit(one.column).is_some());
+    let of_step = if matches!(when, TimeColumns::One(..)) {
+        Reason::Proved
+    } else {
+        Reason::Known
+    };
+    for (keys, topic, is_stated, otherwise) in [
+        (
+            &[Key::Zone][..],
+            "time zone",
+            user.time_zone.is_some(),
+            Reason::Known,
+        ),
+        (
+            &[Key::Stamp],
+            "start or end",
+            user.stamp.is_some() || table.given.hold == Some(true),
+            Reason::Known,
+        ),
+        (
+            &[Key::Dates],
+            "date order",
+            user.dates.is_some() || table.given.time_format.is_some(),
+            Reason::Proved,
+        ),
+        (
+            &[Key::Step, Key::Hold],
+            "step",
+            user.step_minutes.is_some() || table.given.hold == Some(true),
+            of_step,
+        ),
+        (
+            &[Key::Decimal],
+            "decimal mark",
+            user.decimal.is_some(),
+            Reason::Proved,
+        ),
+        (&[Key::Unit], "unit", has_units, Reason::Known),
+    ] {
+        if !notes
+            .assumed
+            .iter()
+            .any(|one| matches!(one.point, Point::Key(key) if keys.contains(&key)))
+        {
+            notes.settle(if is_stated { Reason::Stated } else { otherwise }, topic);
+        }
+    }
+}

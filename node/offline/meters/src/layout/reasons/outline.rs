@@ -1,0 +1,81 @@
+//! Describes the columns that may be energy, whether or not a layout was found for them.
+
+use std::collections::BTreeSet;
+
+use crate::base::number::split_unit;
+use crate::heading::Heading;
+use crate::layout::candidate::Candidate;
+use crate::layout::time::spacing::Spacing;
+use crate::layout::{Descriptors, Layout, RowType, Series, TimeColumns, Title, patterns, series};
+use crate::output::outline::{Outline, Total};
+
+/// Their totals are still 0.
+pub(in crate::layout) fn outlines(
+    table: &Candidate<'_>,
+    (when, step): (&TimeColumns, i64),
+    descriptors: &Descriptors,
+    title: &Title,
+    layout: Option<&Layout>,
+) -> Vec<Outline> {
+    let (Some(first), false) = (table.sample.rows.first(), matches!(when, TimeColumns::Day { .. })) else {
+        return Vec::new();
+    };
+    let times = when.columns();
+    let is_numeric = |column: &usize| {
+        !times.contains(column) && !descriptors.has(*column) && series::has_values(table, *column)
+    };
+    let numeric: Vec<usize> = (0..table.names.len()).filter(is_numeric).collect();
+    let plain = series::possible(table, &numeric, descriptors, title);
+    // A column that is listed by its name is no longer a meter by a pattern or by its heading, so its entry must say that.
+    let mut named = plain.clone();
+    if table.options.meter.is_none() && descriptors.meter.is_none() && descriptors.register.is_none() {
+        patterns::name_meters(table, &mut named);
+        series::name_meters(table, &mut named);
+    }
+    let taken = layout.map(|layout| {
+        layout
+            .series
+            .iter()
+            .filter(|one| one.spare_for.is_none())
+            .map(|one| one.column)
+            .collect::<BTreeSet<_>>()
+    });
+    let step = Some(step).filter(|step| Spacing::of(table, descriptors, *step) == Spacing::Regular);
+    let outline = |(one, plain): (&Series, &Series)| {
+        let (column, heading) = (one.column, &table.headings[one.column]);
+        let trend = table.trend(column, |row| {
+            RowType::cells(descriptors, row).eq(RowType::cells(descriptors, first))
+        });
+        let mut entry = table.listed(column).cloned().unwrap_or_default();
+        let detected = layout.and_then(|layout| layout.series.iter().find(|other| other.column == column));
+        let meter = detected.unwrap_or(one).meter.clone();
+        entry.meter = entry
+            .meter
+            .or(meter.filter(|_| plain.meter.is_none() && table.options.meter.is_none()));
+        entry.flow = entry.flow.or(heading
+            .flow()
+            .filter(|flow| !heading.has_doubtful_flow() && one.flow == Some(*flow)));
+        let is_amount =
+            one.is_power() || table.is_zero(column) || trend.is_erratic() && !trend.starts_above(20.0);
+        let in_rows = || Heading::read(table.cells(one.unit_column?).next()?).unit();
+        Outline {
+            name: table.names[column].clone(),
+            meter: one.meter.clone(),
+            has_unit: one.unit.is_some()
+                || one.unit_column.is_some()
+                || table.cells(column).any(|cell| split_unit(cell).1.is_some()),
+            has_form: entry.counter.or(table.options.counter).is_some() || is_amount != heading.is_counter(),
+            is_taken: taken.as_ref().map(|taken| taken.contains(&column)),
+            entry,
+            total: Total {
+                column,
+                mark: table.proved_mark(column),
+                unit: one.unit.or_else(in_rows),
+                step,
+                is_counter: !is_amount && (heading.is_counter() || trend.is_clearly_a_counter()),
+                ..Total::default()
+            },
+        }
+    };
+    named.iter().zip(&plain).map(outline).collect()
+}

@@ -1,0 +1,223 @@
+//! Gives the reason for taking several columns, and asks where they repeat or sum each other.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::relations::{self, Curve, MOST_PAIRED};
+use crate::base::decision::{Assumption, Point, Reason, Strict};
+use crate::base::energy::Flow;
+use crate::base::error::Error;
+use crate::heading::Heading;
+use crate::layout::candidate::Candidate;
+use crate::layout::{Descriptors, Notes, RowType, Series, Title, series, suggest};
+
+/// Columns with fewer sampled values may agree by chance.
+const FEWEST_ROWS: usize = 4;
+
+struct Review<'a, 'b> {
+    table: &'a Candidate<'b>,
+    /// The columns that may be energy, whether or not they are taken.
+    possible: Vec<Series>,
+    /// The first rows, by their type and their time.
+    order: Vec<usize>,
+    step: i64,
+}
+
+/// `series` are those of the `numeric` columns that are read.
+pub(in crate::layout) fn review_columns(
+    table: &Candidate<'_>,
+    (series, numeric): (&[Series], &[usize]),
+    (descriptors, title): (&Descriptors, &Title),
+    step: i64,
+    notes: &mut Notes,
+) -> Result<(), Error> {
+    for one in series {
+        let heading = &table.headings[one.column];
+        if let Some(of) = one.spare_for
+            && !(one.is_listed
+                || one.rank.is_part && heading.is_part()
+                || heading.names_same_as(&table.headings[of]))
+        {
+            notes.guess_is_contained(table, one.column);
+        }
+        review_signs(table, one, notes);
+    }
+    let taken: Vec<&Series> = series.iter().filter(|one| one.spare_for.is_none()).collect();
+    if numeric.len() == 1 {
+        return Ok(());
+    }
+    let mut order: Vec<usize> = (0..table.sample.head).collect();
+    order.sort_by_cached_key(|row| {
+        (
+            Vec::from_iter(RowType::cells(descriptors, &table.sample.rows[*row])),
+            table.times.get(*row),
+        )
+    });
+    let review = Review {
+        table,
+        possible: series::possible(table, numeric, descriptors, title),
+        order,
+        step,
+    };
+    let (mut sums, mut labels) = (BTreeMap::<_, Vec<&Series>>::new(), BTreeSet::new());
+    for one in &taken {
+        // Values under one label are never added up.
+        if labels.insert((&one.meter, &one.label, one.flow == Some(Flow::FedIn))) {
+            let meter = one.meter.as_ref().filter(|_| !review.is_named_meter(one));
+            sums.entry((meter, one.flow == Some(Flow::FedIn)))
+                .or_default()
+                .push(one);
+        }
+    }
+    for sum in sums.values().filter(|sum| sum.len() > 1) {
+        review.sum(sum, notes)?;
+    }
+    taken
+        .iter()
+        .filter(|one| !review.is_stated(one))
+        .try_for_each(|one| review.single(one))
+}
+
+/// Negative numbers in a drawn column are fed in, unless the file writes all consumption that way.
+fn review_signs(table: &Candidate<'_>, one: &Series, notes: &mut Notes) {
+    let mut nonzero = table
+        .cells(one.column)
+        .filter(|cell| cell.contains(|c| matches!(c, '1'..='9')))
+        .peekable();
+    if one.flow == Some(Flow::Drawn)
+        && one.positive_is_fed_in.is_none()
+        && nonzero.peek().is_some()
+        && nonzero.all(|cell| cell.trim_start().starts_with(['-', '\u{2212}']))
+    {
+        let name = table.name(one.column);
+        let option = format!("--layout FILE with inverted = [{}]", suggest::quoted(&name));
+        notes.decide(
+            Assumption::inferred(
+                Point::Other,
+                format!("{name} is fed in, since all its numbers are negative"),
+                option,
+            )
+            .strict(Strict::Passes),
+        );
+    }
+}
+
+impl Review<'_, '_> {
+    fn heading(&self, one: &Series) -> &Heading {
+        &self.table.headings[one.column]
+    }
+
+    fn is_stated(&self, one: &Series) -> bool {
+        one.is_listed && !self.table.is_only_saved(one.column)
+    }
+
+    /// Whether it is a meter of its own only because its heading may be a name.
+    fn is_named_meter(&self, one: &Series) -> bool {
+        self.heading(one).meter.is_none() && one.meter.as_ref() == Some(&self.heading(one).label)
+    }
+
+    fn curve(&self, one: &Series) -> Curve {
+        let hours = if one.is_power() {
+            self.step as f64 / 3_600.0
+        } else {
+            1.0
+        };
+        let scale = one.unit.map_or(1.0, |unit| unit.scale()) * hours;
+        let numbers = self.table.numbers(one.column);
+        let amounts = self
+            .order
+            .iter()
+            .map(|row| Some(numbers[*row]? * scale))
+            .collect();
+        Curve::new(
+            self.table.name(one.column),
+            amounts,
+            self.table.resolution(one.column) * scale,
+        )
+    }
+
+    fn ask(&self, about: &[&Series], finding: &str) -> Error {
+        let all: Vec<usize> = self.possible.iter().map(|one| one.column).collect();
+        let point = self.table.point(about.iter().map(|one| one.column));
+        Error::ask(
+            point,
+            format!("line {}: {finding}", self.table.line),
+            suggest::layout(self.table, &[], &all),
+        )
+    }
+
+    /// Reviews columns of one direction that are all taken.
+    fn sum(&self, sum: &[&Series], notes: &mut Notes) -> Result<(), Error> {
+        let table = self.table;
+        if sum.iter().all(|one| self.is_stated(one)) {
+            notes.settle(
+                if table.user.lists_values() {
+                    Reason::Stated
+                } else {
+                    Reason::Known
+                },
+                "sums",
+            );
+            return Ok(());
+        }
+        let are_meters = self.is_named_meter(sum[0]);
+        if !are_meters
+            && sum.iter().all(|one| {
+                self.heading(one).is_part() && self.heading(one).names_same_as(self.heading(sum[0]))
+            })
+        {
+            notes.settle(Reason::Known, "sums");
+            return Ok(());
+        }
+        // Members beside their total may have the same profile.
+        let totals = table.headings.iter().filter(|heading| heading.is_total()).count();
+        let has_total = are_meters && totals > sum.iter().filter(|one| self.heading(one).is_total()).count();
+        let curves: Vec<Curve> = sum.iter().map(|one| self.curve(one)).collect();
+        if let Some(finding) = relations::contradiction(&curves, FEWEST_ROWS, !has_total) {
+            return Err(self.ask(sum, &finding));
+        }
+        if sum.iter().any(|one| !one.is_listed) {
+            let what = match are_meters {
+                true => "each column is a meter, named after its heading".to_owned(),
+                false => format!(
+                    "{} and {}{} add up",
+                    table.name(sum[0].column),
+                    table.name(sum[1].column),
+                    if sum.len() > 2 { " and others" } else { "" }
+                ),
+            };
+            notes.decide(Assumption::guess(
+                table.point(sum.iter().map(|one| one.column)),
+                what,
+            ));
+        }
+        Ok(())
+    }
+
+    /// Asks if a column that is taken is only one of a house's flows, or a summary of another column.
+    fn single(&self, one: &Series) -> Result<(), Error> {
+        let (table, heading) = (self.table, self.heading(one));
+        let is_further = |other: &Series| self.heading(other).is_battery() && !table.is_zero(other.column);
+        if heading.is_route() && (!heading.is_at_grid() || self.possible.iter().any(is_further)) {
+            return Err(self.ask(
+                &[one],
+                &format!(
+                    "{} is only one of the flows within a house",
+                    table.name(one.column)
+                ),
+            ));
+        }
+        // A counter stands still for long, and exceeds any amount.
+        if self.possible.len() > MOST_PAIRED || !heading.is_total() || heading.is_counter() {
+            return Ok(());
+        }
+        let own = self.curve(one);
+        let others = self.possible.iter().filter(|other| {
+            other.column != one.column
+                && (&other.meter, other.quantity, other.unit) == (&one.meter, one.quantity, one.unit)
+        });
+        others
+            .filter_map(|other| own.summarises(&self.curve(other)))
+            .next()
+            .map_or(Ok(()), |finding| Err(self.ask(&[one], &finding)))
+    }
+}

@@ -1,0 +1,120 @@
+//! Gives the reason for adding up a meter's registers, or for leaving one out as a part of another.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::base::decision::{Assumption, Point, Reason, Strict};
+use crate::base::energy::{Flow, Unit};
+use crate::base::error::Error;
+use crate::heading::Heading;
+use crate::layout::Notes;
+use crate::layout::candidate::Candidate;
+use crate::layout::descriptors::Descriptors;
+use crate::layout::reasons::relations::{self, Curve};
+use crate::layout::registers::{Registers, RowMeaning, RowType};
+use crate::layout::suggest::{self, quoted};
+
+/// Registers with fewer sampled values may agree by chance.
+const FEWEST_ROWS: usize = 12;
+/// Sums whose numbers are compared. The meters of a file have the same kinds of register.
+const MOST_COMPARED: usize = 8;
+
+/// `default_flow` is the direction of rows that name none, and `powers` are the `types` in a unit of power.
+pub(super) fn review(
+    line: u64,
+    (registers, default_flow): (&Registers, Option<Flow>),
+    (types, powers): (&BTreeSet<RowType>, &BTreeSet<RowType>),
+    curves: &dyn Fn(&[&RowType]) -> Vec<Curve>,
+    notes: &mut Notes,
+) -> Result<(), Error> {
+    let mut sums = BTreeMap::<_, BTreeMap<String, (&RowType, bool)>>::new();
+    for row in types {
+        let Ok(RowMeaning::Energy {
+            flow,
+            is_stated: false,
+            rank,
+            unit,
+            label,
+        }) = registers.counts(row)
+        else {
+            continue;
+        };
+        let is_part = Heading::read(&label).is_part();
+        if rank.is_part && !is_part {
+            notes.decide(Assumption::guess(
+                Point::Registers(vec![row.name()]),
+                format!("{label} is counted in the rows of the total"),
+            ));
+        }
+        if let Some(direction) = flow.or(default_flow).filter(|_| !label.is_empty()) {
+            let is_power = unit.is_some_and(Unit::is_power) || powers.contains(row);
+            let is_strict = flow.is_some() && !is_part && !row.register.is_empty();
+            sums.entry((&row.meter, direction == Flow::Drawn, rank, is_power))
+                .or_default()
+                .insert(label, (row, is_strict));
+        }
+    }
+    sums.retain(|_, sum| sum.len() > 1);
+    for (number, sum) in sums.values().enumerate() {
+        if sum.keys().all(|label| Heading::read(label).is_part()) {
+            notes.settle(Reason::Known, "sums");
+            continue;
+        }
+        let mut members: Vec<(&RowType, bool)> = sum.values().copied().collect();
+        members.sort_by_key(|(_, is_strict)| !is_strict);
+        let rows: Vec<&RowType> = members.iter().map(|(row, _)| *row).collect();
+        if number < MOST_COMPARED
+            && let Some(finding) = relations::contradiction(&curves(&rows), FEWEST_ROWS, true)
+        {
+            let advice = suggest::registers(&rows.iter().map(|row| (row.name(), None)).collect());
+            let point = Point::Registers(rows.iter().map(|row| row.name()).collect());
+            return Err(Error::ask(point, format!("line {line}: {finding}"), advice));
+        }
+        for (row, is_strict) in &members[1..] {
+            let (first, name) = (rows[0].name(), row.name());
+            let option = format!(
+                "--layout FILE with registers = {{ {} = \"ignore\" }}",
+                quoted(&name)
+            );
+            let what = format!("{first} and {name} add up");
+            let strict = if *is_strict && first != name {
+                Strict::NeedsKnownLayout
+            } else {
+                Strict::Passes
+            };
+            notes.decide(
+                Assumption::inferred(Point::Registers(vec![first, name]), what, option).strict(strict),
+            );
+        }
+    }
+    Ok(())
+}
+
+/// The sampled numbers of a column for each of these types of row, aligned by time.
+pub(super) fn curves(
+    table: &Candidate<'_>,
+    descriptors: &Descriptors,
+    column: usize,
+    types: &[&RowType],
+) -> Vec<Curve> {
+    let mut by_time = BTreeMap::new();
+    for ((row, time), number) in table
+        .sample
+        .rows
+        .iter()
+        .zip(&table.times)
+        .zip(table.numbers(column))
+    {
+        let own = RowType::of(descriptors, row);
+        if let Some(at) = types.iter().position(|other| **other == own) {
+            by_time.entry(time).or_insert_with(|| vec![None; types.len()])[at] = number;
+        }
+    }
+    let curve = |(at, row): (usize, &&RowType)| {
+        Curve::new(
+            row.name(),
+            by_time.values().map(|numbers| numbers[at]).collect(),
+            0.0,
+        )
+    };
+    types.iter().enumerate().map(curve).collect()
+}
