@@ -1,7 +1,7 @@
 //! Transfers leadership, but only to a voter that can win the election.
 //!
-//! openraft can't cancel a transfer: the leader stops its heartbeats and refuses proposals until it hears of a later term. So the
-//! successor is checked first, and if it fails all the same, the leader steps down and can be elected again.
+//! During a transfer the leader sends no heartbeats and refuses proposals, and a failed one costs an election timeout and an election.
+//! So the successor is checked first.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
@@ -9,15 +9,12 @@ use std::time::Duration;
 
 use futures::future::{BoxFuture, try_join};
 use futures::stream::{FuturesUnordered, StreamExt as _};
-use openraft::async_runtime::WatchReceiver;
-use openraft::raft::VoteRequest;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use super::Replica;
 use crate::error::ChangeError;
 use crate::status::{Role, Status};
 use crate::transport::{Query, is_quorum};
-use crate::types::{LeaderId, LogId, Vote};
 
 /// The maximum time that a shutdown looks for a successor, and then waits for it. The other nodes may be shutting down too.
 const SHUTDOWN_SEARCH: Duration = Duration::from_secs(2);
@@ -136,7 +133,6 @@ impl Replica {
             .await;
         transfer.map_err(|_| ChangeError::Stopped)?;
         let deadline = 3 * self.timing().election_max;
-        self.step_down_after(deadline, term, to);
         let mut watch = self.watch_status();
         let done =
             watch.wait_for(|status| status.term > term && status.leader.is_some_and(|leader| leader != me));
@@ -147,36 +143,5 @@ impl Replica {
                 "node {to} did not take over in time"
             ))),
         }
-    }
-
-    /// Makes this node a follower if it still leads in `term` after `delay`.
-    ///
-    /// openraft has no call for that, so the node records a vote for the successor in the next term, which doesn't disturb a successor
-    /// that has won unnoticed. Nobody counts this vote: a real request is still granted only if the successor's log is up to date.
-    fn step_down_after(&self, delay: Duration, term: u64, successor: u64) {
-        let raft = self.0.raft.clone();
-        self.0.seeds.spawn(async move {
-            sleep(delay).await;
-            let metrics = raft.metrics().borrow_watched().clone();
-            if metrics.current_term != term || metrics.current_leader != Some(metrics.id) {
-                return;
-            }
-            tracing::warn!(successor, "no response from the successor: stepping down");
-            let leader_id = LeaderId {
-                term: term + 1,
-                node_id: successor,
-            };
-            let request = VoteRequest {
-                vote: Vote {
-                    leader_id,
-                    committed: false,
-                },
-                // Claim a log newer than this node's, so that it grants the vote and steps down.
-                last_log_id: Some(LogId::new(leader_id, 0)),
-                leadership_transfer_from: Some(metrics.vote),
-            };
-            // The call fails only if the replica has stopped.
-            let _ = raft.vote(request).await;
-        });
     }
 }

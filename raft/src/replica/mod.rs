@@ -64,8 +64,8 @@ use crate::state_machine::{Capture, StateMachine};
 use crate::status::{Role, Status};
 use crate::tls::PeerTls;
 use crate::transport::{
-    self, Acknowledged, CallClient, ClientFactory, Context, Installer, LastHeard, PreVoteConnections,
-    Quarantine, Reachability, RegisteredAddresses, Rejections, Server, Stage,
+    self, CallClient, ClientFactory, Context, Installer, LastHeard, PreVoteConnections, Quarantine,
+    Reachability, RegisteredAddresses, Rejections, Server, Stage,
 };
 use crate::types::{AppData, PeerAddr, TypeConfig};
 
@@ -274,7 +274,6 @@ impl Replica {
                     refused: parking_lot::Mutex::default(),
                 },
                 service,
-                acknowledged: Acknowledged::default(),
                 guard: PortGuard::default(),
             };
             seeds.spawn(transport::serve(listener, Arc::new(server)));

@@ -9,7 +9,6 @@ use std::sync::atomic::Ordering;
 use std::task::{Context as Task, Poll};
 use std::time::Duration;
 
-use futures::future::BoxFuture;
 use futures::{Stream, StreamExt};
 use openraft::errors::{NetworkError, RPCError, Timeout, Unreachable};
 use openraft::network::RPCTypes;
@@ -40,17 +39,8 @@ pub(super) struct AppendLane {
     addr: PeerAddr,
     /// The timeout for the response to the oldest request, not counting its transmission.
     timeout: Duration,
-    idle: Option<IdleConnection>,
-    /// A connection attempt that an earlier session started. openraft abandons a heartbeat after one interval, and connecting between
-    /// cities takes longer: if each heartbeat started over, none would arrive.
-    dialing: Option<(Instant, BoxFuture<'static, io::Result<Frames>>)>,
-}
-
-/// A connection that the next session reuses.
-struct IdleConnection {
-    frames: Frames,
-    /// Whether the response to an abandoned heartbeat is still due.
-    owes_answer: bool,
+    /// The connection that the next session reuses.
+    idle: Option<Frames>,
 }
 
 impl AppendLane {
@@ -61,33 +51,16 @@ impl AppendLane {
             addr,
             timeout,
             idle: None,
-            dialing: None,
         }
-    }
-
-    /// Connects, or resumes the attempt of a session that was dropped.
-    async fn connect(&mut self) -> io::Result<Frames> {
-        let attempt = &mut self.dialing;
-        attempt.take_if(|(since, _)| since.elapsed() >= self.context.config.timing.connect);
-        let (_, dialing) = attempt.get_or_insert_with(|| {
-            let (context, target, addr) = (Arc::clone(&self.context), self.target, self.addr.clone());
-            let dialing = async move { dial(&context, target, &addr.0, Lane::Append).await };
-            (Instant::now(), Box::pin(dialing))
-        });
-        let dialed = dialing.await;
-        *attempt = None;
-        dialed
     }
 }
 
-/// One stream of appends to a peer. Dropping it with requests outstanding closes the connection, except for a single heartbeat.
+/// One stream of appends to a peer. Dropping it before its end closes the connection.
 pub(super) struct Session<'s, S> {
     lane: &'s mut AppendLane,
     requests: S,
     requests_ended: bool,
     frames: Option<Frames>,
-    /// Whether the first response belongs to a heartbeat of the previous session and must be ignored.
-    owes_answer: bool,
     /// The in-flight requests.
     open: VecDeque<InFlight>,
     /// The deadline for a response to the oldest request, or for progress in writing the queued data.
@@ -128,14 +101,13 @@ where
     S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin + 'static,
 {
     pub(super) fn new(lane: &'s mut AppendLane, requests: S) -> Self {
-        let idle = lane.idle.take();
+        let frames = lane.idle.take();
         let deadline = Box::pin(sleep(lane.timeout));
         Session {
             lane,
             requests,
             requests_ended: false,
-            owes_answer: idle.as_ref().is_some_and(|idle| idle.owes_answer),
-            frames: idle.map(|idle| idle.frames),
+            frames,
             open: VecDeque::new(),
             deadline,
             ended: false,
@@ -148,9 +120,15 @@ where
             return None;
         }
         if self.frames.is_none() {
-            // Wait for the first request before dialling, because openraft's retry backoff sleeps inside the request stream.
             let first = self.requests.next().await?;
-            match self.lane.connect().await {
+            match dial(
+                &self.lane.context,
+                self.lane.target,
+                &self.lane.addr.0,
+                Lane::Append,
+            )
+            .await
+            {
                 Ok(frames) => self.frames = Some(frames),
                 Err(error) => {
                     self.ended = true;
@@ -164,7 +142,7 @@ where
         }
         match poll_fn(|cx| self.poll(cx)).await {
             Ok(Event::Done) => {
-                self.leave_connection(self.owes_answer);
+                self.lane.idle = self.frames.take();
                 None
             }
             Ok(Event::Response(answer)) => {
@@ -201,11 +179,7 @@ where
         let forged = self.lane.context.forge_entries(self.lane.target, request);
         frames.queue(wire::encode_append(forged.as_ref().unwrap_or(request)))?;
         let bytes = request.entries.iter().map(codec::entry_bytes).sum();
-        let end = request
-            .entries
-            .last()
-            .map(|entry| entry.log_id)
-            .or(request.prev_log_id);
+        let end = request.last_log_id();
         self.open.push_back(InFlight { bytes, end });
         if self.open.len() == 1 {
             self.restart_deadline();
@@ -220,15 +194,6 @@ where
         self.deadline
             .as_mut()
             .reset(Instant::now() + self.lane.timeout + transfer);
-    }
-
-    /// Whether a later in-flight request ends at the same entry as the answered one. Such a request carries the commit index, and its
-    /// response, which comes next, repeats this one. openraft treats a response as acknowledging all requests that end no later, as
-    /// of the time the newest was sent. With a delayed response, a deposed leader could then confirm a read long after a new leader
-    /// was elected.
-    fn is_answered_again(&self, answer: &AppendResult<TypeConfig>) -> bool {
-        let next = self.open.front();
-        next.is_some_and(|next| matches!(answer, Ok(matching) if next.end <= *matching))
     }
 
     /// Whether the peer is being sent entries that should be purged. (A heartbeat has none.)
@@ -268,11 +233,8 @@ where
             // progress, because the kernel buffers the others even if the peer is dead.
             self.restart_deadline();
         }
-        while let Some(Poll::Ready(frame)) = self.frames.as_mut().map(|frames| frames.poll_next(cx)) {
+        if let Some(Poll::Ready(frame)) = self.frames.as_mut().map(|frames| frames.poll_next(cx)) {
             let frame = frame?.ok_or_else(|| io::Error::from(io::ErrorKind::UnexpectedEof))?;
-            if std::mem::take(&mut self.owes_answer) {
-                continue;
-            }
             if self.open.pop_front().is_none() {
                 return Poll::Ready(Err(io::Error::other(
                     "unexpected response: no request is outstanding",
@@ -281,9 +243,7 @@ where
             }
             self.restart_deadline();
             let answer = wire::decode_append_answer(frame).map_err(io::Error::other)?;
-            if !self.is_answered_again(&answer) {
-                return Poll::Ready(Ok(Event::Response(answer)));
-            }
+            return Poll::Ready(Ok(Event::Response(answer)));
         }
         if self.is_left_behind() {
             return Poll::Ready(Err(SessionError::Behind));
@@ -295,58 +255,23 @@ where
     }
 }
 
-impl<S> Session<'_, S> {
-    /// Hands the connection over to the next session.
-    fn leave_connection(&mut self, owes_answer: bool) {
-        let frames = self.frames.take();
-        self.lane.idle = frames.map(|frames| IdleConnection { frames, owes_answer });
-    }
-}
-
-/// openraft abandons a heartbeat after one interval. Closing its connection too would spend the next interval reconnecting, so on a
-/// wide-area link no response would be in time. A peer that owes two responses counts as unreachable.
-impl<S> Drop for Session<'_, S> {
-    fn drop(&mut self) {
-        let is_heartbeat = self.open.len() == 1 && self.open.iter().all(|open| open.bytes == 0);
-        if is_heartbeat && !self.ended && !self.owes_answer {
-            self.leave_connection(true);
-        }
-    }
-}
-
-/// Reads the next request. Returns `None` if the leader has closed the connection.
-pub(super) async fn next(frames: &mut Frames) -> io::Result<Option<AppendEntriesRequest<TypeConfig>>> {
-    let frame = poll_fn(|cx| frames.poll_next(cx)).await?;
-    frame
-        .map(wire::decode_append)
-        .transpose()
-        .map_err(io::Error::other)
-}
-
-/// Serves appends, of which the first has been read, until the leader closes, or openraft ends the stream because it refused one.
+/// Serves appends until the leader closes, or openraft ends the stream because it refused one.
 ///
 /// openraft reads the requests from the connection in its own task, which bounds the number in flight; this task only writes
 /// responses. An intermediate task would cost one more wake-up per record.
 ///
 /// # Errors
 /// Returns the error that broke the connection.
-pub(super) async fn serve<A, F>(
-    frames: Frames,
-    first: AppendEntriesRequest<TypeConfig>,
-    append: F,
-) -> io::Result<()>
+pub(super) async fn serve<A, F>(frames: Frames, append: F) -> io::Result<()>
 where
     F: FnOnce(Requests) -> A,
     A: Stream<Item = io::Result<AppendResult<TypeConfig>>> + Send,
 {
     let (reading, mut writing) = frames.split();
     let (ended, mut end) = oneshot::channel();
-    let (_serving, served) = oneshot::channel();
     let requests = Requests {
-        first: Some(first),
         frames: reading,
         ended: Some(ended),
-        served,
     };
     let mut answers = std::pin::pin!(append(requests));
     let mut last = false;
@@ -375,30 +300,16 @@ where
 
 /// The requests of one connection, as a stream for openraft.
 pub(super) struct Requests {
-    first: Option<AppendEntriesRequest<TypeConfig>>,
     frames: Frames<ReadHalf<BoxStream>>,
     /// Reports why the stream ended.
     ended: Option<oneshot::Sender<io::Result<()>>>,
-    /// Resolves when the task that writes responses ends.
-    served: oneshot::Receiver<()>,
 }
 
 impl Stream for Requests {
     type Item = AppendEntriesRequest<TypeConfig>;
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Task<'_>) -> Poll<Option<Self::Item>> {
-        if let Some(first) = self.first.take() {
-            return Poll::Ready(Some(first));
-        }
-        let Requests {
-            frames,
-            ended,
-            served,
-            ..
-        } = &mut *self;
-        if Pin::new(served).poll(cx).is_ready() {
-            return Poll::Ready(None);
-        }
+        let Requests { frames, ended } = &mut *self;
         let end = match std::task::ready!(frames.poll_next(cx)) {
             Ok(Some(frame)) => match wire::decode_append(frame) {
                 Ok(request) => return Poll::Ready(Some(request)),

@@ -14,7 +14,6 @@ use serde::Serialize;
 use super::client::{PRE_VOTE, TRANSFER, VOTE, split_control};
 use super::frame::Frames;
 use super::handshake;
-use super::heartbeat::{self, Acknowledged};
 use super::hello::Lane;
 use super::key_lookup::{self, KEYS};
 use super::quarantine::{self, PROBE};
@@ -39,7 +38,6 @@ pub(crate) struct Server {
     pub(crate) log: LogStore,
     pub(crate) snapshots: Installer,
     pub(crate) service: Arc<dyn Service>,
-    pub(crate) acknowledged: Acknowledged,
     pub(crate) guard: PortGuard,
 }
 
@@ -86,39 +84,16 @@ impl Server {
         }
     }
 
-    async fn appends(&self, mut frames: Frames) -> io::Result<()> {
-        // Answer heartbeats one by one until another request arrives. They have their own connection, which never leaves this loop.
-        let first = loop {
-            let Some(request) = append::next(&mut frames).await? else {
-                return Ok(());
-            };
-            if !fork_check::check(&self.log, &self.context.faults, &request) {
-                return Ok(());
-            }
-            self.context.last_heard.note(&request.vote);
-            if !request.entries.is_empty() {
-                break request;
-            }
-            let answer = heartbeat::answer(&self.raft, &self.acknowledged, request).await?;
-            frames.queue([wire::encode_append_answer(&answer)])?;
-            frames.flush().await?;
-            if answer.is_err() {
-                return Ok(());
-            }
-        };
-        let vote = first.vote;
-        append::serve(frames, first, |requests| {
-            let (log, faults) = (self.log.clone(), self.context.faults.clone());
-            let requests = requests
-                .take_while(move |request| std::future::ready(fork_check::check(&log, &faults, request)));
-            self.raft.stream_append(requests).map(|answer| {
-                let answer = answer.map_err(io::Error::other)?;
-                if let Ok(matching) = &answer {
-                    self.acknowledged.note(vote, *matching);
-                    self.context.last_heard.note(&vote);
-                }
-                Ok(answer)
-            })
+    async fn appends(&self, frames: Frames) -> io::Result<()> {
+        let (log, context) = (self.log.clone(), Arc::clone(&self.context));
+        append::serve(frames, |requests| {
+            let requests = requests.take_while(move |request| {
+                context.last_heard.note(&request.vote);
+                std::future::ready(fork_check::check(&log, &context.faults, request))
+            });
+            self.raft
+                .stream_append(requests)
+                .map(|answer| answer.map_err(io::Error::other))
         })
         .await
     }
