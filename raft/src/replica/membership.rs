@@ -7,9 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use openraft::async_runtime::WatchReceiver as _;
 use openraft::errors::{ClientWriteError, RaftError};
 use openraft::raft::Precondition;
-use openraft::{ChangeMembers, EntryPayload, Membership};
+use openraft::{ChangeMembers, EntryPayload, Membership, RaftMetrics, ServerState};
 use tokio::time::timeout;
 
 use super::Replica;
@@ -55,6 +56,14 @@ impl Replica {
         &self,
         change: impl Future<Output = Result<LogId, ChangeError>>,
     ) -> Result<u64, ChangeError> {
+        let change = async {
+            // openraft refuses changes until a new leader has committed its first entry.
+            let mut metrics = self.0.raft.metrics();
+            while awaits_first_commit(&metrics.borrow_and_update()) {
+                metrics.changed().await.map_err(|_| ChangeError::Stopped)?;
+            }
+            change.await
+        };
         // A membership change commits two entries (the joint and the final configuration), so allow two proposal timeouts.
         match timeout(2 * self.timing().propose, self.0.seeds.scope(change)).await {
             Ok(changed) => changed.map(|last| last.index()),
@@ -111,6 +120,14 @@ impl Replica {
             .append_membership(membership, EntryPayload::Blank, [unchanged]);
         Ok(appending.await.map_err(change_error)?.log_id)
     }
+}
+
+/// Whether this node leads, but has committed no entry of its own yet.
+fn awaits_first_commit(metrics: &RaftMetrics<TypeConfig>) -> bool {
+    let author = metrics
+        .local_committed
+        .map(|last| (last.leader_id.term, last.leader_id.node_id));
+    metrics.state == ServerState::Leader && author != Some((metrics.current_term, metrics.id))
 }
 
 fn change_error(error: RaftError<TypeConfig, ClientWriteError<TypeConfig>>) -> ChangeError {
