@@ -16,7 +16,7 @@
 //! hello     "GSPEER" · oldest version u16 · newest version u16 ·
 //!           lane u8 · cluster [32] · from u64 · to u64 · disk u128 · HMAC [32]
 //! welcome   0 · version u16 · disk u128 · HMAC [32]   or   1 · reason (UTF-8), and then a code frame
-//! code      0 other; 1 no common version; 2 lost disk · pinned disk u128; 3 superseded · HMAC [32]; 4 removed
+//! code      0 other; 1 no common version; 2 lost disk · pinned disk u128; 3 superseded · HMAC [8]; 4 removed
 //!           (not sent by releases up to 0.4.0)
 //! append    vote · optional prev log id · optional committed log id · count u32 ·
 //!           count × (entry head · payload length u32 · payload)

@@ -24,8 +24,8 @@ pub(super) enum Code {
     NoCommonVersion,
     /// The refusing node has pinned the disk id `known` for the other.
     LostDisk { known: u128 },
-    /// The refusing node is in a later generation. This stops the other node, so it carries a MAC under the peers' secret.
-    Superseded { mac: [u8; 32] },
+    /// The refusing node is in a later generation. This stops the other node, so it carries the first 8 bytes of a MAC under the peers' secret.
+    Superseded { mac: [u8; 8] },
     /// The refused node was removed from the cluster.
     Removed,
 }
@@ -57,7 +57,7 @@ impl Code {
                 known: reader.u128("disk")?,
             },
             3 => Code::Superseded {
-                mac: reader.bytes32("MAC")?,
+                mac: reader.u64("MAC")?.to_be_bytes(),
             },
             4 => Code::Removed,
             _ => Code::Other,
@@ -66,13 +66,12 @@ impl Code {
 
     /// Translates the reason with which a release up to 0.4.0 refuses `node`.
     fn of_legacy_reason(reason: &str, node: u64) -> Option<Code> {
-        let number = |digits: Option<&str>| u128::from_str_radix(digits?, 16).ok();
         if let Some((_, digits)) = reason.split_once("; MAC ") {
-            let halves = [number(digits.get(..32))?, number(digits.get(32..))?];
-            let mac = halves.map(u128::to_be_bytes).as_flattened().try_into().ok()?;
+            let mac = u64::from_str_radix(digits, 16).ok()?.to_be_bytes();
             Some(Code::Superseded { mac })
         } else if let Some((_, rest)) = reason.split_once(", but had ") {
-            number(rest.get(..32)).map(|known| Code::LostDisk { known })
+            let known = u128::from_str_radix(rest.get(..32)?, 16).ok()?;
+            Some(Code::LostDisk { known })
         } else if reason.starts_with("peer protocol") {
             Some(Code::NoCommonVersion)
         } else {
@@ -129,7 +128,9 @@ impl Refusal {
             hex(&mac)
         );
         Refusal {
-            code: Code::Superseded { mac },
+            code: Code::Superseded {
+                mac: std::array::from_fn(|at| mac[at]),
+            },
             reason,
         }
     }
@@ -174,13 +175,10 @@ mod tests {
             5, 6
         );
         let mac = std::array::from_fn(|at| at as u8);
-        let generation = format!(
-            "the cluster was recovered: node 2 is in generation 1, and node 1 can't rejoin with its data from generation 0; MAC {}",
-            hex(&mac)
-        );
+        let generation = "the cluster was recovered: node 2 is in generation 1, and node 1 can't rejoin with its data from generation 0; MAC 0001020304050607";
         [
             (Code::LostDisk { known: 6 }, disk),
-            (Code::Superseded { mac }, generation),
+            (Code::Superseded { mac }, generation.into()),
             (Code::Removed, "node 1 was removed from the cluster".into()),
             (
                 Code::NoCommonVersion,

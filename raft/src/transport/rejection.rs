@@ -45,7 +45,7 @@ impl Rejections {
     /// Records that a peer refused a hello. A claim that this node is superseded must carry `mac`.
     pub(super) fn refused(&self, peer: u64, code: Code, mac: &[u8; 32]) {
         let rejection = match code {
-            Code::Superseded { mac: shown } if shown == *mac => Some(Rejection::Superseded),
+            Code::Superseded { mac: shown } if mac.starts_with(&shown) => Some(Rejection::Superseded),
             // This code has no MAC and could be forged, so it is ignored if the peer has already accepted this disk.
             Code::LostDisk { known } if !self.accepted.lock().contains(&peer) => {
                 Some(Rejection::LostDisk { known })
