@@ -161,7 +161,7 @@ fn tally<'v>(noun: &str, verdicts: impl Iterator<Item = &'v Verdict>) -> Option<
 fn verdict_json(what: &str, verdict: &Verdict) -> Value {
     let (met, detail) = (verdict.is_met(), verdict.detail());
     json!({
-        "what": what, "status": verdict.status(), "met": met,
+        "what": what, "status": verdict.status(), "met": met, "cause": verdict.cause(),
         "evidence": met.then_some(&detail), "why": (!met).then_some(&detail),
     })
 }

@@ -32,7 +32,7 @@ impl<'a> Guarantees<'a> {
     pub(crate) fn verdict(&self, checker: &str) -> Verdict {
         let mut violations = self.report.violations.iter();
         if let Some(first) = violations.find(|violation| violation.checker == checker) {
-            return Verdict::Violated(first.what.clone());
+            return Verdict::wrong(first.what.clone());
         }
         match (
             self.evidence.describe(checker),
@@ -48,7 +48,7 @@ impl<'a> Guarantees<'a> {
     pub(crate) fn all_except(&self, expected: &[&str]) -> Verdict {
         let mut violations = self.report.violations.iter();
         if let Some(first) = violations.find(|violation| !expected.contains(&violation.checker)) {
-            return Verdict::Violated(format!("{}: {}", first.checker, first.what));
+            return Verdict::wrong(format!("{}: {}", first.checker, first.what));
         }
         let mut names = self.names();
         names.retain(|name| !expected.contains(name));

@@ -1,17 +1,44 @@
 //! The verdict on one guarantee or expectation.
 
+use serde::Serialize;
+
+/// The way in which something is violated. Shrinking must not turn one into the other.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Cause {
+    /// Something else happened: another node led, or a response was late.
+    Wrong,
+    /// Nothing happened: no node led, or no response came.
+    Missing,
+}
+
 /// Whether a guarantee or expectation held.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
     /// It was checked and held. Holds the evidence, such as "412 acknowledged writes found on 5 nodes".
     Met(String),
     /// It did not hold, for this reason.
-    Violated(String),
+    Violated(Cause, String),
     /// It was not checked, for this reason. An expectation with this verdict fails its scenario.
     NotChecked(String),
 }
 
 impl Verdict {
+    pub(crate) fn wrong(why: String) -> Self {
+        Verdict::Violated(Cause::Wrong, why)
+    }
+
+    pub(crate) fn missing(why: String) -> Self {
+        Verdict::Violated(Cause::Missing, why)
+    }
+
+    pub(crate) fn cause(&self) -> Option<Cause> {
+        match self {
+            Verdict::Violated(cause, _) => Some(*cause),
+            _ => None,
+        }
+    }
+
     /// [`Verdict::Met`] with `count` of `what` as the evidence, or [`Verdict::NotChecked`] because of `why_none` if that is 0.
     pub(crate) fn from_count(count: usize, what: &str, why_none: &str) -> Self {
         match count {
@@ -25,14 +52,14 @@ impl Verdict {
     }
 
     pub(crate) fn is_violated(&self) -> bool {
-        matches!(self, Verdict::Violated(_))
+        matches!(self, Verdict::Violated(..))
     }
 
     /// The name in JSON.
     pub(crate) fn status(&self) -> &'static str {
         match self {
             Verdict::Met(_) => "met",
-            Verdict::Violated(_) => "violated",
+            Verdict::Violated(..) => "violated",
             Verdict::NotChecked(_) => "not checked",
         }
     }
@@ -41,7 +68,7 @@ impl Verdict {
     pub(crate) fn mark(&self) -> char {
         match self {
             Verdict::Met(_) => '✓',
-            Verdict::Violated(_) => '✗',
+            Verdict::Violated(..) => '✗',
             Verdict::NotChecked(_) => '?',
         }
     }
@@ -49,7 +76,7 @@ impl Verdict {
     /// The evidence or the reason.
     pub(crate) fn detail(&self) -> String {
         match self {
-            Verdict::Met(text) | Verdict::Violated(text) => text.clone(),
+            Verdict::Met(text) | Verdict::Violated(_, text) => text.clone(),
             Verdict::NotChecked(why) => format!("not checked: {why}"),
         }
     }
@@ -57,12 +84,5 @@ impl Verdict {
     /// The reason why it is not met, as an error.
     pub(crate) fn to_result(&self) -> Result<(), String> {
         if self.is_met() { Ok(()) } else { Err(self.detail()) }
-    }
-}
-
-/// Converts the evidence, or the reason of a violation.
-impl From<Result<String, String>> for Verdict {
-    fn from(result: Result<String, String>) -> Self {
-        result.map_or_else(Verdict::Violated, Verdict::Met)
     }
 }

@@ -97,6 +97,32 @@ pub enum EventKind {
     Program(Box<ProgramReport>),
     /// A node's status first shows that it has refused a snapshot or an archive file of this sender.
     Refuses { sender: u64, notice: String },
+    /// The voters, or the paths between the nodes, have changed.
+    Topology(Box<Topology>),
+}
+
+/// Which nodes vote, and which can work together, whatever the nodes believe.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Topology {
+    /// One set of voters, or two during a change.
+    pub(crate) voters: Vec<BTreeSet<u64>>,
+    /// The nodes that are down or paused, or whose disk hangs.
+    pub(crate) stalled: BTreeSet<u64>,
+    /// The pairs of nodes in which the first can get no response from the second.
+    pub(crate) blocked: BTreeSet<(u64, u64)>,
+}
+
+impl Topology {
+    /// Whether `from` can replicate to `to`, which may be the same node.
+    pub(crate) fn reaches(&self, from: u64, to: u64) -> bool {
+        !self.stalled.contains(&from) && !self.stalled.contains(&to) && !self.blocked.contains(&(from, to))
+    }
+
+    /// Whether these nodes include a majority of each set of voters.
+    pub(crate) fn is_quorum(&self, nodes: &BTreeSet<u64>) -> bool {
+        let has_majority = |voters: &BTreeSet<u64>| 2 * voters.intersection(nodes).count() > voters.len();
+        !self.voters.is_empty() && self.voters.iter().all(has_majority)
+    }
 }
 
 /// A node's Raft role, as the node itself sees it.
@@ -280,6 +306,11 @@ pub fn note(what: EventKind) {
 /// Adds an event that was observed on a node from outside.
 pub(crate) fn note_of(node: u64, what: EventKind) {
     add(trace::current().0, Origin::Node(node), what);
+}
+
+/// Adds an event about the cluster as a whole.
+pub(crate) fn note_of_cluster(what: EventKind) {
+    add(trace::current().0, Origin::World, what);
 }
 
 fn add(at_ms: u64, who: Origin, what: EventKind) {

@@ -237,6 +237,7 @@ impl<'a> Run<'a> {
         let mut violations = Vec::new();
         while self.world.now_ms() < self.case.duration_ms {
             self.world.step()?;
+            self.observer.look_at_topology(&self.world);
             violations.extend(self.dishonest.look(&self.world, &self.view.lock()));
         }
         Ok(Report {

@@ -63,7 +63,7 @@ pub(crate) fn course(case: &Case, report: &Report) -> String {
     line(describe_setup(case));
 
     line("\nTimeline".into());
-    timeline_lines(report)
+    timeline_lines(case, report)
         .iter()
         .map(findings::event)
         .for_each(&mut line);
@@ -109,7 +109,7 @@ fn describe_setup(case: &Case) -> String {
 }
 
 /// Returns the lines of the timeline in chronological order: faults, starts, exits, leaders, alarms and violations.
-fn timeline_lines(report: &Report) -> Vec<Line> {
+fn timeline_lines(case: &Case, report: &Report) -> Vec<Line> {
     let quiet_ms = report.timeline.quiet_ms();
     let mut terms: BTreeMap<u64, u64> = BTreeMap::new();
     let mut lines = Vec::new();
@@ -129,6 +129,10 @@ fn timeline_lines(report: &Report) -> Vec<Line> {
                 Origin::Node(node),
             ) => match terms.insert(*term, node) {
                 Some(before) if before == node => continue,
+                // Votes were forgotten, or may have been.
+                Some(before) if before > node || case.lying_disks => {
+                    format!(", in which n{before} has already led")
+                }
                 Some(before) => {
                     format!(" in place of n{before}: within a term, the vote for the higher node id wins")
                 }
@@ -347,5 +351,32 @@ Expectations
 FAILED: durability violated; 0 of 1 guarantee met
 ";
         assert_eq!(render(&case, &report), expected);
+
+        let second_leader = |nodes: [u64; 2], lying_disks: bool| {
+            let leads = |node| {
+                event(
+                    700,
+                    Origin::Node(node),
+                    EventKind::Role {
+                        role: Role::Leads,
+                        term: 1,
+                    },
+                )
+            };
+            let mut report = report.clone();
+            report.timeline.events = nodes.map(leads).into();
+            timeline_lines(
+                &Case {
+                    lying_disks,
+                    ..Case::default()
+                },
+                &report,
+            )
+            .remove(1)
+            .what
+        };
+        assert!(second_leader([1, 2], false).ends_with("the higher node id wins"));
+        assert!(second_leader([2, 1], false).ends_with("n2 has already led"));
+        assert!(second_leader([1, 2], true).ends_with("n1 has already led"));
     }
 }

@@ -39,13 +39,14 @@ impl CommunityExpectation {
                 });
                 match measured {
                     Some((value, evidence)) if range.contains(value) => Verdict::Met(evidence),
-                    Some((_, evidence)) => Verdict::Violated(evidence),
+                    Some((_, evidence)) => Verdict::wrong(evidence),
                     None => Verdict::NotChecked("the run produced no bills".into()),
                 }
             }
             Claim::Translated(expect) => {
                 let mut verdict = expect.verdict(case, report);
-                let (Verdict::Met(text) | Verdict::Violated(text) | Verdict::NotChecked(text)) = &mut verdict;
+                let (Verdict::Met(text) | Verdict::Violated(_, text) | Verdict::NotChecked(text)) =
+                    &mut verdict;
                 *text += &format!(" (in virtual time: {expect})");
                 verdict
             }

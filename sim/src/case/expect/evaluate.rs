@@ -1,6 +1,6 @@
 //! Evaluates expectations against the timeline of a run.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use checkers::wording::{self, counted, list};
@@ -10,7 +10,7 @@ use crate::case::Case;
 use crate::case::verdict::Verdict;
 use crate::faults::Fault;
 use crate::faults::duration::duration;
-use crate::faults::timeline::{Attempt, AttemptResult, Cut, Event, EventKind, Role, cuts};
+use crate::faults::timeline::{Attempt, AttemptResult, Event, EventKind, Role, Topology};
 use crate::support::trace::Origin;
 
 /// How long a node may still acknowledge writes that were committed before a partition began, in milliseconds.
@@ -60,7 +60,7 @@ pub(super) fn check_acknowledges(events: &[Event], node: u64, window: Range<u64>
         unacknowledged(events, node, &window),
         acknowledged(events, node, window).count(),
     ) {
-        (1.., 0) => Verdict::Violated("no write was acknowledged".into()),
+        (1.., 0) => Verdict::missing("no write was acknowledged".into()),
         (_, done) => Verdict::from_count(done, "write(s) acknowledged", NO_WRITE),
     }
 }
@@ -71,7 +71,7 @@ pub(super) fn check_acknowledges_none(events: &[Event], windows: &[(u64, Range<u
     for (node, window) in windows.iter().filter(|(_, window)| !window.is_empty()) {
         if let Some(write) = acknowledged(events, *node, window.clone()).next() {
             let sent = duration(write.asked_ms);
-            return Verdict::Violated(format!("n{node} acknowledged {}, sent at {sent}", write.key));
+            return Verdict::wrong(format!("n{node} acknowledged {}, sent at {sent}", write.key));
         }
         let count = unacknowledged(events, *node, window);
         total += count;
@@ -97,28 +97,76 @@ pub(super) fn first_event(
             let count = counted(1 + found.count() as u64, what);
             Verdict::Met(format!("{count}, from {} on", duration(first.at_ms)))
         }
-        None => Verdict::Violated(why_none.to_owned()),
+        None => Verdict::missing(why_none.to_owned()),
     }
 }
 
-/// Checks that no client waited longer than `within_ms` for the response of `node` to a write. Writes whose deadline is after `end_ms`
-/// are ignored, because the final checks take nodes down on purpose.
+/// Checks that `node` responded to writes within `within_ms`. Writes whose deadline is after `end_ms` are ignored, because the final
+/// checks take nodes down on purpose.
+///
+/// A client may give up before the deadline. Its write is left out only if the node responded to another one in that time.
 pub(super) fn check_response_time(events: &[Event], node: u64, within_ms: u64, end_ms: u64) -> Verdict {
-    let waits = writes(events, node)
-        .filter(|(_, write)| write.asked_ms + within_ms <= end_ms)
-        .map(|(at_ms, write)| (at_ms.saturating_sub(write.asked_ms), write));
-    let waits: Vec<(u64, &Attempt)> = waits.collect();
-    match waits.iter().copied().max_by_key(|(waited_ms, _)| *waited_ms) {
-        Some((waited_ms, write)) if waited_ms > within_ms => {
-            let (asked, waited) = (duration(write.asked_ms), duration(waited_ms));
-            Verdict::Violated(format!("{}, sent at {asked}, waited {waited}", write.key))
+    let responses = writes(events, node).filter(|(_, write)| write.heard != AttemptResult::NoResponse);
+    let responses_ms: Vec<u64> = responses.map(|(at_ms, _)| at_ms).collect();
+    let (mut answered, mut abandoned, mut longest_ms, mut undecided) = (0, 0, 0, None);
+    for (at_ms, write) in writes(events, node).filter(|(_, write)| write.asked_ms + within_ms <= end_ms) {
+        let waited_ms = at_ms.saturating_sub(write.asked_ms);
+        let subject = format!("{}, sent at {},", write.key, duration(write.asked_ms));
+        let waited = duration(waited_ms);
+        if write.heard != AttemptResult::NoResponse {
+            if waited_ms > within_ms {
+                return Verdict::wrong(format!("{subject} waited {waited}"));
+            }
+            answered += 1;
+            longest_ms = waited_ms.max(longest_ms);
+        } else if waited_ms >= within_ms {
+            return Verdict::missing(format!("{subject} got no response in {waited}"));
+        } else if is_down(events, node, write.asked_ms) || is_down(events, node, at_ms) {
+            return Verdict::missing(format!("{subject} got no response, because the node was down"));
+        } else {
+            abandoned += 1;
+            let next = responses_ms.get(responses_ms.partition_point(|ms| *ms <= write.asked_ms));
+            if undecided.is_none() && next.is_none_or(|ms| *ms > write.asked_ms + within_ms) {
+                undecided = Some(format!(
+                    "{subject} ended without a response after {waited}, and the node answered no other write in time"
+                ));
+            }
         }
-        Some((waited_ms, _)) => {
-            let count = counted(waits.len() as u64, "write(s)");
-            Verdict::Met(format!("{count}, the longest wait {}", duration(waited_ms)))
-        }
-        None => Verdict::NotChecked("no write was sent to the node".into()),
     }
+    let evidence = format!(
+        "{}, the longest wait {}",
+        counted(answered, "write(s)"),
+        duration(longest_ms)
+    );
+    match (undecided, answered, abandoned) {
+        (Some(why), _, _) => Verdict::NotChecked(why),
+        (None, 0, _) => Verdict::NotChecked("no client waited for the node's response to a write".into()),
+        (None, _, 0) => Verdict::Met(evidence),
+        (None, _, _) => Verdict::Met(format!(
+            "{evidence}; {abandoned} more were abandoned before the limit"
+        )),
+    }
+}
+
+/// Whether the node's process had ended by `at_ms`, and had not been restarted.
+fn is_down(events: &[Event], node: u64, at_ms: u64) -> bool {
+    let latest_first = events.iter().rev();
+    let mut own = latest_first.filter(|event| event.at_ms <= at_ms && event.who == Origin::Node(node));
+    own.find(|event| {
+        matches!(
+            event.what,
+            EventKind::Up | EventKind::Down | EventKind::Stopped(_)
+        )
+    })
+    .is_some_and(|event| event.what != EventKind::Up)
+}
+
+fn topology_at(events: &[Event], at_ms: u64) -> Topology {
+    let latest = events.iter().rev().find_map(|event| match &event.what {
+        EventKind::Topology(topology) if event.at_ms <= at_ms => Some(Topology::clone(topology)),
+        _ => None,
+    });
+    latest.unwrap_or_default()
 }
 
 /// Checks that, `within_ms` after its last start, `node` reported as certified every block that any other node had reported [`GRACE_MS`]
@@ -152,7 +200,7 @@ pub(super) fn check_caught_up(events: &[Event], node: u64, within_ms: u64, end_m
         }
         (_, Some(newest)) => {
             let own = own.map_or("none".to_owned(), |own| format!("block {own}"));
-            Verdict::Violated(format!(
+            Verdict::wrong(format!(
                 "by {until} the node had certified {own}, other nodes block {newest}"
             ))
         }
@@ -160,10 +208,10 @@ pub(super) fn check_caught_up(events: &[Event], node: u64, within_ms: u64, end_m
     }
 }
 
-/// Returns the leader of the newest term at `at_ms` and the number of its followers. Fails unless it is the only leader and forms a
-/// majority with them.
-fn leader_at(case: &Case, events: &[Event], at_ms: u64) -> Result<(u64, u64), String> {
-    let mut roles = std::collections::BTreeMap::new();
+/// Returns the leader at `at_ms` and the number of followers that it reaches. Together they must be a majority of the voters: a node
+/// that is cut off keeps its role for as long as it hears of no newer term.
+fn leader_at(events: &[Event], at_ms: u64) -> Result<(u64, u64), String> {
+    let mut roles = BTreeMap::new();
     for event in events.iter().take_while(|event| event.at_ms <= at_ms) {
         match (&event.what, event.who) {
             (EventKind::Role { role, term }, Origin::Node(id)) => {
@@ -175,36 +223,41 @@ fn leader_at(case: &Case, events: &[Event], at_ms: u64) -> Result<(u64, u64), St
             _ => {}
         }
     }
-    let term = roles.values().map(|(term, _)| *term).max().unwrap_or(0);
-    let of_term = |role: Role| roles.values().filter(|now| **now == (term, role)).count();
-    let (leaders, followers) = (of_term(Role::Leads), of_term(Role::Follows));
-    let leader = roles.iter().find(|(_, now)| **now == (term, Role::Leads));
-    let leader = leader.map_or(0, |(node, _)| *node);
+    let topology = topology_at(events, at_ms);
+    // If a term has two leaders, the higher id has replaced the lower.
+    for (&leader, &(term, role)) in roles.iter().rev() {
+        let followers = roles.iter().filter(|(_, now)| **now == (term, Role::Follows));
+        let mut group: BTreeSet<u64> = followers.map(|(node, _)| *node).chain([leader]).collect();
+        group.retain(|node| topology.reaches(leader, *node));
+        if role == Role::Leads && topology.is_quorum(&group) {
+            return Ok((leader, group.len() as u64 - 1));
+        }
+    }
     let describe = |(node, (term, role)): (&u64, &(u64, Role))| match role {
-        Role::Leads => format!("n{node} led in term {term}"),
+        Role::Leads => format!("n{node} claimed to lead in term {term}"),
         Role::Follows => format!("n{node} followed in term {term}"),
         Role::Seeks => format!("n{node} knew no leader in term {term}"),
     };
-    match leaders == 1 && (followers + 1) * 2 > members(case, events, at_ms).len() {
-        true => Ok((leader, followers as u64)),
-        false => Err(format!(
-            "at {} no majority followed one leader (running: {})",
-            duration(at_ms),
-            list(roles.iter().map(describe))
-        )),
-    }
+    Err(format!(
+        "at {} no leader reached a majority of the voters (running: {})",
+        duration(at_ms),
+        list(roles.iter().map(describe))
+    ))
 }
 
 /// Checks that `node` is the leader at `at_ms`.
-pub(super) fn check_leads(case: &Case, events: &[Event], node: u64, at_ms: u64) -> Result<String, String> {
-    match leader_at(case, events, at_ms)? {
-        (leader, followers) if leader == node => Ok(format!("with {}", counted(followers, "follower(s)"))),
-        (leader, _) => Err(format!("n{leader} is the leader")),
+pub(super) fn check_leads(events: &[Event], node: u64, at_ms: u64) -> Verdict {
+    match leader_at(events, at_ms) {
+        Ok((leader, followers)) if leader == node => {
+            Verdict::Met(format!("with {}", counted(followers, "follower(s)")))
+        }
+        Ok((leader, _)) => Verdict::wrong(format!("n{leader} is the leader")),
+        Err(why) => Verdict::missing(why),
     }
 }
 
 /// Checks that there was a leader at some moment within `ms` of the scenario's last heal, or of its end if it has no heal.
-pub(super) fn check_leader_after_heal(case: &Case, events: &[Event], ms: u64) -> Result<String, String> {
+pub(super) fn check_leader_after_heal(case: &Case, events: &[Event], ms: u64) -> Verdict {
     // The automatic heal at the end doesn't count as one of the scenario's heals, and the final checks after it cut power again.
     let before_end = events.iter().take_while(|event| event.at_ms < case.duration_ms);
     let heals =
@@ -213,16 +266,17 @@ pub(super) fn check_leader_after_heal(case: &Case, events: &[Event], ms: u64) ->
     let last_ms = healed_ms + ms;
     let changes = events
         .iter()
-        .filter(|event| matches!(event.what, EventKind::Role { .. }))
+        .filter(|event| matches!(event.what, EventKind::Role { .. } | EventKind::Topology(_)))
         .map(|event| event.at_ms)
         .filter(|at_ms| (healed_ms..last_ms).contains(at_ms));
     let mut moments = std::iter::once(healed_ms).chain(changes);
     let led_ms = moments
-        .find(|at_ms| leader_at(case, events, *at_ms).is_ok())
+        .find(|at_ms| leader_at(events, *at_ms).is_ok())
         .unwrap_or(last_ms);
-    let (leader, followers) = leader_at(case, events, led_ms)?;
-    let (followers, after) = (counted(followers, "follower(s)"), duration(led_ms - healed_ms));
-    Ok(format!("n{leader} leads {followers} after {after}"))
+    leader_at(events, led_ms).map_or_else(Verdict::missing, |(leader, followers)| {
+        let (followers, after) = (counted(followers, "follower(s)"), duration(led_ms - healed_ms));
+        Verdict::Met(format!("n{leader} leads {followers} after {after}"))
+    })
 }
 
 /// Checks that every member ends with its newest block certified. Nodes with a damaged disk or a corrupt ledger are exempt.
@@ -233,13 +287,21 @@ pub(super) fn check_all_certified(case: &Case, events: &[Event]) -> Verdict {
         _ => None,
     }));
     let has_corrupt_ledger = |node: &u64| case.corrupt.get(node).is_some_and(ByzantineConfig::is_of_ledger);
-    let (exempt, checked): (Vec<u64>, Vec<u64>) = members(case, events, u64::MAX)
+    let (exempt, checked): (Vec<u64>, Vec<u64>) = final_members(case, events)
         .into_iter()
         .partition(|node| damaged.contains(node) || has_corrupt_ledger(node));
     let is_block = |event: &Event| matches!(event.what, EventKind::NewestBlock { .. });
     if checked.is_empty() || !events.iter().any(is_block) {
         return Verdict::NotChecked("no healthy node had a block".into());
     }
+    // A node that has fallen behind considers all of its own blocks certified.
+    let end_ms = events.last().map_or(0, |event| event.at_ms);
+    let settled = events.iter().take_while(|event| event.at_ms + GRACE_MS <= end_ms);
+    let heads = settled.filter_map(|event| match (&event.what, event.who) {
+        (EventKind::NewestBlock { index, .. }, Origin::Node(node)) if checked.contains(&node) => Some(*index),
+        _ => None,
+    });
+    let required = heads.max().unwrap_or(0);
     let mut newest = 0;
     for node in &checked {
         let last = events.iter().rev().find_map(|event| match event.what {
@@ -247,13 +309,18 @@ pub(super) fn check_all_certified(case: &Case, events: &[Event]) -> Verdict {
             _ => None,
         });
         match last {
+            Some((_, head)) if head < required => {
+                return Verdict::wrong(format!(
+                    "n{node} ends at block {head}, but there is a block {required}"
+                ));
+            }
             Some((index, head)) if index == head => newest = newest.max(head),
             Some((index, head)) => {
-                return Verdict::Violated(format!(
+                return Verdict::wrong(format!(
                     "n{node} has certified block {index}, but its newest block is {head}"
                 ));
             }
-            None => return Verdict::Violated(format!("n{node} reports no certified block")),
+            None => return Verdict::missing(format!("n{node} reports no certified block")),
         }
     }
     let evidence = format!(
@@ -266,10 +333,10 @@ pub(super) fn check_all_certified(case: &Case, events: &[Event]) -> Verdict {
     })
 }
 
-/// Returns the expected members at `at_ms`, according to the membership changes that admins had requested by then.
-fn members(case: &Case, events: &[Event], at_ms: u64) -> BTreeSet<u64> {
+/// Returns the members that the admins asked for, and any node that still votes at the end because its removal was refused.
+fn final_members(case: &Case, events: &[Event]) -> BTreeSet<u64> {
     let mut members: BTreeSet<u64> = (1..=case.nodes).collect();
-    for event in events.iter().take_while(|event| event.at_ms <= at_ms) {
+    for event in events {
         match event.what {
             EventKind::Fault(Fault::Join(node)) => {
                 members.insert(node);
@@ -280,30 +347,30 @@ fn members(case: &Case, events: &[Event], at_ms: u64) -> BTreeSet<u64> {
             _ => {}
         }
     }
+    members.extend(topology_at(events, u64::MAX).voters.into_iter().flatten());
     members
 }
 
-/// Checks that no node on the minority side of a partition acknowledged a write.
-pub(super) fn check_minority_refuses(case: &Case, events: &[Event]) -> Verdict {
-    let mut windows = Vec::new();
-    for Cut { lasts, fault, leader } in cuts(events) {
-        let side: Vec<u64> = match (leader, &fault) {
-            (Some(leader), _) => vec![leader],
-            (_, Fault::Partition(side)) => {
-                let members = members(case, events, lasts.start);
-                let is_minority = side.intersection(&members).count() * 2 < members.len();
-                let members = members.into_iter();
-                members
-                    .filter(|node| side.contains(node) == is_minority)
-                    .collect()
+/// Checks that no node acknowledged a write while partitions kept it from a majority of the voters.
+pub(super) fn check_minority_refuses(events: &[Event]) -> Verdict {
+    let (mut windows, mut open) = (Vec::new(), BTreeMap::new());
+    let mut end_ms = u64::MAX;
+    for event in events {
+        match (&event.what, event.who) {
+            (EventKind::CutOff(true), Origin::Node(node)) => {
+                open.insert(node, event.at_ms + GRACE_MS);
             }
-            _ => continue,
-        };
-        windows.extend(
-            side.into_iter()
-                .map(|node| (node, lasts.start + GRACE_MS..lasts.end)),
-        );
+            (EventKind::CutOff(false), Origin::Node(node)) => {
+                windows.extend(open.remove(&node).map(|from_ms| (node, from_ms..event.at_ms)));
+            }
+            (EventKind::Quiet, _) => {
+                end_ms = event.at_ms;
+                break;
+            }
+            _ => {}
+        }
     }
+    windows.extend(open.into_iter().map(|(node, from_ms)| (node, from_ms..end_ms)));
     match windows.is_empty() {
         true => Verdict::NotChecked("no partition created a minority".into()),
         false => check_acknowledges_none(events, &windows),
@@ -386,14 +453,9 @@ mod tests {
 
     #[test]
     fn only_a_write_acknowledged_by_a_partitioned_minority_fails() {
-        let case = Case::default();
-        let cut = event(
-            5_000,
-            Origin::World,
-            EventKind::Fault(Fault::Partition([1, 2].into())),
-        );
-        let heal = event(9_000, Origin::World, EventKind::Fault(Fault::Heal));
-        let judge = |write: Event| check_minority_refuses(&case, &[cut.clone(), write, heal.clone()]);
+        let cut = event(5_000, Origin::Node(1), EventKind::CutOff(true));
+        let heal = event(9_000, Origin::Node(1), EventKind::CutOff(false));
+        let judge = |write: Event| check_minority_refuses(&[cut.clone(), write, heal.clone()]);
         assert!(judge(attempt(7_500, 1, 7_000, AttemptResult::Done)).is_violated());
         let unchecked = Verdict::NotChecked(NO_WRITE.into());
         assert_eq!(
@@ -415,33 +477,90 @@ mod tests {
             Verdict::Met("1 write sent to n1, none acknowledged".into())
         );
         assert_eq!(
-            check_minority_refuses(&case, &[heal]),
+            check_minority_refuses(&[heal]),
             Verdict::NotChecked("no partition created a minority".into())
         );
     }
 
-    #[test]
-    fn a_leader_needs_a_majority_in_the_newest_term() {
-        let case = Case {
-            nodes: 3,
-            ..Case::default()
+    /// The voters 1 to 3, of which node 1 can't reach those that are `blocked`.
+    fn topology(at_ms: u64, stalled: &[u64], blocked: &[u64]) -> Event {
+        let topology = Topology {
+            voters: vec![[1, 2, 3].into()],
+            stalled: stalled.iter().copied().collect(),
+            blocked: blocked.iter().map(|node| (1, *node)).collect(),
         };
+        event(at_ms, Origin::World, EventKind::Topology(Box::new(topology)))
+    }
+
+    #[test]
+    fn a_leader_must_reach_a_majority_of_the_voters_in_its_term() {
         let role = |at, node, role, term| event(at, Origin::Node(node), EventKind::Role { role, term });
         let good = [
+            topology(0, &[], &[]),
             role(1, 1, Role::Leads, 2),
+            role(1, 4, Role::Follows, 2),
             role(2, 2, Role::Follows, 2),
-            role(3, 3, Role::Seeks, 2),
+            role(2, 3, Role::Seeks, 3),
         ];
-        assert!(leader_at(&case, &good, 3).is_ok());
-        assert!(leader_at(&case, &good, 1).is_err(), "there is no follower yet");
-        let newer = [good[0].clone(), good[1].clone(), role(3, 3, Role::Seeks, 3)];
-        assert!(leader_at(&case, &newer, 3).is_err(), "a newer term has no leader");
-        let dead = [
-            good[0].clone(),
-            good[1].clone(),
+        assert_eq!(leader_at(&good, 2), Ok((1, 2)));
+        assert!(leader_at(&good, 1).is_err(), "a learner has no vote");
+        for change in [
+            role(3, 2, Role::Seeks, 3),
             event(3, Origin::Node(1), EventKind::Down),
-        ];
-        assert!(leader_at(&case, &dead, 3).is_err(), "the leader is dead");
+            topology(3, &[1], &[]),
+            topology(3, &[2], &[]),
+            topology(3, &[], &[2]),
+        ] {
+            let mut events = good.to_vec();
+            events.push(change);
+            assert!(leader_at(&events, 3).is_err(), "{:?}", events.last());
+        }
+    }
+
+    #[test]
+    fn giving_up_is_not_a_response() {
+        let judge = |gave_up_ms: u64, next_ms: u64| {
+            let events = [
+                attempt(510, 2, 500, AttemptResult::Done),
+                attempt(gave_up_ms, 2, 1_000, AttemptResult::NoResponse),
+                attempt(next_ms, 2, next_ms - 10, AttemptResult::Done),
+            ];
+            check_response_time(&events, 2, 2_000, 9_000).status()
+        };
+        assert_eq!(judge(1_050, 3_000), "met");
+        assert_eq!(judge(1_050, 3_001), "not checked");
+        assert_eq!(judge(3_000, 3_000), "violated");
+    }
+
+    #[test]
+    fn a_voter_that_lacks_a_block_or_its_certificate_is_not_certified() {
+        let judge = |index: u64, head: u64| {
+            let block = EventKind::NewestBlock {
+                index: 9,
+                digest: String::new(),
+                new_seals: 1,
+            };
+            let events = [
+                topology(0, &[], &[]),
+                event(1, Origin::World, EventKind::Fault(Fault::Remove(3))),
+                event(2, Origin::Node(1), block),
+                event(3, Origin::Node(1), EventKind::Certified(9, 9)),
+                event(3, Origin::Node(2), EventKind::Certified(9, 9)),
+                event(5_000, Origin::Node(3), EventKind::Certified(index, head)),
+            ];
+            check_all_certified(
+                &Case {
+                    nodes: 3,
+                    ..Case::default()
+                },
+                &events,
+            )
+            .status()
+        };
+        assert_eq!(
+            [judge(9, 9), judge(7, 9), judge(7, 7)],
+            ["met", "violated", "violated"]
+        );
     }
 
     #[test]
@@ -454,6 +573,7 @@ mod tests {
         let role = |at, node, role| event(at, Origin::Node(node), EventKind::Role { role, term: 2 });
         let heal = |at| event(at, Origin::World, EventKind::Fault(Fault::Heal));
         let events = [
+            topology(0, &[], &[]),
             heal(5_000),
             role(6_000, 1, Role::Leads),
             role(6_000, 2, Role::Follows),
@@ -461,15 +581,15 @@ mod tests {
             event(10_000, Origin::Node(1), EventKind::Down),
         ];
         assert_eq!(
-            check_leader_after_heal(&case, &events, 1_000).unwrap(),
+            check_leader_after_heal(&case, &events, 1_000).detail(),
             "n1 leads 1 follower after 1s"
         );
         assert!(
-            check_leader_after_heal(&case, &events, 999).is_err(),
+            check_leader_after_heal(&case, &events, 999).is_violated(),
             "the election is after the deadline"
         );
         assert!(
-            check_leader_after_heal(&case, &events[3..], 999).is_err(),
+            check_leader_after_heal(&case, &events[4..], 999).is_violated(),
             "no leader was ever elected"
         );
     }

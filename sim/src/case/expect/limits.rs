@@ -70,7 +70,7 @@ pub(super) fn check_writes_resume(events: &[Event], within_ms: u64, faults_end_m
         }
         if waited_ms > within_ms {
             let (waited, at) = (duration(waited_ms), duration(*fault_ms));
-            return Verdict::Violated(format!(
+            return Verdict::wrong(format!(
                 "no write was acknowledged for {waited} after the step at {at} ({cause})"
             ));
         }
@@ -124,7 +124,7 @@ pub(super) fn check_at_most(case: &Case, report: &Report, limit: u64, counter: &
     let found = report.counts.get(counter).max(report.reached.get(counter));
     match found.copied().or((is_counted && had_workload).then_some(0)) {
         Some(found) if found <= limit => Verdict::Met(format!("the count is {found}")),
-        Some(found) => Verdict::Violated(format!("the count is {found}")),
+        Some(found) => Verdict::wrong(format!("the count is {found}")),
         None => unknown_counter(report, counter),
     }
 }

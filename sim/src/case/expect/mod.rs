@@ -113,7 +113,7 @@ pub enum Expect {
     Certified,
     /// Within this many milliseconds of the last heal, a majority follows one leader.
     Leader(u64),
-    /// During a partition, no node on the minority side acknowledges a write.
+    /// During a partition, no node that is cut off from a majority of the voters acknowledges a write.
     MinorityRefuses,
     /// A node acknowledges at least one write, or none, of those sent to it in a time window.
     Acknowledges {
@@ -126,7 +126,7 @@ pub enum Expect {
         /// The end of the window, in virtual milliseconds.
         to_ms: u64,
     },
-    /// `(node, ms)`: until the scenario ends, no client waits longer than `ms` for the node's response to a write.
+    /// `(node, ms)`: until the scenario ends, the node responds to writes within `ms`.
     Answers(u64, u64),
     /// This node raises an alarm.
     Alarm(u64),
@@ -135,7 +135,7 @@ pub enum Expect {
     /// `(node, ms)`: `ms` after its last start, the node reports as certified every block that any other node had reported a second
     /// earlier.
     CatchesUp(u64, u64),
-    /// `(node, at_ms)`: at that time, the node is the leader and a majority follows it.
+    /// `(node, at_ms)`: at that time, the node is the leader and a majority of the voters follows it and can be reached.
     Leads(u64, u64),
     /// `(n, counter)`: the report's counter of that name is at least `n`.
     AtLeast(u64, String),
@@ -333,7 +333,7 @@ impl Expect {
         }
     }
 
-    /// Evaluates the expectation on what the run has recorded. A `Result` of the evidence or the reason converts with `into`.
+    /// Evaluates the expectation on what the run has recorded.
     fn evaluate(&self, case: &Case, report: &Report, guarantees: &Guarantees) -> Verdict {
         let events = &report.timeline.events;
         match self {
@@ -341,13 +341,13 @@ impl Expect {
                 guarantees.all_except(&Vec::from_iter(case.expect.iter().filter_map(Expect::broken)))
             }
             Expect::Breaks(checker) => match guarantees.verdict(checker) {
-                Verdict::Violated(what) => Verdict::Met(what),
-                _ if !CHECKERS.contains(&checker.as_str()) => Verdict::Violated(format!(
+                Verdict::Violated(_, what) => Verdict::Met(what),
+                _ if !CHECKERS.contains(&checker.as_str()) => Verdict::wrong(format!(
                     "that checker reported no violation; checker names include: {}",
                     CHECKERS.join(", ")
                 )),
                 Verdict::Met(evidence) => {
-                    Verdict::Violated(format!("that checker reported no violation: {evidence}"))
+                    Verdict::wrong(format!("that checker reported no violation: {evidence}"))
                 }
                 unchecked => unchecked,
             },
@@ -355,9 +355,9 @@ impl Expect {
             Expect::Program(_) => guarantees.verdict("program"),
             Expect::Agreement => guarantees.verdict("agreement"),
             Expect::Certified => check_all_certified(case, events),
-            Expect::Leader(ms) => check_leader_after_heal(case, events, *ms).into(),
-            Expect::Leads(node, at_ms) => check_leads(case, events, *node, *at_ms).into(),
-            Expect::MinorityRefuses => check_minority_refuses(case, events),
+            Expect::Leader(ms) => check_leader_after_heal(case, events, *ms),
+            Expect::Leads(node, at_ms) => check_leads(events, *node, *at_ms),
+            Expect::MinorityRefuses => check_minority_refuses(events),
             Expect::Acknowledges {
                 node,
                 yes,
@@ -398,7 +398,7 @@ impl Expect {
                 let mut counts = report.counts.iter().chain(&report.reached);
                 match counts.find(|(what, _)| **what == counter.as_str()) {
                     Some((_, found)) if found >= n => Verdict::Met(format!("the count is {found}")),
-                    Some((_, found)) => Verdict::Violated(format!("the count is {found}")),
+                    Some((_, found)) => Verdict::wrong(format!("the count is {found}")),
                     None => unknown_counter(report, counter),
                 }
             }

@@ -5,6 +5,7 @@ mod changes;
 mod connectivity;
 mod hung_disks;
 mod rest;
+mod topology;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,7 +29,6 @@ use server::gateway::{Backend as _, Gateway};
 use crate::env::clock::EPOCH_MS;
 use crate::env::host::Host;
 use crate::env::world::World;
-use crate::faults::timeline::{self, EventKind};
 use crate::harness::cluster::{ClusterView, Shared};
 use crate::harness::product::Product;
 use crate::support::trace;
@@ -38,6 +38,7 @@ use self::blocks::Blocks;
 use self::changes::Changes;
 use self::connectivity::{Connectivity, Debounce, connected, largest_majority};
 use self::hung_disks::HungDisks;
+use self::topology::TopologyLog;
 
 /// How long Raft's membership may take to match the ledger's once all faults and admin orders have ended.
 const MEMBERSHIP_DEADLINE_MS: u64 = 15_000;
@@ -100,8 +101,7 @@ pub struct Observer {
     corruptions: usize,
     incompatible: IncompatibleNodes,
     blocks: Blocks,
-    /// The nodes that partitions kept from a majority at the last sample.
-    cut_off: BTreeSet<u64>,
+    topology: TopologyLog,
 }
 
 impl Observer {
@@ -148,7 +148,7 @@ impl Observer {
             corruptions: 0,
             incompatible: IncompatibleNodes::default(),
             blocks: Blocks::default(),
-            cut_off: BTreeSet::new(),
+            topology: TopologyLog::default(),
         }
     }
 
@@ -176,9 +176,23 @@ impl Observer {
         }
         let shared = std::sync::Arc::clone(&self.cluster_view);
         self.check_nodes(world, &shared.lock(), full_check);
+        if full_check || !self.connectivity.is_current(world) {
+            self.topology.look(world, &self.configs);
+        }
         self.check_isolation(world);
         self.trace_violations(self.watch.violations());
         self.violations_traced = self.watch.violations().len();
+    }
+
+    /// Records the topology and checks nothing. A run with a forged log calls this instead of [`Observer::look`].
+    pub(crate) fn look_at_topology(&mut self, world: &World) {
+        self.changes.look(world);
+        if self.changes.take_due(world.now_ms()) {
+            let view = self.cluster_view.lock();
+            let leader = view.leader().and_then(|leader| view.gateway(leader));
+            let voters = leader.map(|leader| leader.status().configs).unwrap_or_default();
+            self.topology.look(world, &voters);
+        }
     }
 
     fn count_broken_links(&mut self, world: &World) {
@@ -367,11 +381,6 @@ impl Observer {
             let isolated = connectivity.isolated(world, &self.configs);
             self.watch.isolation.look(now, &isolated);
             self.connectivity = connectivity;
-            let cut_off = Connectivity::cut_off(world, &self.configs);
-            for node in cut_off.symmetric_difference(&self.cut_off) {
-                timeline::note_of(*node, EventKind::CutOff(cut_off.contains(node)));
-            }
-            self.cut_off = cut_off;
         }
     }
 

@@ -62,7 +62,7 @@ pub(super) fn verdicts(assessment: &Assessment) -> String {
 fn verdict_item(what: &str, verdict: &Verdict) -> String {
     let class = match verdict {
         Verdict::Met(_) => "good",
-        Verdict::Violated(_) => "bad",
+        Verdict::Violated(..) => "bad",
         Verdict::NotChecked(_) => "unchecked",
     };
     let (what, detail) = (escaped(what), escaped(&verdict.detail()));
