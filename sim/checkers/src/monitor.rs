@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 
 use super::clients::rights::{self, LogGrowth};
-use super::clients::{answers, exactly_once, programs};
+use super::clients::{answers, exactly_once, program_reads, programs};
 use super::consensus::isolation::Isolation;
 use super::consensus::progress::{self, Stability};
 use super::consensus::raft::{Finding, Raft};
@@ -409,7 +409,8 @@ impl Monitor {
             self.complain(at_ms, "majority progress", Some(what));
         }
         self.isolation.end(at_ms);
-        for (at_ms, what) in self.isolation.check(history) {
+        let of_programs = self.isolation.check_programs(&self.services.program_reads);
+        for (at_ms, what) in self.isolation.check(history).into_iter().chain(of_programs) {
             self.complain(at_ms, "isolation", Some(what));
         }
         let refused = self.isolation.refused(history);
@@ -530,6 +531,23 @@ impl Monitor {
             last_index,
         ) {
             self.record_violations(at_ms, [(checker, what)]);
+        }
+        let mut reads = std::mem::take(&mut self.services.program_reads);
+        reads.retain(|read| !self.faulty_ledgers.contains(&read.node));
+        // If the run ended early, the monitor may not have seen the newest entries.
+        let known_to = if history.shown.is_empty() {
+            last_index
+        } else {
+            u64::MAX
+        };
+        let (compared, defects) = program_reads::check(&reads, book, known_to);
+        self.checked(
+            "linearizable reads",
+            compared,
+            "read(s) of programs compared with the log",
+        );
+        for (at_ms, what) in defects {
+            self.record_violations(at_ms, [("linearizable reads", what)]);
         }
         for (checker, unit, findings) in services::check(history, &self.services, log, book) {
             // Only the caller knows whether a service without responses was part of the run.

@@ -187,7 +187,7 @@ pub(super) async fn run(
     let network: Arc<dyn raft::Network> = Arc::new(machine.network);
     let client = |name: String, nodes: Vec<u64>| Client {
         rng: Rng::fork(scenario.case.seed, &format!("client {name}")),
-        http: Http::new(Arc::clone(&network)),
+        http: Http::named(Arc::clone(&network), &name),
         time: &machine.time,
         clock: &scenario.clock,
         cluster: &shared.cluster,
@@ -216,7 +216,7 @@ pub(super) async fn run(
         try_join3(members, operate(pool, scenario, shared), past).await
     };
     let admin = async {
-        let http = Http::new(Arc::clone(&network));
+        let http = Http::named(Arc::clone(&network), "admin");
         shared
             .cluster
             .administer(&scenario.case, cluster_id, http, &machine.time)

@@ -99,6 +99,8 @@ pub enum EventKind {
     Refuses { sender: u64, notice: String },
     /// The voters, or the paths between the nodes, have changed.
     Topology(Box<Topology>),
+    /// An API call of a user's program has finished; its `key` is the program's name. A write is also an [`EventKind::Attempt`].
+    ProgramCall(Attempt),
 }
 
 /// Which nodes vote, and which can work together, whatever the nodes believe.
@@ -371,6 +373,21 @@ pub(crate) fn is_undisturbed(cursor: &mut usize) -> bool {
             })
         })
     })
+}
+
+/// Applies the events from `cursor` on to the set of nodes that are cut off, and advances `cursor` past them.
+pub(crate) fn update_cut_off(cursor: &mut usize, nodes: &mut BTreeSet<u64>) {
+    CURRENT.with_borrow(|current| {
+        let Some(timeline) = current else { return };
+        let from = std::mem::replace(cursor, timeline.events.len());
+        for event in timeline.events.iter().skip(from) {
+            match (&event.what, event.who) {
+                (EventKind::CutOff(true), Origin::Node(node)) => nodes.insert(node),
+                (EventKind::CutOff(false), Origin::Node(node)) => nodes.remove(&node),
+                _ => continue,
+            };
+        }
+    });
 }
 
 /// Records a sync if it was slow or failed.

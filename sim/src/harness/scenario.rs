@@ -71,7 +71,7 @@ impl Case {
 /// checkers reports a violation, for at most [`AFTER_VIOLATION_MS`]: with a planted bug, it matters which checker detects it.
 pub fn run(case: &Case, expected_checkers: &[&str]) -> io::Result<Report> {
     let mut run = Run::set_up(case)?;
-    if run.dishonest.forges_log && !case.has_programs() {
+    if run.dishonest.forges_log {
         return run.with_forged_log();
     }
     // Other checkers notice an accepted forgery before it is certified.
@@ -237,6 +237,8 @@ impl<'a> Run<'a> {
         let mut violations = Vec::new();
         while self.world.now_ms() < self.case.duration_ms {
             self.world.step()?;
+            let has_leader = || self.view.lock().leader().is_some();
+            violations.extend(self.programs.step(&self.world, has_leader)?);
             self.observer.look_at_topology(&self.world);
             violations.extend(self.dishonest.look(&self.world, &self.view.lock()));
         }

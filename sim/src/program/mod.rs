@@ -15,6 +15,7 @@ mod lockstep;
 mod loopback;
 mod output;
 mod process;
+mod reads;
 mod recorder;
 mod relay;
 mod service;

@@ -1,4 +1,4 @@
-//! Records a program's writes in the history and the timeline, whichever encoding they use.
+//! Records a program's API calls in the history and the timeline, whichever encoding they use.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -6,21 +6,22 @@ use std::sync::Arc;
 use bytes::Bytes;
 use checkers::clients::exactly_once;
 use checkers::history::market::OrderRequest;
-use checkers::history::services::Services;
-use checkers::history::{History, Outcome, ProgramWrite, Reported};
+use checkers::history::services::{ProgramRead, Services};
+use checkers::history::{History, Moment, Outcome, ProgramWrite, RefusedRead, Reported};
 use hyper::{Request, Response};
 use ledger::base::canonical::Canonical as _;
 use ledger::crypto::jws::base64url_decode;
 use ledger::{Action, Envelope, Genesis};
 use parking_lot::Mutex;
+use protocol::input::query::FORM;
 use serde_json::Value;
 use server::api;
 
+use super::reads;
+use crate::faults::timeline::{self, EventKind};
 use crate::support::history_file;
 use crate::workload::http::{self, NoResponse, outcome_of};
-use crate::workload::record_attempt;
-
-const FORM: &str = "application/x-www-form-urlencoded";
+use crate::workload::{attempt_of, check_response, lacks_leader, record_attempt};
 
 #[derive(Clone)]
 pub(super) struct Recorder {
@@ -32,14 +33,21 @@ pub(super) struct Recorder {
     write_count: u64,
 }
 
-/// A write that awaits its response.
-pub(super) struct OpenWrite {
+/// A call that awaits its response. Some calls, such as `cluster.status`, neither write nor read the ledger.
+pub(super) struct OpenCall {
+    node: u64,
+    action: String,
+    asked_ms: u64,
+    line: Option<history_file::Request>,
+    write: Option<OpenWrite>,
+    read: Option<ProgramRead>,
+}
+
+struct OpenWrite {
     /// Its position in [`Services::program_writes`].
     position: usize,
     /// The positions of its lists of orders in the history.
     orders: Range<usize>,
-    node: u64,
-    line: Option<history_file::Request>,
 }
 
 impl Recorder {
@@ -58,12 +66,9 @@ impl Recorder {
         }
     }
 
-    /// Records a request with an unknown outcome, if it is a write.
-    pub(super) fn begin(&mut self, node: u64, request: &Request<Bytes>, now_ms: u64) -> Option<OpenWrite> {
+    /// Begins to record a request, if it is an API call.
+    pub(super) fn begin(&mut self, node: u64, request: &Request<Bytes>, now_ms: u64) -> Option<OpenCall> {
         let action = request.uri().path().strip_prefix("/api/")?.replace('/', ".");
-        if !api::writes(&action) {
-            return None;
-        }
         let header = |name: &str| {
             request
                 .headers()
@@ -78,6 +83,45 @@ impl Recorder {
                 request.body().clone(),
             ),
         };
+        let parameters: Value =
+            serde_json::from_slice(&body).unwrap_or_else(|_| match str::from_utf8(&body) {
+                Ok(text) => text.into(),
+                Err(_) => hex::encode(&body).into(),
+            });
+        let local = reads::is_local(request);
+        let shown = format!("{action}{}", if local { "?consistency=local" } else { "" });
+        let line = history_file::Request::begin(&self.program, node, &shown, key.as_deref(), &parameters);
+        let read = reads::is_read(&action).then(|| ProgramRead {
+            program: self.program.clone(),
+            action: action.clone(),
+            node,
+            local,
+            asked_ms: now_ms,
+            answered_ms: now_ms,
+            known_index: self.services.lock().programs_known_index,
+            journal: reads::journal_page(&action, request, self.genesis.epoch_ms),
+        });
+        let write = api::writes(&action)
+            .then(|| self.begin_write(action, key.as_deref(), content_type, body, now_ms));
+        Some(OpenCall {
+            node,
+            action: shown,
+            asked_ms: now_ms,
+            line,
+            write,
+            read,
+        })
+    }
+
+    /// Records a write with an unknown outcome.
+    fn begin_write(
+        &mut self,
+        action: String,
+        key: Option<&str>,
+        content_type: &str,
+        body: Bytes,
+        now_ms: u64,
+    ) -> OpenWrite {
         let (id, requested) = match action.as_str() {
             "envelope.submit" => envelope(&body)
                 .map(|envelope| ((envelope.signer.0, envelope.nonce), envelope.action))
@@ -85,20 +129,14 @@ impl Recorder {
             _ => {
                 let gateway = self.genesis.gateways.first();
                 let id = gateway
-                    .zip(key.as_deref())
+                    .zip(key)
                     .map(|(gateway, key)| (gateway.0, exactly_once::nonce(key)));
                 (
                     id,
-                    api::requested_action(&action, content_type, body.clone(), self.genesis.epoch_ms),
+                    api::requested_action(&action, content_type, body, self.genesis.epoch_ms),
                 )
             }
         };
-        let parameters: Value =
-            serde_json::from_slice(&body).unwrap_or_else(|_| match str::from_utf8(&body) {
-                Ok(text) => text.into(),
-                Err(_) => hex::encode(&body).into(),
-            });
-        let line = history_file::Request::begin(node, &action, key.as_deref(), &parameters);
         let mut services = self.services.lock();
         self.history.lock().count(checkers::clients::programs::WRITES);
         services.program_writes.push(ProgramWrite {
@@ -119,16 +157,14 @@ impl Recorder {
         );
         let orders = first..orders.len();
         self.write_count += 1;
-        Some(OpenWrite {
+        OpenWrite {
             position: services.program_writes.len() - 1,
             orders,
-            node,
-            line,
-        })
+        }
     }
 
-    /// Records the outcome of a write.
-    pub(super) fn end(&self, open: OpenWrite, response: Option<&Response<Bytes>>) {
+    /// Records the outcome of a call.
+    pub(super) fn end(&self, call: OpenCall, response: Option<&Response<Bytes>>, now_ms: u64) {
         let response = response
             .ok_or(NoResponse::Deadline)
             .map(|response| http::Response {
@@ -138,9 +174,50 @@ impl Recorder {
                 now: None,
                 lacks: None,
             });
+        let attempt = attempt_of(&self.program, call.node, &call.action, call.asked_ms, &response);
+        timeline::note(EventKind::ProgramCall(attempt));
+        if let Some(write) = call.write {
+            self.end_write(write, call.node, &response);
+        }
+        if let (Some(read), Ok(response)) = (call.read, &response) {
+            self.end_read(read, response, now_ms);
+        }
+        if let Some(line) = call.line {
+            http::end_history_line(line, &response);
+        }
+    }
+
+    fn end_read(&self, mut read: ProgramRead, response: &http::Response, now_ms: u64) {
+        // A status below 500 may be the program's own mistake, and the response to HEAD has no body.
+        if response.status >= 500 && !response.bytes.is_empty() {
+            check_response(&self.history, now_ms, &read.action, read.node, response);
+        }
+        if !read.local && lacks_leader(response) {
+            self.history.lock().refused_reads.push(RefusedRead {
+                node: read.node,
+                asked: Moment::at(read.asked_ms),
+                answered: Moment::at(now_ms),
+            });
+        }
+        if response.status != 200 {
+            return;
+        }
+        let mut services = self.services.lock();
+        read.answered_ms = now_ms;
+        if let (Some(mut page), Some(statements)) =
+            (read.journal.take(), response.body["statements"].as_array())
+        {
+            page.statements.clone_from(statements);
+            services.programs_known_index = services.programs_known_index.max(page.last_index().unwrap_or(0));
+            read.journal = Some(page);
+        }
+        services.program_reads.push(read);
+    }
+
+    fn end_write(&self, open: OpenWrite, node: u64, response: &Result<http::Response, NoResponse>) {
         let mut services = self.services.lock();
         let write = &mut services.program_writes[open.position];
-        if let Ok(response) = &response {
+        if let Ok(response) = response {
             write.outcome = outcome_of(response);
             write.index = response.body["index"].as_u64();
             // A write that waits for further signatures books nothing yet.
@@ -150,13 +227,11 @@ impl Recorder {
         }
         let (outcome, index) = (write.outcome.clone(), write.index);
         let name = format!("{} #{}", self.program, self.write_count);
-        record_attempt(&name, open.node, &write.action, write.asked_ms, &response);
+        record_attempt(&name, node, &write.action, write.asked_ms, response);
         for order in &mut services.orders[open.orders] {
             (order.outcome, order.index) = (outcome.clone(), index);
         }
-        if let Some(line) = open.line {
-            http::end_history_line(line, &response);
-        }
+        services.programs_known_index = services.programs_known_index.max(index.unwrap_or(0));
     }
 }
 

@@ -83,15 +83,15 @@ impl Relay {
                 "`{}` sends to n{node}: {method} {uri}",
                 recorder.program
             ));
-            let write = recorder.begin(node, &request, machine.time.now_ms());
+            let call = recorder.begin(node, &request, machine.time.now_ms());
             let response = tokio::time::timeout(timeout, exchange(&machine.network, node, request)).await;
             let response = response.ok().flatten();
             let status = response
                 .as_ref()
                 .map_or("no response".to_owned(), |response| response.status().to_string());
             trace::record(format_args!("`{}` receives {status}", recorder.program));
-            if let Some(write) = write {
-                recorder.end(write, response.as_ref());
+            if let Some(call) = call {
+                recorder.end(call, response.as_ref(), machine.time.now_ms());
             }
             self.result.replace(Some(response));
         }

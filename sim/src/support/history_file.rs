@@ -46,11 +46,17 @@ pub(crate) struct Request(Value);
 
 impl Request {
     /// Begins the line of a request that is sent now. Returns `None` if no history is being written.
-    pub(crate) fn begin(node: u64, action: &str, key: Option<&str>, body: &Value) -> Option<Self> {
+    pub(crate) fn begin(
+        client: &str,
+        node: u64,
+        action: &str,
+        key: Option<&str>,
+        body: &Value,
+    ) -> Option<Self> {
         is_recording().then(|| {
             Request(json!({
                 "sent_ms": trace::current().0, "node": node, "action": action, "key": key, "request": body,
-                "outcome": "unknown", "status": null, "response": null,
+                "client": client, "outcome": "unknown", "status": null, "response": null,
             }))
         })
     }

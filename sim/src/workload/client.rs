@@ -395,7 +395,7 @@ impl Client {
 }
 
 /// Reports a malformed response, or one with a status that no node may return.
-pub(super) fn check_response(
+pub(crate) fn check_response(
     history: &Mutex<History>,
     now_ms: u64,
     action: &str,
@@ -433,6 +433,19 @@ pub(crate) fn record_attempt(
     asked_ms: u64,
     answer: &Result<Response, NoResponse>,
 ) {
+    timeline::note(EventKind::Attempt(attempt_of(
+        key, node, action, asked_ms, answer,
+    )));
+}
+
+/// Describes a finished request for the timeline.
+pub(crate) fn attempt_of(
+    key: &str,
+    node: u64,
+    action: &str,
+    asked_ms: u64,
+    answer: &Result<Response, NoResponse>,
+) -> Attempt {
     let result = match answer {
         Err(_) => AttemptResult::NoResponse,
         Ok(answer) => match outcome_of(answer) {
@@ -441,17 +454,17 @@ pub(crate) fn record_attempt(
             Outcome::Unknown => AttemptResult::Unsure(answer.status),
         },
     };
-    timeline::note(EventKind::Attempt(Attempt {
+    Attempt {
         key: key.to_owned(),
         node,
         action: action.to_owned(),
         asked_ms,
         heard: result,
-    }));
+    }
 }
 
 /// Whether a node gave up waiting for a leader. A node that was removed or has a hung disk answers with the same code, and at once.
-pub(super) fn lacks_leader(answer: &Response) -> bool {
+pub(crate) fn lacks_leader(answer: &Response) -> bool {
     use server::backend::RequestError::{DiskHung, Removed};
     let error = &answer.body["error"];
     let immediate = [Removed, DiskHung];

@@ -113,6 +113,8 @@ impl fmt::Display for NoResponse {
 
 /// An HTTP client for all nodes of a cluster.
 pub struct Http {
+    /// The client's name in the history file.
+    pub(super) client: String,
     network: Arc<dyn Network>,
     open: BTreeMap<u64, SendRequest<Full<Bytes>>>,
     /// The reader token that is sent with each call.
@@ -122,7 +124,13 @@ pub struct Http {
 impl Http {
     /// A client without connections.
     pub fn new(network: Arc<dyn Network>) -> Self {
+        Http::named(network, "client")
+    }
+
+    /// Like [`Http::new`], with a name for the history file.
+    pub(crate) fn named(network: Arc<dyn Network>, client: &str) -> Self {
         Http {
+            client: client.to_owned(),
             network,
             open: BTreeMap::new(),
             token: None,
@@ -162,7 +170,7 @@ impl Http {
         if let Some(token) = &self.token {
             request = request.header("authorization", format!("Bearer {token}"));
         }
-        let line = history_file::Request::begin(node, action, key, body);
+        let line = history_file::Request::begin(&self.client, node, action, key, body);
         let result = tokio::select! {
             biased;
             result = self.send(node, request.body(Full::new(content)), deadline) => result,

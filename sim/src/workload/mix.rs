@@ -46,13 +46,14 @@ const KINDS: [(&str, u64); OPERATIONS + SERVICES.len()] = [
     ("billing", 0),
     ("market", 0),
     ("forward", 0),
+    ("isolation", 0),
 ];
 
 /// How many of [`KINDS`] are operations, which clients draw by weight.
 const OPERATIONS: usize = 15;
 
 /// The services, each with the oldest initial rules that it needs. Any weight above 0 adds one client for a service.
-const SERVICES: [(&str, Option<u32>); 7] = [
+const SERVICES: [(&str, Option<u32>); 8] = [
     ("bills", None),
     ("events", None),
     ("readings", Some(2)),
@@ -61,6 +62,7 @@ const SERVICES: [(&str, Option<u32>); 7] = [
     ("billing", Some(3)),
     ("market", Some(4)),
     ("forward", Some(5)),
+    ("isolation", None),
 ];
 
 /// The weight of each kind of operation. In a scenario file, a kind that is not listed has weight 0.
@@ -145,7 +147,7 @@ impl Mix {
     /// The mix for a seed: the default weights, plus large batches (10% of seeds), the community week (10%), occasional (30%) or
     /// constant (20%) reads after writes, late values (20%), or many concurrent settlements without keys (10%). Seven in ten seeds
     /// have the newest rules; the others adopt newer rules first, adopt them during the run, or stay with rules 1. All use bills and
-    /// events, and three in ten the other services too. All that can reach rules 4 have a market.
+    /// events, and three in ten the other services too, except `isolation`. All that can reach rules 4 have a market.
     pub fn of_seed(seed: u64) -> Self {
         let extra: &[(&str, u64)] = match Rng::fork(seed, "mix").below(10) {
             0 => &[("large", 1)],
@@ -288,7 +290,11 @@ mod tests {
         let newest = mixes.iter().filter(|mix| mix.rules == Some(NEWEST)).count();
         assert!((120..160).contains(&newest), "{newest}");
         assert!(mixes.iter().any(|mix| mix.rules.is_none() && mix["newer"] == 0));
-        for (service, _) in SERVICES {
+        // Seeds test isolation with `chase` instead.
+        for (service, _) in SERVICES
+            .into_iter()
+            .filter(|(service, _)| *service != "isolation")
+        {
             let mix = mixes.iter().find(|mix| mix[service] > 0).expect(service);
             let rng = &mut Rng::new(0);
             assert!((0..2_000).all(|_| mix.draw(rng) != service));

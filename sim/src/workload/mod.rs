@@ -40,7 +40,7 @@ use parking_lot::Mutex;
 use self::admin::Admin;
 use self::adversary::Adversary;
 use self::client::Client;
-pub(crate) use self::client::record_attempt;
+pub(crate) use self::client::{attempt_of, check_response, lacks_leader, record_attempt};
 use self::community::Community;
 pub use self::mix::Mix;
 use self::rest::{Goal, Rest};
@@ -218,17 +218,17 @@ impl Workload {
         }
     }
 
-    fn http(&self) -> Http {
-        Http::new(Arc::clone(&self.network))
+    fn http(&self, client: &str) -> Http {
+        Http::named(Arc::clone(&self.network), client)
     }
 
     fn client(&self, name: &str) -> Client {
         Client {
             name: name.to_owned(),
             rng: Rng::fork(self.load.seed, &format!("client {name}")),
-            http: self.http(),
-            second_http: self.http(),
-            pool: (0..POOL_SIZE).map(|_| self.http()).collect(),
+            http: self.http(name),
+            second_http: self.http(name),
+            pool: (0..POOL_SIZE).map(|_| self.http(name)).collect(),
             time: self.time.clone(),
             load: Arc::clone(&self.load),
             distrusted: self.load.distrusted.clone(),
@@ -246,7 +246,7 @@ impl Workload {
     fn admin(&self, name: &str, orders: Vec<(u64, Fault)>) -> Admin {
         Admin {
             rng: Rng::fork(self.load.seed, name),
-            http: self.http(),
+            http: self.http(name),
             time: self.time.clone(),
             key: self.gateway.clone(),
             cosigner: None,
@@ -296,7 +296,7 @@ impl Workload {
         let meter = self.community.meters[0].id.as_str();
         let adversary = Adversary {
             rng: Rng::fork(load.seed, "rogue"),
-            http: self.http(),
+            http: self.http("adversary"),
             time: self.time.clone(),
             meter: meter.try_into().map_err(|_| "invalid meter id")?,
             gateway: self.gateway.clone(),

@@ -28,7 +28,7 @@ impl Client {
         let Ok(stream) = self.http.stream(node, TIMEOUT).await else {
             return;
         };
-        let reply = settle((&stream, node), settled, Some(key), TIMEOUT).await;
+        let reply = settle(&self.name, (&stream, node), settled, Some(key), TIMEOUT).await;
         trace::record(format_args!("{key}, resent on a stream, receives {reply:?}"));
         let again = match reply {
             Ok(StreamResponse::Done { index, first, .. }) => (200, json!(format!("{index}.{first}"))),
@@ -58,6 +58,7 @@ fn nonce(key: &str) -> Nonce {
 
 /// Sends the settlement that these `balancing.addSettlement` parameters describe on a stream.
 async fn settle(
+    client: &str,
     (stream, node): (&StreamClient, u64),
     (settled, body): (&Reported, &Value),
     key: Option<&str>,
@@ -80,7 +81,7 @@ async fn settle(
         co2eq: GramsCo2::new(body["co2eq"].as_i64().unwrap_or(0)).map_err(|error| not_sent(&error))?,
         autoseal: body["autoseal"].as_u64(),
     };
-    let line = history_file::Request::begin(node, "stream", key, body);
+    let line = history_file::Request::begin(client, node, "stream", key, body);
     let reply = tokio::time::timeout(timeout, stream.settle(vec![settlement], key.map(nonce))).await;
     let reply = reply.map_err(|_| NoResponse::Deadline)?;
     let reply = reply.map_err(|error| NoResponse::Broken(error.to_string()))?;
@@ -126,7 +127,8 @@ pub(super) async fn settle_on(
     node: u64,
     timeout: Duration,
 ) -> Result<Response, NoResponse> {
-    match settle((stream, node), settled, None, timeout).await? {
+    let reply = settle(&http.client, (stream, node), settled, None, timeout).await?;
+    match reply {
         failed @ StreamResponse::Failed { .. } => Ok(to_http(&failed)),
         StreamResponse::Done {
             index, first, now, ..

@@ -5,6 +5,7 @@ pub mod durability;
 pub mod exactly_once;
 pub mod immutability;
 pub mod metrics;
+pub(crate) mod program_reads;
 pub mod programs;
 pub mod reads;
 pub mod requests;

@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::history::services::ProgramRead;
 use crate::history::{History, Moment};
 
 /// Records the periods in which nodes could not hear from a majority.
@@ -66,6 +67,19 @@ impl Isolation {
                 read.node, read.asset, read.epoch, read.asked.ms
             );
             Some((read.answered.ms, message))
+        });
+        answered.collect()
+    }
+
+    /// Like [`Isolation::check`], for the reads of users' programs.
+    pub(crate) fn check_programs(&self, reads: &[ProgramRead]) -> Vec<(u64, String)> {
+        let answered = reads.iter().filter(|read| !read.local).filter_map(|read| {
+            let (since, until) = self.enclosing_period(read.node, Moment::at(read.asked_ms), Moment::at(read.answered_ms))?;
+            let message = format!(
+                "n{} was cut off from a majority from {since} to {until} ms, but answered {} of the program `{}`, sent at {} ms",
+                read.node, read.action, read.program, read.asked_ms
+            );
+            Some((read.answered_ms, message))
         });
         answered.collect()
     }
@@ -156,6 +170,13 @@ mod tests {
         isolation.look(20, &[2].into());
         isolation.end(30);
         let violations = |read: Read| {
+            let of_program = ProgramRead {
+                node: read.node,
+                local: read.local,
+                asked_ms: read.asked.ms,
+                answered_ms: read.answered.ms,
+                ..ProgramRead::default()
+            };
             let refused = RefusedRead {
                 node: read.node,
                 asked: read.asked,
@@ -167,6 +188,7 @@ mod tests {
                 ..History::default()
             };
             let violations = isolation.check(&history).len();
+            assert_eq!(isolation.check_programs(&[of_program]).len(), violations);
             assert_eq!(
                 isolation.refused(&history),
                 violations as u64,

@@ -27,6 +27,47 @@ pub struct Services {
     pub market_reads: Vec<(u64, MarketRead)>,
     /// The writes of users' programs, in the order in which they were sent.
     pub program_writes: Vec<ProgramWrite>,
+    /// Their successful reads.
+    pub program_reads: Vec<ProgramRead>,
+    /// The highest log index that any program has learned of so far.
+    pub programs_known_index: u64,
+}
+
+/// A successful read of the ledger by a user's program.
+#[derive(Clone, Debug, Default)]
+#[doc(hidden)]
+pub struct ProgramRead {
+    pub program: String,
+    /// `service.action`.
+    pub action: String,
+    pub node: u64,
+    /// Whether it had `consistency=local`.
+    pub local: bool,
+    pub asked_ms: u64,
+    pub answered_ms: u64,
+    /// The highest log index that any program had learned of when the read was sent.
+    pub known_index: u64,
+    /// The content, if a journal was read.
+    pub journal: Option<JournalPage>,
+}
+
+/// A request for a journal, and the statements in its response.
+#[derive(Clone, Debug, Default)]
+#[doc(hidden)]
+pub struct JournalPage {
+    pub asset: String,
+    pub epoch: u64,
+    pub offset: usize,
+    pub limit: Option<usize>,
+    pub statements: Vec<Value>,
+}
+
+impl JournalPage {
+    /// The log index of the last statement, from its id.
+    pub fn last_index(&self) -> Option<u64> {
+        let (index, _) = self.statements.last()?["id"].as_str()?.split_once('.')?;
+        index.parse().ok()
+    }
 }
 
 /// What a meter measured, recorded when its forwarder had delivered everything.

@@ -153,7 +153,7 @@ async fn operator_and_client(site: SharedSite, rough: bool, machine: Machine) ->
     let operator = Operator {
         site: Rc::clone(&site),
         rng: Rng::fork(seed, "operator"),
-        http: Http::new(Arc::clone(&network)),
+        http: Http::named(Arc::clone(&network), "operator"),
         rough,
     };
     let load = Options {
@@ -163,7 +163,7 @@ async fn operator_and_client(site: SharedSite, rough: bool, machine: Machine) ->
         ..Options::default()
     };
     let (http, services) = (
-        Http::new(Arc::clone(&network)),
+        Http::named(Arc::clone(&network), "trader"),
         Arc::clone(&site.borrow().market.services),
     );
     let mut trader = Trader::new(Arc::new(load), http, machine.time, Arc::default(), services);

@@ -1,4 +1,4 @@
-//! Draws the timeline as SVG: time runs to the right, with one lane per node, faults above and seals below.
+//! Draws the timeline as SVG: time runs to the right, with one lane per node and program, faults above and seals below.
 //!
 //! A lane has three rows: the node's state, its requests and their results, and certification progress. Partitions are shaded, and
 //! a node that is cut off from the majority is hatched. The final checks have a grey background, and often a smaller scale.
@@ -12,6 +12,7 @@ use crate::case::Case;
 use crate::case::report::Report;
 use crate::faults::Fault;
 use crate::faults::timeline::{Attempt, AttemptResult, Cut, EventKind, NodePhase, Role, Timeline, cuts};
+use crate::support::program_report::ProgramReport;
 use crate::tools::findings::shortened;
 use crate::tools::text_report::label;
 
@@ -31,6 +32,8 @@ const ROW_HEIGHT: f64 = 15.0;
 const LANE_HEIGHT: f64 = 58.0;
 /// The space below a node's lane.
 const LANE_GAP: f64 = 10.0;
+/// The height of a program's lane, with the space below it.
+const PROGRAM_HEIGHT: f64 = 40.0;
 /// The height of the lane of seals.
 const SEALS_HEIGHT: f64 = 44.0;
 
@@ -54,7 +57,8 @@ pub(super) fn draw(case: &Case, report: &Report, labels: Option<&[(u64, String)]
     let scenario_width = width * (to_f64(quiet_ms) / to_f64(end_ms)).max(min_share);
     let lanes_y = 34.0 + ROW_HEIGHT * to_f64(LABEL_ROWS as u64);
     let nodes = timeline.nodes(case.nodes);
-    let seals_y = lanes_y + to_f64(nodes.len() as u64) * (LANE_HEIGHT + LANE_GAP);
+    let programs_y = lanes_y + to_f64(nodes.len() as u64) * (LANE_HEIGHT + LANE_GAP);
+    let seals_y = programs_y + to_f64(report.programs().count() as u64) * PROGRAM_HEIGHT;
     let mut canvas = Canvas {
         out: String::new(),
         scenario_width: if quiet_ms < end_ms { scenario_width } else { width },
@@ -84,6 +88,9 @@ pub(super) fn draw(case: &Case, report: &Report, labels: Option<&[(u64, String)]
     for &node in &nodes {
         canvas.cut_off(timeline, node);
         canvas.requests(timeline, node);
+    }
+    for (position, program) in (0..).zip(report.programs()) {
+        canvas.program(timeline, program, programs_y + to_f64(position) * PROGRAM_HEIGHT);
     }
     canvas.seals(timeline);
     canvas.faults(timeline);
@@ -356,36 +363,67 @@ impl Canvas {
         }
     }
 
-    /// Draws the requests sent to a node. Each bar is as long as the client waited, and its colour shows the outcome.
+    /// Draws the requests sent to a node.
     fn requests(&mut self, timeline: &Timeline, node: u64) {
         let y = self.lane_y(node) + 32.0;
         for event in &timeline.events {
-            let EventKind::Attempt(attempt) = &event.what else {
-                continue;
-            };
-            if attempt.node != node {
-                continue;
+            if let EventKind::Attempt(attempt) = &event.what
+                && attempt.node == node
+            {
+                self.request(attempt, event.at_ms, y);
             }
-            let Attempt {
-                key,
-                action,
-                asked_ms,
-                heard,
-                ..
-            } = attempt;
-            let (colour, row, what) = match heard {
-                AttemptResult::Done => ("#009e73", 0.0, "done".to_owned()),
-                AttemptResult::Refused(status, code) => ("#8a8f98", 5.0, format!("refused, {status} {code}")),
-                AttemptResult::Unsure(status) => ("#d55e00", 10.0, format!("unknown, {status}")),
-                AttemptResult::NoResponse => ("#d55e00", 10.0, "unknown, no response".to_owned()),
-            };
-            let title = format!(
-                "{key} {action}, sent at {}, {what} at {}",
-                seconds(*asked_ms),
-                seconds(event.at_ms)
-            );
-            self.bar(*asked_ms, event.at_ms, y + row, 4.0, colour, &title);
         }
+    }
+
+    /// Draws a program's lane: its name, its calls, and a mark where it ended.
+    fn program(&mut self, timeline: &Timeline, program: &ProgramReport, y: f64) {
+        self.add(&format!(
+            "<text x=\"8\" y=\"{:.0}\" font-weight=\"600\">program {}</text>",
+            y + 10.0,
+            escaped(&shortened(&program.name, 80))
+        ));
+        self.bar(0, program.ended_ms, y + 15.0, 18.0, "#eef0f3", "");
+        for event in &timeline.events {
+            if let EventKind::ProgramCall(call) = &event.what
+                && call.key == program.name
+            {
+                self.request(call, event.at_ms, y + 17.0);
+            }
+        }
+        self.add(&format!(
+            "<circle cx=\"{:.1}\" cy=\"{:.1}\" r=\"3.2\" fill=\"{}\">{}</circle>",
+            self.x(program.ended_ms) + 5.0,
+            y + 24.0,
+            if program.exit_code == Some(0) {
+                "#3b424b"
+            } else {
+                "#c1121f"
+            },
+            tooltip(&shortened(&program.to_string(), 300))
+        ));
+    }
+
+    /// Draws a bar that is as long as the client waited. Its colour and its row show the outcome.
+    fn request(&mut self, attempt: &Attempt, ended_ms: u64, y: f64) {
+        let Attempt {
+            key,
+            node,
+            action,
+            asked_ms,
+            heard,
+        } = attempt;
+        let (colour, row, what) = match heard {
+            AttemptResult::Done => ("#009e73", 0.0, "done".to_owned()),
+            AttemptResult::Refused(status, code) => ("#8a8f98", 5.0, format!("refused, {status} {code}")),
+            AttemptResult::Unsure(status) => ("#d55e00", 10.0, format!("unknown, {status}")),
+            AttemptResult::NoResponse => ("#d55e00", 10.0, "unknown, no response".to_owned()),
+        };
+        let title = format!(
+            "{key} {action}, sent to n{node} at {}, {what} at {}",
+            seconds(*asked_ms),
+            seconds(ended_ms)
+        );
+        self.bar(*asked_ms, ended_ms, y + row, 4.0, colour, &title);
     }
 
     /// Shades the lanes of the partitioned nodes from the start of each partition until it heals.

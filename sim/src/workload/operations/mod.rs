@@ -329,8 +329,30 @@ pub(super) async fn journal(
     now_ms: impl Fn() -> u64,
     http: &mut Http,
     node: u64,
+    journal_id: (&str, u64),
+    local: bool,
+) -> Option<Read> {
+    journal_within(
+        history,
+        now_ms,
+        http,
+        node,
+        journal_id,
+        local,
+        Duration::from_secs(3),
+    )
+    .await
+}
+
+/// Like [`journal`], with this timeout.
+pub(super) async fn journal_within(
+    history: &Mutex<History>,
+    now_ms: impl Fn() -> u64,
+    http: &mut Http,
+    node: u64,
     (asset, epoch): (&str, u64),
     local: bool,
+    timeout: Duration,
 ) -> Option<Read> {
     let action = match local {
         true => "balancing.journal?consistency=local",
@@ -338,7 +360,7 @@ pub(super) async fn journal(
     };
     let body = json!({"assetId": asset, "epoch": epoch});
     let asked = history.lock().moment(now_ms());
-    let answer = http.call(node, action, None, &body, Duration::from_secs(3)).await;
+    let answer = http.call(node, action, None, &body, timeout).await;
     let answer = answer.ok()?;
     let answered = history.lock().moment(now_ms());
     check_response(history, answered.ms, action, node, &answer);

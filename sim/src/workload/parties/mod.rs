@@ -67,7 +67,7 @@ async fn run(
     let client = |name: &str| Client {
         name: name.to_owned(),
         rng: Rng::fork(load.seed, &format!("client {name}")),
-        http: Http::new(Arc::clone(&network)),
+        http: Http::named(Arc::clone(&network), name),
         time: time.clone(),
         load: Arc::clone(&load),
         history: Arc::clone(&history),
@@ -76,7 +76,7 @@ async fn run(
     };
     let mut admin = Admin {
         rng: Rng::fork(load.seed, "admin"),
-        http: Http::new(Arc::clone(&network)),
+        http: Http::named(Arc::clone(&network), "admin"),
         time: time.clone(),
         key: directory.borrow().key(Holder::Admin(0)),
         cosigner: Some(directory.borrow().key(Holder::Admin(1))),
@@ -97,7 +97,7 @@ async fn run(
         if load.mix["market"] > 0 {
             client("fair").appoint_trader().await?;
             let (http, key) = (
-                Http::new(Arc::clone(&network)),
+                Http::named(Arc::clone(&network), "trader"),
                 directory.borrow().key(Holder::Trader),
             );
             let mut trader = Trader::new(

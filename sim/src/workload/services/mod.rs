@@ -7,6 +7,7 @@ mod billing;
 mod bills;
 mod events;
 mod forward;
+mod isolation;
 mod market;
 mod readings;
 
@@ -36,7 +37,7 @@ impl Workload {
         let mut trader = is_enabled("market").then(|| {
             Trader::new(
                 load,
-                self.http(),
+                self.http("trader"),
                 self.time.clone(),
                 history,
                 Arc::clone(&self.services),
@@ -49,6 +50,7 @@ impl Workload {
                 run(client("events").map(Client::follow_events)),
                 run(client("readings").map(Client::send_readings)),
                 run(client("audit").map(Client::audit_amid_faults)),
+                run(is_enabled("isolation").then(|| self.read_from_cut_off_nodes())),
                 run(biller.as_mut().map(Biller::work)),
                 run(trader.as_mut().map(Trader::work)),
                 run(forwarder.as_mut().map(Forwarder::work)),

@@ -1,0 +1,41 @@
+//! Sends linearizable reads to the nodes that are cut off, which must refuse them.
+//!
+//! Ordinary clients rarely see such a refusal: they send one request at a time, and most give up before the node does.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use futures::StreamExt as _;
+use futures::stream::FuturesUnordered;
+
+use crate::faults::timeline;
+use crate::workload::operations::journal_within;
+use crate::workload::{FIRST_EPOCH, Workload};
+
+/// The time between two reads from the same node.
+const INTERVAL: Duration = Duration::from_millis(250);
+
+impl Workload {
+    /// Keeps starting reads, without waiting for the earlier ones.
+    pub(super) async fn read_from_cut_off_nodes(&self) {
+        let (mut cursor, mut cut_off) = (0, BTreeSet::new());
+        let mut reads = FuturesUnordered::new();
+        loop {
+            timeline::update_cut_off(&mut cursor, &mut cut_off);
+            for node in cut_off.difference(&self.load.distrusted) {
+                reads.push(self.read_patiently(*node));
+            }
+            let next = tokio::time::Instant::now() + INTERVAL;
+            while let Ok(Some(())) = tokio::time::timeout_at(next, reads.next()).await {}
+            tokio::time::sleep_until(next).await;
+        }
+    }
+
+    async fn read_patiently(&self, node: u64) {
+        let (mut http, now) = (self.http("isolation"), || self.time.now_ms());
+        let journal_id = (self.community.meters[0].id.as_str(), FIRST_EPOCH);
+        let timeout = Duration::from_millis(self.load.request_ms + 500);
+        let read = journal_within(&self.history, now, &mut http, node, journal_id, false, timeout).await;
+        self.history.lock().reads.extend(read);
+    }
+}
