@@ -15,7 +15,7 @@ use server::outln;
 use crate::case::{self, Case, Expect};
 use crate::community;
 use crate::support::child::{self, CaseOutcome};
-use crate::support::{program, watchdog};
+use crate::support::program;
 use crate::tools::explore::{ExploreArgs, FailedSeed};
 
 /// The `checker` of a seed that kept all guarantees but missed an expectation.
@@ -70,13 +70,12 @@ impl Summary {
         let is_expected = |checker: &str| case.expect.iter().any(|expect| expect.broken() == Some(checker));
         let mut violations = run.outcome.violations.iter();
         let violation = violations.find(|violation| !is_expected(&violation.checker));
-        // A run that didn't finish has judged no expectation.
-        let finished = violation.is_none_or(|violation| violation.checker != watchdog::CHECKER);
         self.seeds += 1;
         self.without_violation += u64::from(violation.is_none());
-        for tally in &mut self.expectations {
-            let prefix = format!("{}: ", tally.what);
-            tally.met += u64::from(finished && !run.unmet.iter().any(|unmet| unmet.starts_with(&prefix)));
+        let judged = case.sentences().zip(run.judgements());
+        let stated = judged.filter(|(expect, _)| **expect != Expect::Promises);
+        for (tally, (_, judgement)) in self.expectations.iter_mut().zip(stated) {
+            tally.met += u64::from(judgement.met);
         }
         let (checker, at_ms, what) = match (violation, run.unmet.first()) {
             (Some(violation), _) => (violation.checker.as_str(), violation.at_ms, &violation.what),
@@ -185,6 +184,7 @@ pub(crate) fn run(file: &Path, args: &ExploreArgs) -> io::Result<bool> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::support::watchdog;
 
     #[test]
     fn a_seed_passes_only_if_it_finishes_and_meets_every_expectation() {
@@ -193,13 +193,25 @@ mod tests {
             ..Case::default()
         };
         let mut summary = Summary::new(&case);
-        for (seed, checker, unmet) in [
-            (4, watchdog::CHECKER, None),
-            (1, "durability", None),
-            (2, "durability", Some("alarm on node 1: none")),
-            (3, "agreement", Some("breaks durability: no")),
+        for (seed, checker, unmet, met) in [
+            (4, watchdog::CHECKER, None, vec![]),
+            (1, "durability", None, vec![true, true, true]),
+            (
+                2,
+                "durability",
+                Some("alarm on node 1: none"),
+                vec![true, true, false],
+            ),
+            (
+                3,
+                "agreement",
+                Some("breaks durability: no"),
+                vec![false, false, true],
+            ),
         ] {
+            let expectations = Vec::from_iter(met.into_iter().map(|met| json!({"met": met})));
             let run = json!({
+                "expectations": expectations,
                 "trace": "", "virtual_s": 1.0, "wall_s": 1.0, "unmet": Vec::from_iter(unmet),
                 "violations": [{"at_ms": 5, "checker": checker, "what": "bad"}],
             });

@@ -40,6 +40,18 @@ pub(super) enum Ending {
 }
 
 impl Ending {
+    /// Its name in JSON, unless it is a success.
+    fn failure(&self) -> Option<&'static str> {
+        match self {
+            Ending::Exited(status) => (!status.success()).then_some("exit"),
+            Ending::Stalled { .. } => Some("stalled"),
+            Ending::TooMuchOutput => Some("output"),
+            Ending::Overlapped => Some("overlapped"),
+            Ending::HungUp => Some("hung up"),
+            Ending::Overran => Some("overran"),
+        }
+    }
+
     /// The checker that reports this ending, unless it is a success.
     pub(super) fn checker(&self) -> Option<&'static str> {
         match self {
@@ -259,6 +271,7 @@ impl Running {
                 Some(Ending::Exited(status)) => status.code(),
                 _ => None,
             },
+            failure: ending.and_then(Ending::failure),
             ended_ms: now_ms,
             requests: self.requests,
             output: self.output.into_lines(now_ms),

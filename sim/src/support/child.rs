@@ -11,6 +11,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use serde::Deserialize;
 
+use crate::support::program_report::OutputLine;
 use crate::support::watchdog;
 
 /// The checker name that is reported when the child rejected its arguments or its input file and did not run.
@@ -82,6 +83,36 @@ pub(crate) struct CaseOutcome {
     #[serde(default)]
     pub(crate) inconclusive: Vec<String>,
     pub(crate) costs: Option<Costs>,
+    /// The implicit expectation, and then those of the file. Empty if the run didn't finish.
+    #[serde(default)]
+    expectations: Vec<Judgement>,
+    #[serde(default)]
+    pub(crate) programs: Vec<ProgramOutcome>,
+}
+
+impl CaseOutcome {
+    /// The verdicts on the file's expectations, in their order.
+    pub(crate) fn judgements(&self) -> impl Iterator<Item = Judgement> {
+        self.expectations.iter().skip(1).cloned()
+    }
+}
+
+/// The verdict on an expectation, without its wording.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+pub(crate) struct Judgement {
+    pub(crate) met: bool,
+    /// The code for the way in which it is violated. `None` if it is met or was not checked.
+    cause: Option<String>,
+}
+
+/// How a program ended; see [`super::program_report::ProgramReport`].
+#[derive(Deserialize)]
+pub(crate) struct ProgramOutcome {
+    pub(crate) name: String,
+    pub(crate) failure: Option<String>,
+    pub(crate) exit_code: Option<i32>,
+    pub(crate) ended_ms: u64,
+    pub(crate) output: Vec<OutputLine>,
 }
 
 /// The part of a community's costs that isn't among the counters.
@@ -164,6 +195,8 @@ pub(crate) fn run_case(program: &Path, args: &[OsString], limit: Duration) -> io
         unmet: Vec::new(),
         inconclusive: Vec::new(),
         costs: None,
+        expectations: Vec::new(),
+        programs: Vec::new(),
     })
 }
 

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// How many of a program's last lines the text shows, and how many characters of each.
 const SHOWN_LINES: usize = 30;
@@ -18,6 +18,8 @@ pub struct ProgramReport {
     pub command: Vec<String>,
     /// `None` if a signal or the simulator ended it.
     pub exit_code: Option<i32>,
+    /// How it failed the run, if it did: `exit`, `stalled`, `output`, `overlapped`, `hung up` or `overran`.
+    pub failure: Option<&'static str>,
     /// The virtual time at which it ended, in milliseconds.
     pub ended_ms: u64,
     /// The number of requests that it sent to nodes.
@@ -27,7 +29,7 @@ pub struct ProgramReport {
 }
 
 /// A line of a program's output.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct OutputLine {
     /// The virtual time at which it was written, in milliseconds.

@@ -1,7 +1,7 @@
 //! `sim shrink`: minimizes a failing case by removing every step, node, client and operation that the failure doesn't need.
 //!
 //! It uses delta debugging: chunks are removed, largest first, as long as the same checker still reports a violation, or the same
-//! expectation still fails. Each candidate runs in a child process, exactly as a replay would. The search has a time budget.
+//! expectation or program still fails in the same way. Each candidate runs in a child process, exactly as a replay would. The search has a time budget.
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -14,7 +14,7 @@ use clap::Args;
 
 use crate::case::{Case, Expect};
 use crate::faults::Fault;
-use crate::support::child::{self, CaseOutcome};
+use crate::support::child::{self, CaseOutcome, Judgement, ProgramOutcome};
 use crate::support::output;
 use crate::workload::Mix;
 
@@ -91,7 +91,7 @@ impl ShrinkArgs {
             std::fs::remove_file(&draft)?;
             return Err(io::Error::other(format!("the scenario {refusal}")));
         }
-        let Some(mut goal) = Goal::of(&case, &first) else {
+        let Some(goal) = Goal::of(&case, &first) else {
             // Ignore errors, because the draft may never have been written.
             let _ = std::fs::remove_file(&draft);
             return Ok(None);
@@ -101,9 +101,7 @@ impl ShrinkArgs {
         let first = first.outcome;
         case.expect.retain(|expect| expect.program().is_some());
         case.expect.insert(0, goal.expectation());
-        if let Goal::Unmet { needs_faults, .. } = &mut goal {
-            *needs_faults = holds_without_faults(&case, &draft, budget)?;
-        }
+        let needs_faults = goal.needs_faults(&case, &draft, budget)?;
         // A candidate that takes much longer than the original has hung, which is a different failure.
         let limit = Duration::from_secs_f64(first.wall_s * 3.0 + 20.0);
         let mut error = None;
@@ -114,7 +112,7 @@ impl ShrinkArgs {
                 return None;
             }
             tried += 1;
-            match goal.reproduce(candidate, &draft, limit) {
+            match goal.reproduce(candidate, needs_faults, &draft, limit) {
                 Ok(at_ms) => at_ms,
                 Err(e) => {
                     error = Some(e);
@@ -148,38 +146,67 @@ impl ShrinkArgs {
 enum Goal {
     /// This checker reports a violation.
     Violation(String),
-    /// All guarantees hold, but an expectation fails.
-    Unmet {
-        expect: Expect,
-        /// The reason, without its numbers.
-        reason: String,
-        /// Whether the expectation holds without the faults. If so, that must be true of each candidate too; otherwise a candidate could
-        /// fail for a trivial reason, such as an expected write that is missing because no client writes.
-        needs_faults: bool,
-    },
+    /// A user's program fails in this way, which this checker reports.
+    Program(ProgramFailure, String),
+    /// All guarantees hold, but an expectation gets this verdict.
+    Unmet(Expect, Judgement),
+}
+
+/// What distinguishes one failure of a program from another.
+#[derive(Debug, PartialEq, Eq)]
+struct ProgramFailure {
+    name: String,
+    kind: String,
+    exit_code: Option<i32>,
+    /// The words without digits in its last line of output. Many languages exit with 1 after any exception, so that nothing else
+    /// tells a failed assertion from a crash.
+    last_words: Vec<String>,
+}
+
+impl ProgramFailure {
+    fn of(program: &ProgramOutcome) -> Option<Self> {
+        let last_line = program.output.iter().rfind(|line| !line.text.is_empty());
+        let words = last_line
+            .into_iter()
+            .flat_map(|line| line.text.split_whitespace());
+        let words = words.filter(|word| !word.contains(|c: char| c.is_ascii_digit()));
+        Some(ProgramFailure {
+            name: program.name.clone(),
+            kind: program.failure.clone()?,
+            exit_code: program.exit_code,
+            last_words: words.map(str::to_owned).collect(),
+        })
+    }
 }
 
 impl Goal {
-    /// Returns the failure of a run, if any. A violation takes precedence, because it ends the run early, which fails expectations as a
-    /// side effect.
+    /// Returns the failure of a run, if any. A program's failure comes first, since a dishonest leader violates guarantees on purpose.
+    /// Other violations come next, because they end the run early, which fails expectations as a side effect.
     fn of(case: &Case, run: &CaseOutcome) -> Option<Goal> {
-        if let Some(violation) = run.outcome.violations.first() {
+        let violations = &run.outcome.violations;
+        let failed = run.programs.iter().filter(|program| program.failure.is_some());
+        let failure = failed
+            .min_by_key(|program| program.ended_ms)
+            .and_then(ProgramFailure::of);
+        let reported = violations
+            .iter()
+            .find(|found| matches!(found.checker.as_str(), "program" | "lockstep"));
+        if let Some((failure, violation)) = failure.zip(reported) {
+            return Some(Goal::Program(failure, violation.checker.clone()));
+        }
+        if let Some(violation) = violations.first() {
             return Some(Goal::Violation(violation.checker.clone()));
         }
-        let mut expectations = case.sentences().filter(|expect| expect.broken().is_none());
-        expectations.find_map(|expect| {
-            Some(Goal::Unmet {
-                reason: reason_of(expect, run)?,
-                expect: expect.clone(),
-                needs_faults: false,
-            })
-        })
+        let mut judged = case.sentences().zip(run.judgements());
+        let (expect, judgement) =
+            judged.find(|(expect, judgement)| expect.broken().is_none() && !judgement.met)?;
+        Some(Goal::Unmet(expect.clone(), judgement))
     }
 
     fn expectation(&self) -> Expect {
         match self {
-            Goal::Violation(checker) => Expect::Breaks(checker.clone()),
-            Goal::Unmet { expect, .. } => expect.clone(),
+            Goal::Violation(checker) | Goal::Program(_, checker) => Expect::Breaks(checker.clone()),
+            Goal::Unmet(expect, _) => expect.clone(),
         }
     }
 
@@ -190,24 +217,46 @@ impl Goal {
             Goal::Violation(checker) => {
                 Some(violations.iter().find(|found| found.checker == *checker)?.at_ms)
             }
-            Goal::Unmet { expect, reason, .. } => {
-                (violations.is_empty() && reason_of(expect, run)? == *reason).then_some(case.duration_ms)
+            Goal::Program(failure, _) => {
+                let mut programs = run.programs.iter();
+                let same = programs.find(|program| ProgramFailure::of(program).as_ref() == Some(failure))?;
+                Some(same.ended_ms)
+            }
+            Goal::Unmet(expect, judgement) => {
+                let mut judged = case.sentences().zip(run.judgements());
+                let is_same = judged.any(|(other, found)| other == expect && found == *judgement);
+                (violations.is_empty() && is_same).then_some(case.duration_ms)
             }
         }
     }
 
+    /// Whether the program or the expectation succeeds without the case's faults. If that is true of the original, it must be true of
+    /// each candidate. Otherwise one could fail for a trivial reason, such as a write that is missing because no client writes.
+    fn needs_faults(&self, case: &Case, draft: &Path, limit: Duration) -> io::Result<bool> {
+        if matches!(self, Goal::Violation(_)) {
+            return Ok(false);
+        }
+        let mut fault_free = Case {
+            drawn: false,
+            rough: false,
+            ..case.clone()
+        };
+        fault_free.steps.retain(|(_, fault)| fault.is_order());
+        fault_free.expect.retain(|expect| expect.broken().is_none());
+        let run = run_candidate(&fault_free, draft, limit)?;
+        Ok(run.unmet.is_empty() && run.outcome.violations.is_empty())
+    }
+
     /// Runs a candidate and returns the time at which it showed this failure, if it did.
-    fn reproduce(&self, case: &Case, draft: &Path, limit: Duration) -> io::Result<Option<u64>> {
+    fn reproduce(
+        &self,
+        case: &Case,
+        needs_faults: bool,
+        draft: &Path,
+        limit: Duration,
+    ) -> io::Result<Option<u64>> {
         let at_ms = self.failed_at(case, &run_candidate(case, draft, limit)?);
-        let needs_control_run = at_ms.is_some()
-            && matches!(
-                self,
-                Goal::Unmet {
-                    needs_faults: true,
-                    ..
-                }
-            );
-        let trivial = needs_control_run && !holds_without_faults(case, draft, limit)?;
+        let trivial = at_ms.is_some() && needs_faults && !self.needs_faults(case, draft, limit)?;
         Ok(at_ms.filter(|_| !trivial))
     }
 }
@@ -216,33 +265,12 @@ impl fmt::Display for Goal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Goal::Violation(checker) => write!(f, "violate {checker}"),
-            Goal::Unmet { expect, .. } => write!(f, "fail `{expect}`"),
+            Goal::Program(failure, _) => {
+                write!(f, "make the program `{}` fail in the same way", failure.name)
+            }
+            Goal::Unmet(expect, _) => write!(f, "fail `{expect}`"),
         }
     }
-}
-
-/// Returns the reason why an expectation failed, without words that contain digits and without any list of details, so that the reasons
-/// of different runs can be compared.
-fn reason_of(expect: &Expect, run: &CaseOutcome) -> Option<String> {
-    let prefix = format!("{expect}: ");
-    let reason = run.unmet.iter().find_map(|unmet| unmet.strip_prefix(&prefix))?;
-    let words = reason.split('(').next()?.split(' ');
-    Some(
-        words
-            .filter(|word| !word.contains(|c: char| c.is_ascii_digit()))
-            .collect(),
-    )
-}
-
-fn holds_without_faults(case: &Case, draft: &Path, limit: Duration) -> io::Result<bool> {
-    let mut fault_free = Case {
-        drawn: false,
-        rough: false,
-        ..case.clone()
-    };
-    fault_free.steps.retain(|(_, fault)| fault.is_order());
-    let run = run_candidate(&fault_free, draft, limit)?;
-    Ok(run.unmet.is_empty() && run.outcome.violations.is_empty())
 }
 
 /// Writes a case to the file `draft` and replays it in a child process.
@@ -362,6 +390,10 @@ impl Shrinker<'_> {
     }
 
     fn remove_nodes(&mut self) {
+        // A program may rely on each of its addresses.
+        if self.case.has_programs() {
+            return;
+        }
         for nodes in [1, 3, 4, 5, 6, 7] {
             if nodes < self.case.nodes
                 && self.try_edit("fewer nodes", |case| {
@@ -465,9 +497,55 @@ fn minimize<T: Clone>(mut items: Vec<T>, mut still_fails: impl FnMut(&[T]) -> bo
 
 #[cfg(test)]
 mod tests {
+    use serde_json::{Value, json};
     use server::byzantine::{ByzantineConfig, Misbehaviour};
 
     use super::*;
+
+    fn outcome(mut fields: Value) -> CaseOutcome {
+        fields["trace"] = json!("");
+        fields["virtual_s"] = json!(1.0);
+        fields["wall_s"] = json!(1.0);
+        serde_json::from_value(fields).unwrap()
+    }
+
+    #[test]
+    fn a_program_must_keep_its_own_failure() {
+        let run = |name: &str, exit_code: i32, text: &str| {
+            outcome(json!({
+                "violations": [{"at_ms": 1, "checker": "forgery", "what": ""}, {"at_ms": 5, "checker": "program", "what": ""}],
+                "programs": [{"name": name, "failure": "exit", "exit_code": exit_code, "ended_ms": 5, "output": [{"at_ms": 5, "text": text}]}],
+            }))
+        };
+        let case = Case::default();
+        let goal = Goal::of(&case, &run("ann", 1, "stale read of 17")).unwrap();
+        assert_eq!(goal.failed_at(&case, &run("ann", 1, "stale read of 4")), Some(5));
+        for other in [
+            run("bob", 1, "stale read of 17"),
+            run("ann", 2, "stale read of 17"),
+            run("ann", 1, "IndexError"),
+        ] {
+            assert_eq!(goal.failed_at(&case, &other), None);
+        }
+    }
+
+    #[test]
+    fn an_expectation_must_keep_its_cause_but_not_its_wording() {
+        let run = |cause: Option<&str>, why: &str| {
+            outcome(
+                json!({"violations": [], "expectations": [{"met": true}, {"met": true}, {"met": false, "cause": cause, "why": why}]}),
+            )
+        };
+        let case = Case {
+            expect: vec![Expect::Certified, Expect::Leads(1, 5)],
+            ..Case::default()
+        };
+        let goal = Goal::of(&case, &run(Some("missing"), "a")).unwrap();
+        assert_eq!(goal.expectation(), Expect::Leads(1, 5));
+        let is_kept = [Some("missing"), Some("wrong"), None]
+            .map(|cause| goal.failed_at(&case, &run(cause, "b")).is_some());
+        assert_eq!(is_kept, [true, false, false]);
+    }
 
     #[test]
     fn shrinking_keeps_only_what_the_failure_needs() {
