@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use clap::{Args, Parser, Subcommand};
 
 use crate::support::history_file;
+use crate::tools::findings::Detail;
 use crate::tools::{bench, shrink};
 use crate::{chaos, commands, community, examples, explore_scenario, mutants};
 
@@ -64,12 +65,25 @@ impl<A: Args> WithHistory<A> {
 
 /// The arguments of a command that runs a scenario file. A new field in their public structs would break struct literals.
 #[derive(Args)]
-struct WithGate<A: Args> {
+struct ForFile<A: Args> {
     #[command(flatten)]
     args: A,
     /// With the cluster's market: replaces the file's gate, as in `5m`.
     #[arg(long, value_parser = community::read_gate)]
     gate: Option<u64>,
+    /// Lists every guarantee with its evidence, instead of counting them.
+    #[arg(long)]
+    guarantees: bool,
+}
+
+impl<A: Args> ForFile<A> {
+    fn detail(&self) -> Detail {
+        if self.guarantees {
+            Detail::Full
+        } else {
+            Detail::Summary
+        }
+    }
 }
 
 #[derive(Subcommand)]
@@ -85,9 +99,9 @@ enum Command {
     /// Minimizes a failing seed or case, writes it to a file and prints its timeline.
     Shrink(shrink::ShrinkArgs),
     /// Runs a case file and prints its timeline.
-    Replay(WithHistory<WithGate<commands::ReplayArgs>>),
+    Replay(WithHistory<ForFile<commands::ReplayArgs>>),
     /// Runs scenario files and reports which expectations are met.
-    Scenario(WithHistory<WithGate<commands::ScenarioArgs>>),
+    Scenario(WithHistory<ForFile<commands::ScenarioArgs>>),
     /// Runs a community's scenario with several seeds, numbers of nodes, grace periods and gates, and compares what the faults cost.
     Sweep {
         #[command(flatten)]
@@ -113,8 +127,12 @@ fn execute(command: Command) -> std::io::Result<bool> {
             None => commands::explore(&args.explore),
         },
         Command::Shrink(args) => commands::shrink(&args),
-        Command::Replay(args) => args.run(|given| commands::replay_with_gate(&given.args, given.gate)),
-        Command::Scenario(args) => args.run(|given| commands::scenario_with_gate(&given.args, given.gate)),
+        Command::Replay(args) => {
+            args.run(|given| commands::replay_with(&given.args, given.gate, given.detail()))
+        }
+        Command::Scenario(args) => {
+            args.run(|given| commands::scenario_with(&given.args, given.gate, given.detail()))
+        }
         Command::Sweep { args, gate } => community::sweep::run_with_gates(&args, &gate),
         Command::Bench(args) => commands::bench(&args),
         Command::Mutants(args) => commands::mutants(&args),

@@ -18,6 +18,7 @@ use crate::support::output::write_error;
 use crate::support::{history_file, program};
 use crate::tools::bench::{self, BenchArgs};
 use crate::tools::explore::{self, ExploreArgs};
+use crate::tools::findings::Detail;
 use crate::tools::shrink::ShrinkArgs;
 use crate::tools::{findings, html, text_report};
 use crate::{community, mutants};
@@ -273,10 +274,10 @@ pub fn shrink(args: &ShrinkArgs) -> io::Result<bool> {
 
 /// `sim replay`.
 pub fn replay(args: &ReplayArgs) -> io::Result<bool> {
-    replay_with_gate(args, None)
+    replay_with(args, None, Detail::Summary)
 }
 
-pub(crate) fn replay_with_gate(args: &ReplayArgs, gate: Option<u64>) -> io::Result<bool> {
+pub(crate) fn replay_with(args: &ReplayArgs, gate: Option<u64>, detail: Detail) -> io::Result<bool> {
     if community::is_scenario(&args.file) {
         plant(args.plant.as_ref())?;
         let output = community::Output {
@@ -284,7 +285,7 @@ pub(crate) fn replay_with_gate(args: &ReplayArgs, gate: Option<u64>) -> io::Resu
             html: args.html.as_deref(),
             is_replay: true,
         };
-        return community::execute_with_gate(&args.file, &args.community, gate, &output);
+        return community::execute_with(&args.file, &args.community, gate, detail, &output);
     }
     let case = load(&args.file, &args.community, gate)?;
     let expected_checkers = plant(args.plant.as_ref())?;
@@ -296,17 +297,17 @@ pub(crate) fn replay_with_gate(args: &ReplayArgs, gate: Option<u64>) -> io::Resu
         object["inconclusive"] = json!(case.inconclusive(&report));
         outln!("{object}");
     } else {
-        outln!("{}", text_report::render(&case, &report).trim_end());
+        outln!("{}", text_report::render_with(&case, &report, detail).trim_end());
     }
     Ok(assessment.ok)
 }
 
 /// `sim scenario`. All files are validated before the first one runs.
 pub fn scenario(args: &ScenarioArgs) -> io::Result<bool> {
-    scenario_with_gate(args, None)
+    scenario_with(args, None, Detail::Summary)
 }
 
-pub(crate) fn scenario_with_gate(args: &ScenarioArgs, gate: Option<u64>) -> io::Result<bool> {
+pub(crate) fn scenario_with(args: &ScenarioArgs, gate: Option<u64>, detail: Detail) -> io::Result<bool> {
     if let [file] = &args.files[..] {
         let output = community::Output {
             args: &OutputArgs::with_json(args.json),
@@ -314,8 +315,8 @@ pub(crate) fn scenario_with_gate(args: &ScenarioArgs, gate: Option<u64>) -> io::
             is_replay: false,
         };
         return match community::is_scenario(file) {
-            true => community::execute_with_gate(file, &args.community, gate, &output),
-            false => run_scenario(file, &load(file, &args.community, gate)?, args),
+            true => community::execute_with(file, &args.community, gate, detail, &output),
+            false => run_scenario(file, &load(file, &args.community, gate)?, args, detail),
         };
     }
     if gate.is_some() || args.community != community::Options::default() {
@@ -340,6 +341,7 @@ pub(crate) fn scenario_with_gate(args: &ScenarioArgs, gate: Option<u64>) -> io::
         child
             .arg("scenario")
             .arg(file)
+            .args((detail == Detail::Full).then_some("--guarantees"))
             .args(args.json.then_some("--json"));
         if !child.status()?.success() {
             failed.push(file.display().to_string());
@@ -358,7 +360,7 @@ pub(crate) fn scenario_with_gate(args: &ScenarioArgs, gate: Option<u64>) -> io::
     Ok(failed.is_empty())
 }
 
-fn run_scenario(file: &Path, case: &Case, args: &ScenarioArgs) -> io::Result<bool> {
+fn run_scenario(file: &Path, case: &Case, args: &ScenarioArgs, detail: Detail) -> io::Result<bool> {
     let report = run_case(case, &[], &OutputArgs::with_json(args.json), args.html.as_deref())?;
     let assessment = Assessment::new(case, &report);
     let (title, file) = (&case.title, file.display().to_string());
@@ -374,7 +376,7 @@ fn run_scenario(file: &Path, case: &Case, args: &ScenarioArgs) -> io::Result<boo
     if !assessment.ok {
         outln!("\n{}", text_report::course(case, &report).trim_end());
     }
-    outln!("\n{}", findings::render(&assessment));
+    outln!("\n{}", findings::render(&assessment, detail));
     Ok(assessment.ok)
 }
 

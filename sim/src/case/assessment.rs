@@ -77,7 +77,8 @@ impl<'a> Assessment<'a> {
         let violated = guarantees.iter().filter(|(_, verdict)| verdict.is_violated());
         let violated: Vec<&str> = violated.map(|(name, _)| *name).collect();
         let mut parts = Vec::new();
-        if !violated.is_empty() {
+        let all_hold = violated.is_empty();
+        if !all_hold {
             let as_expected = if self.expectations[0].1.is_met() {
                 ", as expected"
             } else {
@@ -85,14 +86,10 @@ impl<'a> Assessment<'a> {
             };
             parts.push(format!("{} violated{as_expected}", list(violated)));
         }
-        parts.extend(tally(
-            "expectation(s)",
-            self.expectations[1..].iter().map(|(_, verdict)| verdict),
-        ));
-        parts.extend(tally(
-            "guarantee(s)",
-            guarantees.iter().map(|(_, verdict)| verdict),
-        ));
+        parts.extend(tally(self.expectations[1..].iter().map(|(_, verdict)| verdict)));
+        if all_hold {
+            parts.push("no guarantee violated".to_owned());
+        }
         if !self.missed.is_empty() {
             parts.push(counted(self.missed.len() as u64, "fault(s) never struck"));
         }
@@ -143,14 +140,14 @@ impl<'a> Assessment<'a> {
 }
 
 /// Counts verdicts, as in `3 of 4 expectations met, 1 not checked`. Returns `None` if there are none.
-fn tally<'v>(noun: &str, verdicts: impl Iterator<Item = &'v Verdict>) -> Option<String> {
+fn tally<'v>(verdicts: impl Iterator<Item = &'v Verdict>) -> Option<String> {
     let (mut all, mut met, mut unchecked) = (0, 0, 0);
     for verdict in verdicts {
         all += 1;
         met += u64::from(verdict.is_met());
         unchecked += u64::from(matches!(verdict, Verdict::NotChecked(_)));
     }
-    let text = format!("{met} of {} met", counted(all, noun));
+    let text = format!("{met} of {} met", counted(all, "expectation(s)"));
     match (all, unchecked) {
         (0, _) => None,
         (_, 0) => Some(text),

@@ -44,7 +44,7 @@ impl<'a> Guarantees<'a> {
         }
     }
 
-    /// The verdict on all guarantees except the `expected` violations. Those that were not checked are counted, but don't fail it.
+    /// The verdict on all guarantees except the `expected` violations. Those that were not checked don't fail it.
     pub(crate) fn all_except(&self, expected: &[&str]) -> Verdict {
         let mut violations = self.report.violations.iter();
         if let Some(first) = violations.find(|violation| !expected.contains(&violation.checker)) {
@@ -53,10 +53,6 @@ impl<'a> Guarantees<'a> {
         let mut names = self.names();
         names.retain(|name| !expected.contains(name));
         let met = names.iter().filter(|name| self.verdict(name).is_met()).count();
-        let text = counted(met as u64, "guarantee(s) met");
-        Verdict::Met(match names.len() - met {
-            0 => text,
-            unchecked => format!("{text}, {unchecked} not checked"),
-        })
+        Verdict::Met(counted(met as u64, "guarantee(s) checked"))
     }
 }

@@ -12,6 +12,7 @@ use super::{page, run, tables};
 use crate::case::assessment::Assessment;
 use crate::harness::run::OutputArgs;
 use crate::support::output::{can_write, write_error};
+use crate::tools::findings::Detail;
 use crate::tools::{findings, text_report};
 
 /// The options of a scenario with a community.
@@ -57,14 +58,15 @@ pub(super) fn write(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
 
 /// Runs a scenario, and returns whether all checks passed and all expectations are met.
 pub fn execute(file: &Path, options: &Options, output: &Output) -> io::Result<bool> {
-    execute_with_gate(file, options, None, output)
+    execute_with(file, options, None, Detail::Summary, output)
 }
 
 /// Like [`execute`]; `gate`, in minutes, replaces the file's.
-pub(crate) fn execute_with_gate(
+pub(crate) fn execute_with(
     file: &Path,
     options: &Options,
     gate: Option<u64>,
+    detail: Detail,
     output: &Output,
 ) -> io::Result<bool> {
     let scenario = load_each(file, &[(options.overrides, gate)])
@@ -117,7 +119,7 @@ pub(crate) fn execute_with_gate(
     if output.is_replay || !ok {
         outln!("\n{}", text_report::course(case, &report).trim_end());
     }
-    outln!("\n{}", findings::sections(&assessment).trim_end());
+    outln!("\n{}", findings::sections(&assessment, detail).trim_end());
     if let Some(costs) = &costs {
         outln!(
             "\n{}\n{}",

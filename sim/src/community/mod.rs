@@ -24,7 +24,7 @@ use std::sync::Arc;
 
 use study::Replay;
 
-pub(crate) use self::command::execute_with_gate;
+pub(crate) use self::command::execute_with;
 pub use self::command::{Options, Output, execute};
 pub(crate) use self::market::read_gate;
 pub use self::read::{Overrides, is_scenario, load};

@@ -1,4 +1,4 @@
-//! Renders an [`Assessment`] as text: guarantees, the nodes' agreement, violations, expectations, and last the verdict.
+//! Renders an [`Assessment`] as text: the nodes' agreement, violations, expectations, guarantees, and last the verdict.
 
 use std::collections::BTreeMap;
 
@@ -10,17 +10,26 @@ use crate::case::assessment::{Assessment, Missed};
 use crate::case::related::{self, Line};
 use crate::case::verdict::Verdict;
 
+/// How the guarantees are shown.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Detail {
+    /// One line counts them.
+    #[default]
+    Summary,
+    /// Each has a line with its evidence.
+    Full,
+}
+
 /// Renders all sections and the verdict, without a final newline.
-pub(crate) fn render(assessment: &Assessment) -> String {
-    format!("{}{}", sections(assessment), assessment.summary())
+pub(crate) fn render(assessment: &Assessment, detail: Detail) -> String {
+    format!("{}{}", sections(assessment, detail), assessment.summary())
 }
 
 /// Renders the sections that have content, each followed by an empty line.
-pub(crate) fn sections(assessment: &Assessment) -> String {
+pub(crate) fn sections(assessment: &Assessment, detail: Detail) -> String {
     let left_out = assessment.guarantees.evidence.left_out();
     let expectations = &assessment.expectations;
     let sections: [(&str, Vec<String>); 6] = [
-        ("Guarantees", guarantees(assessment)),
         (
             "Nodes left out",
             left_out.map(|(node, why)| format!("n{node}: {why}")).collect(),
@@ -40,6 +49,13 @@ pub(crate) fn sections(assessment: &Assessment) -> String {
                 .iter()
                 .map(|(what, verdict)| line(what, verdict))
                 .collect(),
+        ),
+        (
+            "Guarantees",
+            match detail {
+                Detail::Summary => vec![guarantee_totals(assessment)],
+                Detail::Full => guarantees(assessment),
+            },
         ),
     ];
     let mut out = rules(assessment);
@@ -64,6 +80,16 @@ fn rules(assessment: &Assessment) -> String {
 
 fn line(what: &str, verdict: &Verdict) -> String {
     format!("{} {what}: {}", verdict.mark(), shortened(&verdict.detail(), 400))
+}
+
+/// Counts the guarantees by verdict.
+fn guarantee_totals(assessment: &Assessment) -> String {
+    let mut counts = BTreeMap::<&str, u64>::new();
+    for (_, verdict) in assessment.guarantee_verdicts() {
+        *counts.entry(verdict.status()).or_default() += 1;
+    }
+    let counts = Vec::from_iter(counts.iter().map(|(status, count)| format!("{count} {status}")));
+    format!("{} in this run; --guarantees lists them", counts.join(", "))
 }
 
 /// One line per checked guarantee, and one per reason why others were not checked.

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 
-use super::findings::{self, seconds};
+use super::findings::{self, Detail, seconds};
 use crate::case::Case;
 use crate::case::assessment::Assessment;
 use crate::case::related::Line;
@@ -19,7 +19,11 @@ const TRACE_LINES: usize = 60;
 
 /// Renders the report. Its last line is the verdict, which any violation fails.
 pub fn render(case: &Case, report: &Report) -> String {
-    let findings = findings::render(&Assessment::strict(case, report));
+    render_with(case, report, Detail::Summary)
+}
+
+pub(crate) fn render_with(case: &Case, report: &Report, detail: Detail) -> String {
+    let findings = findings::render(&Assessment::strict(case, report), detail);
     format!("{}\n{findings}\n", course(case, report))
 }
 
@@ -44,7 +48,7 @@ impl Report {
             let last = &self.recent[self.recent.len().saturating_sub(TRACE_LINES)..];
             out.extend(last.iter().map(|line| format!("{line}\n")));
         }
-        let findings = findings::render(&Assessment::strict(&Case::default(), self));
+        let findings = findings::render(&Assessment::strict(&Case::default(), self), Detail::Full);
         format!("{out}\n{findings}\n")
     }
 }
@@ -335,9 +339,6 @@ Nodes
   n1  led 4.300 s, killed 1 ×, restarted 1 ×, down for 2.500 s
   clients  2 requests: 1 done, 1 unanswered
 
-Guarantees
-  ✗ durability: c1-7 is gone
-
 Violations
   durability at 8.000 s: c1-7 is gone
       0.700 s n1      leads in term 1
@@ -348,7 +349,10 @@ Violations
 Expectations
   ✗ every promise holds: durability: c1-7 is gone
 
-FAILED: durability violated; 0 of 1 guarantee met
+Guarantees
+  1 violated in this run; --guarantees lists them
+
+FAILED: durability violated
 ";
         assert_eq!(render(&case, &report), expected);
 

@@ -8,7 +8,7 @@ mod svg;
 use crate::case::Case;
 use crate::case::assessment::Assessment;
 use crate::case::report::Report;
-use crate::tools::findings::{self as text_findings, seconds};
+use crate::tools::findings::{self as text_findings, Detail, seconds};
 use crate::tools::text_report;
 
 /// The style sheet. Its colours are distinguishable with colour blindness.
@@ -103,7 +103,7 @@ pub(crate) fn page_with(case: &Case, report: &Report, additions: Option<&Additio
         escaped(&format!(
             "{}\n{}",
             text_report::course(case, report),
-            text_findings::render(&assessment)
+            text_findings::render(&assessment, Detail::Full)
         ))
     ));
     add("<details><summary>as a case file for replay</summary>");
