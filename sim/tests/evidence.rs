@@ -127,6 +127,10 @@ fn the_history_has_a_line_for_each_request_and_changes_no_trace() {
             .lines()
             .map(|line| serde_json::from_str::<Value>(line).expect(line)),
     );
+    for line in &lines {
+        let client = line["client"].as_str().expect("a client");
+        assert!(client == "c1" || line["key"] != "c1-1", "{line}");
+    }
     assert!(lines.is_sorted_by_key(|line| line["ended_ms"].as_u64()));
     let with_outcome = |outcome: &str| {
         let mut writes = lines.iter().filter(|line| line["key"].is_string());
@@ -147,4 +151,16 @@ fn the_history_has_a_line_for_each_request_and_changes_no_trace() {
         &scenario.run("scenario s.toml s.toml --history h", 2),
         &["exactly one scenario"],
     );
+}
+
+#[test]
+fn guarantees_are_listed_only_on_request() {
+    let scenario = Scenario::new("nodes = 1\nduration = '1s'\nworkload = { settle = 1 }");
+    let brief = scenario.run("scenario s.toml", 0);
+    assert_contains(
+        &brief,
+        &["--guarantees lists them\n\nPASSED: no guarantee violated\n"],
+    );
+    assert!(!brief.contains("✓ oracle"), "{brief}");
+    assert_contains(&scenario.run("scenario s.toml --guarantees", 0), &["✓ oracle"]);
 }

@@ -69,3 +69,75 @@ fn explore_runs_a_scenario_with_each_seed_and_counts_those_that_meet_an_expectat
     );
     assert_eq!([0, 1].map(|n| &summary["failed"][n]["seed"]), [5, 6], "{summary}");
 }
+
+/// Runs a failing scenario, and asserts the status of each expectation.
+#[track_caller]
+fn assert_statuses(scenario: &str, expected: &[(&str, &str)]) {
+    let sentences = Vec::from_iter(expected.iter().map(|(sentence, _)| sentence));
+    let result = run("scenario", &format!("expect = {sentences:?}\n{scenario}"), 1);
+    let verdicts = &result["expectations"];
+    for (position, (sentence, status)) in expected.iter().enumerate() {
+        assert_eq!(
+            verdicts[position + 1]["status"],
+            *status,
+            "{sentence}: {verdicts:#}"
+        );
+    }
+}
+
+#[test]
+fn a_shattered_cluster_fails_the_expectations_about_availability() {
+    assert_statuses(
+        "nodes = 3\nseed = 1\nduration = '5s'\nworkload = { settle = 1, seal_epoch = 1 }
+        fault = [
+            { at = '1s', do = 'transfer', node = 1 },
+            { at = '2s', do = 'shatter' },
+            { at = '2s', do = 'kill', node = 2, for = '2s' },
+            { at = '2s', do = 'cut', node = 1, other = 3, for = '1s' },
+        ]",
+        &[
+            ("every promise holds", "met"),
+            ("node 1 leads at 1900ms", "met"),
+            ("node 3 leads at 1900ms", "violated"),
+            ("node 1 leads at 3s", "violated"),
+            ("leader within 1s of heal", "violated"),
+            ("node 2 answers within 1s", "violated"),
+            ("node 2 acknowledges writes between 2100ms and 4s", "violated"),
+            ("node 1 acknowledges no writes between 1ms and 2s", "violated"),
+            ("node 2 catches up within 1ms", "violated"),
+            ("writes resume within 1s", "violated"),
+            ("alarm on node 1", "violated"),
+            ("node 2 stops", "violated"),
+            ("node 2 refuses a forgery of node 1", "violated"),
+            ("breaks durability", "violated"),
+            ("at least 1000000 of done", "violated"),
+            ("at most 0 of done", "violated"),
+        ],
+    );
+}
+
+#[test]
+fn a_dishonest_leader_fails_the_expectations_about_safety() {
+    assert_statuses(
+        "nodes = 3\nseed = 1\nrules = 5\nduration = '3s'\nworkload = { settle = 2, seal_epoch = 1 }
+        corrupt = [{ node = 1, from_entry = 0, what = 'two-logs' }]
+        fault = [{ at = '1s', do = 'transfer', node = 1 }]",
+        &[
+            ("node 1 leads at 2s", "met"),
+            ("every promise holds", "violated"),
+            ("every node shows the same", "violated"),
+            ("every block is certified", "not checked"),
+            ("no acknowledged write is lost", "not checked"),
+            ("minority refuses writes", "not checked"),
+        ],
+    );
+}
+
+#[test]
+fn learners_make_no_majority() {
+    let scenario = "nodes = 1\nduration = '4s'\nworkload = { settle = 1 }
+        expect = ['minority refuses writes', 'node 1 leads at 3s', 'node 1 acknowledges writes between 3s and 4s']
+        fault = [{ at = '500ms', do = 'join', nodes = [2, 3] }, { at = '2s', do = 'partition', nodes = [2, 3] }]";
+    let result = run("scenario", scenario, 0);
+    assert_eq!(result["expectations"][2]["evidence"], "with 0 followers");
+}

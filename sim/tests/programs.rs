@@ -245,3 +245,57 @@ fn external_the_example_books_twice_until_it_is_fixed() {
         "it still retries"
     );
 }
+
+#[test]
+#[ignore = "needs curl: run by `.ci/run`"]
+fn external_reads_are_checked_exported_and_drawn() {
+    let script = "set -e; api=$GRIDSEAL_NODES/api/balancing
+        for _ in 1 2; do curl -fs $api/addSettlement -d 'meterId=roof&epoch=1&consumption=5&label=grid'; done
+        curl -fs $api/journal -d 'assetId=roof&epoch=1'
+        curl -fsG $api/journal -d 'assetId=roof&epoch=1&limit=1'
+        curl -fsG $api/journal -d 'assetId=roof&epoch=1&offset=1&consistency=local'";
+    let folder = tempfile::tempdir().expect("a temporary directory");
+    let folder = folder.path();
+    std::fs::write(
+        folder.join("test.toml"),
+        format!("{ONE_NODE}{}", program(script, "")),
+    )
+    .expect("a file");
+    let arguments = "scenario test.toml --guarantees --history h.jsonl --html run.html";
+    let output = sim(folder)
+        .args(arguments.split(' '))
+        .output()
+        .expect("the simulator starts");
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(
+        output.status.success() && text.contains("3 reads of programs compared with the log"),
+        "{text}"
+    );
+    let [history, page] =
+        ["h.jsonl", "run.html"].map(|name| std::fs::read_to_string(folder.join(name)).expect(name));
+    let lines = history
+        .lines()
+        .map(|line| serde_json::from_str::<Value>(line).expect(line));
+    let own = Vec::from_iter(lines.filter(|line| line["client"] == "agent"));
+    assert_eq!(own.len(), 5);
+    assert_eq!(own[4]["action"], "balancing.journal?consistency=local");
+    assert!(page.contains(">program agent</text>") && page.contains("agent balancing.journal, sent to n1"));
+}
+
+#[test]
+#[ignore = "needs curl: run by `.ci/run`"]
+fn external_a_program_outlives_a_write_that_the_leader_drops() {
+    let script = "set -e -- $GRIDSEAL_NODES; curl -s $GRIDSEAL_SIM/sim/sleep -d ms=1400
+        curl -fs $1/api/balancing/addSettlement -d 'meterId=roof&epoch=1&consumption=5&label=grid'
+        curl -s $GRIDSEAL_SIM/sim/sleep -d ms=300
+        curl -fs $2/api/balancing/journal -d 'assetId=roof&epoch=1' | grep -q grid || exit 9";
+    let scenario = format!(
+        "{}corrupt = [{{ node = 1, from_entry = 0, what = 'drops-writes' }}]
+        fault = [{{ at = '1s', do = 'transfer', node = 1 }}]\n{}",
+        ONE_NODE.replace("nodes = 1", "nodes = 3"),
+        program(script, "")
+    );
+    let report = report(&run(&scenario), 1);
+    assert_eq!(report["programs"][0]["exit_code"], 9, "{report}");
+    assert_eq!(report["virtual_s"], 3.0);
+}

@@ -11,10 +11,9 @@ use crate::case::related::{self, Line};
 use crate::case::verdict::Verdict;
 
 /// How the guarantees are shown.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Detail {
     /// One line counts them.
-    #[default]
     Summary,
     /// Each has a line with its evidence.
     Full,
