@@ -62,7 +62,13 @@ fn damaged_files_never_crash() {
             "time_format = '%Y-%m-%d %H:%M'",
         ];
         let layout = Layout::from_toml(layouts[round % layouts.len()]).expect("a layout");
-        let result = layout.read_or_draft("x.csv", &bytes[..], || Ok(&bytes[..]), &mut |_| values += 1);
+        // A draft reads the file several times, so only some rounds get one.
+        let reopen = || {
+            (round % 13 == 0)
+                .then_some(&bytes[..])
+                .ok_or(std::io::ErrorKind::NotSeekable.into())
+        };
+        let result = layout.read_or_draft("x.csv", &bytes[..], reopen, &mut |_| values += 1);
         if let Ok(summary) = result {
             assert_eq!(summary.values, values, "{}", String::from_utf8_lossy(&bytes));
         }

@@ -308,7 +308,7 @@ fn headings_come_in_many_languages() {
     // Two columns in words that nobody here knows: one may be the other way round.
     asks(
         "Datum;Zeit;Abc (kWh);Xyz (kWh)\n01.06.2026;00:00;0,1;0\n01.06.2026;00:15;0,2;0\n",
-        "--flow drawn",
+        "--layout FILE with columns",
     );
 }
 

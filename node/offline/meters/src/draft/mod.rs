@@ -100,7 +100,13 @@ impl Draft {
         let result = file::read_into(name, input, &self.trial, &mut |_| (), &mut report);
         self.add_columns(std::mem::take(&mut report.outlines));
         if let Err(Error::Question(question)) = result {
-            self.open(&question.point, question.finding);
+            let point = question.point.clone();
+            // Without a line of its own, a question keeps its advice.
+            let finding = match point {
+                Point::Other => Error::Question(question).published().to_string(),
+                _ => question.finding,
+            };
+            self.open(&point, finding);
         }
         for guess in report.guesses() {
             self.guesses.insert(guess.what.clone());

@@ -25,7 +25,7 @@ impl Draft {
         }
         let flag = |key: &Key| key.syntax().2.map(|flag| format!("{flag}; "));
         let flags: Vec<String> = self.keys.keys().filter_map(flag).collect();
-        let flags = if flags.len() == self.open_points() {
+        let flags = if flags.len() == self.open_points() && self.findings.is_empty() {
             flags.join("and ") + "or "
         } else {
             String::new()

@@ -14,8 +14,12 @@ use crate::output::report::Report;
 
 /// If `heading` begins such a table, replaces the table's rows in `rows` and returns `true`.
 pub(super) fn unfold(heading: &Row, rows: &mut Lookahead<'_>, report: &mut Report) -> Result<bool, Error> {
-    let dates: Vec<Option<(String, String)>> = heading.cells.iter().map(|cell| split_date(cell)).collect();
-    let Some(first @ 1..=2) = dates.iter().position(Option::is_some) else {
+    let Some(first @ 1..) = heading
+        .cells
+        .iter()
+        .take(3)
+        .position(|cell| split_date(cell).is_some())
+    else {
         return Ok(false);
     };
     let corner = Heading::read(&heading.cells[0]);
@@ -41,6 +45,7 @@ pub(super) fn unfold(heading: &Row, rows: &mut Lookahead<'_>, report: &mut Repor
     if count < 2 {
         return Ok(false);
     }
+    let dates: Vec<_> = heading.cells.iter().map(|cell| split_date(cell)).collect();
     // Days stay in the file's order, since their own order may be in doubt.
     let (mut days, mut labels, mut columns) = (Vec::new(), Vec::new(), BTreeMap::new());
     for (column, (date, label)) in dates

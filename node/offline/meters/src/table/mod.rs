@@ -495,6 +495,14 @@ impl Reader<'_, '_, '_> {
             .skip(self.checked_from.unwrap_or(usize::MAX))
             .filter(|one| match one.strict {
                 Strict::Passes => false,
+                // These are refused later, with a draft.
+                _ if self.given.no_guess && one.reason == Reason::Guessed => false,
+                // A completed draft states only what is neither known nor proved.
+                _ if (self.given.no_guess || self.given.is_saved() && self.options.lists_values())
+                    && matches!(one.reason, Reason::Known | Reason::Proved) =>
+                {
+                    false
+                }
                 Strict::NeedsKnownLayout => !self.has_known_layout,
                 Strict::Refuses => true,
             });

@@ -143,7 +143,7 @@ fn values_of_a_balancing_group_belong_to_no_meter() {
 fn times_without_an_offset_are_utc_unless_a_zone_is_given() {
     let utc = read(file("ms-203.edi"), "");
     assert_eq!((utc.flows(), &*utc.summary.zone), (TWO.to_vec(), "UTC"));
-    utc.assert_note("times without an offset are UTC (otherwise use --time-zone)");
+    utc.assert_note("times without an offset are UTC, with 0.550 kWh at stake (otherwise use --time-zone)");
     let berlin = "time_zone = 'Europe/Berlin'";
     assert_eq!(
         read(file("ms-203.edi"), berlin).flows(),

@@ -26,10 +26,16 @@ pub(super) fn check_width(table: &Candidate<'_>, when: &TimeColumns) -> Result<(
     };
     let above_times = &table.headings[when.date()];
     let is_shifted = !above_times.is_time() && (above_times.may_be_energy() || above_times.is_derived());
-    // A layout that lists the columns has settled those without a heading.
+
     let has_numbers =
         (table.width..=last).any(|column| !table.is_zero(column) && table.cells(column).all(is_number));
-    if named == 0 || table.known.is_some() || !(is_shifted || has_numbers && !table.user.lists_values()) {
+    // A layout that lists the values has settled the other columns, if the times are under their own heading.
+    let is_aligned =
+        above_times.is_time() || above_times.word_count() == 0 || table.role(when.date()).is_some();
+    if named == 0
+        || table.known.is_some()
+        || !(is_shifted || has_numbers && !(is_aligned && table.user.lists_values()))
+    {
         return Ok(());
     }
     let finding = format!(

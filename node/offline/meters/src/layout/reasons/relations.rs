@@ -87,9 +87,9 @@ impl Curve {
             );
             let is_near =
                 |figure: f64| (own - figure).abs() <= figure * TOLERANCE + self.digit.min(figure / 20.0);
-            // The sample may have only a part of a day or a month.
+            // The sample may have only a part of a month, or several days with the same sum.
             rows.iter().any(|row| row.1 != rows[0].1)
-                && (is_near(sum) || is_near(sum / count) || count >= 20.0 && own > sum * 0.9)
+                && (is_near(sum) || is_near(sum / count) || count >= 20.0 && own > 18.0 * sum / count)
         };
         let all: usize = periods.clone().map(<[_]>::len).sum();
         let summarised: usize = periods.filter(is_summary).map(<[_]>::len).sum();
