@@ -210,7 +210,9 @@ impl<T: Copy> Counter<T> {
             return None;
         }
         let (link, event) = if reading.value >= last.value {
-            if !self.is_plausible(self.accepted.len() - 1, &reading) {
+            if !self.is_plausible(self.accepted.len() - 1, &reading)
+                || last.value == 0 && self.resumes(reading.value)
+            {
                 (Link::Start, Some(Event::Jumped))
             } else if reading.value == 0 && self.open_break().is_some() {
                 (Link::StillZero, None)
@@ -311,6 +313,15 @@ impl<T: Copy> Counter<T> {
         let is_leap =
             first.value - before.value >= fall && (count == 1 || power(first) >= 2.0 * power(reading));
         (is_leap && reading.value > 0 && before.value <= reading.value).then_some(place)
+    }
+
+    /// Whether a rise from 0 may be the return to an older stretch, as after a spike and a false 0 in a row.
+    fn resumes(&self, value: i128) -> bool {
+        let mut ends = self
+            .accepted
+            .array_windows()
+            .filter(|[_, next]| next.link == Link::Start);
+        self.max_per_hour.is_some() && value > 0 && ends.any(|[end, _]| (1..=2 * value).contains(&end.value))
     }
 
     /// Whether a value lies within the last stretch.

@@ -51,6 +51,7 @@ fn an_implausible_jump_is_not_counted_whether_or_not_it_lasts() {
         count(Some(100), &[500, 510, 9_000, 9_010, 540]),
         (40, vec![Jumped, Returned])
     );
+    assert_eq!(count(Some(100), &[50, 60, 9_000, 0, 90, 100]).0, 20);
     assert_eq!(count(Some(100), &[0, 9_000, 9_010, 0, 9_030]).0, 30);
 }
 
