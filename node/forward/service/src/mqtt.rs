@@ -136,6 +136,11 @@ async fn session(
     let mut events = pin!(stream::unfold(connection, |mut connection| async {
         Some((connection.poll().await, connection))
     }));
+    let needs_probes = recorder
+        .lock()
+        .inputs
+        .iter()
+        .any(|input| input.source.time.is_none());
     let mut unconfirmed = topics.chunks(TOPICS_PER_REQUEST);
     let (mut unsaved, mut queue, mut save_at) = (Vec::new(), Queue::default(), Instant::now() + IDLE);
     loop {
@@ -200,7 +205,7 @@ async fn session(
                 }
             }
         }
-        if unconfirmed.len() == 0 && queue.begin_probe() {
+        if needs_probes && unconfirmed.len() == 0 && queue.begin_probe() {
             client.try_unsubscribe("gridseal/probe/#")?;
         }
     }

@@ -122,7 +122,7 @@ impl<'a> Courier<'a> {
 
     /// On success, each total is either delivered or held.
     async fn deliver(&mut self, due: &[Due]) -> Result<(), Error> {
-        let oldest = self.look().await?;
+        let oldest = self.look(due.last().map_or(0, |due| due.epoch)).await?;
         // One old value would make its whole batch wait for consent.
         let (old, current) = due.split_at(due.partition_point(|due| due.epoch < oldest));
         let changes = self.compare(current).await?;
@@ -140,7 +140,7 @@ impl<'a> Courier<'a> {
     }
 
     /// Reads the cluster's time and settings, and returns the oldest epoch of its correction window.
-    async fn look(&mut self) -> Result<i64, Error> {
+    async fn look(&mut self, newest_epoch: i64) -> Result<i64, Error> {
         // The read is linearizable, so the node that answers reaches a majority.
         let response = self
             .client
@@ -151,7 +151,7 @@ impl<'a> Courier<'a> {
             .unwrap_or(0);
         let ledger_ms = response.now.unwrap_or(0).cast_signed();
         let rights: Rights = response.parse(access::List::NAME)?;
-        self.check_clock(ledger_ms)?;
+        self.check_clock(ledger_ms, newest_epoch)?;
         let epoch_ms = self.recorder.lock().site.epoch_ms();
         if self.rules < send::MARKING_RULES {
             let theirs = self
@@ -181,8 +181,9 @@ impl<'a> Courier<'a> {
         }))
     }
 
-    /// The ledger's time stands still during an outage, so it sets the site's clock only if it has just advanced.
-    fn check_clock(&mut self, ledger_ms: i64) -> Result<(), Error> {
+    /// The ledger's time stands still during an outage, so it sets the site's clock only if it has just advanced. Fails if totals
+    /// lie in its future.
+    fn check_clock(&mut self, ledger_ms: i64, newest_epoch: i64) -> Result<(), Error> {
         let before = self.seen.replace((Instant::now(), ledger_ms));
         let mut recorder = self.recorder.lock();
         if before.is_some_and(|(at, before_ms)| at.elapsed() < 2 * IDLE && before_ms < ledger_ms) {
@@ -196,9 +197,9 @@ impl<'a> Courier<'a> {
                 return Err(Error::NoAnswer(text));
             }
         }
-        match recorder.clock.now().ms - ledger_ms > SKEW_MS {
+        match newest_epoch * recorder.site.epoch_ms() - ledger_ms > SKEW_MS {
             true => Err(Error::NoAnswer(format!(
-                "this machine's clock is ahead of the cluster's time, {}",
+                "totals are dated after the cluster's time, {}; check this machine's clock",
                 show(ledger_ms)
             ))),
             false => Ok(()),
