@@ -10,8 +10,8 @@ use meters::overlap::{Amount, Channel, Fate, Verdict, compare, precedence};
 
 use super::super::table::thousands;
 use super::lookup::{Stored, Total};
+use super::registers;
 use super::window::{Entry, Window};
-use super::{precedence, registers};
 
 /// Labels that the summary names one by one.
 const NAMED: usize = 20;
