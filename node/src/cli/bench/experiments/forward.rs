@@ -187,7 +187,7 @@ impl Forwarder {
             stream.read_to_string(&mut page).await.ok()?;
             metric_value(&page, &format!("gridseal_forward_{metric} "))
         };
-        let mut poll = Poll::new(Duration::from_millis(200), Duration::from_secs(300));
+        let poll = Poll::new(Duration::from_millis(200), Duration::from_secs(300));
         while read().await < Some(least) {
             if !poll.again().await {
                 return Err(io::Error::other(format!(
