@@ -87,6 +87,28 @@ fn columns_that_repeat_or_sum_each_other_are_one_question() {
     let at_grid = (USED - self_used, MADE - self_used);
     for (file, [drawn, fed_in], totals) in [
         (
+            table("Time;Wh;Day total (Wh)", |h| [load(h), USED / 2]),
+            ["Wh", ""],
+            (USED, 0),
+        ),
+        (
+            table("Time;Usage (Wh);Total usage (kWh)", |h| [load(h), 432]),
+            ["Usage (Wh)", ""],
+            (USED, 0),
+        ),
+        (
+            table("Time;CT1 (Wh);CT2 (Wh);CT3 (Wh);CT4 (Wh)", |h| {
+                [load(h), 100, load(h) - 100, 70]
+            }),
+            ["CT1 (Wh)", ""],
+            (USED, 0),
+        ),
+        (
+            table("Time;PV (Wh);Export (Wh);Usage (Wh)", flows),
+            ["Usage (Wh)", "Export (Wh)"],
+            at_grid,
+        ),
+        (
             table("Time;use (W);gen (W);Solar (W);Solar+ (W)", |h| {
                 [load(h), sun(h), sun(h) - 3, sun(h)]
             }),
@@ -287,6 +309,8 @@ fn a_shape_raises_a_question_and_never_answers_it() {
             (sum(1, 48), sum(0, 48))
         );
     }
+    let beside_zeros = table("Time;Usage (Wh);Production (Wh)", |hour| [sun(hour), 0]);
+    assert!(question("a.csv", &beside_zeros, BERLIN).0.contains("solar roof"));
     let counters = lines("entity_id,state,last_changed", 98, |at| {
         let (side, hour) = (at / 49, at % 49);
         format!(
@@ -314,6 +338,10 @@ fn negative_consumption_can_be_stated() {
 
 #[test]
 fn power_at_irregular_times_holds_only_if_the_layout_says_so() {
+    let on_a_grid = lines("Start;Usage (W)", 9, |at| {
+        format!("{};{}", clock(at * at), load(at))
+    });
+    assert!(question("a.csv", &on_a_grid, BERLIN).0.contains("irregular"));
     let rows = [
         "00:00,600",
         "01:00,1200",
@@ -354,6 +382,22 @@ fn a_long_row_is_a_sum_only_of_rows_that_exist() {
                 .contains("9.000 kWh at stake")
         );
     }
+    let sum_first = |sum: i64| {
+        format!(
+            "Start,End,Consumption (kWh)\n2026-06-15 18:03,2026-06-18 09:31,{sum}\n\
+             2026-06-15 18:03,2026-06-15 18:44,5\n2026-06-18 09:00,2026-06-18 09:31,6\n"
+        )
+        .into_bytes()
+    };
+    assert_eq!(read("a.csv", &sum_first(11), &sure).totals(), (11_000, 0));
+    assert_eq!(
+        try_read("a.csv", &sum_first(40), BERLIN)
+            .expect("a table")
+            .summary
+            .problems[0]
+            .line,
+        2
+    );
     let night = b"Date,Start,End,Consumption (kW)\n2026-06-15,18:00,18:30,2\n2026-06-15,22:00,06:00,1\n";
     assert_eq!(read("a.csv", night, &sure).totals(), (9_000, 0));
 }

@@ -6,6 +6,7 @@ use super::Notes;
 use super::candidate::Candidate;
 use super::containment::{Containment, Relation};
 use super::series::Series;
+use super::unknown_columns::exceeds;
 use crate::base::decision::Reason;
 use crate::base::number::is_number;
 use crate::base::timestamp::ParsedTime;
@@ -134,6 +135,12 @@ fn consistent(
         let is_comparable = taken.iter().all(|other| other.is_power() == one.is_power())
             && !table.headings.iter().any(Heading::is_battery)
             && !rises(table, one);
+        // A battery that the file omits may raise the import above the consumption, but rarely the export above the production.
+        let is_known = is_known
+            && !(is_comparable
+                && one.quantity == Some(Exported)
+                && table.known.is_none()
+                && exceeds(table, one, &Vec::from_iter(taken.iter().copied().cloned())));
         if !is_known && is_comparable {
             notes.checks.push(Containment::new(
                 table,

@@ -120,6 +120,10 @@ impl Daily {
         hours().filter(|mean| slope.contains(mean)).count() >= 3
     }
 
+    pub(crate) fn is_zero(&self) -> bool {
+        self.hours.iter().all(|(energy, _)| *energy == 0.0)
+    }
+
     /// Whether a good part of it flows at night.
     pub(crate) fn runs_at_night(&self) -> bool {
         let noon = self.mean(10..15).unwrap_or(0.0).abs();

@@ -169,7 +169,7 @@ fn reason(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> Option<Omiss
 }
 
 /// Whether a column is often more than all energy columns together, and so cannot be a part of them.
-fn exceeds(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> bool {
+pub(super) fn exceeds(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> bool {
     let scale = |one: &Series| one.unit.map_or(1.0, Unit::scale);
     let mut sums = vec![0.0; table.sample.rows.len()];
     for other in taken {

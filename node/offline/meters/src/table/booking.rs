@@ -54,6 +54,8 @@ pub(crate) struct Amount {
     pub(crate) energy: Energy,
     pub(crate) estimated: bool,
     pub(crate) line: u64,
+    /// Whether it lasts a day or longer and the next row begins within it, so that it may be the sum of rows to come.
+    pub(crate) spans_next_row: bool,
 }
 
 impl Amount {
@@ -171,7 +173,10 @@ impl<'a, 'b> Booking<'a, 'b> {
                 return;
             }
         }
-        if self.entries[source].source.rank == Rank::default() && amount.coarseness() == 0 {
+        if self.entries[source].source.rank == Rank::default()
+            && amount.coarseness() == 0
+            && !amount.spans_next_row
+        {
             return self.book(source, &amount, report);
         }
         self.held.push((source, amount));
@@ -201,6 +206,7 @@ impl<'a, 'b> Booking<'a, 'b> {
             energy,
             estimated,
             line,
+            ..
         } = *amount;
         match self.into.add(entry.series, span, energy, estimated, line) {
             Ok(()) => amount.epochs().for_each(|epoch| _ = entry.booked.mark(epoch)),
@@ -257,7 +263,7 @@ impl<'a, 'b> Booking<'a, 'b> {
                 let (source, amount) = &held[*at];
                 if *at >= end {
                     kept.push(*at);
-                } else if is_sum {
+                } else if is_sum && amount.coarseness() > 0 {
                     self.skip_sum(*source, amount, report);
                 } else if let Some(better) = self.better(*source, amount) {
                     self.entries[*source].yielded_to = Some(better);

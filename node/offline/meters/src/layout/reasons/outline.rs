@@ -41,11 +41,11 @@ pub(in crate::layout) fn outlines(
             .collect::<BTreeSet<_>>()
     });
     let step = Some(step).filter(|step| Spacing::of(table, descriptors, *step) == Spacing::Regular);
+    let is_like_first =
+        |row: &[String]| RowType::cells(descriptors, row).eq(RowType::cells(descriptors, first));
     let outline = |(one, plain): (&Series, &Series)| {
         let (column, heading) = (one.column, &table.headings[one.column]);
-        let trend = table.trend(column, |row| {
-            RowType::cells(descriptors, row).eq(RowType::cells(descriptors, first))
-        });
+        let trend = table.trend(column, is_like_first);
         let mut entry = table.listed(column).cloned().unwrap_or_default();
         let detected = layout.and_then(|layout| layout.series.iter().find(|other| other.column == column));
         let meter = detected.unwrap_or(one).meter.clone();
@@ -57,6 +57,10 @@ pub(in crate::layout) fn outlines(
             .filter(|flow| !heading.has_doubtful_flow() && one.flow == Some(*flow)));
         let is_amount =
             one.is_power() || table.is_zero(column) || trend.is_erratic() && !trend.starts_above(20.0);
+        let is_counter = !is_amount
+            && (heading.is_counter()
+                || trend.is_clearly_a_counter()
+                || trend.rises > 0 && !trend.is_erratic() && trend.starts_above(20.0));
         let in_rows = || Heading::read(table.cells(one.unit_column?).next()?).unit();
         Outline {
             name: table.names[column].clone(),
@@ -70,9 +74,13 @@ pub(in crate::layout) fn outlines(
             total: Total {
                 column,
                 mark: table.proved_mark(column),
-                unit: one.unit.or_else(in_rows),
+                // The range of several counters is no energy.
+                unit: one
+                    .unit
+                    .or_else(in_rows)
+                    .filter(|_| !is_counter || table.sample.rows.iter().all(|row| is_like_first(row))),
                 step,
-                is_counter: !is_amount && (heading.is_counter() || trend.is_clearly_a_counter()),
+                is_counter,
                 ..Total::default()
             },
         }

@@ -129,13 +129,18 @@ pub(in crate::layout) fn contradiction(
                 return Some(format!(
                     "{name} and {other_name} have almost the same name, and may be the same energy"
                 ));
-            } else if one.heading.is_sibling_of(&other.heading) {
-                continue;
-            } else if finds_repeats && one.is_sum_of(&[other], fewest) {
+            } else if finds_repeats
+                && !one.heading.is_sibling_of(&other.heading)
+                && one.is_sum_of(&[other], fewest)
+            {
                 return Some(format!("{other_name} repeats {name}"));
             } else if accumulates(&one.amounts, &other.amounts, one.digit) {
                 return Some(format!("{name} is the running total of {other_name}"));
-            } else if let Some(finding) = one.summarises(other).or_else(|| other.summarises(one)) {
+            } else if let Some(finding) = one
+                .summarises(other)
+                .or_else(|| other.summarises(one))
+                .filter(|_| !one.heading.is_sibling_of(&other.heading))
+            {
                 return Some(finding);
             } else if let Some(third) = curves[next + 1..]
                 .iter()

@@ -112,7 +112,10 @@ impl Review<'_, '_> {
 
     /// Whether it is a meter of its own only because its heading may be a name.
     fn is_named_meter(&self, one: &Series) -> bool {
-        self.heading(one).meter.is_none() && one.meter.as_ref() == Some(&self.heading(one).label)
+        self.heading(one).meter.is_none()
+            && [&self.heading(one).label, &self.table.names[one.column]]
+                .map(Some)
+                .contains(&one.meter.as_ref())
     }
 
     fn curve(&self, one: &Series) -> Curve {
@@ -213,7 +216,8 @@ impl Review<'_, '_> {
         let own = self.curve(one);
         let others = self.possible.iter().filter(|other| {
             other.column != one.column
-                && (&other.meter, other.quantity, other.unit) == (&one.meter, one.quantity, one.unit)
+                && (&other.meter, other.quantity, other.is_power())
+                    == (&one.meter, one.quantity, one.is_power())
         });
         others
             .filter_map(|other| own.summarises(&self.curve(other)))

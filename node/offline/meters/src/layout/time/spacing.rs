@@ -15,6 +15,8 @@ pub(in crate::layout) enum Spacing {
     Regular,
     /// The rows are on a grid, but many are missing.
     Sparse,
+    /// They are on a grid, but most are at various longer distances.
+    Scattered,
     Irregular,
 }
 
@@ -47,6 +49,11 @@ impl Spacing {
         let is_on_grid = |distance: &i64| is_near(*distance, (distance + step / 2) / step * step);
         if odd.len() < 3 || odd.len() * 10 < distances.len() {
             Self::Regular
+        } else if odd.iter().all(is_on_grid)
+            && odd.len() * 2 > distances.len()
+            && BTreeSet::from_iter(&odd).len() >= 4
+        {
+            Self::Scattered
         } else if odd.iter().all(is_on_grid) {
             Self::Sparse
         } else {
@@ -75,8 +82,8 @@ pub(in crate::layout) fn review(
     let may_hold = has_power && table.given.hold.is_none();
     let spacing = Spacing::of(table, descriptors, step);
     // Times that are written to the minute or the second are always on such a grid.
-    let is_irregular =
-        spacing == Spacing::Irregular || spacing == Spacing::Sparse && step < 300 && !is_stated;
+    let is_irregular = spacing == Spacing::Irregular
+        || !is_stated && (spacing == Spacing::Scattered || spacing == Spacing::Sparse && step < 300);
     if may_hold && is_irregular {
         let finding = format!(
             "line {}: the times are irregular, so they don't show how long a power lasts",
@@ -97,7 +104,7 @@ pub(in crate::layout) fn review(
             Point::Other,
             format!("{lasts}, although the times are irregular"),
         )),
-        Spacing::Regular | Spacing::Sparse => {}
+        Spacing::Regular | Spacing::Sparse | Spacing::Scattered => {}
     }
     if step == 3_600
         && table.known.is_none()

@@ -91,6 +91,7 @@ impl Register {
                     energy,
                     estimated,
                     line,
+                    spans_next_row: false,
                 },
                 out,
             );

@@ -62,7 +62,7 @@ impl Register {
             later.1
         };
         if let Some(power) = power.filter(|_| earlier.0 < later.0) {
-            let amount = self.amount(&power, (earlier.0, later.0), out)?;
+            let amount = self.amount(&power, None, (earlier.0, later.0), out)?;
             self.add(amount, out);
         }
         Ok(())

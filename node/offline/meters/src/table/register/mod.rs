@@ -13,8 +13,8 @@ use crate::base::energy::{Energy, Flow, Unit};
 use crate::base::error::Problem;
 use crate::base::number::Decimal;
 use crate::base::timestamp::{IntervalLabel, LocalTime, Moment};
-use crate::layout::Layout;
 use crate::layout::shape::{Daily, Trend};
+use crate::layout::{Layout, SHORTEST_DAY};
 use crate::output::report::Report;
 use crate::table::booking::{Amount, Booking};
 use crate::table::stamp::{Stamp, aligned, calendar_day, length, seconds_of};
@@ -166,7 +166,7 @@ impl Register {
             Stamp::One(_, IntervalLabel::End) => (end - self.step(end, reading, next, out.layout), end),
             Stamp::Between(..) | Stamp::From(_) => (start, end),
         };
-        let amount = self.amount(reading, span, out)?;
+        let amount = self.amount(reading, next, span, out)?;
         self.add(amount, out);
         Ok(())
     }
@@ -232,7 +232,7 @@ impl Register {
                 (end - self.step(end, reading, next, layout), end)
             }
         };
-        let amount = self.amount(reading, span, out)?;
+        let amount = self.amount(reading, next, span, out)?;
         // 02:00 and 03:00 are the same moment in that night, and either may be the filler.
         if ends_at_change && is_zero {
             self.fillers.entry(span.1).or_insert(Some(amount));
@@ -249,6 +249,7 @@ impl Register {
     fn amount(
         &mut self,
         reading: &Reading,
+        next: Option<&Reading>,
         span: (i64, i64),
         out: &mut Output<'_, '_, '_>,
     ) -> Result<Amount, &'static str> {
@@ -264,6 +265,10 @@ impl Register {
             span,
             energy,
             estimated: reading.estimated,
+            spans_next_row: span.1 - span.0 >= SHORTEST_DAY
+                && next
+                    .and_then(|next| next.stamp.rough_span(out.layout))
+                    .is_some_and(|(start, _)| (span.0..span.1).contains(&start)),
             line: reading.line,
         };
         if span.1 - span.0 <= 600 {

@@ -236,7 +236,7 @@ pub(super) fn check(all: &[Shape<'_>], layout: &Layout, report: &mut Report) -> 
 }
 
 fn is_contradicted((_, own, daily): &Shape<'_>, all: &[Shape<'_>], is_anywhere: bool) -> bool {
-    let is_alone = all.len() == 1;
+    let is_alone = || all.iter().filter(|(.., daily)| !daily.is_zero()).nth(1).is_none();
     let feed_in = || {
         all.iter()
             .filter(|(_, other, _)| other.flow == Flow::FedIn && other.meter == own.meter)
@@ -253,9 +253,9 @@ fn is_contradicted((_, own, daily): &Shape<'_>, all: &[Shape<'_>], is_anywhere: 
             is_swapped() || !own.is_part && (daily.is_solar() || is_roof_elsewhere())
         }
         (Flow::Drawn, Basis::Named) => {
-            daily.is_solar() && (is_alone || !is_anywhere && !own.is_part && is_swapped())
+            daily.is_solar() && (is_alone() || !is_anywhere && !own.is_part && is_swapped())
         }
-        (Flow::FedIn, Basis::Ambiguous) => is_alone && daily.runs_at_night(),
+        (Flow::FedIn, Basis::Ambiguous) => all.len() == 1 && daily.runs_at_night(),
         _ => false,
     }
 }
