@@ -58,7 +58,7 @@ pub(crate) use rows::fill_down::Fill;
 use rows::{row_keys, row_types};
 pub(crate) use series::Series;
 pub(crate) use tally::{Excess, Tally};
-use time::{day_rows, periods, spacing, stated_zone, time_columns};
+use time::{day_rows, periods, stated_zone, time_columns};
 pub(crate) use time_columns::{TimeCell, TimeColumns};
 pub(crate) use title::Title;
 
@@ -498,7 +498,7 @@ impl Layout {
             && !table.is_series
             && descriptors.step.is_none()
         {
-            spacing::review(
+            reasons::spacing::review(
                 table,
                 &descriptors,
                 &series,

@@ -258,7 +258,7 @@ pub(super) fn ask_about_medium(
         notes.decide(Assumption::inferred(
             table.point([series[0].column]),
             format!("{column} is electricity, although {name:?} mentions gas, water or heat"),
-            &format!(
+            format!(
                 "--layout FILE with columns = {{ {} = \"ignore\" }}",
                 suggest::quoted(&column)
             ),

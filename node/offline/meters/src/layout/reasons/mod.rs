@@ -2,6 +2,7 @@
 
 mod outline;
 pub(super) mod relations;
+pub(super) mod spacing;
 mod sums;
 
 use crate::base::decision::{Key, Point, Reason};

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use super::spacing::Spacing;
 use crate::base::number::split_unit;
 use crate::heading::Heading;
 use crate::layout::candidate::Candidate;
-use crate::layout::time::spacing::Spacing;
 use crate::layout::{Descriptors, Layout, RowType, Series, TimeColumns, Title, patterns, series};
 use crate::output::outline::{Outline, Total};
 

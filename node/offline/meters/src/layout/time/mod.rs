@@ -2,6 +2,5 @@
 
 pub(super) mod day_rows;
 pub(super) mod periods;
-pub(super) mod spacing;
 pub(super) mod stated_zone;
 pub(super) mod time_columns;
