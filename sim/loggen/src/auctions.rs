@@ -2,7 +2,9 @@
 //! amid the actions of a multi-party log.
 
 use ledger::market::{MarketKind, MarketTerms, Order, OrderList, PriceRule, Side};
-use ledger::{Action, Body, Genesis, Limit, Role};
+use ledger::model::balancing_rule::Rule;
+use ledger::model::contract::{Change, Delivery, Status};
+use ledger::{Action, AssetUpsert, Body, Genesis, Limit, Role};
 
 use crate::actions::ActionGenerator;
 use crate::cluster::{ADMIN, genesis, key};
@@ -14,6 +16,9 @@ use crate::rng::Rng;
 const EPOCH_MS: u64 = 900_000;
 /// The last market isn't open at first.
 const MARKETS: [&str; 3] = ["a90", "a91", "a92"];
+/// The seeds of two keys that no other action uses.
+const LANDLORD: u8 = 241;
+const TENANT: u8 = 242;
 /// Few prices, so that orders tie. The first and the last are the market's limits.
 const PRICES: [i64; 6] = [-50_000, -7_251, 80_000, 123_457, 200_000, 300_000];
 
@@ -46,6 +51,9 @@ impl Log {
                 true => parties.trade(),
                 false => parties.settle(),
             }
+        }
+        if seed.is_multiple_of(2) {
+            parties.tenancy();
         }
         if seed.is_multiple_of(16) {
             parties.backlog();
@@ -270,6 +278,85 @@ impl Parties {
             _ => {}
         }
         self.send(action);
+    }
+
+    /// A landlord adds a contract above a tenant's orders, and then changes its status. The tenant sometimes consents.
+    fn tenancy(&mut self) {
+        let (market, flat, next) = (
+            asset("rented"),
+            asset("flat"),
+            self.log.cluster.now / EPOCH_MS + 1,
+        );
+        let terms = MarketTerms {
+            horizon: 200,
+            ..terms(&mut self.log.rng)
+        };
+        // Offsets 190 and 191 are on either side of the end of the protection.
+        let offsets = [3, self.log.rng.pick(&[5, 190, 191])];
+        let lists = offsets.map(|offset| OrderList {
+            market: market.clone(),
+            asset: flat.clone(),
+            epoch: epoch(next + offset),
+            revision: 1,
+            orders: vec![Order {
+                side: Side::Offer,
+                energy: 1,
+                price: 0,
+            }],
+        });
+        let rented = AssetUpsert {
+            asset: flat.clone(),
+            kind: None,
+            rule: Some(Rule {
+                from: Some(asset("let/house")),
+                to: None,
+            }),
+            metadata: [].into(),
+            valid_from: None,
+        };
+        self.log.submit(vec![
+            Action::SetLimits {
+                key: None,
+                reset: true,
+                limits: [].into(),
+            },
+            grant(LANDLORD, Role::Operator, "let/"),
+            grant(TENANT, Role::Operator, "flat"),
+            rented.into(),
+            Action::OpenMarket {
+                market: market.clone(),
+                terms,
+            },
+            Action::AdmitMembers {
+                market,
+                assets: vec![flat],
+            },
+            Action::SetOrders { lists: lists.into() },
+        ]);
+        let rng = &mut self.log.rng;
+        let mut sale = self.log.generator.new_contract(rng);
+        (sale.status, sale.terms.delivery) = (Status::Active, Delivery::Matched);
+        (sale.terms.asset, sale.terms.partner) = (asset("let/house"), asset("let/shop"));
+        (sale.terms.valid_from, sale.terms.valid_until) = (rng.maybe(20, |_| epoch(next)), None);
+        sale.terms.id = "let/sale".parse().expect("a name");
+        let mut actions: Vec<Action> = vec![sale.clone().into()];
+        for change in [Change::Suspend, Change::Activate, Change::Cancel, Change::Cancel] {
+            let contract = sale.terms.id.clone();
+            actions.push(match rng.maybe(50, |rng| epoch(next + rng.below(7))) {
+                Some(valid_from) => Action::ChangeContractFrom {
+                    contract,
+                    change,
+                    valid_from,
+                },
+                None => Action::ChangeContract { contract, change },
+            });
+        }
+        for action in actions {
+            self.submit_by(&key(LANDLORD), action.clone());
+            if self.log.rng.chance(70) {
+                self.submit_by(&key(TENANT), action);
+            }
+        }
     }
 
     /// More books become due at once than one entry clears.
