@@ -158,8 +158,10 @@ impl Dishonest {
                         format!("block {index} differs between n{other} and n{node}"),
                     ));
                 }
-                // A forger can add its own signature to any header.
-                let signers = block.signatures.keys().chain(&self.forgers).copied().collect();
+                // A forger can add its own signature to any header, and those that it received but never logged.
+                let mut signers: BTreeSet<u64> = honest.iter().map(|(node, _)| *node).collect();
+                signers.retain(|node| self.chains.has_signed(*node, block.digest.0));
+                signers.extend(block.signatures.keys().chain(&self.forgers));
                 if block.voters.certified_by(&signers) {
                     certifiable = Some(block.digest.0);
                 }

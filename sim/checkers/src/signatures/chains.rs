@@ -47,6 +47,11 @@ impl Chains {
         Some(("one history", message))
     }
 
+    /// Whether this signature was checked.
+    pub fn has_signed(&self, node: u64, block: Hash) -> bool {
+        self.signatures.contains(&(node, block))
+    }
+
     /// The number of signatures that were checked.
     pub fn signatures(&self) -> u64 {
         self.signatures.len() as u64
@@ -111,6 +116,7 @@ mod tests {
             assert_eq!(chains.signed(node, [block; 32]), None);
         }
         assert_eq!(chains.signatures(), 2);
+        assert!(chains.has_signed(3, [2; 32]) && !chains.has_signed(4, [2; 32]));
         let message = "n3 signed block 20 of one chain and block 25 of another";
         assert_eq!(chains.signed(3, [5; 32]), Some(("one chain", message.to_owned())));
     }
