@@ -53,3 +53,12 @@ fn neither_a_week_nor_a_flood_makes_the_state_large() {
         assert!(rig.site.snapshot().len() < most);
     }
 }
+
+/// The file has a snapshot with closed and open epochs, a further reading, and the delivery of all totals. It must open in every later build.
+#[test]
+fn a_journal_of_the_first_format_opens() {
+    let mut rig = Rig::new();
+    rig.site = Site::restore(include_bytes!("journal-1")).unwrap();
+    rig.read((213 * EPOCH, 9_000_110));
+    assert_eq!(rig.totals(), [(212, 60, false)]);
+}
