@@ -147,13 +147,15 @@ fn external_queued_readings_without_a_time_keep_their_sum_as_estimates() {
     drop(forwarder);
     let killed = epoch();
     // These are more than the broker sends at once.
-    for wh in 5_011..=5_060 {
+    for wh in 5_011..5_060 {
         broker.publish("coop/roof", &wh.to_string(), 1);
     }
+    // Mosquitto acknowledges a message before it saves it, so this may lose the last one.
     broker.restart();
+    broker.publish("coop/roof", "5060", 1);
     let forwarder = Forwarder::start(&parties.all[0], &site);
     forwarder.wait_for("readings_total", 50);
-    let end = epoch() + 2;
+    let end = epoch() + 5;
     parties.all[1..].iter_mut().for_each(Party::spawn);
     parties.all.iter_mut().for_each(Party::wait_ready);
 
