@@ -69,7 +69,7 @@ fn a_replacement_catches_up_if_rules_4_were_adopted_over_uncertified_blocks() {
     cluster.spawn(6);
     let out = status_shows(
         &cluster,
-        3,
+        1,
         &[
             "Node 6 is stuck at entry 0",
             "because the voters lack an endorsement",
