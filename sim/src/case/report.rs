@@ -8,7 +8,6 @@ use serde::{Serialize, Serializer};
 
 use crate::env::world::{AMID_CHANGE, World};
 use crate::faults::timeline::{Event, EventKind, Timeline};
-use crate::mutants;
 use crate::program::ProgramReport;
 use crate::support::trace::{self, Origin};
 
@@ -175,7 +174,7 @@ impl Report {
         self.events = summary.events;
         self.recent = summary.recent;
         self.wall_s = wall_s;
-        self.bugs = mutants::reached();
+        self.bugs = planted::reached();
         self.ok = self.violations.is_empty();
     }
 }
