@@ -36,8 +36,9 @@ const CASES: [(&str, &[&str]); 4] = [
 
 fn cleared_under(rules: u32) -> Cluster {
     let mut cluster = market_under(rules, TERMS, &["s", "b"]);
-    run(&mut cluster, [pair(TRADED)]);
-    tick(&mut cluster, GATE);
+    // Only an epoch that is older than another can be archived.
+    run(&mut cluster, [pair(TRADED), line("total other 9 0")]);
+    tick(&mut cluster, 9 * EPOCH_MS);
     certify(&mut cluster);
     cluster
 }
