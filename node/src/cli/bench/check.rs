@@ -14,7 +14,7 @@ use super::super::Failure;
 use super::load::LoadResult;
 use super::payload::LABEL;
 use super::population::{Population, Side, Slice, mixed};
-use server::client::{ApiRequest, Client};
+use server::client::{ApiRequest, ApiResponse, Client, RawResponse};
 
 /// The approximate number of one epoch's journals that are compared consecutively.
 const RUN: usize = 1_000;
@@ -100,6 +100,11 @@ fn order(known: &BTreeMap<u64, Expected>, sides: &[Side]) -> Vec<(u64, usize)> {
     turns.into_iter().map(|(epoch, side, _)| (epoch, side)).collect()
 }
 
+/// Whether a node says that the journal doesn't exist, as for an asset to which nothing was ever booked.
+fn is_absent(reply: &RawResponse) -> bool {
+    !reply.is_ok() && ApiResponse::of(reply.clone(), "").is_not_found()
+}
+
 /// Compares one journal; returns how many statements were there.
 async fn journal(
     client: &Client,
@@ -112,8 +117,7 @@ async fn journal(
     let ask = ApiRequest::of(&balancing::Journal::new(&side.asset, epoch));
     let reply = client.send(turn, &ask).await?.map_err(Failure::Unavailable)?;
     let statements = match reply.status {
-        // An asset that nothing was ever booked to.
-        404 => Vec::new(),
+        _ if is_absent(&reply) => Vec::new(),
         200 => {
             let journal: Journal = reply.decode().map_err(|error| {
                 Failure::Broken(format!("balancing.journal returned an invalid journal: {error}"))
@@ -191,6 +195,18 @@ async fn journal(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_404_from_a_proxy_or_for_an_unknown_route_is_not_an_empty_journal() {
+        let reply = |code: &str, now: Option<u64>| RawResponse {
+            status: 404,
+            body: serde_json::json!({"error": {"code": code}}).to_string().into(),
+            now,
+        };
+        assert!(is_absent(&reply("unknown_asset", Some(1))));
+        assert!(!is_absent(&reply("unknown_action", Some(1))));
+        assert!(!is_absent(&reply("not_found", None)));
+    }
 
     #[test]
     fn journals_with_acknowledged_settlements_are_compared_first_and_each_once() {
