@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn a_link_is_cut_one_way_or_both_and_mended_alone_or_with_its_node() {
+    fn a_link_is_cut_in_either_direction_and_restored_alone_or_with_all_links_of_its_node() {
         let faults = FaultController::new([1, 2, 3].into_iter());
         let links = |node, harm, other| {
             let broken = answer(&faults, node, harm, other)?;

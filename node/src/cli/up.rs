@@ -434,7 +434,7 @@ mod tests {
         let text = format!(
             "[[node]]\nid = 7\napi = \"127.0.0.1:1\"\nbind_api = \"127.0.0.1:0\"\npeer = \"{address}\"\n"
         );
-        // Port 0 is refused in a file, so the free one is put in afterwards.
+        // A cluster file can't contain port 0 (any free port), so it is set after parsing.
         let mut cluster = Cluster::parse("c", &text.replace("127.0.0.1:0", "127.0.0.1:2")).expect("valid");
         cluster.nodes[0].bind_api = "127.0.0.1:0".to_owned();
         let failure = free_ports(&cluster).expect_err("it is taken").to_string();

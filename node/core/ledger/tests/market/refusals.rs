@@ -125,7 +125,7 @@ fn changes_apply_beyond_the_horizon() {
 }
 
 #[test]
-fn a_market_without_members_changes_from_the_next_epoch() {
+fn from_rules_5_a_market_without_members_changes_from_the_next_epoch() {
     for (rules, first) in [(4, 5), (5, 1)] {
         let cluster = &mut market_under(rules, TERMS, &[]);
         for action in [

@@ -123,7 +123,7 @@ impl Account {
         let flow = if comes_in { mix.energy } else { -mix.energy };
         if by != asset {
             match (line.subject, comes_in) {
-                // Contracts and fills that other assets booked are netted in the inflow, whichever way they run.
+                // Contracts and market fills that another asset booked change only the inflow total: an outgoing one is subtracted.
                 (Subject::Contract(_) | Subject::Market, true) => self.got += mix,
                 (Subject::Contract(_) | Subject::Market, false) => self.got -= mix,
                 // Counter-bookings and netted residuals reverse an earlier flow, so they reduce the opposite direction's total.
