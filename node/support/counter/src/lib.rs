@@ -10,7 +10,8 @@
 //! | falls further, or rises faster than the meter's power allows | starts a new stretch |
 //! | leaps back to the previous stretch | retracts the new one, as after a false 0 |
 //!
-//! A reading can be retracted for a day, or for 31 days while a new stretch stands still. Values may have any unit.
+//! A reading can be retracted for a day, or for 31 days while a new stretch stands still. Values are watt-hours if there is a power
+//! limit, and may otherwise have any unit.
 
 #[cfg(test)]
 mod tests;
@@ -27,6 +28,8 @@ const STANDSTILL_MS: i64 = 31 * DAY_MS;
 const CATCH_UP_MS: i64 = 2 * DAY_MS;
 /// Added to an interval when its power is judged, because devices update their registers in steps.
 const SLACK_MS: i64 = 60_000;
+/// Many utility meters show only whole kilowatt-hours. One such step says nothing about the power.
+const COARSE_STEP: i128 = 1_000;
 /// With a power limit, readings that are further apart are not connected: one of their dates is probably wrong.
 const LONGEST_GAP_MS: i64 = 366 * DAY_MS;
 
@@ -258,7 +261,7 @@ impl<T: Copy> Counter<T> {
                 Some(before) => next.link == Link::Direct && before.value <= reading.value,
                 None => {
                     next.link == Link::Start
-                        && self.allows(next.value - reading.value, next.time_ms - reading.time_ms)
+                        && self.allows(reading.value, next.value, next.time_ms - reading.time_ms)
                 }
             };
         if fits {
@@ -336,12 +339,15 @@ impl<T: Copy> Counter<T> {
         let dated = self.accepted[..=from].iter().rfind(|known| !known.is_delayed);
         let since_ms = dated.unwrap_or(&self.accepted[0]).time_ms;
         self.allows(
-            reading.value - self.accepted[from].value,
+            self.accepted[from].value,
+            reading.value,
             reading.time_ms - since_ms,
         )
     }
 
-    fn allows(&self, advance: i128, within_ms: i64) -> bool {
+    fn allows(&self, from: i128, to: i128, within_ms: i64) -> bool {
+        let is_coarse_step = to - from == COARSE_STEP && from % COARSE_STEP == 0;
+        let advance = if is_coarse_step { 0 } else { to - from };
         self.max_per_hour.is_none_or(|max| {
             within_ms <= LONGEST_GAP_MS
                 && advance * i128::from(HOUR_MS) <= max.saturating_mul((within_ms + SLACK_MS).into())

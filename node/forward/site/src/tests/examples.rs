@@ -62,3 +62,12 @@ fn a_journal_of_the_first_format_opens() {
     rig.read((213 * EPOCH, 9_000_110));
     assert_eq!(rig.totals(), [(212, 60, false)]);
 }
+
+#[test]
+fn a_register_may_show_only_whole_kilowatt_hours() {
+    let series: Vec<_> = (0..=60).map(|n| (n * MINUTE, 50_000 + n / 20 * 1_000)).collect();
+    let mut rig = Rig::with(&series);
+    assert_eq!((rig.sum(), rig.events()), (3_000, vec![]));
+    rig.read((61 * MINUTE, 55_000));
+    assert_eq!((rig.sum(), rig.events()), (3_000, vec![Event::Jumped]));
+}
