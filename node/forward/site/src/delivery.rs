@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use ledger::model::estimate::Estimates;
+use ledger::model::estimate::{Estimates, is_mark};
+use ledger::model::statement::LABELS_OF_READINGS;
 use serde::{Deserialize, Serialize};
 
 use crate::totals::Total;
@@ -28,7 +29,8 @@ pub enum Plan {
     Known,
     /// It is an estimate, and the ledger has a measured value from another source, which stays.
     Outranked,
-    /// The ledger has energy in the same direction under this other label, which may be the same energy.
+    /// The ledger has energy in the same direction under this other label, which may be the same energy. Or the total is an
+    /// estimate, and this label has a measured 0, so it may have that energy in another epoch.
     Overlaps(String),
     /// Set the total.
     Send {
@@ -118,9 +120,19 @@ impl Delivery {
         } else if total.is_estimate && is_foreign && stored.is_some_and(|stored| !stored.is_estimate) {
             return Plan::Outranked;
         }
+        // A label that was cleared has measured nothing, and the ledger itself checks the labels of readings.
+        let is_measured_zero = |other: &str| {
+            !is_mark(other, 0)
+                && !estimates.has(other)
+                && LABELS_OF_READINGS.iter().all(|theirs| theirs.as_str() != other)
+                && statements.iter().all(|row| row.0.as_str() != other || row.1 == 0)
+        };
+        let overlaps = |other: &str, drawn: i64| {
+            drawn.signum() * total.drawn.signum() > 0
+                || total.is_estimate && total.drawn != 0 && is_measured_zero(other)
+        };
         let mut others = sums.into_iter();
-        if let Some((other, _)) =
-            others.find(|(other, drawn)| drawn.signum() * total.drawn.signum() > 0 && !is_separate(other))
+        if let Some((other, _)) = others.find(|(other, drawn)| overlaps(other, *drawn) && !is_separate(other))
         {
             return Plan::Overlaps(other.to_owned());
         }

@@ -118,6 +118,7 @@ impl Site {
     pub fn define(&mut self, definition: &Definition) -> usize {
         let position = self.position(definition).unwrap_or(self.registers.len());
         self.commit(Record::Define(definition.clone()));
+        self.registers[position].is_current = true;
         position
     }
 
@@ -196,7 +197,12 @@ impl Site {
     pub fn plan(&self, due: &Due, statements: &[(String, i64)], separate: &[String]) -> Plan {
         let register = &self.registers[due.register];
         let is_separate = |label: &str| {
-            let mut all = self.registers.iter().map(|other| &other.definition);
+            // A register that is no longer defined may be a current one under its former label.
+            let mut all = self
+                .registers
+                .iter()
+                .filter(|other| other.is_current == register.is_current)
+                .map(|other| &other.definition);
             separate.iter().any(|own| own == label)
                 || all.any(|other| other.meter == register.definition.meter && other.label == label)
         };

@@ -79,6 +79,9 @@ pub(crate) struct Register {
     first_open: i64,
     closed: BTreeMap<i64, Total>,
     deliveries: BTreeMap<i64, Delivery>,
+    /// Whether it was defined since the site was restored.
+    #[serde(skip)]
+    pub(crate) is_current: bool,
     /// When the last reading arrived.
     #[serde(skip)]
     pub(crate) heard_ms: Option<i64>,
@@ -98,6 +101,7 @@ impl Register {
             first_open: 0,
             closed: BTreeMap::new(),
             deliveries: BTreeMap::new(),
+            is_current: false,
             heard_ms: None,
             unreported: Vec::new(),
             found: BTreeSet::new(),

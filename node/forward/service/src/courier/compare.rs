@@ -61,9 +61,10 @@ impl Courier<'_> {
                     .map(|flow| format!(" flow={flow}"))
                     .unwrap_or_default();
                 let why = format!(
-                    "the ledger has energy in the same direction under the label {label:?}. To replace it, the metering party sets it to 0 \
+                    "the ledger has energy in the same direction under the label {label:?}, or a measured 0 where this is an estimate. \
+                     To replace it, the metering party sets it to 0 \
                      with `gridseal call balancing.setSettlement meterId=METER epoch=EPOCH label=LABEL drawn=0{flow}`. \
-                     If it is other energy, list that label in `separate`"
+                     If it is other energy, or only zeros remain, list that label in `separate`"
                 );
                 self.hold([&due], Reason::Overlap, &why);
             }

@@ -71,3 +71,35 @@ fn a_register_may_show_only_whole_kilowatt_hours() {
     rig.read((61 * MINUTE, 55_000));
     assert_eq!((rig.sum(), rig.events()), (3_000, vec![Event::Jumped]));
 }
+
+#[test]
+fn an_estimate_does_not_fill_an_epoch_in_which_a_file_measured_nothing() {
+    let mut rig = Rig::with(&[(0, 1_000), (2 * EPOCH, 1_400)]);
+    rig.set(START / EPOCH, "logger", 400);
+    rig.set(START / EPOCH + 1, "logger", 0);
+    assert_eq!(rig.totals(), [(0, 400, false), (1, 0, false)]);
+    rig.set(START / EPOCH, "logger", 0);
+    assert_eq!(rig.totals(), [(0, 200, true), (1, 0, false)]);
+}
+
+#[test]
+fn a_renamed_register_does_not_book_its_energy_again() {
+    let readings = [(0, 1_000), (EPOCH, 1_400)];
+    let mut rig = Rig::with(&readings);
+    assert_eq!(rig.sum(), 400);
+    rig.restart();
+    let former = rig.site.definition(0).clone();
+    let renamed = rig.site.define(&Definition {
+        label: "mains".to_owned(),
+        ..former.clone()
+    });
+    for (time_ms, wh) in readings {
+        rig.site.record(renamed, wh, When::At(START + time_ms), LATER);
+    }
+    let due = rig.site.due(LATER, true)[0];
+    let plan = |rig: &Rig| rig.site.plan(&due, &rig.ledger[&due.epoch], &[]);
+    assert_eq!(plan(&rig), Plan::Overlaps(LABEL.to_owned()));
+    // Registers that are defined together measure different energy.
+    rig.site.define(&former);
+    assert_eq!(plan(&rig), Plan::Send { old: 0, mark: None });
+}
