@@ -98,6 +98,15 @@ impl LogStore {
         self.index.lock().last_log_id().is_none()
     }
 
+    /// Entry 0, if it is readable and at most a leader's blank entry follows it.
+    pub(crate) async fn founding_entry(&self) -> Option<Entry> {
+        let last = self.index.lock().last_log_id()?;
+        if last.index() > 1 {
+            return None;
+        }
+        self.read(0, 1, usize::MAX).await.ok()?.pop()
+    }
+
     /// Refuses a log that doesn't connect to the newest snapshot, which covers entries up to `covered`.
     pub(crate) fn check_snapshot(&self, covered: Option<LogId>) -> io::Result<()> {
         match self.index.lock().purged().map(|purged| purged.index()) {

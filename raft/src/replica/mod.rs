@@ -242,7 +242,10 @@ impl Replica {
             let starting = Raft::new(
                 node,
                 Arc::new(openraft_config),
-                ClientFactory(Arc::clone(&context)),
+                ClientFactory {
+                    context: Arc::clone(&context),
+                    log: log.clone(),
+                },
                 log.clone(),
                 applier.clone(),
             );

@@ -61,6 +61,20 @@ fn newest(disk: &MemoryDisk) -> Option<u64> {
     covered.max()
 }
 
+#[tokio::test(start_paused = true)]
+async fn founders_keep_their_membership_while_the_first_leader_replaces_their_first_entry() {
+    let replicas = founded(&Links::slow(Duration::from_millis(10)), 3, &Journal::default()).await;
+    let founding = async {
+        while replicas.iter().any(|replica| replica.status().applied.is_none()) {
+            sleep(Duration::from_millis(1)).await;
+            for replica in &replicas {
+                assert_eq!(replica.status().addrs, members(1..=3));
+            }
+        }
+    };
+    timeout(PATIENCE, founding).await.expect("a leader is elected");
+}
+
 /// On a wide-area link, connecting takes longer than the heartbeat interval.
 #[tokio::test(start_paused = true)]
 async fn an_idle_leader_keeps_its_leadership_over_slow_links() {

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{BufMut, Bytes, BytesMut};
-use futures::Stream;
 use futures::future::BoxFuture;
 use futures::stream::{self, BoxStream};
+use futures::{Stream, StreamExt as _};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
 use openraft::network::{RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2};
 use openraft::raft::{
@@ -27,7 +27,8 @@ use super::hello::Lane;
 use super::{Context, Stage, snapshot, wire, within};
 use crate::applier::SnapshotData;
 use crate::codec;
-use crate::types::{PeerAddr, Snapshot, TypeConfig, Vote};
+use crate::log_store::LogStore;
+use crate::types::{Entry, PeerAddr, Snapshot, TypeConfig, Vote};
 
 /// Request kinds of the control lane.
 pub(super) const VOTE: u8 = 1;
@@ -51,29 +52,37 @@ impl PreVoteConnections {
 }
 
 /// Creates a [`PeerClient`] for each of openraft's tasks.
-pub(crate) struct ClientFactory(pub(crate) Arc<Context>);
+pub(crate) struct ClientFactory {
+    pub(crate) context: Arc<Context>,
+    pub(crate) log: LogStore,
+}
 
 impl RaftNetworkFactory<TypeConfig> for ClientFactory {
     type Network = PeerClient;
 
     async fn new_client(&mut self, target: u64, addr: &PeerAddr) -> PeerClient {
-        self.client(target, addr, self.0.config.timing.append)
+        let founding = self.log.founding_entry().await;
+        PeerClient {
+            founding,
+            ..self.client(target, addr, self.context.config.timing.append)
+        }
     }
 
     /// openraft sends no heartbeat while one is in flight, so a silent connection must be replaced well before the election timeout.
     async fn new_heartbeat_client(&mut self, target: u64, addr: &PeerAddr) -> PeerClient {
-        self.client(target, addr, 2 * self.0.config.timing.heartbeat)
+        self.client(target, addr, 2 * self.context.config.timing.heartbeat)
     }
 }
 
 impl ClientFactory {
     fn client(&self, target: u64, addr: &PeerAddr, append_timeout: Duration) -> PeerClient {
-        let appends = AppendLane::new(Arc::clone(&self.0), target, addr.clone(), append_timeout);
+        let appends = AppendLane::new(Arc::clone(&self.context), target, addr.clone(), append_timeout);
         PeerClient {
-            context: Arc::clone(&self.0),
+            context: Arc::clone(&self.context),
             target,
             addr: addr.clone(),
             appends: Mutex::new(appends),
+            founding: None,
         }
     }
 }
@@ -86,6 +95,8 @@ pub(crate) struct PeerClient {
     addr: PeerAddr,
     /// The connection of the append lane. (The lock is never contended: it lets openraft share what only one task uses.)
     appends: Mutex<AppendLane>,
+    /// Entry 0, on a group's first leader; see [`with_founding_entry`].
+    founding: Option<Entry>,
 }
 
 impl PeerClient {
@@ -155,7 +166,6 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         request: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<AppendResult<TypeConfig>, RpcError> {
-        use futures::StreamExt;
         let requests = Box::pin(stream::once(std::future::ready(request)));
         let mut answers = RaftNetworkV2::stream_append(self, requests, option).await?;
         match answers.next().await {
@@ -172,6 +182,8 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin + 'static,
     {
+        let founding = self.founding.clone();
+        let requests = requests.map(move |request| with_founding_entry(request, founding.as_ref()));
         let session = Session::new(self.appends.get_mut(), requests);
         let answers: BoxStream<'s, _> = Box::pin(stream::unfold(session, Session::next));
         Box::pin(std::future::ready(Ok(answers)))
@@ -231,6 +243,21 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
             }
         }
     }
+}
+
+/// Extends a request that begins right after entry 0 to include that entry.
+///
+/// Each founder writes entry 0 under its own id, so the first leader's conflicts with the others'. They would delete theirs, and know
+/// no members until the next request. If the leader failed in between, none of them could campaign.
+fn with_founding_entry(
+    mut request: AppendEntriesRequest<TypeConfig>,
+    founding: Option<&Entry>,
+) -> AppendEntriesRequest<TypeConfig> {
+    if let Some(entry) = founding.filter(|entry| request.prev_log_id == Some(entry.log_id)) {
+        request.prev_log_id = None;
+        request.entries.insert(0, entry.clone());
+    }
+    request
 }
 
 /// Retains the log after a snapshot that is being sent. It is a guard because openraft may drop the transfer at any point.
