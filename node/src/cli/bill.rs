@@ -20,7 +20,7 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// The shortest pause between two requests of --wait.
 const POLL: Duration = Duration::from_secs(1);
 
-const REMEDY: &str = "Send any missing values, or 0 for a meter that is gone. If the nodes don't seal automatically, run `gridseal seal` for the period";
+const REMEDY: &str = "Send any missing values, or 0 for a meter that is gone (if it sent readings, its last one with a later time). If the nodes don't seal automatically, run `gridseal seal` for the period";
 
 /// Make an asset's bill for a month or any other period, with a proof that verifies offline.
 ///

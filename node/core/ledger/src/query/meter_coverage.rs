@@ -6,6 +6,7 @@ use crate::model::asset::{AssetId, Handle};
 use crate::model::statement::MeterSide;
 use crate::state::archive::Row;
 use crate::state::ledger::Ledger;
+use crate::state::rules_version::Rules;
 use std::collections::BTreeSet;
 
 /// The maximum number of missing meters that are named for an epoch.
@@ -47,8 +48,8 @@ impl Ledger {
         self.lacking(members, epoch, |asset| with_value.contains(asset))
     }
 
-    /// The first 16 meters, by id, at or below a member that have a value for an earlier epoch, but none for this one. A member without
-    /// any meter that has reported is named itself. The epoch must be in memory or cached.
+    /// The first 16 meters, by id, at or below a member that have a value for an earlier epoch, but no complete one for this one. A member
+    /// without any meter that has reported is named itself. The epoch must be in memory or cached.
     #[doc(hidden)]
     pub fn missing_meters(&self, member: &AssetId, epoch: Epoch) -> Vec<AssetId> {
         self.lacking(std::iter::once(member), epoch, |asset| {
@@ -72,6 +73,19 @@ impl Ledger {
             })
     }
 
+    /// Under rules 5: whether a meter's readings stop within an epoch, and no total has replaced them there.
+    fn is_partly_read(&self, meter: Handle, epoch: Epoch) -> bool {
+        let epoch_ms = self.epoch_ms().unwrap_or(1).max(1);
+        self.in_force.rules >= Rules::Five
+            && self.readings.get(&meter).is_some_and(|last| {
+                last.time.get() / epoch_ms == epoch.get()
+                    && !last.time.get().is_multiple_of(epoch_ms)
+                    && self
+                        .check_against_totals(self.assets.id(meter), last.time.plus(1), last.reading)
+                        .is_ok()
+            })
+    }
+
     fn lacking<'a>(
         &self,
         members: impl Iterator<Item = &'a AssetId>,
@@ -83,11 +97,12 @@ impl Ledger {
             let top = self.assets.handle(member.as_str()).into_iter();
             let mut has_meter = false;
             for asset in top.flat_map(|top| self.subtree(top, epoch)) {
-                if has_value(asset) {
+                let has_reported = has_value(asset);
+                if has_reported || self.first_values.has_reported_by(asset, epoch) {
                     has_meter = true;
-                } else if self.first_values.has_reported_by(asset, epoch) {
-                    has_meter = true;
-                    missing.insert(self.assets.id(asset));
+                    if !has_reported || self.is_partly_read(asset, epoch) {
+                        missing.insert(self.assets.id(asset));
+                    }
                 }
             }
             if !has_meter {

@@ -262,6 +262,29 @@ fn a_value_of_zero_or_a_new_rule_finishes_the_bills_of_a_meter_that_is_gone() {
 }
 
 #[test]
+fn bills_are_not_final_while_readings_cover_only_part_of_a_traded_epoch() {
+    let reading = |time: u64, energy: i64| Action::UpdateReading {
+        meter: id("buyer"),
+        time: Some(Timestamp::ZERO.plus(time)),
+        reading: Wh::new(energy).expect("a reading"),
+        stage: false,
+    };
+    // The meter either reports the rest, or is gone and has its last reading repeated.
+    for (last, buyer, market) in [(1_000, "0.150000", "0.000000"), (200, "0.110000", "0.040000")] {
+        let mut cluster = ordered();
+        cluster.pass_gate(TWO);
+        cluster.act(ADMIN, reading(QUARTER, 0));
+        cluster.act(ADMIN, reading(QUARTER + QUARTER / 5, 200));
+        cluster.deliver(&[("seller", -1_000)]);
+        cluster.assert_due([("-0.150000", true), ("0.110000", false), ("0.040000", false)]);
+        assert_eq!(cluster.bill("buyer", EPOCHS).missing_meters, ["buyer"]);
+        cluster.act(ADMIN, reading(2 * QUARTER, last));
+        cluster.deliver(&[]);
+        cluster.assert_due([("-0.150000", true), (buyer, true), (market, true)]);
+    }
+}
+
+#[test]
 fn a_member_without_any_value_is_named_once_all_voters_know_that_format() {
     for (rules, format, named) in [
         (4, "gridseal-bill/3", &[][..]),
