@@ -418,6 +418,91 @@ fn a_counter_that_runs_ahead_or_falls_behind_gives_only_its_advance() {
     }
 }
 
+/// Hourly readings of a counter, and a layout that says so.
+fn counter(hours: usize, is_reversed: bool, shown: impl Fn(usize) -> i64) -> (Vec<u8>, &'static str) {
+    let file = lines("Time;Import (Wh)", hours + 1, |at| {
+        let hour = if is_reversed { hours - at } else { at };
+        format!("{};{}", clock(4 * hour), shown(hour))
+    });
+    (
+        file,
+        "time_zone = 'Europe/Berlin'\ncounter = true\nno_guess = true",
+    )
+}
+
+fn steady(hour: usize) -> i64 {
+    12_000_000 + (0..hour).map(load).sum::<i64>()
+}
+
+#[test]
+fn a_new_meter_with_a_slightly_lower_reading_counts_at_once() {
+    for (days, is_reversed) in [(2_u8, false), (6, false), (26, true)] {
+        let (file, layout) = counter(24 * usize::from(days), is_reversed, |hour| {
+            steady(hour) - 900_000 * i64::from(hour > 30)
+        });
+        let read = read("a.csv", &file, layout);
+        assert_eq!(
+            (read.totals().0, read.summary.began_anew),
+            (i64::from(days) * USED / 2 - load(30), 1)
+        );
+    }
+}
+
+#[test]
+fn a_sessions_counter_may_pass_the_last_session_in_one_step() {
+    let (file, layout) = counter(8, false, |hour| [0, 3, 5, 0, 0, 7, 14, 20, 20][hour] * 1_000);
+    assert_eq!(read("a.csv", &file, layout).totals(), (25_000, 0));
+}
+
+#[test]
+fn a_counter_that_allows_two_readings_is_a_guess() {
+    let asks = |shown: fn(usize) -> i64, finding: &str| {
+        let (file, layout) = counter(48, false, shown);
+        let draft = read_or_draft("a.csv", &file, layout)
+            .map(|read| read.totals())
+            .expect_err(finding);
+        assert!(draft.contains(finding), "{draft}");
+    };
+    asks(|hour| steady(hour) * i64::from(hour > 0), "leap");
+    asks(|hour| steady(hour) + 3_000_000 * i64::from(hour > 30), "leap");
+    asks(
+        |hour| steady(hour) - (0..hour).map(sun).sum::<i64>(),
+        "keeps falling",
+    );
+    asks(|hour| [0, 7, 0, 7, 14, 20][hour % 6] * 1_000, "has not restarted");
+}
+
+#[test]
+fn tariffs_and_phases_do_not_add_up() {
+    let file = table(
+        "Time;Import T1 (Wh);Import T2 (Wh);Import L1 (Wh);Import L2 (Wh)",
+        |hour| {
+            let first = load(hour) * i64::from(hour % 24 < 12);
+            [
+                first,
+                load(hour) - first,
+                load(hour + 1) / 4,
+                load(hour) - load(hour + 1) / 4,
+            ]
+        },
+    );
+    let truth = [("Import T1 (Wh)", DRAWN), ("Import T2 (Wh)", DRAWN)];
+    assert_eq!(after_one_edit(&file, BERLIN, &truth).totals(), (USED, 0));
+}
+
+#[test]
+fn production_beside_only_the_import_is_a_guess() {
+    let file = table("Start;Grid import (Wh);PV production (Wh)", |hour| {
+        [load(hour), sun(hour)]
+    });
+    let read = after_one_edit(
+        &file,
+        &format!("{BERLIN}no_guess = true"),
+        &[("PV production (Wh)", FED_IN)],
+    );
+    assert_eq!(read.totals(), (USED, MADE));
+}
+
 #[track_caller]
 fn assert_is_the_load(file: &[u8], layout: &str) {
     let read = read("a.csv", file, &format!("{BERLIN}no_guess = true\n{layout}"));

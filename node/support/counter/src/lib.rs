@@ -298,9 +298,19 @@ impl<T: Copy> Counter<T> {
             // In doubt, returning counts less energy.
             Some(_) => last < old && 2 * (value - last) >= drop,
             // Nothing is known about this register, so it may be one that restarts daily and soon passes yesterday's value.
+            None if last == first && self.was_near_zero(start) => (0..old / 10).contains(&(value - old)),
             None if last == first => (-drop / 10..drop).contains(&(value - old)),
             None => (value - old).abs() + (last - first) < drop / 5,
         }
+    }
+
+    /// Whether the register counted almost all of its value in the day before the stretch at `start`.
+    fn was_near_zero(&self, start: usize) -> bool {
+        let first = self
+            .count_until(self.accepted[start].time_ms - DAY_MS)
+            .saturating_sub(1);
+        let low = self.accepted[start - 1].value / 10;
+        self.accepted[first..start].iter().any(|known| known.value <= low)
     }
 
     /// The position of the first reading above this one, if the register got there in a leap that explains its fall.

@@ -83,6 +83,12 @@ impl Heading {
                 .all(|(a, b)| a == b || is_number(a) && is_number(b))
     }
 
+    /// Whether one is a tariff and the other a phase, which divide the same energy in two ways.
+    pub(crate) fn cuts_across(&self, other: &Self) -> bool {
+        let is_phase = |one: &Self| one.has(&["l1", "l2", "l3"]);
+        self.is_part() && other.is_part() && is_phase(self) != is_phase(other)
+    }
+
     pub(crate) fn is_at_grid(&self) -> bool {
         self.has(GRID)
     }

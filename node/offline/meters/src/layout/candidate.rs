@@ -181,13 +181,18 @@ impl<'a> Candidate<'a> {
 
     /// A column's number in each sampled row, for comparisons. Where the decimal mark is in doubt, both marks are decimal.
     pub(super) fn numbers(&self, column: usize) -> Vec<Option<f64>> {
+        self.numbers_in(column, 0..self.sample.rows.len())
+    }
+
+    /// The same for some of the sampled rows.
+    pub(super) fn numbers_in(&self, column: usize, rows: impl Iterator<Item = usize>) -> Vec<Option<f64>> {
         let mark = self.proved_mark(column);
         let number = |row: &Vec<String>| {
             let (text, _) = split_unit(row.get(column)?);
             let guess = DecimalMark::in_cell(text);
             Decimal::parse(text, mark.unwrap_or(guess)).map(Decimal::lossy)
         };
-        self.sample.rows.iter().map(number).collect()
+        rows.map(|row| number(&self.sample.rows[row])).collect()
     }
 
     pub(super) fn proved_mark(&self, column: usize) -> Option<DecimalMark> {

@@ -7,7 +7,7 @@ use super::candidate::Candidate;
 use super::containment::{Containment, Relation};
 use super::series::Series;
 use super::unknown_columns::exceeds;
-use crate::base::decision::Reason;
+use crate::base::decision::{Assumption, Reason};
 use crate::base::number::is_number;
 use crate::base::timestamp::ParsedTime;
 use crate::heading::Heading;
@@ -119,6 +119,16 @@ fn consistent(
                 return (None, pair);
             };
             chosen.extend(columns);
+        }
+    }
+    // What a house uses of its own production is in neither its import nor its feed-in.
+    if !overlap && has(Imported) && table.known.is_none() {
+        for one in chosen
+            .iter()
+            .filter(|one| one.quantity == Some(Made) && !one.is_flow_stated)
+        {
+            let what = format!("all of {} is fed into the grid", table.name(one.column));
+            notes.decide(Assumption::guess(table.point([one.column]), what));
         }
     }
     for one in all

@@ -354,6 +354,7 @@ impl Layout {
         });
         if has_guessed || given.is_drafting && (layout.is_some() || !is_daily) {
             *outlines = reasons::outlines(&table, (&when, stamps.step), &descriptors, title, layout);
+            outlines.retain(|one| given.is_drafting || one.is_taken != Some(true));
         }
         match found {
             Err(question) if is_daily => Ok(Detected::Daily(question)),

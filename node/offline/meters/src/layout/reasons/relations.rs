@@ -129,6 +129,10 @@ pub(in crate::layout) fn contradiction(
                 return Some(format!(
                     "{name} and {other_name} have almost the same name, and may be the same energy"
                 ));
+            } else if one.heading.cuts_across(&other.heading) && one.heading.names_same_as(&other.heading) {
+                return Some(format!(
+                    "{name} and {other_name} overlap, since one is a tariff and the other a phase"
+                ));
             } else if finds_repeats
                 && !one.heading.is_sibling_of(&other.heading)
                 && one.is_sum_of(&[other], fewest)

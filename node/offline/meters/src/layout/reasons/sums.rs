@@ -12,6 +12,8 @@ use crate::layout::{Descriptors, Notes, RowType, Series, Title, series, suggest}
 
 /// Columns with fewer sampled values may agree by chance.
 const FEWEST_ROWS: usize = 4;
+/// A table with more columns than this is compared in only about as many rows, and without regard to rounding.
+const WIDE: usize = 64;
 
 struct Review<'a, 'b> {
     table: &'a Candidate<'b>,
@@ -19,6 +21,7 @@ struct Review<'a, 'b> {
     possible: Vec<Series>,
     /// The first rows, by their type and their time.
     order: Vec<usize>,
+    is_wide: bool,
     step: i64,
 }
 
@@ -52,7 +55,12 @@ pub(in crate::layout) fn review_columns(
             table.times.get(*row),
         )
     });
+    let is_wide = numeric.len() > WIDE;
+    if is_wide {
+        order = order.iter().copied().step_by(order.len() / WIDE + 1).collect();
+    }
     let review = Review {
+        is_wide,
         table,
         possible: series::possible(table, numeric, descriptors, title),
         order,
@@ -125,17 +133,14 @@ impl Review<'_, '_> {
             1.0
         };
         let scale = one.unit.map_or(1.0, |unit| unit.scale()) * hours;
-        let numbers = self.table.numbers(one.column);
-        let amounts = self
-            .order
-            .iter()
-            .map(|row| Some(numbers[*row]? * scale))
-            .collect();
-        Curve::new(
-            self.table.name(one.column),
-            amounts,
-            self.table.resolution(one.column) * scale,
-        )
+        let numbers = self.table.numbers_in(one.column, self.order.iter().copied());
+        let amounts = numbers.into_iter().map(|number| Some(number? * scale)).collect();
+        let digit = if self.is_wide {
+            0.0
+        } else {
+            self.table.resolution(one.column)
+        };
+        Curve::new(self.table.name(one.column), amounts, digit * scale)
     }
 
     fn ask(&self, about: &[&Series], finding: &str) -> Error {
@@ -165,7 +170,8 @@ impl Review<'_, '_> {
         let are_meters = self.is_named_meter(sum[0]);
         if !are_meters
             && sum.iter().all(|one| {
-                self.heading(one).is_part() && self.heading(one).names_same_as(self.heading(sum[0]))
+                let (own, first) = (self.heading(one), self.heading(sum[0]));
+                own.is_part() && own.names_same_as(first) && !own.cuts_across(first)
             })
         {
             notes.settle(Reason::Known, "sums");

@@ -55,7 +55,11 @@ pub(super) fn review(
     }
     sums.retain(|_, sum| sum.len() > 1);
     for (number, sum) in sums.values().enumerate() {
-        if sum.keys().all(|label| Heading::read(label).is_part()) {
+        let headings: Vec<Heading> = sum.keys().map(|label| Heading::read(label)).collect();
+        if headings
+            .iter()
+            .all(|one| one.is_part() && !one.cuts_across(&headings[0]))
+        {
             notes.settle(Reason::Known, "sums");
             continue;
         }

@@ -1,6 +1,6 @@
 //! Books the advances of a counter, whose rows may be newest first or come from several downloads.
 
-use super::{NEVER, Output, Reading, Register, TOO_MUCH};
+use super::{DAY, NEVER, Output, Reading, Register, TOO_MUCH};
 use crate::base::energy::Energy;
 use crate::output::advances::{Advance, Advances};
 use crate::table::booking::Amount;
@@ -16,11 +16,32 @@ type Tag = (u64, bool);
 #[derive(Default)]
 pub(super) struct Run {
     advances: Advances<Tag>,
-    /// Never empty. If the newest row comes first, the whole run waits here.
+    /// Never empty. If the newest row comes first, the readings wait here until the run can be split.
     pending: Vec<(i64, Energy, Tag)>,
 }
 
 impl Run {
+    /// Splits off the oldest day of a run that is newest first, if the counter is steady for a day on either side.
+    /// Both parts have the reading between them.
+    fn split(&mut self) -> Option<Self> {
+        let (oldest, ..) = *self.pending.last()?;
+        let [from, middle] = [2, 1].map(|days| {
+            self.pending
+                .partition_point(|(at, ..)| *at >= oldest + days * DAY)
+        });
+        let around = &self.pending[from.checked_sub(2)?..];
+        let may_be_false = self.pending[middle - 1].1.0 == 0 && self.pending[0].1.0 != 0;
+        if may_be_false || !around.is_sorted_by(|later, earlier| later.1 >= earlier.1) {
+            return None;
+        }
+        let pending = self.pending[middle - 1..].to_vec();
+        self.pending.truncate(middle);
+        Some(Self {
+            pending,
+            ..Self::default()
+        })
+    }
+
     fn pass_on(&mut self, out: &mut Output<'_, '_, '_>) {
         for (at, shown, tag) in self.pending.drain(..) {
             self.advances.push(at, shown, tag, out.report);
@@ -61,6 +82,12 @@ impl Register {
         if run.pending.len() == BATCH && !layout.descending {
             run.pass_on(out);
             self.book_advances(run.advances.settled(out.report), out);
+        } else if run.pending.len() >= 8 * BATCH
+            && run.pending.len().is_power_of_two()
+            && let Some(older) = run.split()
+        {
+            self.counter = Some(std::mem::replace(&mut run, Box::new(older)));
+            self.end_run(out);
         }
         run.pending.push((at, shown, (reading.line, reading.estimated)));
         self.counter = Some(run);
