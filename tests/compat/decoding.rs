@@ -13,7 +13,7 @@ fn unmask(value: &Value) -> Value {
     match value {
         Value::Object(fields) => fields
             .iter()
-            .map(|(name, value)| (name.clone(), unmask(value)))
+            .map(|(name, value)| (name.replace("<digest>", &"0".repeat(64)), unmask(value)))
             .collect(),
         Value::Array(items) => items.iter().map(unmask).collect(),
         _ => match value.as_str() {
@@ -21,9 +21,32 @@ fn unmask(value: &Value) -> Value {
             Some("<digest>") => json!("0".repeat(64)),
             Some("<key>") => json!("A".repeat(43)),
             Some("<signature>") => json!("A".repeat(86)),
+            Some("<token>") => json!("0".repeat(128)),
             Some("<statement>") => json!("1.0"),
             _ => value.clone(),
         },
+    }
+}
+
+/// Puts back the fields that 0.3.0 sent, but that its recording leaves out because they differ between runs.
+fn restore_unrecorded(value: &mut Value) {
+    match value {
+        Value::Object(fields) => {
+            if fields.contains_key("dropped_log_lines") {
+                fields.entry("disk_free_bytes").or_insert(json!(1));
+            }
+            let is_run = fields.contains_key("recorded") || fields.contains_key("content");
+            if is_run && fields.contains_key("number") {
+                fields.entry("entry").or_insert(json!(1));
+            }
+            if fields.contains_key("incomplete") {
+                fields.entry("entry").or_insert(json!(1));
+                fields.entry("recorded_at").or_insert(json!(1));
+            }
+            fields.values_mut().for_each(restore_unrecorded);
+        }
+        Value::Array(items) => items.iter_mut().for_each(restore_unrecorded),
+        _ => {}
     }
 }
 
@@ -31,7 +54,8 @@ fn unmask(value: &Value) -> Value {
 fn decode(step: &Step) -> Option<serde_json::Result<()>> {
     let path = step.target.strip_prefix("/api/")?.split('?').next()?;
     let name = request::find(&path.trim_end_matches('/').replace('/', "."))?.name;
-    let body = unmask(&step.answer.body);
+    let mut body = unmask(&step.answer.body);
+    restore_unrecorded(&mut body);
     Some(match step.answer.head.split_once(' ')? {
         _ if step.method == "HEAD" => return None,
         ("200", "application/json") => match name {

@@ -26,15 +26,15 @@ member = [
 const FILES: [(&str, &str, &str); 5] = [
     (
         "meters.csv",
-        "time,meter,Consumption (Wh)",
+        "start,meter,Consumption (Wh)",
         "Bakery,5;Number 8,6;Number 12,7;House 3,8;Wind,9;Mill,4;M-204,3",
     ),
     (
         "street/week.csv",
-        "time,meter,Consumption (Wh)",
+        "start,meter,Consumption (Wh)",
         "House_01,5;House_08,6;House_12,7",
     ),
-    ("anna/2026-06.csv", "time,Consumption (Wh)", "5"),
+    ("anna/2026-06.csv", "start,Consumption (Wh)", "5"),
     ("prices.csv", "time,Day-ahead,CO2", "80,300"),
     (
         "trades.csv",
@@ -84,7 +84,9 @@ fn write_files(folder: &Path) {
         let mut lines = vec![heading.to_owned()];
         for quarter in 0..96 {
             let time = format!("2026-06-01T{:02}:{:02}+02:00", quarter / 4, quarter % 4 * 15);
-            lines.extend(rows.split(';').map(|row| format!("{time},{row}")));
+            // The last digit varies, because constant values could also be a counter's readings.
+            let digit = quarter * 7 % 10;
+            lines.extend(rows.split(';').map(|row| format!("{time},{row}{digit}")));
         }
         let path = folder.join(path);
         fs::create_dir_all(path.parent().expect("a parent")).expect("the folder");
