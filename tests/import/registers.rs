@@ -123,3 +123,31 @@ fn the_other_direction_and_energy_declared_separate_add_to_readings() {
         [[410, 400], [320, 300]]
     );
 }
+
+#[test]
+fn a_short_or_forwarded_gap_is_replaced_only_as_a_whole() {
+    for label in ["virtual_2", "drawn", "mains"] {
+        let node = Node::start();
+        if label == "virtual_2" {
+            node.read(0, 0);
+            node.read(4, 400);
+        } else {
+            for epoch in FIRST..FIRST + 4 {
+                for (label, drawn) in [(label.to_owned(), 100), (format!("estimated#1 {label}"), 0)] {
+                    let total = json!({"meterId": "m", "epoch": epoch, "label": label, "drawn": drawn});
+                    node.0.ok(1, "balancing.setSettlement", &total);
+                }
+            }
+        }
+        let options = ["--meter", "m", "--replace-label", label];
+        let rows = ["0,250", "0,150", "0,000", "0,000"];
+        let (code, _, error) = node.run(&options, &[&table("Verbrauch (kWh)", &rows[..2])]);
+        assert!(
+            code == 2 && error.contains("200 Wh would be billed twice"),
+            "{label}: {error}"
+        );
+        assert_eq!(node.drawn(), [100; 4]);
+        node.import(&options, &[&table("Verbrauch (kWh)", &rows)]);
+        assert_eq!(node.drawn(), [250, 150, 0, 0]);
+    }
+}

@@ -15,7 +15,7 @@ use super::super::{Failure, text};
 use super::approval::Remainder;
 use super::lookup::{AT_ONCE, Lookup, Stored};
 use super::plan::{Change, Conflicts, Planner, excess_over, keep_corrections, keep_unseen};
-use super::registers::{Spreads, spread_part};
+use super::registers::Spreads;
 use super::sending::Sender;
 use super::window::{Entry, Files, Overruled, Window};
 use server::client::Client;
@@ -112,7 +112,7 @@ pub(super) async fn run(
         let other_windows = Vec::from_iter(ranges.iter().filter(|other| *other != epochs));
         if let Some((meter, epoch, excess)) = spreads.find_cut(&lookup, &window, &other_windows).await? {
             return Err(Failure::Usage(format!(
-                "the files replace only a part of a register reading of meter {} that was spread over a long gap, so {excess} Wh \
+                "the files replace only a part of a register reading of meter {} that was spread over a gap, so {excess} Wh \
                  would be billed twice; {undone}. Import the whole gap, which includes {}, or first correct its other epochs with \
                  balancing.setSettlement",
                 window.meters[meter],
@@ -193,7 +193,7 @@ async fn plan<'w>(
     let read = |entries| async move { Ok::<_, Failure>((entries, lookup.totals(entries).await?)) };
     let mut epochs = stream::iter(epochs).map(read).buffered(AT_ONCE);
     let (mut changes, nothing) = (Vec::new(), Stored::default());
-    let mut spreads = Spreads::default();
+    let mut spreads = Spreads::new(&planner.conflicts.replace_label);
     while let Some((entries, totals)) = epochs.try_next().await? {
         for cell in entries.chunk_by(Entry::is_same_cell) {
             let Entry { meter, epoch, .. } = cell[0];
@@ -213,9 +213,9 @@ async fn plan<'w>(
                         "at {time}, meter {meter} has {what}; {undone}. {options}"
                     ))
                 })?;
-            if let Some(part) = spread_part(totals) {
-                spreads.add(&cell[0], excess_over(&changes[start..], part));
-            }
+            spreads.add(&cell[0], totals, |part| {
+                excess_over(window, &changes[start..], (part.label.as_str(), part.drawn))
+            });
         }
     }
     Ok((changes, spreads))

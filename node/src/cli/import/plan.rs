@@ -59,7 +59,7 @@ pub(super) struct Question {
 
 /// Compares values with the ledger's, and counts the results.
 pub(super) struct Planner<'a> {
-    conflicts: &'a Conflicts,
+    pub(super) conflicts: &'a Conflicts,
     /// Whether the direction comes from an option, so that one label may be used for both.
     is_flow_given: bool,
     /// Whether to mark values as their meters' own flow.
@@ -291,10 +291,8 @@ impl<'a> Planner<'a> {
 }
 
 /// How much energy the changes of one meter and epoch add in the direction of a total that they replace; 0 if they keep it.
-pub(super) fn excess_over(changes: &[Change<'_>], (label, drawn): (&str, i64)) -> i64 {
-    let is_replaced = changes
-        .iter()
-        .any(|change| change.clear.as_deref() == Some(label));
+pub(super) fn excess_over(window: &Window, changes: &[Change<'_>], (label, drawn): (&str, i64)) -> i64 {
+    let is_replaced = changes.iter().any(|change| change.label(window) == label);
     let counted = |value: i64| {
         if value.signum() * drawn.signum() < 0 {
             0
