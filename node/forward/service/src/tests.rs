@@ -173,6 +173,17 @@ async fn the_folder_has_one_user_and_recovers_from_a_full_disk() {
     assert_eq!(sums(&mut open().unwrap()), [25]);
 }
 
+#[test]
+fn a_changed_direction_is_reported() {
+    for before in [METER.to_owned(), METER.replace(" }", ", label = 'mains' }")] {
+        for (direction, expected) in [("drawn", None), ("fed-in", Some(&1))] {
+            let after = config(&before.replace("drawn", direction)).unwrap();
+            let recorder = Recorder::new(&after, fed(&before, "a b 100\na b 130").site, None);
+            assert_eq!(recorder.report.problems.get("direction"), expected);
+        }
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 

@@ -122,6 +122,23 @@ impl Site {
         position
     }
 
+    /// The registers with readings that these definitions would replace by a new one in the other direction.
+    pub fn reversed_by(&self, definitions: &[&Definition]) -> Vec<usize> {
+        let is_same = |one: &Definition, other: &Definition| {
+            one.meter == other.meter && one.label == other.label && one.is_fed_in == other.is_fed_in
+        };
+        let is_new = |new: &Definition| !self.registers.iter().any(|known| is_same(&known.definition, new));
+        let is_reversed = |register: &usize| {
+            let old = self.definition(*register);
+            self.newest_ms(*register).is_some()
+                && !definitions.iter().any(|new| is_same(old, new))
+                && definitions
+                    .iter()
+                    .any(|new| new.meter == old.meter && new.is_fed_in != old.is_fed_in && is_new(new))
+        };
+        (0..self.registers.len()).filter(is_reversed).collect()
+    }
+
     /// A register's definition.
     pub fn definition(&self, register: usize) -> &Definition {
         &self.registers[register].definition
