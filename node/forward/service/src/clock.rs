@@ -15,6 +15,13 @@ pub(crate) struct Now {
     pub(crate) skew_ms: i64,
 }
 
+impl Now {
+    /// The later of the site's time and the system's.
+    pub(crate) fn latest_ms(self) -> i64 {
+        self.ms + self.skew_ms.max(0)
+    }
+}
+
 pub(crate) struct Clock {
     started: Instant,
     /// The time at `started`.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 use site::{Definition, Due, Event, Progress, Site, When};
 
-use crate::clock::{Clock, Now, show};
+use crate::clock::{Clock, Now, SKEW_MS, show};
 use crate::config::{Config, Source};
 use crate::payload::{self, Invalid, excerpt};
 use crate::report::Report;
@@ -139,7 +139,9 @@ impl Recorder {
         } = &mut self.inputs[place];
         let find = |path: &String| payload::find(message, path).ok_or(Invalid::Missing);
         let wh = payload::watt_hours(source.path.as_ref().map_or(Ok(message), find)?, source.unit)?;
-        let mut arrival_ms = now.ms;
+        // If the cluster has set the time back, readings must stay as far apart as they arrive, or their energy looks like a jump.
+        let is_ahead = self.site.newest_ms(*register) > Some(now.ms + SKEW_MS);
+        let mut arrival_ms = if is_ahead { now.latest_ms() } else { now.ms };
         let stated = source.time.as_ref().map(|path| {
             let near_ms = [now.ms, self.site.newest_ms(*register).unwrap_or(0)];
             let time_ms = payload::time_ms(find(path)?, source.zone.as_ref(), near_ms)?;
@@ -193,6 +195,21 @@ impl Recorder {
             ));
         }
         Ok(())
+    }
+
+    /// Sets the clock by a recent time of the cluster. If that changes readings, it reports and returns what happened to them.
+    pub(crate) fn confirm_clock(&mut self, cluster_ms: i64) -> Option<String> {
+        let now = self.clock.confirm(cluster_ms);
+        // The cluster's clock may be the wrong one, so its word alone drops nothing.
+        if !self.site.drop_future(now.latest_ms()) {
+            return None;
+        }
+        let text = format!(
+            "readings that are dated after the current time, {}, were dropped",
+            show(now.latest_ms())
+        );
+        self.report.problem("future", None, 1, || text.clone());
+        Some(text)
     }
 
     /// Returns whether everything so far is durable, and may be acknowledged.

@@ -184,6 +184,15 @@ fn a_changed_direction_is_reported() {
     }
 }
 
+#[test]
+fn a_cluster_whose_clock_is_behind_drops_no_readings() {
+    let mut recorder = fed(METER, "a b 100\na b 130");
+    let behind_ms = recorder.clock.now().ms - 3_600_000;
+    assert_eq!(recorder.confirm_clock(behind_ms), None);
+    recorder.receive(b"a b", b"150", true);
+    assert_eq!(sums(&mut recorder), [50]);
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 

@@ -186,20 +186,14 @@ impl<'a> Courier<'a> {
     fn check_clock(&mut self, ledger_ms: i64, newest_epoch: i64) -> Result<(), Error> {
         let before = self.seen.replace((Instant::now(), ledger_ms));
         let mut recorder = self.recorder.lock();
-        if before.is_some_and(|(at, before_ms)| at.elapsed() < 2 * IDLE && before_ms < ledger_ms) {
-            let now = recorder.clock.confirm(ledger_ms);
-            if recorder.site.drop_future(now.ms) {
-                let text = format!(
-                    "readings that are dated after the cluster's time, {}, were dropped",
-                    show(ledger_ms)
-                );
-                recorder.report.problem("future", None, 1, || text.clone());
-                return Err(Error::NoAnswer(text));
-            }
+        if before.is_some_and(|(at, before_ms)| at.elapsed() < 2 * IDLE && before_ms < ledger_ms)
+            && let Some(change) = recorder.confirm_clock(ledger_ms)
+        {
+            return Err(Error::NoAnswer(change));
         }
         match newest_epoch * recorder.site.epoch_ms() - ledger_ms > SKEW_MS {
             true => Err(Error::NoAnswer(format!(
-                "totals are dated after the cluster's time, {}; check this machine's clock",
+                "totals are dated after the cluster's time, {}; check this machine's clock and the nodes'",
                 show(ledger_ms)
             ))),
             false => Ok(()),
