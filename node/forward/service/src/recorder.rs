@@ -40,6 +40,8 @@ pub(crate) struct Recorder {
     by_topic: BTreeMap<Vec<u8>, Vec<usize>>,
     store: Option<Store>,
     started_ms: i64,
+    /// Whether the clock has been compared with the cluster's.
+    is_clock_checked: bool,
 }
 
 impl Recorder {
@@ -78,6 +80,7 @@ impl Recorder {
             report,
             inputs,
             print: None,
+            is_clock_checked: false,
             by_topic,
             store,
         }
@@ -199,7 +202,18 @@ impl Recorder {
 
     /// Sets the clock by a recent time of the cluster. If that changes readings, it reports and returns what happened to them.
     pub(crate) fn confirm_clock(&mut self, cluster_ms: i64) -> Option<String> {
+        let own_ms = self.clock.now().ms;
         let now = self.clock.confirm(cluster_ms);
+        let was_checked = std::mem::replace(&mut self.is_clock_checked, true);
+        let behind_ms = now.ms - own_ms;
+        if !was_checked && behind_ms > SKEW_MS && self.site.postpone_arrivals(behind_ms, now.ms) {
+            let text = format!(
+                "the clock started {} s behind, so the readings since then were dated again",
+                behind_ms / 1_000
+            );
+            self.report.problem("stale_clock", None, 1, || text.clone());
+            return Some(text);
+        }
         // The cluster's clock may be the wrong one, so its word alone drops nothing.
         if !self.site.drop_future(now.latest_ms()) {
             return None;

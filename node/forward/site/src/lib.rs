@@ -159,6 +159,9 @@ impl Site {
             When::Now => (arrival_ms, arrival_ms - now_ms > BURST_MS),
             When::At(_) | When::Earlier => (arrival_ms, true),
         };
+        if is_delayed || when == When::Now {
+            self.registers[register].note_arrival(time_ms);
+        }
         self.registers[register].heard_ms = Some(now_ms);
         self.commit(Record::Reading(
             register,
@@ -168,6 +171,27 @@ impl Site {
                 is_delayed,
             },
         ));
+    }
+
+    /// Corrects the readings that were dated on arrival by a clock that has been `behind_ms` behind since the site was restored, unless
+    /// their epochs are closed. Returns whether there were any.
+    pub fn postpone_arrivals(&mut self, behind_ms: i64, true_ms: i64) -> bool {
+        let mut records = Vec::new();
+        for (register, state) in self.registers.iter_mut().enumerate() {
+            if let Some((before_ms, samples)) = state.postponed(behind_ms, true_ms, self.epoch_ms) {
+                records.push(Record::Rewind(register, before_ms));
+                records.extend(
+                    samples
+                        .into_iter()
+                        .map(|sample| Record::Reading(register, sample)),
+                );
+            }
+        }
+        let has_changed = !records.is_empty();
+        for record in records {
+            self.commit(record);
+        }
+        has_changed
     }
 
     /// Drops the readings that a wrong clock has dated after the true time, and returns whether there were any.

@@ -85,6 +85,9 @@ pub(crate) struct Register {
     /// When the last reading arrived.
     #[serde(skip)]
     pub(crate) heard_ms: Option<i64>,
+    /// The last run of readings that were dated on arrival: the time of the reading before it, and of its own last one.
+    #[serde(skip)]
+    arrivals: Option<(i64, i64)>,
     #[serde(skip)]
     pub(crate) unreported: Vec<Irregularity>,
     /// The irregularities within the window that have been found already.
@@ -103,6 +106,7 @@ impl Register {
             deliveries: BTreeMap::new(),
             is_current: false,
             heard_ms: None,
+            arrivals: None,
             unreported: Vec::new(),
             found: BTreeSet::new(),
         }
@@ -235,6 +239,34 @@ impl Register {
             self.closed.remove(&epoch);
             self.deliveries.remove(&epoch);
         }
+    }
+
+    /// Notes that the next reading is dated on arrival.
+    pub(crate) fn note_arrival(&mut self, time_ms: i64) {
+        let newest_ms = self.newest_ms().unwrap_or(0);
+        let run = self.arrivals.filter(|run| run.1 == newest_ms);
+        self.arrivals = Some((run.map_or(newest_ms, |run| run.0), time_ms));
+    }
+
+    /// The time to rewind to and the readings to add again, so that the last run of arrivals is up to `by_ms` later.
+    pub(crate) fn postponed(&mut self, by_ms: i64, now_ms: i64, epoch_ms: i64) -> Option<(i64, Vec<Sample>)> {
+        let (before_ms, last_ms) = self.arrivals.take()?;
+        let counted = self.counter.accepted().iter().map(|reading| Sample {
+            time_ms: reading.time_ms,
+            wh: i64::try_from(reading.value).unwrap_or(i64::MAX),
+            is_delayed: reading.is_delayed,
+        });
+        let mut samples: Vec<_> = counted
+            .chain(self.window.iter().copied())
+            .filter(|sample| sample.time_ms > before_ms)
+            .collect();
+        let next = samples.iter().find(|sample| sample.time_ms > last_ms);
+        let by_ms = by_ms.min(next.map_or(now_ms, |next| next.time_ms - 1) - last_ms);
+        for sample in samples.iter_mut().filter(|sample| sample.time_ms <= last_ms) {
+            sample.time_ms += by_ms;
+            sample.is_delayed = true;
+        }
+        (by_ms > 0 && before_ms >= self.first_open * epoch_ms).then_some((before_ms, samples))
     }
 
     pub(crate) fn rewind(&mut self, time_ms: i64, epoch_ms: i64) {

@@ -103,3 +103,24 @@ fn a_renamed_register_does_not_book_its_energy_again() {
     rig.site.define(&former);
     assert_eq!(plan(&rig), Plan::Send { old: 0, mark: None });
 }
+
+#[test]
+fn a_start_with_a_stale_clock_keeps_the_energy_of_the_outage() {
+    for stale_ms in [START + EPOCH + MINUTE, 0] {
+        let mut rig = Rig::with(&[(0, 1_000), (EPOCH, 1_100)]);
+        rig.restart();
+        for n in 0..=60 {
+            rig.site.record(0, 9_000 + n, When::Now, stale_ms + n * MINUTE);
+        }
+        assert_eq!(rig.sum(), 160);
+        let boot_ms = START + 20 * EPOCH;
+        assert!(
+            rig.site
+                .postpone_arrivals(boot_ms - stale_ms, boot_ms + 60 * MINUTE)
+        );
+        rig.save();
+        rig.restart();
+        assert_eq!(rig.sum(), 8_060);
+        assert!(rig.totals().iter().all(|total| total.2 == (total.0 > 0)));
+    }
+}
