@@ -332,7 +332,7 @@ fn describe(event: Event) -> (&'static str, &'static str) {
         ),
         Event::Misplaced => (
             "misplaced",
-            "is ignored, because it is too late or contradicts newer readings",
+            "is ignored, because it is too late, contradicts newer readings or follows too many irregular ones",
         ),
     }
 }

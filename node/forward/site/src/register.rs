@@ -15,6 +15,8 @@ use crate::totals::{Total, by_epoch, longest_interval_ms};
 pub const WINDOW_MS: i64 = 30 * 60_000;
 /// The window shrinks if a register is read more than once a second.
 const WINDOW_READINGS: usize = 2_000;
+/// The most readings that the counter keeps of one epoch. It can't thin those that start a stretch.
+const EPOCH_READINGS: usize = 100;
 /// Bounds the memory for a flood of irregular readings.
 const MAX_UNREPORTED: usize = 1_000;
 
@@ -52,6 +54,15 @@ pub(crate) struct Sample {
 
 impl Sample {
     fn push_to(self, counter: &mut Counter, epoch_ms: i64) -> Option<Irregularity> {
+        let start_ms = self.time_ms - self.time_ms.rem_euclid(epoch_ms);
+        let [first, end] = [start_ms, start_ms + epoch_ms].map(|edge_ms| {
+            counter
+                .accepted()
+                .partition_point(|known| known.time_ms < edge_ms)
+        });
+        if end - first >= EPOCH_READINGS {
+            return Some(self.with(Event::Misplaced));
+        }
         let reading = Reading {
             is_delayed: self.is_delayed,
             ..Reading::new(self.time_ms, self.wh.into(), ())

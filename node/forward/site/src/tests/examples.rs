@@ -124,3 +124,13 @@ fn a_start_with_a_stale_clock_keeps_the_energy_of_the_outage() {
         assert!(rig.totals().iter().all(|total| total.2 == (total.0 > 0)));
     }
 }
+
+#[test]
+fn a_flood_of_jumps_keeps_the_state_small() {
+    let series: Vec<_> = (1..10_000).map(|n| (n * 100, n * 1_000_000)).collect();
+    let mut rig = Rig::with(&series);
+    assert!(rig.site.snapshot().len() < 30_000);
+    rig.read((2 * EPOCH, 20_000_000_000));
+    rig.read((3 * EPOCH, 20_000_000_100));
+    assert_eq!(rig.totals(), [(2, 100, false)]);
+}
