@@ -225,6 +225,17 @@ fn without_contact(metrics: &RaftServerMetrics<TypeConfig>) -> RaftServerMetrics
     metrics
 }
 
+/// Replaces the known members, and returns those that were removed. An empty membership removes nobody: a founder has none while a
+/// leader replaces its first entry.
+fn update_members(known: &mut BTreeSet<u64>, now: BTreeSet<u64>) -> BTreeSet<u64> {
+    if now.is_empty() {
+        return BTreeSet::new();
+    }
+    let removed = &*known - &now;
+    *known = now;
+    removed
+}
+
 /// Removes the disk pins of removed members, so that their ids can be reused.
 pub(super) fn forget_removed(
     seeds: &SeededSpawner,
@@ -236,13 +247,12 @@ pub(super) fn forget_removed(
         let mut members = BTreeSet::new();
         loop {
             let now: BTreeSet<u64> = status.borrow_and_update().addrs.keys().copied().collect();
-            for gone in members.difference(&now) {
-                if let Err(error) = context.pins.forget(*gone).await {
+            for gone in update_members(&mut members, now) {
+                if let Err(error) = context.pins.forget(gone).await {
                     faults.disk(&error);
                     return;
                 }
             }
-            members = now;
             if status.changed().await.is_err() {
                 return;
             }
@@ -332,6 +342,13 @@ mod tests {
     use openraft::{Membership, StoredMembership};
 
     use super::*;
+
+    #[test]
+    fn an_empty_membership_removes_no_disk_pin() {
+        let mut known = BTreeSet::from([1, 2, 3]);
+        assert!(update_members(&mut known, BTreeSet::new()).is_empty());
+        assert_eq!(update_members(&mut known, [1, 2].into()), BTreeSet::from([3]));
+    }
 
     /// A new leader must see an unfinished membership change in order to complete it.
     #[test]
