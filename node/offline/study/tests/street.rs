@@ -148,7 +148,8 @@ fn errors_name_the_line_and_the_remedy() {
             "",
             &[
                 "meters.csv: line 1: Datum could be",
-                "`layout` stamp = \"start\" or stamp = \"end\"",
+                "set in the file's `layout` these lines",
+                "stamp = \"?\"  # \"start\" or \"end\"",
             ],
         ),
         (
