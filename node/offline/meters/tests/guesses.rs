@@ -327,6 +327,91 @@ fn a_shape_raises_a_question_and_never_answers_it() {
 }
 
 #[test]
+fn consumption_that_follows_the_sun_under_a_clear_heading_is_read_unless_guesses_are_refused() {
+    let file = table("Start;House_1_load_Wh;Wallbox_2_load_Wh", |hour| {
+        [load(hour), sun(hour)]
+    });
+    let guessed = read("a.csv", &file, BERLIN);
+    assert_eq!(guessed.totals(), (USED + MADE, 0));
+    guessed.assert_notes("although it follows the sun, with 57.600 kWh at stake");
+    let truth = [("Wallbox_2_load_Wh", FED_IN)];
+    assert_eq!(
+        after_one_edit(&file, "no_guess = true", &truth).totals(),
+        (USED, MADE)
+    );
+}
+
+#[test]
+fn leaving_out_a_possible_load_is_a_guess() {
+    let file = |name| {
+        table(&format!("Start;Consumption (Wh);{name}"), |hour| {
+            [load(hour), load(hour + 1) / 4]
+        })
+    };
+    let sure = format!("{BERLIN}no_guess = true");
+    for (name, energy) in [
+        ("Car battery charging (kWh)", USED * 250),
+        ("Garage (EV)", USED / 4),
+        ("Flat (A)", USED / 4),
+    ] {
+        let guessed = read("a.csv", &file(name), BERLIN);
+        assert_eq!(guessed.totals(), (USED, 0));
+        guessed.assert_notes(&format!("warning: assumed that {name} has no further energy"));
+        assert_eq!(after_one_edit(&file(name), &sure, &[]).totals(), (USED, 0));
+        assert_eq!(
+            after_one_edit(&file(name), &sure, &[(name, DRAWN)]).totals(),
+            (USED + energy, 0)
+        );
+    }
+    for name in ["Battery charging (Wh)", "Car battery (%)", "Current (A)", "U (V)"] {
+        assert_eq!(read("a.csv", &file(name), &sure).totals(), (USED, 0));
+    }
+}
+
+#[test]
+fn leaving_out_the_rows_of_a_possible_load_is_a_guess() {
+    let types = ["Consumption", "Car battery charging"];
+    let file = lines("Start;Type;Value (Wh)", 96, |at| {
+        format!(
+            "{};{};{}",
+            clock(at / 2 * 4),
+            types[at % 2],
+            [load(at / 2), 100][at % 2]
+        )
+    });
+    let truth = types.map(|name| (name, DRAWN));
+    assert_eq!(
+        after_one_edit(&file, "no_guess = true", &truth[..1]).totals(),
+        (USED, 0)
+    );
+    assert_eq!(
+        after_one_edit(&file, "no_guess = true", &truth).totals(),
+        (USED + 4_800, 0)
+    );
+}
+
+#[test]
+fn the_meters_of_a_saved_layout_may_have_the_same_curve() {
+    let saved = "[[table]]
+        headings = ['Start', 'Anna (Wh)', 'Ben (Wh)']
+        step_seconds = [3600]
+        local_times = true
+        [table.read]
+        stamp = 'start'
+        time_zone = 'Europe/Berlin'
+        [table.read.columns]
+        'Anna (Wh)' = { counter = false, flow = 'drawn', meter = 'Anna', unit = 'Wh' }
+        'Ben (Wh)' = { counter = false, flow = 'drawn', meter = 'Ben', unit = 'Wh' }";
+    let file = table("Start;Anna (Wh);Ben (Wh)", |hour| [load(hour); 2]);
+    assert_eq!(
+        try_read("a.csv", &file, saved).expect("two meters").totals(),
+        (2 * USED, 0)
+    );
+    let one_meter = saved.replace("'Anna'", "'home'").replace("'Ben'", "'home'");
+    assert!(question("a.csv", &file, &one_meter).0.contains("repeats"));
+}
+
+#[test]
 fn negative_consumption_can_be_stated() {
     let file = table("Start;Usage (Wh)", |hour| [-load(hour)]);
     read("a.csv", &file, BERLIN).assert_notes("all its numbers are negative");

@@ -1,6 +1,7 @@
 //! Tells what a heading says unambiguously from what it only suggests.
 
 use super::Heading;
+use super::exclusions::is_about_storage;
 use super::quantity::{self, Quantity};
 use super::vocabulary::{AMOUNT, COUNTER, ENERGY, POWER};
 
@@ -60,6 +61,11 @@ impl Heading {
     /// Whether it names all of a quantity, and not that of some device.
     pub(crate) fn is_whole_quantity(&self) -> bool {
         self.qualifiers().next().is_none() && !self.has_doubtful_flow()
+    }
+
+    /// Whether it names a battery that may be a load, and not the house's storage: `Car battery charging`.
+    pub(crate) fn may_be_battery_load(&self) -> bool {
+        self.is_battery() && !self.is_measurement && !self.qualifiers().all(is_about_storage)
     }
 
     /// Whether both name the same energy, perhaps as a counter, a power or a tariff.

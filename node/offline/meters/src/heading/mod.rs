@@ -74,6 +74,8 @@ pub(crate) struct Heading {
     pub(crate) foreign: Option<Exclusion>,
     /// It has a short text in brackets that is no unit of energy: `Strom L1 (A)`.
     pub(crate) has_other_unit: bool,
+    /// That text is known as the unit of another measurement.
+    pub(crate) is_measurement: bool,
     /// How its OBIS number expresses energy, and whether that is a tariff.
     pub(crate) obis_form: Option<(Form, bool)>,
 }
@@ -117,6 +119,7 @@ impl Heading {
         Self {
             foreign: exclusions::reason(text, &said, has_unit).or(other_code),
             has_other_unit: !has_unit && text.split(['(', '[']).skip(1).any(is_short),
+            is_measurement: !has_unit && exclusions::has_measurement_unit(text, &said),
             obis_form: obis::form(text),
             words: said,
             obis,

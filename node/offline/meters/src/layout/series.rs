@@ -176,6 +176,11 @@ pub(super) fn series(
                 table.name(column),
                 "not in the layout's `columns`",
             ),
+            (None, Some(reason))
+                if table.headings[column].may_be_battery_load() && !table.is_zero(column) =>
+            {
+                notes.omit(table, column, Reason::Guessed, reason);
+            }
             (None, Some(reason)) => notes.skip(Reason::Known, table.name(column), reason),
             (None, None) => columns.push(column),
         }
@@ -226,6 +231,7 @@ pub(super) fn possible(
         Some(role) => matches!(role, Column::Values(_)),
         None => {
             may_count(&table.headings[**column])
+                || table.headings[**column].may_be_battery_load()
                 || other(table, **column, numbers, descriptors, title).is_none()
         }
     };

@@ -95,8 +95,10 @@ fn reason(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> Option<Omiss
     let is_tariff = heading.is_tariff() && heading.unit().is_some_and(|unit| !unit.is_power());
     if table.is_zero(one.column) {
         return Some(Omission::Zeros);
-    } else if heading.has_other_unit || heading.is_peak() && !is_tariff {
+    } else if heading.is_measurement || heading.is_peak() && !is_tariff {
         return Some(Omission::Named(Exclusion::NotEnergy.text()));
+    } else if heading.has_other_unit {
+        return Some(Omission::Guessed(Exclusion::NotEnergy.text()));
     } else if heading.is_only_price() && heading.flow().is_none() {
         return Some(Omission::Named(Exclusion::Price.text()));
     } else if heading.is_netted() && heading.unit().is_none() {

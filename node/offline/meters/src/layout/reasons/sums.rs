@@ -180,8 +180,10 @@ impl Review<'_, '_> {
         // Members beside their total may have the same profile.
         let totals = table.headings.iter().filter(|heading| heading.is_total()).count();
         let has_total = are_meters && totals > sum.iter().filter(|one| self.heading(one).is_total()).count();
+        // So may the meters of a saved layout, which are not added up.
+        let are_assigned = are_meters && sum.iter().all(|one| one.is_listed);
         let curves: Vec<Curve> = sum.iter().map(|one| self.curve(one)).collect();
-        if let Some(finding) = relations::contradiction(&curves, FEWEST_ROWS, !has_total) {
+        if let Some(finding) = relations::contradiction(&curves, FEWEST_ROWS, !has_total && !are_assigned) {
             return Err(self.ask(sum, &finding));
         }
         if sum.iter().any(|one| !one.is_listed) {
@@ -205,7 +207,10 @@ impl Review<'_, '_> {
     /// Asks if a column that is taken is only one of a house's flows, or a summary of another column.
     fn single(&self, one: &Series) -> Result<(), Error> {
         let (table, heading) = (self.table, self.heading(one));
-        let is_further = |other: &Series| self.heading(other).is_battery() && !table.is_zero(other.column);
+        let is_further = |other: &Series| {
+            let heading = self.heading(other);
+            heading.is_battery() && (heading.is_at_grid() || other.is_listed) && !table.is_zero(other.column)
+        };
         if heading.is_route() && (!heading.is_at_grid() || self.possible.iter().any(is_further)) {
             return Err(self.ask(
                 &[one],

@@ -182,11 +182,7 @@ pub(super) fn check(all: &[Shape<'_>], layout: &Layout, report: &mut Report) -> 
         .collect();
     let Some((name, first, _)) = doubtful.first() else {
         for (name, own, daily) in all {
-            if (own.flow, own.basis) == (Flow::Drawn, Basis::Named)
-                && !own.is_part
-                && !is_anywhere
-                && daily.is_solar()
-            {
+            if (own.flow, own.basis) == (Flow::Drawn, Basis::Named) && !own.is_part && daily.is_solar() {
                 report.decide(Assumption::guess(
                     own.point.clone(),
                     format!("{name} is drawn, although it follows the sun"),

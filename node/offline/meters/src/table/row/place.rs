@@ -112,9 +112,16 @@ impl Places {
         let row = RowType::of(&layout.descriptors, cells);
         let counts = layout.registers.counts(&row);
         if let Ok(RowMeaning::Nothing { what, reason }) = &counts {
+            let may_be_load = *reason == Exclusion::Battery && Heading::read(what).may_be_battery_load();
+            if may_be_load {
+                report.decide(Assumption::guess(
+                    Point::Registers(vec![what.clone()]),
+                    format!("{what} has no further energy of the meter"),
+                ));
+            }
             report.leave_out(match reason {
                 Exclusion::Ignored => Skipped::new(Reason::Stated, what, reason.text()).of_rows(),
-                _ => Skipped::new(Reason::Known, what, reason.text()),
+                _ => Skipped::new(Reason::Known.only_if(!may_be_load), what, reason.text()),
             });
         }
         self.keys.insert(self.key.clone(), self.kinds.len());
