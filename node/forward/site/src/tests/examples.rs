@@ -96,7 +96,8 @@ fn a_renamed_register_does_not_book_its_energy_again() {
     for (time_ms, wh) in readings {
         rig.site.record(renamed, wh, When::At(START + time_ms), LATER);
     }
-    let due = rig.site.due(LATER, true)[0];
+    let mut all_due = rig.site.due(LATER, true).into_iter();
+    let due = all_due.find(|due| due.register == renamed).expect("a total");
     let plan = |rig: &Rig| rig.site.plan(&due, &rig.ledger[&due.epoch], &[]);
     assert_eq!(plan(&rig), Plan::Overlaps(LABEL.to_owned()));
     // Registers that are defined together measure different energy.

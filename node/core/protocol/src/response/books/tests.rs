@@ -19,6 +19,11 @@ fn recorded() -> Vec<(String, Value)> {
         let text = text
             .replace("\"<number>\"", "1")
             .replace("<statement>", "1.0")
+            // The members of a set must differ.
+            .replace("\"<digest>\"]", &format!("\"{}\"]", "1".repeat(64)))
+            // The recording of 0.3.0 omits these fields, which differ between runs.
+            .replace("\"recorded\":", "\"entry\":1,\"recorded\":")
+            .replace("\"incomplete\":", "\"entry\":1,\"recorded_at\":1,\"incomplete\":")
             .replace("<digest>", &"0".repeat(64))
             .replace("<key>", &"0".repeat(64));
         responses.extend(text.split("\n[").filter_map(|step| {
