@@ -59,10 +59,8 @@ fn decode(step: &Step) -> Option<serde_json::Result<()>> {
     Some(match step.answer.head.split_once(' ')? {
         _ if step.method == "HEAD" => return None,
         ("200", "application/json") => match name {
-            // Decoding a whole bill checks its proof's digests, which a recording masks.
-            balancing::Bill::NAME => {
-                proofs::bill::Proof::deserialize(body.get("proof").unwrap_or(&body)).map(drop)
-            }
+            // A recording masks a bill's encoded statements and terms. `documents` decodes each release's real proofs instead.
+            balancing::Bill::NAME => return None,
             community::Invoice::NAME if body.get("format").is_some() => {
                 billing::Proof::deserialize(&body).map(drop)
             }
