@@ -274,6 +274,8 @@ def assert_unchanged(recorded, current, path):
 
 @pytest.mark.parametrize("program", PROGRAMS)
 @pytest.mark.filterwarnings("ignore:.*no meter backs")
+# Three rising values could be a counter, and the reader warns of every guess.
+@pytest.mark.filterwarnings("ignore:.*not counter readings")
 def test_a_program_gets_the_results_of_each_release(program, tmp_path):
     name, current = program.__name__, program(tmp_path)
     releases = {file.name: json.loads(file.read_text()) for file in Path(__file__).parent.glob("compat-*.json")}
