@@ -19,7 +19,7 @@ use server::keys::identity::{self, sign_envelope};
 /// How long a signed change stays valid.
 const LIFETIME_MS: u64 = 60_000;
 
-/// The warning for whoever signs an action that can take a key off the list of admins.
+/// The warning for the signer of an action that can take a key off the list of admins.
 pub(in crate::cli) const BACKUP_WARNING: &str = "warning: a backup can be restored only with the admin keys of its time. If this replaces or \
     removes an admin's key, take a new backup once the change is in force, before you destroy the old key.";
 

@@ -337,7 +337,7 @@ impl Places {
             booking,
             report,
         };
-        // A counter may still hold many readings, and a fallback must come after what it stands in for.
+        // A counter may still hold many readings, and a fallback must come after the values that take precedence over it.
         self.places.sort_by_key(|place| place.rank);
         self.places
             .iter_mut()
