@@ -196,15 +196,6 @@ where
             .reset(Instant::now() + self.lane.timeout + transfer);
     }
 
-    /// Whether a later in-flight request ends at the same entry as the answered one. Such a request carries the commit index, and its
-    /// response, which comes next, repeats this one. openraft's alpha treated a response as acknowledging all requests that end no later, as
-    /// of the time the newest was sent. With a delayed response, a deposed leader could then confirm a read long after a new leader
-    /// was elected.
-    fn is_answered_again(&self, answer: &AppendResult<TypeConfig>) -> bool {
-        let next = self.open.front();
-        next.is_some_and(|next| matches!(answer, Ok(matching) if next.end <= *matching))
-    }
-
     /// Whether the peer is being sent entries that should be purged. (A heartbeat has none.)
     fn is_left_behind(&self) -> bool {
         let floor = self.lane.context.floor.load(Ordering::Relaxed);
@@ -242,7 +233,7 @@ where
             // progress, because the kernel buffers the others even if the peer is dead.
             self.restart_deadline();
         }
-        while let Some(Poll::Ready(frame)) = self.frames.as_mut().map(|frames| frames.poll_next(cx)) {
+        if let Some(Poll::Ready(frame)) = self.frames.as_mut().map(|frames| frames.poll_next(cx)) {
             let frame = frame?.ok_or_else(|| io::Error::from(io::ErrorKind::UnexpectedEof))?;
             if self.open.pop_front().is_none() {
                 return Poll::Ready(Err(io::Error::other(
@@ -252,9 +243,7 @@ where
             }
             self.restart_deadline();
             let answer = wire::decode_append_answer(frame).map_err(io::Error::other)?;
-            if !self.is_answered_again(&answer) {
-                return Poll::Ready(Ok(Event::Response(answer)));
-            }
+            return Poll::Ready(Ok(Event::Response(answer)));
         }
         if self.is_left_behind() {
             return Poll::Ready(Err(SessionError::Behind));
