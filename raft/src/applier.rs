@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
 
-use futures::{FutureExt, Stream, StreamExt};
+use futures::{Stream, StreamExt};
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::{EntryPayload as Kind, OptionalSend};
 use parking_lot::Mutex;
@@ -395,42 +395,25 @@ impl RaftStateMachine<TypeConfig> for Applier {
         Ok((applied.last, applied.membership.clone()))
     }
 
-    async fn apply<Strm>(&mut self, entries: Strm) -> io::Result<()>
+    async fn apply<Strm>(&mut self, mut stream: Strm) -> io::Result<()>
     where
         Strm: Stream<Item = io::Result<EntryResponder<TypeConfig>>> + Unpin + OptionalSend,
     {
-        let mut entries = entries.fuse();
-        let mut next = entries.next().await;
-        while let Some(first) = next {
-            let (entry, responder) = first?;
-            let mut bytes = codec::entry_bytes(&entry);
-            let mut batch = vec![entry];
-            let mut responders = Vec::from_iter(responder);
-            // Add the entries that are ready to this batch. If the stream fails, apply the batch first and return the error afterwards.
-            let mut failed = None;
-            while bytes < self.batch_bytes
-                && let Some(Some(item)) = entries.next().now_or_never()
-            {
-                match item {
-                    Ok((entry, responder)) => {
-                        bytes += codec::entry_bytes(&entry);
-                        batch.push(entry);
-                        responders.extend(responder);
-                    }
-                    Err(error) => {
-                        failed = Some(error);
-                        break;
-                    }
-                }
-            }
+        let (mut entries, mut responders) = (Vec::<Entry>::new(), Vec::new());
+        while let Some(item) = stream.next().await {
+            let (entry, responder) = item?;
+            entries.push(entry);
+            responders.push(responder);
+        }
+        let (mut done, mut responders) = (0, responders.into_iter());
+        while done < entries.len() {
+            let batch = self.log.first_batch(&entries[done..], self.batch_bytes).await?;
+            let count = batch.len();
             self.apply_entries(batch).await?;
-            for responder in responders {
+            for responder in responders.by_ref().take(count).flatten() {
                 responder.send(());
             }
-            next = match failed {
-                Some(error) => Some(Err(error)),
-                None => entries.next().await,
-            };
+            done += count;
         }
         Ok(())
     }

@@ -166,6 +166,14 @@ impl Index {
         }
     }
 
+    /// The ids of the entries of `start..end` that exist.
+    pub(super) fn log_ids(&self, start: u64, end: u64) -> Vec<LogId> {
+        let slots = self
+            .slots
+            .range(self.position(start)..self.position(end.max(start)));
+        slots.map(|slot| slot.log_id).collect()
+    }
+
     /// The entries of `start..end` that exist, up to about `max_bytes` but at least one.
     pub(super) fn find(&self, start: u64, end: u64, max_bytes: usize) -> Vec<Found> {
         let from = self.position(start);

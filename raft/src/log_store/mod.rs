@@ -11,6 +11,7 @@
 //!   ([`crate::Replica::read_barrier`]).
 
 mod index;
+mod placeholder;
 mod read;
 
 use std::io;
@@ -25,6 +26,7 @@ use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
 use self::index::Index;
+use crate::codec;
 use crate::config::LogPolicy;
 use crate::disk::Disk;
 use crate::types::{Entry, LeaderId, LogId, TypeConfig, Vote};
@@ -156,6 +158,36 @@ impl LogStore {
         self.writer.end_file.sync().await
     }
 
+    /// The first of these consecutive entries, up to about `max_bytes` but at least one. [Placeholders](placeholder) are read from the log.
+    ///
+    /// # Errors
+    /// A disk error, or the log no longer has an entry.
+    pub(crate) async fn first_batch(&self, entries: &[Entry], max_bytes: usize) -> io::Result<Vec<Entry>> {
+        let Some(first) = entries.first() else {
+            return Ok(Vec::new());
+        };
+        if !placeholder::is(first) {
+            let mut bytes = 0;
+            let fitting = entries.iter().take_while(|entry| {
+                bytes += codec::entry_bytes(entry);
+                bytes <= max_bytes && !placeholder::is(entry)
+            });
+            return Ok(entries[..fitting.count().max(1)].to_vec());
+        }
+        let start = first.log_id.index();
+        let batch = self.read(start, start + entries.len() as u64, max_bytes).await?;
+        let differs = batch
+            .iter()
+            .zip(entries)
+            .any(|(read, wanted)| read.log_id != wanted.log_id);
+        if batch.is_empty() || differs {
+            return Err(io::Error::other(format!(
+                "the log lacks committed entries from index {start} on"
+            )));
+        }
+        Ok(batch)
+    }
+
     /// The entries of a range that exist, up to about `max_bytes` of payload but at least one.
     async fn read(&self, start: u64, end: u64, max_bytes: usize) -> io::Result<Vec<Entry>> {
         let found = self.index.lock().find(start, end, max_bytes);
@@ -199,16 +231,15 @@ impl RaftLogReader<TypeConfig> for LogStore {
         Ok(self.index.lock().vote)
     }
 
+    /// Yields [placeholders](placeholder). openraft calls this only to pass entries on to the applier.
     async fn entries_stream<RB>(&mut self, range: RB) -> impl Stream<Item = io::Result<Entry>> + OptionalSend
     where
         RB: RangeBounds<u64> + Clone + std::fmt::Debug + OptionalSend,
     {
         let (start, end) = bounds(&range);
-        let log = self.clone();
-        Box::pin(chunks(start, move |next| {
-            let log = log.clone();
-            async move { log.read(next, end, log.chunk_bytes).await }
-        }))
+        let ids = self.index.lock().log_ids(start, end);
+        let entries: Vec<io::Result<Entry>> = ids.into_iter().map(|id| Ok(placeholder::of(id))).collect();
+        stream::iter(entries)
     }
 
     async fn leader_bounded_stream<RB>(

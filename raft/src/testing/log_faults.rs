@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures::TryStreamExt as _;
 use openraft::EntryPayload as Kind;
 use openraft::storage::{IOFlushed, RaftLogReader, RaftLogStorage};
 use openraft::type_config::TypeConfigExt;
@@ -660,4 +661,33 @@ async fn purged_entries_are_dropped_from_the_cache() {
     run.append(20).await.expect("a healthy disk");
     let bytes = run.log.cached_bytes();
     assert!(bytes <= policy().cache_bytes, "{bytes}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn entries_that_wait_to_be_applied_are_loaded_one_batch_at_a_time() {
+    let mut log = open(&MemoryDisk::default()).await.expect("an empty disk");
+    let entries = Vec::from_iter((0..10u8).map(|index| Entry {
+        log_id: LogId::new(LeaderId { term: 1, node_id: 1 }, u64::from(index)),
+        payload: Kind::Normal(AppData(vec![index; 1_000].into())),
+    }));
+    let (tx, rx) = TypeConfig::oneshot();
+    log.append(entries.clone(), IOFlushed::signal(tx))
+        .await
+        .expect("alive");
+    rx.await.expect("answered").expect("a healthy disk");
+    let waiting: Vec<Entry> = log
+        .entries_stream(0..10u64)
+        .await
+        .try_collect()
+        .await
+        .expect("alive");
+    assert!(waiting.iter().map(crate::codec::entry_bytes).sum::<usize>() < 1_000);
+    for given in [&waiting, &entries] {
+        for (from, max_bytes, to) in [(0usize, 2_500, 2usize), (2, 1, 3), (3, 50_000, 10)] {
+            let batch = log.first_batch(&given[from..], max_bytes).await;
+            assert_eq!(batch.expect("a healthy disk"), entries[from..to]);
+        }
+    }
+    log.purge(entries[0].log_id).await.expect("alive");
+    assert!(log.first_batch(&waiting, 2_500).await.is_err());
 }
