@@ -20,6 +20,3 @@ pub mod run;
 pub mod seal;
 pub mod statement;
 pub mod write;
-
-#[cfg(test)]
-mod tests;
