@@ -178,7 +178,7 @@ fn misleading_terms_are_refused_with_what_to_write() {
             "write sharing = false",
         ),
         (flat.replace("'30 ct'", "0.3"), "write \"30 ct\""),
-        (flat.replace("'12 ct'", "['12 ct']"), "`price`: expected"),
+        (flat.replace("'12 ct'", "['12 ct']"), "or \"30 %\" (in `price`)"),
         (
             flat.replace("price = '12 ct'", "[sharing.price]\nseries = 's'"),
             "unknown series \"s\"",

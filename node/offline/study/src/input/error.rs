@@ -67,13 +67,11 @@ impl CommunityError {
         let word = text.get(span.clone()).unwrap_or_default();
         let is_short = !word.contains('\n');
         let mut message = error.message().to_owned();
-        // These messages quote nothing from the file, and generated text has no line to show.
-        if ["expected a string", "invalid type"]
-            .iter()
-            .any(|start| message.starts_with(start))
-            && let Some(key) = key_at(text, span.start)
+        // Some messages quote nothing from the file, and generated text has no line to show.
+        if !word.is_empty()
+            && let Some(key) = key_at(text, span.start).filter(|key| *key != word)
         {
-            message = format!("`{key}`: {message}");
+            message = format!("{message} (in `{key}`)");
         }
         Self {
             line: error.span().map(|span| line_at(text, span.start)),
