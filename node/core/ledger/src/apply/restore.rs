@@ -242,6 +242,10 @@ fn decode(version: u8, from: &mut Decoder<'_>, visit: BookVisitor<'_>) -> Result
     if version > BEFORE_RULES_5 {
         ledger.markets.suspended = Canonical::decode(from)?;
         ledger.first_values = Canonical::decode(from)?;
+        if !ledger.markets.all.is_empty() {
+            // Bills with fills look up contracts by their sides.
+            ledger.contract_sides.update(&ledger.contracts);
+        }
         *ledger.marked = Canonical::decode(from)?;
         if ledger.marked.keys().any(|(meter, _)| *meter >= bounds.assets) {
             return Err(inconsistent("marked epochs"));

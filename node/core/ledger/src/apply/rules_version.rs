@@ -1,6 +1,6 @@
 //! Adopts a version of the rules, and dispatches sealing to the version of the epoch.
 
-use crate::base::units::Epoch;
+use crate::base::units::{EPOCHS, Epoch};
 use crate::crypto::key::PublicKey;
 use crate::log::event::Event;
 use crate::log::genesis::Genesis;
@@ -69,6 +69,9 @@ impl Ledger {
             }
             let had_safeguards = self.has_safeguards();
             let sealed = self.epochs_with_seals();
+            if self.in_force.rules < Rules::Five && wanted >= Rules::Five {
+                self.carry_over_meters(sealed.last().copied());
+            }
             self.in_force.adopt(wanted, sealed);
             if !had_safeguards && self.has_safeguards() {
                 self.carry_over_proposals();
@@ -80,6 +83,32 @@ impl Ledger {
             work.event(Event::RulesAdopted { rules });
         }
         Ok(self.rules_outcome(work))
+    }
+
+    /// Records the meters that reported before rules 5, so that bills await their values for the epochs that are still to be sealed.
+    ///
+    /// The archive can't be read here. But only a meter value books anything to an asset that is no upstream, market or side of a contract.
+    fn carry_over_meters(&mut self, last_sealed: Option<Epoch>) {
+        let current = self.now.get() / self.epoch_ms().unwrap_or(1).max(1);
+        let since = last_sealed.map_or(0, |last| last.get() + 1).min(current);
+        let Ok(since) = Epoch::new(since) else { return };
+        let mut others = BTreeSet::from([ROOT_HANDLE]);
+        others.extend(
+            self.contracts
+                .records()
+                .iter()
+                .flat_map(|contract| contract.sides()),
+        );
+        for (id, asset) in self.assets.ordered() {
+            let rules = self.assets.links_within(asset, (0, EPOCHS));
+            others.extend(rules.into_iter().flat_map(|(links, _)| links.upstreams()));
+            others.extend(self.markets.all.contains_key(id).then_some(asset));
+        }
+        for (_, asset) in self.assets.ordered() {
+            if self.assets.links(asset).booked().is_some() && !others.contains(&asset) {
+                self.first_values.record(asset, since);
+            }
+        }
     }
 
     /// The result must not depend on what this node has archived, so archived epochs that have only clearings don't count.

@@ -2,15 +2,23 @@
 
 use crate::base::radix_map::RadixMap;
 use crate::base::units::Epoch;
-use crate::model::asset::{AssetId, Handle};
+use crate::model::asset::{AssetId, Handle, ROOT_HANDLE};
 use crate::model::statement::MeterSide;
 use crate::state::archive::Row;
 use crate::state::ledger::Ledger;
 use crate::state::rules_version::Rules;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of missing meters that are named for an epoch.
 const MOST_NAMED: usize = 16;
+
+/// How much of an epoch an asset's meter values cover.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Coverage {
+    NoMeter,
+    Incomplete,
+    Complete,
+}
 
 impl Ledger {
     /// Whether each of the assets is or is above a meter with a value among these rows of an epoch, and no known meter there lacks one.
@@ -20,43 +28,57 @@ impl Ledger {
         epoch: Epoch,
         rows: impl Iterator<Item = Row>,
     ) -> bool {
-        self.missing_meters_in(assets, epoch, rows).is_empty()
+        self.missing_meters_in(assets, epoch, rows, u64::MAX, false)
+            .is_empty()
     }
 
-    /// Like [`Ledger::missing_meters`] for several members, according to rows that may come from the archive.
+    /// Like [`Ledger::missing_meters`] for several members at a log entry, according to rows that may come from the archive.
+    /// Without `names_partners`, a member is named in place of the other sides of its contracts.
     #[doc(hidden)]
     pub fn missing_meters_in<'a>(
         &self,
         members: impl Iterator<Item = &'a AssetId>,
         epoch: Epoch,
         rows: impl Iterator<Item = Row>,
+        entry: u64,
+        names_partners: bool,
     ) -> Vec<AssetId> {
-        let meter = |row: Row| {
-            Some(if row.meter()? == MeterSide::From {
-                row.from
-            } else {
-                row.to
-            })
-        };
-        let mut with_value = RadixMap::<()>::default();
-        for meter in rows
-            .filter_map(meter)
-            .filter(|meter| (*meter as usize) < self.assets.records().len())
-        {
-            with_value.entry(meter);
+        let (mut with_value, mut read_later) = (RadixMap::<()>::default(), RadixMap::<()>::default());
+        for row in rows {
+            let meter = match row.meter() {
+                Some(MeterSide::From) => row.from,
+                Some(_) => row.to,
+                None => continue,
+            };
+            if row.index <= entry && (meter as usize) < self.assets.records().len() {
+                with_value.entry(meter);
+            } else if self.in_force.rules >= Rules::Five && self.readings.contains_key(&meter) {
+                // The ledger keeps only the last reading. This row shows that the readings had not covered the epoch at the entry.
+                read_later.entry(meter);
+            }
         }
-        self.lacking(members, epoch, |asset| with_value.contains(asset))
+        self.lacking(members, epoch, names_partners, |asset| {
+            if read_later.contains(asset) {
+                Coverage::Incomplete
+            } else {
+                self.meter_coverage(asset, epoch, with_value.contains(asset))
+            }
+        })
     }
 
     /// The first 16 meters, by id, at or below a member that have a value for an earlier epoch, but no complete one for this one. A member
     /// without any meter that has reported is named itself. The epoch must be in memory or cached.
+    ///
+    /// Such a gap on the other side of a non-firm contract counts too. That side is named if the contract is the member's own.
+    /// Otherwise the member is, so that the contract stays private.
     #[doc(hidden)]
     pub fn missing_meters(&self, member: &AssetId, epoch: Epoch) -> Vec<AssetId> {
-        self.lacking(std::iter::once(member), epoch, |asset| {
-            self.journal_of(asset, epoch).is_some_and(|(book, journal)| {
+        self.lacking(std::iter::once(member), epoch, true, |asset| {
+            let has_value = self.journal_of(asset, epoch).is_some_and(|(book, journal)| {
                 let mut numbers = journal.entries().iter();
                 numbers.any(|number| book.statements.get(*number).meter() == Some(asset))
-            })
+            });
+            self.meter_coverage(asset, epoch, has_value)
         })
     }
 
@@ -86,27 +108,63 @@ impl Ledger {
             })
     }
 
+    /// Whether rules 5 are in force, and the epoch had no seal when they were adopted.
+    fn follows_rules_5(&self, epoch: Epoch) -> bool {
+        self.in_force.of_epoch(epoch, Some(Rules::Two)) >= Rules::Five
+    }
+
+    fn meter_coverage(&self, asset: Handle, epoch: Epoch, has_value: bool) -> Coverage {
+        // A meter's first reading books no value.
+        let was_read = || {
+            let epoch_ms = self.epoch_ms().unwrap_or(1).max(1);
+            let last = self.readings.get(&asset);
+            last.is_some_and(|last| last.time.get() / epoch_ms <= epoch.get()) && self.follows_rules_5(epoch)
+        };
+        if has_value && !self.is_partly_read(asset, epoch) {
+            Coverage::Complete
+        } else if has_value || self.first_values.has_reported_by(asset, epoch) || was_read() {
+            Coverage::Incomplete
+        } else {
+            Coverage::NoMeter
+        }
+    }
+
     fn lacking<'a>(
         &self,
         members: impl Iterator<Item = &'a AssetId>,
         epoch: Epoch,
-        has_value: impl Fn(Handle) -> bool,
+        names_partners: bool,
+        coverage: impl Fn(Handle) -> Coverage,
     ) -> Vec<AssetId> {
+        let is_incomplete = |asset: &Handle| coverage(*asset) == Coverage::Incomplete;
         let mut missing = BTreeSet::new();
+        // Many members may buy from one plant.
+        let mut partner_has_gap: BTreeMap<Handle, bool> = BTreeMap::new();
         for member in members {
-            let top = self.assets.handle(member.as_str()).into_iter();
-            let mut has_meter = false;
-            for asset in top.flat_map(|top| self.subtree(top, epoch)) {
-                let has_reported = has_value(asset);
-                if has_reported || self.first_values.has_reported_by(asset, epoch) {
-                    has_meter = true;
-                    if !has_reported || self.is_partly_read(asset, epoch) {
-                        missing.insert(self.assets.id(asset));
+            let top = self.assets.handle(member.as_str());
+            let own = top.map(|top| self.subtree(top, epoch)).unwrap_or_default();
+            if own.iter().all(|asset| coverage(*asset) == Coverage::NoMeter) {
+                missing.insert(member);
+            }
+            missing.extend(
+                own.iter()
+                    .copied()
+                    .filter(is_incomplete)
+                    .map(|asset| self.assets.id(asset)),
+            );
+            if !self.follows_rules_5(epoch) {
+                continue;
+            }
+            for &asset in &own {
+                let contracts = self.contract_sides.valid(&self.contracts, asset, epoch);
+                let sides = contracts.flat_map(|contract| contract.sides());
+                for partner in sides.filter(|side| *side != ROOT_HANDLE && !own.contains(side)) {
+                    let has_gap = || self.subtree(partner, epoch).iter().any(is_incomplete);
+                    if *partner_has_gap.entry(partner).or_insert_with(has_gap) {
+                        let is_named = names_partners && Some(asset) == top;
+                        missing.insert(if is_named { self.assets.id(partner) } else { member });
                     }
                 }
-            }
-            if !has_meter {
-                missing.insert(member);
             }
         }
         missing.into_iter().take(MOST_NAMED).cloned().collect()

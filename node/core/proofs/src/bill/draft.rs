@@ -91,8 +91,10 @@ impl Query {
         leaves: Vec<Digest>,
         rows: impl Iterator<Item = Row>,
     ) -> Trade {
-        let rows = rows.filter(|row| row.index <= self.entry);
-        let missing = ledger.missing_meters_in(self.traders(&record), record.cleared.clearing.epoch, rows);
+        let clearing = &record.cleared.clearing;
+        let is_member = clearing.market != self.asset;
+        let missing =
+            ledger.missing_meters_in(self.traders(&record), clearing.epoch, rows, self.entry, is_member);
         Trade {
             record,
             leaves,

@@ -261,14 +261,91 @@ fn a_value_of_zero_or_a_new_rule_finishes_the_bills_of_a_meter_that_is_gone() {
     }
 }
 
-#[test]
-fn bills_are_not_final_while_readings_cover_only_part_of_a_traded_epoch() {
-    let reading = |time: u64, energy: i64| Action::UpdateReading {
-        meter: id("buyer"),
+fn reading_of(meter: &str, time: u64, energy: i64) -> Action {
+    Action::UpdateReading {
+        meter: id(meter),
         time: Some(Timestamp::ZERO.plus(time)),
         reading: Wh::new(energy).expect("a reading"),
         stage: false,
+    }
+}
+
+#[test]
+fn bills_await_a_meter_that_has_sent_only_its_first_reading() {
+    let mut cluster = ordered();
+    cluster.upsert("pump", None, Some("buyer"));
+    cluster.pass_gate(TWO);
+    cluster.act(ADMIN, reading_of("pump", QUARTER, 0));
+    cluster.deliver(&[("seller", -1_000), ("buyer", 200)]);
+    assert_eq!(cluster.bill("buyer", EPOCHS).missing_meters, ["pump"]);
+    cluster.act(ADMIN, reading_of("pump", 2 * QUARTER, 800));
+    cluster.deliver(&[]);
+    cluster.assert_due([("-0.150000", true), ("0.150000", true), ("0.000000", true)]);
+}
+
+#[test]
+fn bills_await_a_meter_that_last_reported_under_rules_4() {
+    let mut cluster = ordered_under(4);
+    for (asset, above) in [("attic", "seller"), ("roof", "attic"), ("shed", "seller")] {
+        cluster.upsert(asset, None, Some(above));
+    }
+    cluster.meter("roof", 0, -5);
+    cluster.seal(0, TWO);
+    cluster.pass_gate(TWO);
+    for node in 1..=3_u8 {
+        cluster.act(
+            node,
+            Action::KnowRules {
+                node: node.into(),
+                rules: 5,
+            },
+        );
+    }
+    cluster.act(ADMIN, Action::AdoptRules { rules: 5 });
+    cluster.deliver(&[("seller", 300), ("buyer", 1_000)]);
+    assert_eq!(cluster.bill("seller", EPOCHS).missing_meters, ["roof"]);
+    cluster.deliver(&[("roof", -1_300)]);
+    cluster.assert_due([("-0.150000", true), ("0.150000", true), ("0.000000", true)]);
+}
+
+#[test]
+fn bills_await_the_plant_whose_energy_a_member_resells() {
+    let mut cluster = ordered();
+    cluster.upsert("house", None, None);
+    cluster.upsert("turbine", None, Some("house"));
+    let terms = Terms {
+        delivery: Delivery::AsAvailable,
+        price: MicroCurrency::new(0).expect("a price"),
+        ..terms("seller")
     };
+    let (status, priority) = (Status::Active, 1);
+    cluster.act(
+        ADMIN,
+        Action::AddContract {
+            terms,
+            status,
+            priority,
+        },
+    );
+    cluster.meter("turbine", 0, -5);
+    cluster.seal(0, TWO);
+    cluster.pass_gate(TWO);
+    cluster.deliver(&[("seller", 300), ("buyer", 1_000)]);
+    cluster.assert_due([("0.300000", false), ("0.150000", true), ("-0.450000", false)]);
+    // The member doesn't learn its partner's meters, nor the market the partner.
+    assert_eq!(cluster.bill("seller", EPOCHS).missing_meters, ["house"]);
+    assert_eq!(cluster.bill("market", EPOCHS).missing_meters, ["seller"]);
+    assert_eq!(
+        cluster.ledger.missing_meters(&id("seller"), epoch(1)),
+        [id("house")]
+    );
+    cluster.deliver(&[("turbine", -1_300)]);
+    cluster.assert_due([("-0.150000", true), ("0.150000", true), ("0.000000", true)]);
+}
+
+#[test]
+fn bills_are_not_final_while_readings_cover_only_part_of_a_traded_epoch() {
+    let reading = |time, energy| reading_of("buyer", time, energy);
     // The meter either reports the rest, or is gone and has its last reading repeated.
     for (last, buyer, market) in [(1_000, "0.150000", "0.000000"), (200, "0.110000", "0.040000")] {
         let mut cluster = ordered();
@@ -278,7 +355,18 @@ fn bills_are_not_final_while_readings_cover_only_part_of_a_traded_epoch() {
         cluster.deliver(&[("seller", -1_000)]);
         cluster.assert_due([("-0.150000", true), ("0.110000", false), ("0.040000", false)]);
         assert_eq!(cluster.bill("buyer", EPOCHS).missing_meters, ["buyer"]);
+        let period = Period {
+            first: epoch(1),
+            last: epoch(2),
+            zone: "UTC".to_owned(),
+        };
+        let query = Query::now(&cluster.ledger, id("buyer"), period);
         cluster.act(ADMIN, reading(2 * QUARTER, last));
+        // A reading that arrives while the bill is assembled is not part of it.
+        let proof = Draft::of_resident(&cluster.ledger, query)
+            .expect("small")
+            .expect("a genesis");
+        assert_eq!(proof.epochs[0].missing_meters, [id("buyer")]);
         cluster.deliver(&[]);
         cluster.assert_due([("-0.150000", true), (buyer, true), (market, true)]);
     }
