@@ -11,7 +11,7 @@ use super::{Connection, explain, say};
 use crate::cli::support::admin::BACKUP_WARNING;
 use crate::cli::support::program_name::as_called;
 use crate::cli::{Failure, text};
-use server::api::{details, summary};
+use server::api::{details, summary, summary_epochs};
 use server::client::Client;
 
 /// The maximum number of values that are listed without `--values`.
@@ -97,11 +97,16 @@ impl Approve {
         let calendar = Calendar::of(client).await?;
         let notes = calendar.action_notes(item);
         if item.withheld {
-            explain(&format!("The node says: {}", item.summary), &notes, calendar);
+            explain(
+                &format!("The node says: {}", item.summary),
+                &item.epochs,
+                &notes,
+                calendar,
+            );
             return Ok(Action::Cosign { action: digest });
         }
         let action = shown::action(item.action.as_deref().unwrap_or_default(), digest)?;
-        explain(&summary(&action), &notes, calendar);
+        explain(&summary(&action), &summary_epochs(&action), &notes, calendar);
         let details = details(&action);
         if self.values || details.len() <= FEW_VALUES || !action.has_values() || item.values.is_none() {
             details.iter().for_each(|line| say(&format!("  {line}")));
@@ -133,6 +138,7 @@ impl Approve {
         let calendar = Calendar::of(client).await?;
         explain(
             &proposal.in_words(),
+            &proposal.epochs(),
             &calendar.offer_notes(&proposal.offer),
             calendar,
         );

@@ -37,16 +37,9 @@ impl Calendar {
         }
     }
 
-    /// The dates of the epochs that a sentence names outside its quoted ids. This works on the displayed text, because the node's
-    /// summary is all there is of a withheld or large action. It has no influence on what is signed.
-    pub(super) fn dates(self, sentence: &str) -> Option<String> {
-        let mentions = sentence
-            .split('`')
-            .step_by(2)
-            .flat_map(|text| text.split("epoch ").skip(1));
-        let epochs: BTreeSet<u64> = mentions
-            .filter_map(|rest| rest.split([' ', ',', '.']).next()?.parse().ok())
-            .collect();
+    /// A sentence with the date of each distinct epoch.
+    pub(super) fn dates(self, epochs: &[u64]) -> Option<String> {
+        let epochs: BTreeSet<u64> = epochs.iter().copied().collect();
         let dates = Vec::from_iter(
             epochs
                 .iter()
@@ -116,9 +109,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_epochs_of_the_terms_get_a_date() {
-        let dates = Calendar { epoch_ms: 900_000 }
-            .dates("`epoch 7` buys 5 Wh per epoch from epoch 96, through epoch 1099511627775.");
+    fn each_epoch_gets_one_date_in_order() {
+        let dates = Calendar { epoch_ms: 900_000 }.dates(&[1_099_511_627_775, 96, 96]);
         let expected = "Epoch 96 begins at 1970-01-02 00:00 UTC. Epoch 1099511627775 begins at a time after the year 9999.";
         assert_eq!(dates.as_deref(), Some(expected));
     }

@@ -52,10 +52,10 @@ fn say(line: &str) {
     outln!("{}", text::printable(line));
 }
 
-/// Prints a sentence, and its notes indented below it.
-fn explain(sentence: &str, notes: &[String], calendar: context::Calendar) {
+/// Prints a sentence, and indented below it the dates of its epochs and its notes.
+fn explain(sentence: &str, epochs: &[u64], notes: &[String], calendar: context::Calendar) {
     say(sentence);
-    for line in calendar.dates(sentence).iter().chain(notes) {
+    for line in calendar.dates(epochs).iter().chain(notes) {
         say(&format!("  {line}"));
     }
 }

@@ -12,7 +12,7 @@ use super::{Connection, explain, say};
 use crate::cli::support::client;
 use crate::cli::support::program_name::{as_called, quoted};
 use crate::cli::{Failure, text};
-use server::api::{quoted_id, summary};
+use server::api::{quoted_id, summary, summary_epochs};
 use server::client::{ApiRequest, missing_in_words};
 use server::keys::identity::key_x;
 
@@ -92,6 +92,7 @@ impl Pending {
         let id = proposal.terms.id.as_str();
         explain(
             &proposal.in_words(),
+            &proposal.epochs(),
             &calendar.offer_notes(&proposal.offer),
             calendar,
         );
@@ -120,12 +121,20 @@ impl Pending {
 
     fn show_action(&self, shown: &WaitingAction, calendar: Calendar) -> Result<(), Failure> {
         let digest = shown.digest.0;
-        let sentence = match &shown.action {
+        let action = shown
+            .action
+            .as_deref()
+            .map(|encoded| shown::action(encoded, digest))
+            .transpose()?;
+        let epochs = action
+            .as_ref()
+            .map_or_else(|| shown.epochs.clone(), summary_epochs);
+        let sentence = match &action {
             None if shown.withheld => format!("The node says: {}", shown.summary),
             None => format!("A large action; the node says: {}", shown.summary),
-            Some(encoded) => summary(&shown::action(encoded, digest)?),
+            Some(action) => summary(action),
         };
-        explain(&sentence, &calendar.action_notes(shown), calendar);
+        explain(&sentence, &epochs, &calendar.action_notes(shown), calendar);
         let expires = jiff::Timestamp::from_millisecond(shown.expires.cast_signed());
         say(&format!(
             "  Signed by {}. It waits for {}, until {}.",

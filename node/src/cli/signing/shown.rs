@@ -34,6 +34,12 @@ impl Proposal {
         matching.ok_or_else(|| mismatch(&format!("the terms of contract {:?}", shown.fields.id)))
     }
 
+    /// The epochs that [`Self::in_words`] names.
+    pub(super) fn epochs(&self) -> Vec<u64> {
+        let ends = self.terms.valid_from.into_iter().chain(self.terms.valid_until);
+        ends.map(Epoch::get).collect()
+    }
+
     pub(super) fn in_words(&self) -> String {
         format!(
             "Contract {}: {}, with a notice of {} epochs. It has priority {} in the merit order of {}.",

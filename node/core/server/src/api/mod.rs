@@ -57,7 +57,7 @@ pub use crate::base::id_text::quoted_id;
 pub use protocol::input::ids::normalized as normalized_id;
 pub(crate) use protocol::signable;
 pub use routes::takes_text;
-pub use wire::summary::{details, summary, terms_in_words};
+pub use wire::summary::{details, summary, summary_epochs, terms_in_words};
 
 /// Whether `service.action` is read-only. False for an action that this build doesn't know.
 pub fn reads(name: &str) -> bool {

@@ -32,6 +32,9 @@ pub struct WaitingAction {
     pub action: Option<String>,
     /// A one-sentence description of the action.
     pub summary: String,
+    /// The epochs that `summary` names, if `action` is null.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub epochs: Vec<u64>,
     /// The keys that have signed it, in base64url.
     pub signers: Vec<String>,
     /// Who has yet to sign.

@@ -278,6 +278,38 @@ pub fn summary(action: &Action) -> String {
     first.into_iter().chain(letters).chain(['.']).collect()
 }
 
+/// The epochs that the [`summary`] names.
+#[doc(hidden)]
+#[must_use]
+pub fn summary_epochs(action: &Action) -> Vec<u64> {
+    fn ends(epochs: impl Iterator<Item = Epoch> + Clone) -> Vec<Epoch> {
+        epochs.clone().min().into_iter().chain(epochs.max()).collect()
+    }
+    let epochs: Vec<Epoch> = match action {
+        Action::UpsertAssetFrom { valid_from, .. }
+        | Action::ChangeContractFrom { valid_from, .. }
+        | Action::SetMeritOrderFrom { valid_from, .. } => vec![*valid_from],
+        Action::Seal { epoch, .. }
+        | Action::Correct { epoch, .. }
+        | Action::SealEpoch { epoch, .. }
+        | Action::Approve { epoch, .. } => vec![*epoch],
+        Action::AddContract { terms, .. } | Action::ProposeContract { terms, .. } => {
+            terms.valid_from.into_iter().chain(terms.valid_until).collect()
+        }
+        Action::Settle { settlements: totals }
+        | Action::SetTotals { totals }
+        | Action::SetMarkedTotals { totals, .. } => ends(totals.iter().map(|value| value.epoch)),
+        Action::SettleRoster { batch } | Action::SetRosterTotals { batch } => vec![batch.epoch],
+        Action::AllowValues { allowances } => ends(allowances.iter().flat_map(|own| [own.first, own.last])),
+        Action::Record { record, .. } => match record {
+            Record::Document { document } => vec![document.valid_from],
+            Record::Run { run, .. } => vec![run.first, run.last],
+        },
+        _ => Vec::new(),
+    };
+    epochs.into_iter().map(Epoch::get).collect()
+}
+
 /// The details that the [`summary`] leaves out, one line per item.
 #[must_use]
 pub fn details(action: &Action) -> Vec<String> {

@@ -15,7 +15,7 @@ use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route, parse};
 use crate::api::reader::{Part, Reader};
 use crate::api::wire;
-use crate::api::wire::summary::summary;
+use crate::api::wire::summary::{summary, summary_epochs};
 use crate::base::id_text::quoted_id;
 use crate::keys::identity::key_x;
 
@@ -127,12 +127,16 @@ async fn pending(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let actions = actions.iter().map(|(digest, pending, missing)| {
         let bytes = pending.action().to_bytes();
         let withheld = pending_values::withheld(&ledger, reader, pending.action());
+        let is_withheld = withheld.is_some();
+        let is_sent = !is_withheld && (wanted.is_some() || bytes.len() <= LISTED_BYTES);
+        let (sentence, epochs) =
+            withheld.unwrap_or_else(|| (summary(pending.action()), summary_epochs(pending.action())));
         WaitingAction {
             digest: Hex(*digest),
-            action: (withheld.is_none() && (wanted.is_some() || bytes.len() <= LISTED_BYTES))
-                .then(|| base64url(&bytes)),
-            withheld: withheld.is_some(),
-            summary: withheld.unwrap_or_else(|| summary(pending.action())),
+            action: is_sent.then(|| base64url(&bytes)),
+            withheld: is_withheld,
+            summary: sentence,
+            epochs: if is_sent { Vec::new() } else { epochs },
             values: values.clone(),
             deferred_until: ledger.deferred_until(digest).map(ledger::Epoch::get),
             about: about(&ledger, pending.action())

@@ -49,7 +49,8 @@ fn values<'a>(ledger: &Ledger, action: &'a Action) -> Vec<Value<'a>> {
 
 /// A summary without values, if the action has some that the reader may not read. Under rules 2 nothing is withheld,
 /// because a signer needs the whole action.
-pub(super) fn withheld(ledger: &Ledger, reader: Reader, action: &Action) -> Option<String> {
+/// The summary comes with the epochs that it names.
+pub(super) fn withheld(ledger: &Ledger, reader: Reader, action: &Action) -> Option<(String, Vec<u64>)> {
     let cells: Vec<(u64, AssetId)> = match action {
         _ if !ledger.has_safeguards() => return None,
         Action::AllowValues { allowances } => allowances
@@ -77,7 +78,10 @@ pub(super) fn withheld(ledger: &Ledger, reader: Reader, action: &Action) -> Opti
         .filter(|meter| !reader.reads(ledger, Part::Values, meter))
         .count();
     let (first, last, all) = (cells.iter().min()?.0, cells.iter().max()?.0, meters.len());
-    (hidden > 0).then(|| format!("Change meter values from epoch {first} through epoch {last}. You may not read {hidden} of the {all} meters."))
+    let summary = format!(
+        "Change meter values from epoch {first} through epoch {last}. You may not read {hidden} of the {all} meters."
+    );
+    (hidden > 0).then(|| (summary, vec![first, last]))
 }
 
 /// The old and new sums of each meter that the reader may read.
