@@ -55,6 +55,7 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
             let mut pairs = requests.iter().zip(settlements);
             mismatch("settlements", &requests.len(), &settlements.len())
                 .or_else(|| pairs.find_map(|(request, settlement)| settlement_mismatch(request, settlement)))
+                .or_else(|| flow_mismatch(requests, action))
         }
         Action::SettleRoster {
             roster,
@@ -148,6 +149,18 @@ fn batch_item_mismatch(request: &Value, item: &Action) -> Option<String> {
         Value::Null => None,
         requested => mismatch(name, requested, logged),
     })
+}
+
+fn flow_mismatch(requests: &[Value], action: &Action) -> Option<String> {
+    let Action::SetTotals { flows, .. } = action else {
+        return None;
+    };
+    let requested: Vec<_> = requests
+        .iter()
+        .map(|request| request["flow"].as_str().map(str::to_owned))
+        .collect();
+    let logged = flows.clone().unwrap_or_else(|| vec![None; requests.len()]);
+    mismatch("flows", &requested, &logged)
 }
 
 fn settlement_mismatch(request: &Value, settlement: &Settlement) -> Option<String> {
