@@ -127,3 +127,16 @@ fn all_test_vectors_pass_over_http() {
         }
     }
 }
+
+#[test]
+fn the_example_of_marked_totals_passes_over_http() {
+    let path = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../../../tests/vectors/metering/marked_totals.json"
+    );
+    let vector: Value = serde_json::from_slice(&std::fs::read(path).expect("the vector")).expect("JSON");
+    let client = Client::newest();
+    for (number, one) in vector["steps"].as_array().expect("steps").iter().enumerate() {
+        step(&client, one, &format!("step {number}"));
+    }
+}
