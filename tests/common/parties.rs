@@ -173,25 +173,33 @@ impl Parties {
 
     /// Likewise, with further flags of `keys genesis`.
     pub fn found_with(options: &str, flags: &[&str]) -> Parties {
+        Parties::found_behind(options, flags, |_, address| address.to_owned())
+    }
+
+    /// Likewise, with a function from a node's id and listening address to the address at which its peers reach it.
+    pub fn found_behind(options: &str, flags: &[&str], expose: impl Fn(u64, &str) -> String) -> Parties {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let all = [0, 1, 2].map(|place| Party::new(dir.path().join(NAMES[place]), place as u64 + 1));
         let mut cards = NAMES.map(|name| format!("../{name}.card"));
+        let mut addresses = Vec::new();
         for (party, (name, file)) in all.iter().zip(NAMES.iter().zip(&cards)) {
-            let peer = free_address().expect("a free port");
+            let bound = free_address().expect("a free port");
+            let peer = expose(party.id, &bound);
             let card = party.ok(&[
                 "keys", "card", "--name", name, "--api", &party.api, "--peer", &peer,
             ]);
             std::fs::write(party.dir.join(file), card).expect("the card");
+            addresses.push((peer, bound));
         }
-        for party in &all {
+        for (party, (peer, bound)) in all.iter().zip(addresses) {
             cards.rotate_left(1);
             party.ok(&[&["keys", "genesis", &cards[0], &cards[1], &cards[2]], flags].concat());
             let file = party.dir.join("cluster.toml");
-            std::fs::write(
-                &file,
-                std::fs::read_to_string(&file).expect("the cluster file") + options,
-            )
-            .expect("written");
+            let mut text = std::fs::read_to_string(&file).expect("the cluster file");
+            if peer != bound {
+                text = text.replace(&format!("{peer:?}"), &format!("{peer:?}\nbind_peer = {bound:?}"));
+            }
+            std::fs::write(&file, text + options).expect("written");
         }
         Parties { all, dir }
     }

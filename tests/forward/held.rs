@@ -6,10 +6,68 @@ use ledger::Role;
 use serde_json::json;
 
 use super::{bill, command, has_estimates, meter, trading, work};
+use crate::common::parties::Party;
+
+/// Forwards readings, each a meter, the epoch at whose start it was taken, and watt-hours. Returns the exit code and the log.
+fn run(party: &Party, config: &str, readings: &[(&str, u64, u64)]) -> (Option<i32>, String) {
+    let lines: Vec<_> = readings
+        .iter()
+        .map(|(id, epoch, wh)| format!("{id} {}", json!({"t": epoch * 900, "wh": wh})))
+        .collect();
+    let input = party.dir.join("lines");
+    fs::write(&input, lines.join("\n")).expect("a file");
+    let output = command(party, config)
+        .stdin(File::open(input).expect("the file"))
+        .output()
+        .expect("it runs");
+    (
+        output.status.code(),
+        String::from_utf8_lossy(&output.stderr).into_owned(),
+    )
+}
+
+#[test]
+fn totals_beyond_the_budget_wait_and_are_sent_in_parts_that_fit() {
+    let (parties, _network) = trading(900, &["roof"]);
+    let [coop, factory, grid] = &parties.all;
+    let key = grid.ok(&["keys", "new", "work.key"]);
+    let set_budget = |bytes: u64| {
+        let (key, bytes) = (format!("key={}", key.trim()), format!("memory_bytes={bytes}"));
+        for party in [coop, factory] {
+            party.ok(&[
+                "call",
+                "access.setLimits",
+                &key,
+                &bytes,
+                "--key",
+                "data/admin.key",
+            ]);
+        }
+    };
+    let (config, first) = (meter("coop/roof", true), coop.now().get() / 900_000 - 30);
+    let readings: Vec<_> = (0..=8)
+        .map(|n| ("coop/roof", first + n, 1_000 + 10 * n * n))
+        .collect();
+
+    // An open epoch takes about 3,000 bytes.
+    set_budget(1_000);
+    let (code, log) = run(grid, &config, &readings);
+    assert_eq!(code, Some(1), "{log}");
+    assert!(
+        log.contains("8 total(s) of coop/roof wait") && log.contains("access.setLimits"),
+        "{log}"
+    );
+
+    set_budget(16_000);
+    let (code, log) = run(grid, &config, &[]);
+    assert!(code == Some(0) && log.contains("booked 8 total(s)"), "{log}");
+    let bill = bill(coop, "coop/roof", first..first + 8);
+    assert!(bill["fedInKwh"] == "0.640" && !has_estimates(&bill), "{bill}");
+}
 
 #[test]
 fn old_and_refused_totals_wait_until_they_are_released() {
-    let parties = trading(900, &["roof"]);
+    let (parties, _network) = trading(900, &["roof"]);
     let [coop, factory, grid] = &parties.all;
     let recent = coop.now().get() / 900_000 - 20;
     let old = recent - 100 * 96;
@@ -18,22 +76,7 @@ fn old_and_refused_totals_wait_until_they_are_released() {
         .concat();
     // The forwarder is told to ignore the readings' labels, so that the ledger has to refuse.
     let config = format!("separate = ['virtual_1', 'virtual_2']\n{config}");
-    let forward = |readings: &[(&str, u64, u64)]| {
-        let lines: Vec<_> = readings
-            .iter()
-            .map(|(id, epoch, wh)| format!("{id} {}", json!({"t": epoch * 900, "wh": wh})))
-            .collect();
-        let input = grid.dir.join("lines");
-        fs::write(&input, lines.join("\n")).expect("a file");
-        let output = command(grid, &config)
-            .stdin(File::open(input).expect("the file"))
-            .output()
-            .expect("it runs");
-        (
-            output.status.code(),
-            String::from_utf8_lossy(&output.stderr).into_owned(),
-        )
-    };
+    let forward = |readings: &[(&str, u64, u64)]| run(grid, &config, readings);
     let digest = |log: &str| log.split_once("gridseal approve ").expect(log).1[..64].to_owned();
     // Readings have booked the first of two epochs.
     for (epoch, wh) in [(recent, 50), (recent + 1, 80)] {

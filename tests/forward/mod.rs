@@ -5,12 +5,14 @@ mod held;
 mod outage;
 
 use std::fs::{self, File};
+use std::net::Ipv4Addr;
 use std::ops::Range;
 use std::process::{Child, Command, Stdio};
 
 use ledger::Role;
-use local_cluster::free_address;
+use local_cluster::{Proxy, free_address};
 use serde_json::Value;
+use tokio::runtime::Runtime;
 
 use crate::common::cluster::SOON;
 use crate::common::http::Request;
@@ -27,9 +29,36 @@ impl Drop for Process {
     }
 }
 
+/// The links between the parties' nodes.
+struct Network {
+    proxy: Proxy,
+    runtime: Runtime,
+}
+
+impl Network {
+    /// Cuts the site of `coop` off. Its node keeps running, without a majority.
+    fn cut_off_coop(&self) {
+        self.proxy.disconnect(1, 2);
+        self.proxy.disconnect(1, 3);
+    }
+}
+
 /// Starts the parties, with a contract from `coop/NAME` to `factory/NAME` for each name. Each party has a `work.key`.
-fn trading(epoch_seconds: u64, names: &[&str]) -> Parties {
-    let mut parties = Parties::found_with("", &["--epoch-seconds", &epoch_seconds.to_string()]);
+fn trading(epoch_seconds: u64, names: &[&str]) -> (Parties, Network) {
+    let network = Network {
+        proxy: Proxy::default(),
+        runtime: Runtime::new().expect("a runtime"),
+    };
+    let mut parties = Parties::found_behind(
+        "",
+        &["--epoch-seconds", &epoch_seconds.to_string()],
+        |id, address| {
+            let listening = network
+                .proxy
+                .serve(id, Ipv4Addr::LOCALHOST.into(), address.to_owned());
+            network.runtime.block_on(listening).expect("the proxy listens")
+        },
+    );
     parties.all.iter_mut().for_each(Party::spawn);
     parties.all.iter_mut().for_each(Party::wait_ready);
     let [coop, factory, grid] = &parties.all;
@@ -49,7 +78,7 @@ fn trading(epoch_seconds: u64, names: &[&str]) -> Parties {
         );
         work(factory, &format!("approve {name}"));
     }
-    parties
+    (parties, network)
 }
 
 /// Runs a command with the party's `work.key`.

@@ -41,7 +41,7 @@ fn wait_for_sum(grid: &Party, meter: &str, epochs: Range<u64>, expected: i64) {
 #[test]
 #[ignore = "needs Mosquitto: run by `.ci/run`"]
 fn external_bills_after_an_outage_equal_those_of_an_undisturbed_site() {
-    let (mut parties, mut broker) = (trading(900, &["calm", "cut"]), Broker::start());
+    let ((mut parties, network), mut broker) = (trading(900, &["calm", "cut"]), Broker::start());
     let first = parties.all[0].now().get() / 900_000 - 30;
     let site = broker.table() + &meter("coop/cut", true);
     let others = ["coop/calm", "factory/calm", "factory/cut"].map(|id| meter(id, true));
@@ -68,7 +68,7 @@ fn external_bills_after_an_outage_equal_those_of_an_undisturbed_site() {
         "{second:?}"
     );
 
-    parties.all[0].kill9();
+    network.cut_off_coop();
     publish(&broker, 3..8);
     forwarder.wait_for("readings_total", 8);
     drop(forwarder);
@@ -76,7 +76,7 @@ fn external_bills_after_an_outage_equal_those_of_an_undisturbed_site() {
     let forwarder = Forwarder::start(&parties.all[0], &site);
     publish(&broker, 13..17);
     forwarder.wait_for(UNREACHABLE, 7);
-    parties.all[0].spawn();
+    network.proxy.heal();
     parties.all[0].wait_ready();
 
     let [coop, factory, grid] = &parties.all;
@@ -119,7 +119,7 @@ fn external_bills_after_an_outage_equal_those_of_an_undisturbed_site() {
 #[test]
 #[ignore = "needs Mosquitto: run by `.ci/run`"]
 fn external_queued_readings_without_a_time_keep_their_sum_as_estimates() {
-    let (mut parties, mut broker) = (trading(1, &["roof"]), Broker::start());
+    let ((mut parties, network), mut broker) = (trading(1, &["roof"]), Broker::start());
     for party in &parties.all[..2] {
         party.ok(&[
             "call",
@@ -139,8 +139,7 @@ fn external_queued_readings_without_a_time_keep_their_sum_as_estimates() {
     );
     let (forwarder, first) = (Forwarder::start(&parties.all[0], &site), epoch());
 
-    // The site's node is left without a majority.
-    parties.all[1..].iter_mut().for_each(Party::kill9);
+    network.cut_off_coop();
     broker.publish("coop/roof", "5000", 1);
     broker.publish("coop/roof", "5010", 1);
     forwarder.wait_for(UNREACHABLE, 1);
@@ -156,7 +155,7 @@ fn external_queued_readings_without_a_time_keep_their_sum_as_estimates() {
     let forwarder = Forwarder::start(&parties.all[0], &site);
     forwarder.wait_for("readings_total", 50);
     let end = epoch() + 5;
-    parties.all[1..].iter_mut().for_each(Party::spawn);
+    network.proxy.heal();
     parties.all.iter_mut().for_each(Party::wait_ready);
 
     let [coop, _, grid] = &parties.all;
