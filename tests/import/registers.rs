@@ -1,8 +1,12 @@
 //! Imports for a meter that also sends register readings.
 
+use std::fs::File;
+use std::ops::Range;
+use std::process::Command;
+
 use serde_json::json;
 
-use super::{FIRST, Node, table};
+use super::{FIRST, Node, table, write};
 
 const REPLACE: [&str; 4] = ["--meter", "m", "--replace-label", "virtual_2"];
 
@@ -17,6 +21,36 @@ impl Node {
             .0
             .cli(&["call", "metering.updateReading", "meterId=m", &time, &value]);
         (code, out + &notes)
+    }
+
+    /// Forwards readings at the starts of quarter-hours, and returns the exit code.
+    fn forward(&self, label: &str, readings: &[(u64, u64)]) -> Option<i32> {
+        let folder = self.0.path("site");
+        let config = format!(
+            "[[meter]]\nid = 'm'\ntopic = 'm'\nunit = 'Wh'\ntime = 't'\nregisters = [{{ direction = 'drawn', path = 'wh', label = '{label}' }}]"
+        );
+        let lines: Vec<_> = readings
+            .iter()
+            .map(|(quarter, wh)| format!("m {}", json!({"t": (FIRST + quarter) * 900, "wh": wh})))
+            .collect();
+        let input = File::open(write(&folder, "lines", &lines.join("\n"))).expect("the file");
+        let mut command = Command::new(crate::common::binary());
+        command.args([
+            "forward",
+            &write(&folder, "forward.toml", &config),
+            "--node",
+            &self.0.api(1),
+        ]);
+        command.stdin(input).output().expect("it runs").status.code()
+    }
+
+    /// Checks that an import is refused for this reason, and changes nothing.
+    #[track_caller]
+    fn refuses(&self, options: &[&str], file: &str, reason: &str) {
+        let before = self.drawn::<6>();
+        let (code, _, error) = self.run(options, &[file]);
+        assert!(code == 2 && error.contains(reason), "{code}: {error}");
+        assert_eq!(self.drawn(), before);
     }
 
     fn drawn<const N: usize>(&self) -> [i64; N] {
@@ -82,8 +116,7 @@ fn a_spread_reading_is_an_estimate_until_the_whole_gap_is_imported() {
         (&REPLACE[..2], &whole, "register readings"),
         (&REPLACE[..], &part, "300 Wh would be billed twice"),
     ] {
-        let (code, _, error) = node.run(options, &[file]);
-        assert!(code == 2 && error.contains(expected), "{error}");
+        node.refuses(options, file, expected);
         assert_eq!(node.drawn(), [100; 6]);
     }
     node.import(&REPLACE, &[&whole]);
@@ -124,30 +157,65 @@ fn the_other_direction_and_energy_declared_separate_add_to_readings() {
     );
 }
 
+/// A logger's file for some of six quarter-hours, in which 600 Wh flowed.
+fn logged(quarters: Range<usize>) -> String {
+    let whole = table(
+        "Verbrauch (kWh)",
+        &["0,250", "0,150", "0,030", "0,050", "0,000", "0,120"],
+    );
+    let lines: Vec<_> = whole.lines().collect();
+    format!("{}\n{}\n", lines[0], lines[1..][quarters].join("\n"))
+}
+
+const LOGGED: [i64; 6] = [250, 150, 30, 50, 0, 120];
+
 #[test]
-fn a_short_or_forwarded_gap_is_replaced_only_as_a_whole() {
-    for label in ["virtual_2", "drawn", "mains"] {
-        let node = Node::start();
-        if label == "virtual_2" {
-            node.read(0, 0);
-            node.read(4, 400);
-        } else {
-            for epoch in FIRST..FIRST + 4 {
-                for (label, drawn) in [(label.to_owned(), 100), (format!("estimated#1 {label}"), 0)] {
-                    let total = json!({"meterId": "m", "epoch": epoch, "label": label, "drawn": drawn});
-                    node.0.ok(1, "balancing.setSettlement", &total);
-                }
-            }
-        }
-        let options = ["--meter", "m", "--replace-label", label];
-        let rows = ["0,250", "0,150", "0,000", "0,000"];
-        let (code, _, error) = node.run(&options, &[&table("Verbrauch (kWh)", &rows[..2])]);
-        assert!(
-            code == 2 && error.contains("200 Wh would be billed twice"),
-            "{label}: {error}"
-        );
-        assert_eq!(node.drawn(), [100; 4]);
-        node.import(&options, &[&table("Verbrauch (kWh)", &rows)]);
-        assert_eq!(node.drawn(), [250, 150, 0, 0]);
+fn a_forwarded_gap_keeps_its_sum_under_any_label() {
+    for (label, extra) in [
+        ("drawn", &[][..]),
+        ("Verbrauch", &[]),
+        ("mains", &["--replace-label", "mains"]),
+    ] {
+        let (node, options) = (Node::start(), [&REPLACE[..2], extra].concat());
+        assert_eq!(node.forward(label, &[(0, 1_000), (6, 1_600)]), Some(0));
+        node.refuses(&options, &logged(0..2), "200 Wh would be billed twice");
+        node.refuses(&options, &logged(2..6), "200 Wh would not be billed");
+        node.import(&options, &[&logged(0..6)]);
+        assert_eq!(node.drawn(), LOGGED);
     }
+}
+
+#[test]
+fn a_forwarder_books_only_what_an_import_has_left_of_a_gap() {
+    // Under another label than the file's, the imported epochs are reported as overlaps.
+    for (label, code) in [("Verbrauch", 0), ("drawn", 1)] {
+        let (node, options) = (Node::start(), &REPLACE[..2]);
+        node.import(options, &[&logged(2..4)]);
+        assert_eq!(node.forward(label, &[(0, 1_000), (6, 1_600)]), Some(code));
+        assert_eq!(node.drawn(), [130, 130, 30, 50, 130, 130]);
+        assert_eq!(node.billed_estimates(), [[0, 1], [4, 5]]);
+        node.refuses(options, &logged(0..2), "140 Wh would be billed twice");
+        node.import(options, &[&logged(0..6)]);
+        assert_eq!(node.forward(label, &[]), Some(code));
+        assert_eq!(node.drawn(), LOGGED);
+    }
+}
+
+#[test]
+fn a_short_gap_with_unequal_parts_keeps_its_sum_unless_the_readings_are_overridden() {
+    let node = Node::start();
+    node.read(0, 0);
+    let reading = json!({"meterId": "m", "time": (FIRST + 2) * 900_000 + 450_000, "reading": 400});
+    node.0.ok(1, "metering.updateReading", &reading);
+    node.read(3, 430);
+    node.read(6, 600);
+    assert_eq!(node.drawn(), [160, 160, 110, 56, 57, 57]);
+    node.refuses(&REPLACE, &logged(0..2), "80 Wh would be billed twice");
+    node.import(
+        &[&REPLACE[..], &["--override-readings"]].concat(),
+        &[&logged(0..2)],
+    );
+    // An interrupted import leaves the same state, and can be repeated.
+    node.import(&REPLACE, &[&logged(0..3)]);
+    assert_eq!(node.drawn(), [250, 150, 30, 56, 57, 57]);
 }

@@ -39,6 +39,7 @@ use store::Store;
 /// It can't start, or it ends with readings that are unsaved. At the end of standard input, also if totals still wait.
 pub async fn run(config: &Config, client: &Client, stop: impl Future<Output = ()>) -> Result<(), Error> {
     let (store, site) = Store::open(&config.data, new_site(config)?)?;
+    check_directions(config, &site)?;
     let recorder = Arc::new(Mutex::new(Recorder::new(config, site, Some(store))));
     if let Some(address) = &config.metrics {
         metrics::serve(address, Arc::clone(&recorder)).await?;
@@ -97,6 +98,23 @@ pub async fn dry_run(config: &Config, print: fn(&str), stop: impl Future<Output 
     let mut recorder = recorder.lock();
     recorder.print_due(true);
     recorder.report.outcome()
+}
+
+/// Refuses a changed direction. The folder no longer has all earlier totals, so the forwarder could correct only some of them.
+fn check_directions(config: &Config, site: &Site) -> Result<(), Error> {
+    let definitions: Vec<_> = config.registers.iter().map(|source| &source.definition).collect();
+    let Some(register) = site.reversed_by(&definitions) else {
+        return Ok(());
+    };
+    let old = site.definition(register);
+    Err(Error::Config(format!(
+        "{} was recorded with `direction = \"{}\"` until {}, and the file now has the opposite. Change it back or, if it was wrong, \
+         use a new `data` folder and correct the booked totals with \
+         `gridseal call balancing.setSettlement meterId=METER epoch=EPOCH label=LABEL drawn=WH`",
+        recorder::name(old),
+        if old.is_fed_in { "fed-in" } else { "drawn" },
+        clock::show(site.newest_ms(register).unwrap_or(0))
+    )))
 }
 
 async fn receive(config: &Config, recorder: &Mutex<Recorder>) -> Result<(), Error> {

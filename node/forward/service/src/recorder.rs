@@ -46,18 +46,6 @@ pub(crate) struct Recorder {
 
 impl Recorder {
     pub(crate) fn new(config: &Config, mut site: Site, store: Option<Store>) -> Self {
-        let mut report = Report::default();
-        let definitions: Vec<_> = config.registers.iter().map(|source| &source.definition).collect();
-        for register in site.reversed_by(&definitions) {
-            report.problem("direction", Some(register), 1, || {
-                format!(
-                    "{}: the direction has changed, but totals up to {} may stay booked in the former one. Correct them with \
-                     `gridseal call balancing.setSettlement meterId=METER epoch=EPOCH label=LABEL drawn=WH`",
-                    name(site.definition(register)),
-                    show(site.newest_ms(register).unwrap_or(0))
-                )
-            });
-        }
         let (mut inputs, mut by_topic) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
         for source in &config.registers {
             by_topic
@@ -77,7 +65,7 @@ impl Recorder {
             started_ms: clock.now().ms,
             site,
             clock,
-            report,
+            report: Report::default(),
             inputs,
             print: None,
             is_clock_checked: false,

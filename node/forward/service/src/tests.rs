@@ -174,12 +174,18 @@ async fn the_folder_has_one_user_and_recovers_from_a_full_disk() {
 }
 
 #[test]
-fn a_changed_direction_is_reported() {
+fn a_direction_can_be_added_but_not_changed_once_it_has_readings() {
     for before in [METER.to_owned(), METER.replace(" }", ", label = 'mains' }")] {
-        for (direction, expected) in [("drawn", None), ("fed-in", Some(&1))] {
-            let after = config(&before.replace("drawn", direction)).unwrap();
-            let recorder = Recorder::new(&after, fed(&before, "a b 100\na b 130").site, None);
-            assert_eq!(recorder.report.problems.get("direction"), expected);
+        let reversed = before.replace("drawn", "fed-in");
+        let both = METER.replace(" }", " }, { direction = 'fed-in', topic = 'c' }");
+        for (after, lines, is_accepted) in [
+            (&before, "a b 100", true),
+            (&both, "a b 100", true),
+            (&reversed, "", true),
+            (&reversed, "a b 100", false),
+        ] {
+            let result = check_directions(&config(after).unwrap(), &fed(&before, lines).site);
+            assert_eq!(result.is_ok(), is_accepted, "{after}");
         }
     }
 }

@@ -2,14 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use ledger::model::estimate::{Estimates, is_mark};
+use ledger::model::estimate::{Estimates, gap_mark, is_mark};
 use ledger::model::statement::LABELS_OF_READINGS;
 use serde::{Deserialize, Serialize};
 
+use crate::register::Definition;
 use crate::totals::Total;
 
 /// An unanswered request can take effect until its envelope expires, which is within 15 minutes.
 const IN_DOUBT_MS: i64 = 20 * 60_000;
+
+/// A meter's own statements by epoch, in booking order, each as its label and the energy drawn.
+pub type Journals = BTreeMap<i64, Vec<(String, i64)>>;
 
 /// A total that the ledger may lack.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,11 +38,20 @@ pub enum Plan {
     Overlaps(String),
     /// Set the total.
     Send {
+        /// The value to set. It differs from an estimate if another source has filled a part of the same gap.
+        drawn: i64,
         /// The value that it replaces.
         old: i64,
         /// The label of a total of 0 that must follow it, to say whether it is an estimate.
         mark: Option<String>,
     },
+}
+
+impl Plan {
+    /// Whether another source's value stays in the total's place.
+    pub(crate) fn yields(&self) -> bool {
+        matches!(self, Plan::Outranked | Plan::Overlaps(_))
+    }
 }
 
 /// A step in the delivery of a total.
@@ -96,19 +109,24 @@ impl Delivery {
         self
     }
 
+    /// Decides what to send. The second result is the magnitude of the ledger's energy in the register's direction.
     pub(crate) fn plan(
         &self,
-        label: &str,
+        register: &Definition,
         total: Total,
         statements: &[(String, i64)],
         is_separate: &dyn Fn(&str) -> bool,
-    ) -> Plan {
+    ) -> (Plan, i64) {
+        let (label, sign) = (register.label.as_str(), register.sign());
         let (mut sums, mut estimates) = (BTreeMap::<&str, i64>::new(), Estimates::default());
         for (label, drawn) in statements {
             let sum = sums.entry(label).or_default();
             *sum = sum.saturating_add(*drawn);
             estimates.add(label, *drawn);
         }
+        sums.retain(|other, _| *other == label || !is_separate(other));
+        let directed = sums.values().map(|drawn| drawn.saturating_mul(sign).max(0));
+        let energy = directed.fold(0, i64::saturating_add);
         let stored = sums.remove(label).map(|drawn| Total {
             drawn,
             is_estimate: estimates.has(label),
@@ -116,9 +134,9 @@ impl Delivery {
         let old = stored.map_or(0, |stored| stored.drawn);
         let is_foreign = self.unanswered == 0 && self.booked != Some(old);
         if stored == Some(total) {
-            return Plan::Known;
+            return (Plan::Known, energy);
         } else if total.is_estimate && is_foreign && stored.is_some_and(|stored| !stored.is_estimate) {
-            return Plan::Outranked;
+            return (Plan::Outranked, energy);
         }
         // A label that was cleared has measured nothing, and the ledger itself checks the labels of readings.
         let is_measured_zero = |other: &str| {
@@ -127,19 +145,20 @@ impl Delivery {
                 && LABELS_OF_READINGS.iter().all(|theirs| theirs.as_str() != other)
                 && statements.iter().all(|row| row.0.as_str() != other || row.1 == 0)
         };
+        // Even an estimate of 0 overlaps, since the rest of its gap has the other label's energy. A retraction must go through, though.
+        let may_add = total.drawn != 0 || total.is_estimate && old == 0;
         let overlaps = |other: &str, drawn: i64| {
-            drawn.signum() * total.drawn.signum() > 0
-                || total.is_estimate && total.drawn != 0 && is_measured_zero(other)
+            may_add && (drawn.signum() == sign || total.is_estimate && is_measured_zero(other))
         };
-        let mut others = sums.into_iter();
-        if let Some((other, _)) = others.find(|(other, drawn)| overlaps(other, *drawn) && !is_separate(other))
-        {
-            return Plan::Overlaps(other.to_owned());
+        if let Some((other, _)) = sums.into_iter().find(|(other, drawn)| overlaps(other, *drawn)) {
+            return (Plan::Overlaps(other.to_owned()), energy);
         }
-        estimates.add(label, total.drawn.saturating_sub(old));
-        Plan::Send {
-            old,
-            mark: estimates.mark(label, total.is_estimate),
-        }
+        let drawn = total.drawn;
+        estimates.add(label, drawn.saturating_sub(old));
+        let first_mark = total.is_estimate.then(|| gap_mark(label, true));
+        let mark = first_mark
+            .filter(|mark| statements.iter().all(|row| row.0 != *mark))
+            .or_else(|| estimates.mark(label, total.is_estimate));
+        (Plan::Send { drawn, old, mark }, energy)
     }
 }

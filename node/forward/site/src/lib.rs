@@ -1,26 +1,32 @@
 //! The core of `gridseal forward`, without clock or I/O: a site's readings, their totals, and what remains to be sent.
 //!
 //! The caller gives readings to [`Site::record`], appends [`Site::take_unsaved`] to a file, and acknowledges them once that is synced.
-//! To deliver, it compares each of [`Site::due`] with the ledger by [`Site::plan`], and notes each step with [`Site::progress`].
+//! To deliver, it compares [`Site::due`] with the ledger by [`Site::balance_gaps`] and [`Site::plan`], and notes each step with
+//! [`Site::progress`].
 //!
 //! `tests/` has the laws. Times are Unix milliseconds, and energy is in watt-hours.
 
 mod delivery;
+mod gaps;
 mod journal;
 mod register;
 #[cfg(test)]
 mod tests;
 mod totals;
 
+use std::collections::BTreeMap;
+
+use ledger::model::estimate::gap_mark;
 use serde::{Deserialize, Serialize};
 
 pub use counter::Event;
-pub use delivery::{Consent, Due, Plan, Progress};
+pub use delivery::{Consent, Due, Journals, Plan, Progress};
 pub use journal::Damaged;
 pub use register::{Definition, Irregularity, WINDOW_MS};
 pub use totals::Total;
 
 use delivery::Delivery;
+use gaps::Share;
 use register::{Register, Sample};
 
 /// How far a reading may be ahead of the site's clock.
@@ -54,6 +60,7 @@ enum Record {
     Delivery(usize, i64, Delivery),
     Rewind(usize, i64),
     Consent(Option<Consent>),
+    Shift(usize, i64, i64),
 }
 
 /// The state of one forwarder.
@@ -95,7 +102,17 @@ impl Site {
     /// The content of a new journal file, which includes all unsaved changes.
     pub fn snapshot(&mut self) -> Vec<u8> {
         self.unsaved = Vec::new();
-        journal::begin(self)
+        let mut shifts = Vec::new();
+        for (register, state) in self.registers.iter().enumerate() {
+            let own = state.shifts.0.iter();
+            shifts.extend(own.map(|(epoch, shift)| Record::Shift(register, *epoch, *shift)));
+        }
+        let file = journal::begin(self);
+        if shifts.is_empty() {
+            file
+        } else {
+            journal::frame(file, &shifts)
+        }
     }
 
     /// The bytes to append to the journal file, if anything has changed.
@@ -122,21 +139,20 @@ impl Site {
         position
     }
 
-    /// The registers with readings that these definitions would replace by a new one in the other direction.
-    pub fn reversed_by(&self, definitions: &[&Definition]) -> Vec<usize> {
-        let is_same = |one: &Definition, other: &Definition| {
-            one.meter == other.meter && one.label == other.label && one.is_fed_in == other.is_fed_in
-        };
-        let is_new = |new: &Definition| !self.registers.iter().any(|known| is_same(&known.definition, new));
-        let is_reversed = |register: &usize| {
+    /// A register with readings that these definitions would reverse: under its label, or by a new register that takes its place.
+    pub fn reversed_by(&self, definitions: &[&Definition]) -> Option<usize> {
+        (0..self.registers.len()).find(|register| {
             let old = self.definition(*register);
+            let (same, opposed): (Vec<&Definition>, Vec<&Definition>) = definitions
+                .iter()
+                .copied()
+                .filter(|new| new.meter == old.meter)
+                .partition(|new| new.is_fed_in == old.is_fed_in);
             self.newest_ms(*register).is_some()
-                && !definitions.iter().any(|new| is_same(old, new))
-                && definitions
+                && opposed
                     .iter()
-                    .any(|new| new.meter == old.meter && new.is_fed_in != old.is_fed_in && is_new(new))
-        };
-        (0..self.registers.len()).filter(is_reversed).collect()
+                    .any(|new| new.label == old.label || same.is_empty() && self.position(new).is_none())
+        })
     }
 
     /// A register's definition.
@@ -233,9 +249,61 @@ impl Site {
             .collect()
     }
 
+    /// Adjusts one meter's estimates to the values that other sources have booked in the same gaps. Call it before [`plan`](Self::plan),
+    /// with all of the meter's totals that are due.
+    pub fn balance_gaps(&mut self, due: &[Due], journals: &Journals, separate: &[String]) {
+        let mut by_register = BTreeMap::<usize, BTreeMap<i64, Share>>::new();
+        for due in due {
+            let own = due.total.drawn.abs();
+            let fixed = if due.total.is_estimate {
+                let statements = journals.get(&due.epoch).map_or(&[][..], Vec::as_slice);
+                let (plan, energy) = self.compare(due, statements, separate);
+                plan.yields().then_some(energy)
+            } else if self.registers[due.register].shifts.0.contains_key(&due.epoch) {
+                Some(own)
+            } else {
+                continue;
+            };
+            by_register
+                .entry(due.register)
+                .or_default()
+                .insert(due.epoch, Share { own, fixed });
+        }
+        for (register, shares) in by_register {
+            for (epoch, shift) in self.registers[register].shifts.balanced(&shares) {
+                self.commit(Record::Shift(register, epoch, shift));
+            }
+        }
+    }
+
+    /// The mark to book for an estimate that yields to another source, unless the epoch has one. It shows `import` that the gap continues.
+    pub fn missing_gap_mark(&self, due: &Due, statements: &[(String, i64)]) -> Option<String> {
+        let label = &self.definition(due.register).label;
+        let [estimated, measured] = [true, false].map(|is_estimate| gap_mark(label, is_estimate));
+        let is_missing = statements
+            .iter()
+            .all(|row| row.0 != estimated && row.0 != measured);
+        (due.total.is_estimate && is_missing).then_some(measured)
+    }
+
     /// Decides what to send for a total. `statements` are the meter's own in that epoch, in booking order, each as a label and the
     /// energy drawn. Energy under the `separate` labels is not the registers'.
     pub fn plan(&self, due: &Due, statements: &[(String, i64)], separate: &[String]) -> Plan {
+        let (register, (plan, _)) = (
+            &self.registers[due.register],
+            self.compare(due, statements, separate),
+        );
+        match register.shifts.0.get(&due.epoch) {
+            Some(shift) if due.total.is_estimate && !plan.yields() => {
+                let mut shifted = *due;
+                shifted.total.drawn = due.total.drawn.saturating_add(shift * register.definition.sign());
+                self.compare(&shifted, statements, separate).0
+            }
+            _ => plan,
+        }
+    }
+
+    fn compare(&self, due: &Due, statements: &[(String, i64)], separate: &[String]) -> (Plan, i64) {
         let register = &self.registers[due.register];
         let is_separate = |label: &str| {
             // A register that is no longer defined may be a current one under its former label.
@@ -249,7 +317,7 @@ impl Site {
         };
         register
             .delivery(due.epoch)
-            .plan(&register.definition.label, due.total, statements, &is_separate)
+            .plan(&register.definition, due.total, statements, &is_separate)
     }
 
     /// Notes a step in the delivery of a total. Save [`Progress::Sending`] before the request leaves.
@@ -299,6 +367,9 @@ impl Site {
                 self.registers.get_mut(*register)?.rewind(*time_ms, self.epoch_ms)
             }
             Record::Consent(consent) => self.consent.clone_from(consent),
+            Record::Shift(register, epoch, shift) => {
+                self.registers.get_mut(*register)?.shifts.0.insert(*epoch, *shift);
+            }
         }
         Some(())
     }

@@ -9,6 +9,7 @@ use counter::{Counter, Event, Reading};
 use serde::{Deserialize, Serialize};
 
 use crate::delivery::Delivery;
+use crate::gaps::Shifts;
 use crate::totals::{Total, by_epoch, longest_interval_ms};
 
 /// The order of readings doesn't matter while none is more than this much older than the newest.
@@ -31,6 +32,13 @@ pub struct Definition {
     pub is_fed_in: bool,
     /// The highest plausible power.
     pub max_watts: u64,
+}
+
+impl Definition {
+    /// The sign of its totals.
+    pub(crate) fn sign(&self) -> i64 {
+        if self.is_fed_in { -1 } else { 1 }
+    }
 }
 
 /// A reading that didn't simply continue its register.
@@ -90,6 +98,9 @@ pub(crate) struct Register {
     first_open: i64,
     closed: BTreeMap<i64, Total>,
     deliveries: BTreeMap<i64, Delivery>,
+    /// The journal stores these as records after the snapshot.
+    #[serde(skip)]
+    pub(crate) shifts: Shifts,
     /// Whether it was defined since the site was restored.
     #[serde(skip)]
     pub(crate) is_current: bool,
@@ -115,6 +126,7 @@ impl Register {
             first_open: 0,
             closed: BTreeMap::new(),
             deliveries: BTreeMap::new(),
+            shifts: Shifts::default(),
             is_current: false,
             heard_ms: None,
             arrivals: None,
@@ -124,11 +136,6 @@ impl Register {
     }
 
     pub(crate) fn redefine(&mut self, definition: Definition) {
-        if definition.is_fed_in != self.definition.is_fed_in {
-            self.closed
-                .values_mut()
-                .for_each(|total| total.drawn = -total.drawn);
-        }
         self.counter.set_max_per_hour(definition.max_watts.into());
         self.definition = definition;
     }
@@ -188,6 +195,8 @@ impl Register {
             self.forget_if_delivered(epoch);
         }
         self.first_open = end;
+        self.shifts
+            .forget_before(self.closed.keys().next().copied().unwrap_or(end));
         self.counter.forget_until(end * epoch_ms);
     }
 

@@ -14,9 +14,9 @@ use super::super::table::thousands;
 use super::super::{Failure, text};
 use super::approval::Remainder;
 use super::lookup::{AT_ONCE, Lookup, Stored};
-use super::plan::{Change, Conflicts, Planner, excess_over, keep_corrections, keep_unseen};
-use super::registers::Spreads;
+use super::plan::{Change, Conflicts, Planner, keep_corrections, keep_unseen};
 use super::sending::Sender;
+use super::shares::Shares;
 use super::window::{Entry, Files, Overruled, Window};
 use server::client::Client;
 
@@ -97,6 +97,7 @@ pub(super) async fn run(
         rules_in_force(client).await?,
     );
     let mut values_left = values;
+    let mut unchecked = (!conflicts.override_readings).then(|| Shares::new(conflicts, planner.marks_flows));
     for (place, epochs) in ranges.iter().enumerate() {
         let mut overruled = Overruled::default();
         let window = files.load(epochs, &mut overruled)?;
@@ -108,16 +109,23 @@ pub(super) async fn run(
             ),
         };
         let lookup = Lookup::new(client, &window, files.assets.is_some()).await?;
-        let (changes, spreads) = plan(&lookup, files, &window, &mut planner, &undone).await?;
-        let other_windows = Vec::from_iter(ranges.iter().filter(|other| *other != epochs));
-        if let Some((meter, epoch, excess)) = spreads.find_cut(&lookup, &window, &other_windows).await? {
-            return Err(Failure::Usage(format!(
-                "the files replace only a part of a register reading of meter {} that was spread over a gap, so {excess} Wh \
-                 would be billed twice; {undone}. Import the whole gap, which includes {}, or first correct its other epochs with \
-                 balancing.setSettlement",
-                window.meters[meter],
-                files.clock.moment(epoch)
-            )));
+        let changes = plan(&lookup, files, &window, &mut planner, unchecked.as_mut(), &undone).await?;
+        if let Some(mut shares) = unchecked.take_if(|shares| shares.are_changed()) {
+            // A gap may continue in the later ranges, so all of them are checked before any share is replaced.
+            for epochs in &ranges[place + 1..] {
+                let later = files.load(epochs, &mut Overruled::default())?;
+                let lookup = Lookup::new(client, &later, files.assets.is_some()).await?;
+                plan(
+                    &lookup,
+                    files,
+                    &later,
+                    &mut planner.clone(),
+                    Some(&mut shares),
+                    &undone,
+                )
+                .await?;
+            }
+            shares.check(&lookup, files, &undone).await?;
         }
         planner.known += window.repeated;
         // Print the warnings before booking, so that an interruption can't replace values silently.
@@ -173,9 +181,15 @@ async fn remainder(
         let lookup = Lookup::new(client, &window, files.assets.is_some()).await?;
         remainder.add(
             &window,
-            &plan(&lookup, files, &window, planner, "the old values were not booked")
-                .await?
-                .0,
+            &plan(
+                &lookup,
+                files,
+                &window,
+                planner,
+                None,
+                "the old values were not booked",
+            )
+            .await?,
         )?;
     }
     Ok(remainder)
@@ -187,13 +201,13 @@ async fn plan<'w>(
     files: &Files<'_>,
     window: &'w Window,
     planner: &mut Planner<'_>,
+    mut shares: Option<&mut Shares<'_>>,
     undone: &str,
-) -> Result<(Vec<Change<'w>>, Spreads), Failure> {
+) -> Result<Vec<Change<'w>>, Failure> {
     let epochs = window.entries.chunk_by(|one, other| one.epoch == other.epoch);
     let read = |entries| async move { Ok::<_, Failure>((entries, lookup.totals(entries).await?)) };
     let mut epochs = stream::iter(epochs).map(read).buffered(AT_ONCE);
     let (mut changes, nothing) = (Vec::new(), Stored::default());
-    let mut spreads = Spreads::new(&planner.conflicts.replace_label);
     while let Some((entries, totals)) = epochs.try_next().await? {
         for cell in entries.chunk_by(Entry::is_same_cell) {
             let Entry { meter, epoch, .. } = cell[0];
@@ -213,10 +227,10 @@ async fn plan<'w>(
                         "at {time}, meter {meter} has {what}; {undone}. {options}"
                     ))
                 })?;
-            spreads.add(&cell[0], totals, |part| {
-                excess_over(window, &changes[start..], (part.label.as_str(), part.drawn))
-            });
+            if let Some(shares) = &mut shares {
+                shares.add(window, cell, totals, &changes[start..]);
+            }
         }
     }
-    Ok((changes, spreads))
+    Ok(changes)
 }

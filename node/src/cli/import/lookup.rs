@@ -9,10 +9,11 @@ use std::ops::RangeInclusive;
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use ledger::AssetId;
-use ledger::model::estimate::{Estimates, is_mark};
+use ledger::model::estimate::{Estimates, is_gap_mark, is_mark};
 use protocol::Call;
 use protocol::request::asset;
 use protocol::request::balancing::{Course, Epochs, Journal};
+use protocol::request::metering::LastReading;
 use protocol::response::books::epoch::EpochSummary;
 use protocol::response::books::statement::Booking;
 
@@ -41,6 +42,12 @@ pub(super) struct Total {
 }
 
 impl Total {
+    /// Its value or, if that has been set to 0, the one before.
+    pub(super) fn last_energy(&self) -> i64 {
+        let mut values = self.earlier.iter().copied().chain([self.drawn]);
+        values.rfind(|drawn| *drawn != 0).unwrap_or(0)
+    }
+
     /// Whether this value has been corrected. A 0 counts only as the first one, since a value that is booked again passes through 0.
     pub(super) fn has_replaced(&self, drawn: i64) -> bool {
         let place = self.earlier.iter().position(|earlier| *earlier == drawn);
@@ -54,6 +61,8 @@ pub(super) struct Stored {
     pub(super) totals: Vec<Total>,
     pub(super) estimates: Estimates,
     has_marks: bool,
+    /// The marks that place the epoch in a gap between register readings.
+    pub(super) gap_marks: Vec<String>,
 }
 
 impl Stored {
@@ -68,6 +77,9 @@ impl Stored {
         self.estimates.add(&statement.label, drawn);
         if is_mark(&statement.label, drawn) {
             self.has_marks = true;
+            if is_gap_mark(&statement.label) {
+                self.gap_marks.push(str::to_owned(&statement.label));
+            }
             return;
         }
         match self
@@ -171,7 +183,9 @@ impl<'a> Lookup<'a> {
             }
             meters.retain(|meter| !totals.contains_key(meter));
         }
-        let read = |meter| async move { Ok::<_, Failure>((meter, self.read_journal(meter, epoch).await?)) };
+        let read = |meter: usize| async move {
+            Ok::<_, Failure>((meter, self.read_journal(&self.window.meters[meter], epoch).await?))
+        };
         let single: Vec<_> = stream::iter(meters)
             .map(read)
             .buffered(AT_ONCE)
@@ -182,8 +196,7 @@ impl<'a> Lookup<'a> {
     }
 
     /// What one meter has in any epoch, according to its own journal.
-    pub(super) async fn read_journal(&self, meter: usize, epoch: u64) -> Result<Stored, Failure> {
-        let id = &*self.window.meters[meter];
+    pub(super) async fn read_journal(&self, id: &str, epoch: u64) -> Result<Stored, Failure> {
         let journal = self.ask(&Journal::new(id, epoch)).await?;
         let mut totals = Stored::default();
         for statement in journal.into_iter().flat_map(|journal| journal.statements) {
@@ -192,6 +205,11 @@ impl<'a> Lookup<'a> {
             }
         }
         Ok(totals)
+    }
+
+    /// Whether the ledger has a register reading of a meter.
+    pub(super) async fn has_reading(&self, id: &str) -> Result<bool, Failure> {
+        Ok(self.ask(&LastReading::new(id)).await?.flatten().is_some())
     }
 
     /// The totals of those meters that appear in the journals of their upstreams, if these are short enough to be read whole.

@@ -18,6 +18,7 @@ mod review;
 mod save_layout;
 mod seal_right;
 mod sending;
+mod shares;
 mod survey;
 mod window;
 

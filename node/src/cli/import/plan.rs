@@ -28,6 +28,9 @@ pub(super) struct Conflicts {
     /// Values under this label are the same energy as the files': where they differ, the files correct them.
     #[arg(long, value_name = "LABEL")]
     pub(super) replace_label: Vec<String>,
+    /// Replace a part of what register readings have booked, even if the files have another sum for that part.
+    #[arg(long)]
+    pub(super) override_readings: bool,
 }
 
 /// One total to send.
@@ -58,12 +61,13 @@ pub(super) struct Question {
 }
 
 /// Compares values with the ledger's, and counts the results.
+#[derive(Clone)]
 pub(super) struct Planner<'a> {
-    pub(super) conflicts: &'a Conflicts,
+    conflicts: &'a Conflicts,
     /// Whether the direction comes from an option, so that one label may be used for both.
     is_flow_given: bool,
     /// Whether to mark values as their meters' own flow.
-    marks_flows: bool,
+    pub(super) marks_flows: bool,
     /// The labels met in the ledger.
     channels: BTreeMap<String, Channel>,
     /// How many values under other labels had which fate, and their watt-hours.
@@ -288,22 +292,6 @@ impl<'a> Planner<'a> {
         }
         lines
     }
-}
-
-/// How much energy the changes of one meter and epoch add in the direction of a total that they replace; 0 if they keep it.
-pub(super) fn excess_over(window: &Window, changes: &[Change<'_>], (label, drawn): (&str, i64)) -> i64 {
-    let is_replaced = changes.iter().any(|change| change.label(window) == label);
-    let counted = |value: i64| {
-        if value.signum() * drawn.signum() < 0 {
-            0
-        } else {
-            value.abs()
-        }
-    };
-    let added = changes
-        .iter()
-        .map(|change| counted(change.drawn()) - counted(change.old));
-    if is_replaced { added.sum() } else { 0 }
 }
 
 /// Refuses changes of one meter and epoch that would bring back a value that has been corrected.

@@ -2,7 +2,7 @@
 //!
 //! An estimate is booked under its usual label, so that any client can correct it. A *mark* follows it: a total of 0 labelled `estimated#1
 //! LABEL`. The value is an estimate while it is unchanged since that mark, and until a mark `measured#2 LABEL`. Marks are numbered because
-//! the ledger books a 0 only once per label.
+//! the ledger books a 0 only once per label. The number 0 is reserved for gaps between register readings.
 
 use crate::model::asset::AssetId;
 use crate::model::statement::Statement;
@@ -78,6 +78,20 @@ impl Estimates {
 /// Whether a statement with this label and energy is a mark rather than a value.
 pub fn is_mark(label: &str, energy: i64) -> bool {
     energy == 0 && parse(label).is_some()
+}
+
+/// The mark of an epoch that lies in a gap between the readings of the register with this label. The epoch has either an estimated share
+/// of the gap's energy, or a value from another source.
+#[doc(hidden)]
+pub fn gap_mark(label: &str, is_estimate: bool) -> String {
+    let word = if is_estimate { ESTIMATED } else { MEASURED };
+    format!("{word}0 {}", shortened(label))
+}
+
+/// Whether a label is a [`gap_mark`].
+#[doc(hidden)]
+pub fn is_gap_mark(label: &str) -> bool {
+    parse(label).is_some_and(|(_, number, _)| number == 0)
 }
 
 /// Parses a mark into whether it is `estimated`, its number and its label.

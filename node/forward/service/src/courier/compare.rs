@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use gridseal_client::{Client, Error};
 use protocol::request::balancing::{Course, Journal};
-use site::{Due, Plan, Progress};
+use site::{Due, Journals, Plan, Progress};
 
 use super::{Change, Courier, key_of};
 use crate::clock::show;
@@ -14,9 +14,6 @@ use crate::report::Reason;
 
 /// The number of meters, and of each one's epochs, that are read at once.
 const AT_ONCE: usize = 4;
-
-/// A meter's own statements by epoch, each as its label and the energy drawn.
-type Journals = BTreeMap<i64, Vec<(String, i64)>>;
 
 impl Courier<'_> {
     /// Returns what must be sent, in order of epochs. The other totals are delivered or held.
@@ -32,7 +29,13 @@ impl Courier<'_> {
         let (mut reads, mut changes) = (stream::iter(reads).buffered(AT_ONCE), Vec::new());
         while let Some((journals, due)) = reads.next().await {
             match journals {
-                Ok(journals) => changes.extend(due.into_iter().filter_map(|due| self.plan(due, &journals))),
+                Ok(journals) => {
+                    self.recorder
+                        .lock()
+                        .site
+                        .balance_gaps(&due, &journals, self.separate);
+                    changes.extend(due.into_iter().filter_map(|due| self.plan(due, &journals)));
+                }
                 Err(Error::Refused(why)) => self.hold(&due, Reason::Refused, &why),
                 Err(error) => return Err(error),
             }
@@ -44,11 +47,27 @@ impl Courier<'_> {
     fn plan(&mut self, due: Due, journals: &Journals) -> Option<Change> {
         let statements = journals.get(&due.epoch).map_or(&[][..], Vec::as_slice);
         let plan = self.recorder.lock().site.plan(&due, statements, self.separate);
+        let gap_mark = match plan {
+            Plan::Outranked | Plan::Overlaps(_) => {
+                self.recorder.lock().site.missing_gap_mark(&due, statements)
+            }
+            Plan::Known | Plan::Send { .. } => None,
+        };
         match plan {
-            Plan::Send { old, mark } => return Some(Change { due, old, mark }),
+            Plan::Send { drawn, old, mark } => {
+                return Some(Change {
+                    due,
+                    value: Some((old, drawn)),
+                    mark,
+                });
+            }
             Plan::Known => self.note([&due], Progress::Unneeded),
             Plan::Outranked => {
-                self.note([&due], Progress::Unneeded);
+                // The total stays due until a later round finds its mark in the ledger.
+                self.holds.remove(&key_of(&due));
+                if gap_mark.is_none() {
+                    self.note([&due], Progress::Unneeded);
+                }
                 let recorder = &mut *self.recorder.lock();
                 recorder.report.problem("outranked", Some(due.register), 5, || {
                     let (register, start) = (name(recorder.site.definition(due.register)), show(due.epoch * recorder.site.epoch_ms()));
@@ -56,8 +75,9 @@ impl Courier<'_> {
                 });
             }
             Plan::Overlaps(label) => {
+                let is_fed_in = self.recorder.lock().site.definition(due.register).is_fed_in;
                 let flow = self
-                    .flow(due.total.drawn < 0)
+                    .flow(is_fed_in)
                     .map(|flow| format!(" flow={flow}"))
                     .unwrap_or_default();
                 let why = format!(
@@ -69,7 +89,11 @@ impl Courier<'_> {
                 self.hold([&due], Reason::Overlap, &why);
             }
         }
-        None
+        gap_mark.is_some().then_some(Change {
+            due,
+            value: None,
+            mark: gap_mark,
+        })
     }
 }
 

@@ -61,7 +61,7 @@ impl Courier<'_> {
         }
         self.withdraw(&batch.digest).await?;
         let mut allowances = BTreeMap::new();
-        for Change { due, old, mark } in &batch.unsent {
+        for Change { due, value, mark } in &batch.unsent {
             let meter = self.meter(due);
             let (Ok(id), Ok(epoch)) = (meter.parse(), Epoch::new(due.epoch.unsigned_abs())) else {
                 return Err(Error::Refused(format!(
@@ -71,7 +71,9 @@ impl Courier<'_> {
             let allowance = allowances
                 .entry(meter)
                 .or_insert_with(|| Allowance::empty(id, epoch));
-            allowance.include(epoch, *old, due.total.drawn);
+            if let Some((old, drawn)) = *value {
+                allowance.include(epoch, old, drawn);
+            }
             if mark.is_some() {
                 allowance.include(epoch, 0, 0);
             }

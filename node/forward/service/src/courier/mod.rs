@@ -30,7 +30,8 @@ const LONGEST_HOLD: Duration = Duration::from_secs(15 * 60);
 /// A total to send.
 struct Change {
     due: Due,
-    old: i64,
+    /// The ledger's value and the new one. `None` if only a mark is sent.
+    value: Option<(i64, i64)>,
     mark: Option<String>,
 }
 
@@ -125,7 +126,12 @@ impl<'a> Courier<'a> {
         let oldest = self.look(due.last().map_or(0, |due| due.epoch)).await?;
         // One old value would make its whole batch wait for consent.
         let (old, current) = due.split_at(due.partition_point(|due| due.epoch < oldest));
-        let changes = self.compare(current).await?;
+        // A gap that begins before the correction window must be balanced as a whole before its current part is sent.
+        let has_gap = current
+            .iter()
+            .any(|due| due.epoch == oldest && due.total.is_estimate && self.is_ready(due));
+        let mut changes = self.compare(if has_gap { due } else { current }).await?;
+        changes.retain(|change| change.due.epoch >= oldest);
         if let Some(pending) = self.send(&changes).await? {
             // The correction window has just moved. The next round counts these as old.
             self.withdraw(&pending.digest).await?;

@@ -31,12 +31,18 @@ impl Courier<'_> {
         while let Some(mut batch) = stack.pop() {
             let request = self.request(&batch).with_key(random_key()?);
             let totals = || batch.iter().map(|change| &change.due);
-            self.note(totals(), Progress::Sending);
+            let values = || {
+                batch
+                    .iter()
+                    .filter(|change| change.value.is_some())
+                    .map(|change| &change.due)
+            };
+            self.note(values(), Progress::Sending);
             // If the disk is failing, the cluster is the safer place for the totals.
             self.recorder.lock().save();
             let response = self.client.call(self.node, &request).await?;
             if response.pending().is_some() {
-                self.note(totals(), Progress::Refused);
+                self.note(values(), Progress::Refused);
                 batch.extend(stack.into_iter().rev().flatten());
                 return Ok(Some(PendingBatch {
                     digest: response.decode::<Pending>()?.pending.to_string(),
@@ -47,13 +53,13 @@ impl Courier<'_> {
             let is_from_node = response.now.is_some();
             let why = match response.parse_done::<SetMany>(SetSettlements::NAME) {
                 Ok(_) => {
-                    self.note(totals(), Progress::Booked);
+                    self.note(values(), Progress::Booked);
                     continue;
                 }
                 Err(Error::Refused(why)) => why,
                 Err(error) => return Err(error),
             };
-            self.note(totals(), Progress::Refused);
+            self.note(values(), Progress::Refused);
             let concerns_all = match code.as_str() {
                 "missing_role" => false,
                 "rules_too_old" | "too_many_pending" => true,
@@ -87,11 +93,13 @@ impl Courier<'_> {
 
     fn request(&self, batch: &[&Change]) -> ApiRequest {
         let (recorder, mut totals) = (self.recorder.lock(), Vec::new());
-        for Change { due, mark, .. } in batch {
+        for Change { due, value, mark } in batch {
             let (register, epoch) = (recorder.site.definition(due.register), due.epoch.unsigned_abs());
-            let mut total = SetSettlement::new(&register.meter, epoch, due.total.drawn, &register.label);
-            total.flow = self.flow(register.is_fed_in).map(str::to_owned);
-            totals.push(total);
+            if let Some((_, drawn)) = *value {
+                let mut total = SetSettlement::new(&register.meter, epoch, drawn, &register.label);
+                total.flow = self.flow(register.is_fed_in).map(str::to_owned);
+                totals.push(total);
+            }
             totals.extend(
                 mark.iter()
                     .map(|mark| SetSettlement::new(&register.meter, epoch, 0, mark)),

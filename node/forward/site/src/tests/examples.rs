@@ -45,6 +45,30 @@ fn a_gap_that_was_filled_from_a_file_is_not_booked_again() {
 }
 
 #[test]
+fn a_gap_keeps_its_sum_when_a_file_fills_a_part_and_a_late_reading_refines_it() {
+    for label in [LABEL, "logger"] {
+        let mut rig = Rig::with(&[(0, 1_000), (4 * EPOCH, 1_400)]);
+        rig.set(START / EPOCH, label, 250);
+        assert_eq!(
+            rig.totals(),
+            [(0, 250, false), (1, 50, true), (2, 50, true), (3, 50, true)]
+        );
+        rig.read((3 * EPOCH, 1_390));
+        assert_eq!(
+            rig.totals(),
+            [(0, 250, false), (1, 70, true), (2, 70, true), (3, 10, false)]
+        );
+    }
+}
+
+#[test]
+fn a_file_that_exceeds_a_gap_leaves_nothing_to_estimate() {
+    let mut rig = Rig::with(&[(0, 1_000), (2 * EPOCH, 1_400), (3 * EPOCH, 1_450)]);
+    rig.set(START / EPOCH, LABEL, 900);
+    assert_eq!(rig.totals(), [(0, 900, false), (1, 0, true), (2, 50, false)]);
+}
+
+#[test]
 fn neither_a_week_nor_a_flood_makes_the_state_large() {
     for (interval_ms, most) in [(MINUTE, 6_000), (1, 24_000)] {
         let series: Vec<_> = (0..=7 * 1_440).map(|n| (n * interval_ms, n)).collect();
@@ -79,7 +103,7 @@ fn an_estimate_does_not_fill_an_epoch_in_which_a_file_measured_nothing() {
     rig.set(START / EPOCH + 1, "logger", 0);
     assert_eq!(rig.totals(), [(0, 400, false), (1, 0, false)]);
     rig.set(START / EPOCH, "logger", 0);
-    assert_eq!(rig.totals(), [(0, 200, true), (1, 0, false)]);
+    assert_eq!(rig.totals(), [(0, 400, true), (1, 0, false)]);
 }
 
 #[test]
@@ -102,7 +126,14 @@ fn a_renamed_register_does_not_book_its_energy_again() {
     assert_eq!(plan(&rig), Plan::Overlaps(LABEL.to_owned()));
     // Registers that are defined together measure different energy.
     rig.site.define(&former);
-    assert_eq!(plan(&rig), Plan::Send { old: 0, mark: None });
+    assert_eq!(
+        plan(&rig),
+        Plan::Send {
+            drawn: 400,
+            old: 0,
+            mark: None
+        }
+    );
 }
 
 #[test]

@@ -81,6 +81,41 @@ fn advance(series: &[(i64, i64)]) -> i64 {
 proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 
+    /// Each epoch has its true energy, whether the register is read at its start, and the label under which a file has booked it.
+    #[test]
+    fn imported_and_forwarded_totals_add_up_to_the_advance(
+        epochs in vec(
+            (prop_oneof![0..2_i64, 0..900_i64], prop::bool::weighted(0.2), prop::sample::select(vec![None, None, Some(LABEL), Some("logger")])),
+            2..200,
+        ),
+        stops in vec(any::<Index>(), 0..4),
+    ) {
+        let (mut rig, mut wh, mut end) = (Rig::new(), 0, 0);
+        for &(energy, is_read, label) in &epochs {
+            if is_read || end == 0 {
+                rig.read((end * EPOCH, 5_000_000 + wh));
+            }
+            if let Some(label) = label {
+                rig.set(START / EPOCH + end, label, energy);
+            }
+            (wh, end) = (wh + energy, end + 1);
+        }
+        rig.read((end * EPOCH, 5_000_000 + wh));
+        for stop in stops {
+            let requests = rig.send(LATER);
+            for request in &requests[..stop.index(requests.len() + 1)] {
+                rig.book(request);
+                rig.site.progress(&request.0, Progress::Booked, LATER);
+            }
+            rig.save();
+            rig.restart();
+        }
+        prop_assert_eq!(rig.sum(), wh);
+        for (total, (energy, _, label)) in rig.totals().into_iter().zip(epochs) {
+            prop_assert!(total.1 == energy || label.is_none() && total.2 && total.1 >= 0);
+        }
+    }
+
     #[test]
     fn totals_add_up_to_the_advance_of_each_stretch(mut series in sound(), at: Index, restarts: bool) {
         let mut rig = Rig::with(&series);

@@ -16,6 +16,9 @@ const START: i64 = 1_900_000 * EPOCH;
 const LATER: i64 = START + 10_000 * EPOCH;
 const LABEL: &str = "drawn";
 
+/// A total, the value that is sent for it, and its mark.
+type Request = (Due, i64, Option<String>);
+
 struct Rig {
     site: Site,
     file: Vec<u8>,
@@ -72,22 +75,24 @@ impl Rig {
         }
     }
 
-    fn book(&mut self, (due, mark): &(Due, Option<String>)) {
-        self.set(due.epoch, LABEL, due.total.drawn);
+    fn book(&mut self, (due, drawn, mark): &Request) {
+        self.set(due.epoch, LABEL, *drawn);
         mark.iter().for_each(|mark| self.set(due.epoch, mark, 0));
     }
 
     /// Returns the requests for what is due, which have yet to reach the ledger.
-    fn send(&mut self, now_ms: i64) -> Vec<(Due, Option<String>)> {
+    fn send(&mut self, now_ms: i64) -> Vec<Request> {
         let mut requests = Vec::new();
-        for due in self.site.due(now_ms, true) {
+        let all_due = self.site.due(now_ms, true);
+        self.site.balance_gaps(&all_due, &self.ledger, &[]);
+        for due in all_due {
             match self
                 .site
                 .plan(&due, self.ledger.entry(due.epoch).or_default(), &[])
             {
-                Plan::Send { mark, .. } => {
+                Plan::Send { drawn, mark, .. } => {
                     self.site.progress(&due, Progress::Sending, now_ms);
-                    requests.push((due, mark));
+                    requests.push((due, drawn, mark));
                 }
                 Plan::Known | Plan::Outranked => self.site.progress(&due, Progress::Unneeded, now_ms),
                 Plan::Overlaps(_) => {}

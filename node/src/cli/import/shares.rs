@@ -1,0 +1,183 @@
+//! Keeps a meter's billed energy equal to its register's advance.
+//!
+//! The energy between two readings is spread over their epochs, so an epoch's *share* may really have flowed in its neighbours. The rule is
+//! that an import which replaces only a part of a run of shares must keep that part's sum. Otherwise the remaining shares would repeat or
+//! lack the difference.
+//!
+//! Shares are the totals with a gap mark, and all totals of `metering.updateReading`, because the ledger doesn't keep its readings' times.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use ledger::model::estimate::gap_mark;
+
+use super::super::Failure;
+use super::lookup::{Lookup, Stored, Total};
+use super::plan::{Change, Conflicts};
+use super::registers::{flow_of, is_their_label};
+use super::window::{Entry, Files, Window};
+
+/// The watt-hours by which rounding the files' values can change a sum.
+const ROUNDING: u128 = 1;
+
+/// The shares that an import replaces.
+pub(super) struct Shares<'a> {
+    conflicts: &'a Conflicts,
+    /// Whether the totals of `metering.updateReading` count.
+    includes_readings: bool,
+    /// By meter and the sign of the energy, in order of epochs.
+    parts: BTreeMap<(Arc<str>, i64), Vec<Part>>,
+}
+
+/// What registers have booked for one meter, epoch and direction.
+struct Share {
+    /// Watt-hours. It is 0 if the share has no energy, in which case its direction is unknown.
+    energy: i128,
+    /// Whether it has been set to 0 since, for example by an import that was interrupted.
+    is_cleared: bool,
+    has_gap_mark: bool,
+}
+
+/// Consecutive epochs whose shares the files replace.
+#[derive(Default)]
+struct Part {
+    first: u64,
+    last: u64,
+    /// The watt-hours of the shares.
+    energy: i128,
+    /// The watt-hours by which the files exceed them.
+    excess: i128,
+    is_changed: bool,
+}
+
+impl<'a> Shares<'a> {
+    pub(super) fn new(conflicts: &'a Conflicts, includes_readings: bool) -> Self {
+        Shares {
+            conflicts,
+            includes_readings,
+            parts: BTreeMap::new(),
+        }
+    }
+
+    /// Records the planned changes of one meter and epoch. Epochs must come in order.
+    pub(super) fn add(&mut self, window: &Window, cell: &[Entry], stored: &Stored, changes: &[Change<'_>]) {
+        let Entry { meter, epoch, .. } = cell[0];
+        for sign in [1, -1] {
+            let Some(share) = self.share(stored, sign) else {
+                continue;
+            };
+            let added: i128 = changes
+                .iter()
+                .filter(|change| !self.is_kept(change.label(window)))
+                .map(|change| directed(change.drawn(), sign) - directed(change.old, sign))
+                .sum();
+            let confirms = |entry: &Entry| {
+                flow_of(window.channel(entry), entry.drawn).is_some_and(|flow| flow.includes(sign < 0))
+                    && (!entry.estimated || stored.estimates.any())
+            };
+            if added == 0 && !cell.iter().any(confirms) {
+                continue;
+            }
+            let mut excess = added;
+            if share.is_cleared {
+                let successors = stored.totals.iter().filter(|total| !self.is_kept(&total.label));
+                excess += successors.map(|total| directed(total.drawn, sign)).sum::<i128>() - share.energy;
+            }
+            let parts = self
+                .parts
+                .entry((Arc::clone(&window.meters[meter]), sign))
+                .or_default();
+            let before = parts.pop_if(|part| part.last + 1 == epoch).unwrap_or(Part {
+                first: epoch,
+                ..Part::default()
+            });
+            parts.push(Part {
+                first: before.first,
+                last: epoch,
+                energy: before.energy + share.energy,
+                excess: before.excess + excess,
+                is_changed: before.is_changed || added != 0,
+            });
+        }
+    }
+
+    /// Whether the changes so far affect any share.
+    pub(super) fn are_changed(&self) -> bool {
+        self.parts.values().flatten().any(|part| part.is_changed)
+    }
+
+    /// Refuses the import if it changes the sum of a part that adjoins another share. `undone` says what is then left unbooked.
+    pub(super) async fn check(
+        &self,
+        lookup: &Lookup<'_>,
+        files: &Files<'_>,
+        undone: &str,
+    ) -> Result<(), Failure> {
+        for ((meter, sign), parts) in &self.parts {
+            for part in parts {
+                if !part.is_changed || part.excess.unsigned_abs() <= ROUNDING {
+                    continue;
+                }
+                for epoch in [part.first.checked_sub(1), Some(part.last + 1)]
+                    .into_iter()
+                    .flatten()
+                {
+                    // Other clients use the labels of readings too, so these alone prove nothing.
+                    if let Some(share) = self.share(&lookup.read_journal(meter, epoch).await?, *sign)
+                        && part.energy + share.energy > 0
+                        && (share.has_gap_mark || lookup.has_reading(meter).await?)
+                    {
+                        let [from, until, next] =
+                            [part.first, part.last + 1, epoch].map(|epoch| files.clock.moment(epoch));
+                        let fate = if part.excess > 0 {
+                            "be billed twice"
+                        } else {
+                            "not be billed"
+                        };
+                        return Err(Failure::Usage(format!(
+                            "from {from} to {until}, the files have another sum than the register readings of meter {meter}. If these \
+                             were spread over a gap that includes {next}, {} Wh would {fate}; {undone}. Import the whole gap in one \
+                             command or, if the readings are wrong, add --override-readings",
+                            part.excess.unsigned_abs()
+                        )));
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// The share that an epoch has or once had, unless it has the other direction.
+    fn share(&self, stored: &Stored, sign: i64) -> Option<Share> {
+        let has_gap_mark = !stored.gap_marks.is_empty();
+        let is_share = |total: &&Total| match is_their_label(&total.label) {
+            true => self.includes_readings,
+            false => has_gap_mark && stored.gap_marks.contains(&gap_mark(&total.label, true)),
+        };
+        let mut totals: Vec<&Total> = stored.totals.iter().filter(is_share).collect();
+        // Where another source came first, a forwarder books only a mark.
+        let is_only_marked = has_gap_mark && totals.is_empty();
+        totals.retain(|total| total.last_energy().signum() != -sign && !self.is_kept(&total.label));
+        let energy: i128 = totals
+            .iter()
+            .map(|total| directed(total.last_energy(), sign))
+            .sum();
+        (is_only_marked || !totals.is_empty()).then(|| Share {
+            energy,
+            is_cleared: energy > 0
+                && totals
+                    .iter()
+                    .all(|total| total.drawn == 0 && !stored.estimates.has(&total.label)),
+            has_gap_mark,
+        })
+    }
+
+    fn is_kept(&self, label: &str) -> bool {
+        self.conflicts.keep_label.iter().any(|kept| kept == label)
+    }
+}
+
+/// The watt-hours of a value if it has this sign, and otherwise 0.
+fn directed(drawn: i64, sign: i64) -> i128 {
+    (i128::from(drawn) * i128::from(sign)).max(0)
+}
