@@ -68,9 +68,8 @@ impl<A: Args> WithHistory<A> {
 struct ForFile<A: Args> {
     #[command(flatten)]
     args: A,
-    /// With the cluster's market: replaces the file's gate, as in `5m`.
-    #[arg(long, value_parser = community::read_gate)]
-    gate: Option<u64>,
+    #[command(flatten)]
+    settings: community::Settings,
     /// Lists every guarantee with its evidence, instead of counting them.
     #[arg(long)]
     guarantees: bool,
@@ -102,13 +101,12 @@ enum Command {
     Replay(WithHistory<ForFile<commands::ReplayArgs>>),
     /// Runs scenario files and reports which expectations are met.
     Scenario(WithHistory<ForFile<commands::ScenarioArgs>>),
-    /// Runs a community's scenario with several seeds, numbers of nodes, grace periods and gates, and compares what the faults cost.
+    /// Runs a community's scenario with several seeds and settings, and compares what the faults cost.
     Sweep {
         #[command(flatten)]
         args: community::sweep::SweepArgs,
-        /// With the cluster's market: the gates, as in `5m,1h`. By default the file's.
-        #[arg(long, value_delimiter = ',', value_parser = community::read_gate)]
-        gate: Vec<u64>,
+        #[command(flatten)]
+        grid: community::sweep::Grid,
     },
     /// Measures the speed of the simulation.
     Bench(bench::BenchArgs),
@@ -128,12 +126,12 @@ fn execute(command: Command) -> std::io::Result<bool> {
         },
         Command::Shrink(args) => commands::shrink(&args),
         Command::Replay(args) => {
-            args.run(|given| commands::replay_with(&given.args, given.gate, given.detail()))
+            args.run(|given| commands::replay_with(&given.args, &given.settings, given.detail()))
         }
         Command::Scenario(args) => {
-            args.run(|given| commands::scenario_with(&given.args, given.gate, given.detail()))
+            args.run(|given| commands::scenario_with(&given.args, &given.settings, given.detail()))
         }
-        Command::Sweep { args, gate } => community::sweep::run_with_gates(&args, &gate),
+        Command::Sweep { args, grid } => community::sweep::run_grid(&args, &grid),
         Command::Bench(args) => commands::bench(&args),
         Command::Mutants(args) => commands::mutants(&args),
         Command::Chaos(options) => chaos::main(&options),

@@ -11,6 +11,7 @@ use serde_json::json;
 use crate::case::assessment::Assessment;
 use crate::case::report::Report;
 use crate::case::{self, Case};
+use crate::community::Settings;
 use crate::harness::run::OutputArgs;
 use crate::harness::{disaster, raft_only, scenario};
 pub use crate::support::output::can_write;
@@ -218,14 +219,14 @@ pub fn mutants(args: &mutants::Options) -> io::Result<bool> {
     Ok(outcome.ok())
 }
 
-const COMMUNITY_OPTIONS: &str = "--seed needs exactly one scenario; --gate, --nodes, --grace and --out need exactly one with a [community]";
+const COMMUNITY_OPTIONS: &str = "--seed needs exactly one scenario; --variant, --fault-length, --parameter, --bid-seed, --gate, --nodes, --grace and --out need exactly one with a [community]";
 
 /// Reads a scenario without a community.
-fn load(file: &Path, options: &community::Options, gate: Option<u64>) -> io::Result<Case> {
+fn load(file: &Path, options: &community::Options, settings: &Settings) -> io::Result<Case> {
     let mut case = case::load(file).map_err(io::Error::other)?;
     let mut options = options.clone();
     case.seed = options.overrides.seed.take().unwrap_or(case.seed);
-    if gate.is_some() || options != community::Options::default() {
+    if *settings != Settings::default() || options != community::Options::default() {
         return Err(io::Error::new(io::ErrorKind::InvalidInput, COMMUNITY_OPTIONS));
     }
     Ok(case)
@@ -274,10 +275,10 @@ pub fn shrink(args: &ShrinkArgs) -> io::Result<bool> {
 
 /// `sim replay`.
 pub fn replay(args: &ReplayArgs) -> io::Result<bool> {
-    replay_with(args, None, Detail::Summary)
+    replay_with(args, &Settings::default(), Detail::Summary)
 }
 
-pub(crate) fn replay_with(args: &ReplayArgs, gate: Option<u64>, detail: Detail) -> io::Result<bool> {
+pub(crate) fn replay_with(args: &ReplayArgs, settings: &Settings, detail: Detail) -> io::Result<bool> {
     if community::is_scenario(&args.file) {
         plant(args.plant.as_ref())?;
         let output = community::Output {
@@ -285,9 +286,9 @@ pub(crate) fn replay_with(args: &ReplayArgs, gate: Option<u64>, detail: Detail) 
             html: args.html.as_deref(),
             is_replay: true,
         };
-        return community::execute_with(&args.file, &args.community, gate, detail, &output);
+        return community::execute_with(&args.file, &args.community, settings, detail, &output);
     }
-    let case = load(&args.file, &args.community, gate)?;
+    let case = load(&args.file, &args.community, settings)?;
     let expected_checkers = plant(args.plant.as_ref())?;
     let report = run_case(&case, expected_checkers, &args.output, args.html.as_deref())?;
     let assessment = Assessment::strict(&case, &report);
@@ -304,10 +305,10 @@ pub(crate) fn replay_with(args: &ReplayArgs, gate: Option<u64>, detail: Detail) 
 
 /// `sim scenario`. All files are validated before the first one runs.
 pub fn scenario(args: &ScenarioArgs) -> io::Result<bool> {
-    scenario_with(args, None, Detail::Summary)
+    scenario_with(args, &Settings::default(), Detail::Summary)
 }
 
-pub(crate) fn scenario_with(args: &ScenarioArgs, gate: Option<u64>, detail: Detail) -> io::Result<bool> {
+pub(crate) fn scenario_with(args: &ScenarioArgs, settings: &Settings, detail: Detail) -> io::Result<bool> {
     if let [file] = &args.files[..] {
         let output = community::Output {
             args: &OutputArgs::with_json(args.json),
@@ -315,17 +316,17 @@ pub(crate) fn scenario_with(args: &ScenarioArgs, gate: Option<u64>, detail: Deta
             is_replay: false,
         };
         return match community::is_scenario(file) {
-            true => community::execute_with(file, &args.community, gate, detail, &output),
-            false => run_scenario(file, &load(file, &args.community, gate)?, args, detail),
+            true => community::execute_with(file, &args.community, settings, detail, &output),
+            false => run_scenario(file, &load(file, &args.community, settings)?, args, detail),
         };
     }
-    if gate.is_some() || args.community != community::Options::default() {
+    if *settings != Settings::default() || args.community != community::Options::default() {
         return Err(io::Error::new(io::ErrorKind::InvalidInput, COMMUNITY_OPTIONS));
     }
     for file in &args.files {
         match community::is_scenario(file) {
             true => drop(community::load(file, args.community.overrides).map_err(io::Error::other)?),
-            false => drop(load(file, &args.community, gate)?),
+            false => drop(load(file, &args.community, settings)?),
         }
     }
     if args.html.is_some() || history_file::is_recording() {

@@ -7,7 +7,8 @@ use clap::Args;
 use serde_json::json;
 use server::outln;
 
-use super::read::{Overrides, load_each};
+use super::read::{Overrides, load_with};
+use super::settings::Settings;
 use super::{page, run, tables};
 use crate::case::assessment::Assessment;
 use crate::harness::run::OutputArgs;
@@ -56,49 +57,50 @@ pub(super) fn write(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
     std::fs::write(path, content).map_err(|e| write_error(path, &e))
 }
 
-/// Runs a scenario, and returns whether all checks passed and all expectations are met.
-pub fn execute(file: &Path, options: &Options, output: &Output) -> io::Result<bool> {
-    execute_with(file, options, None, Detail::Summary, output)
+/// Removes a file if it exists.
+pub(super) fn remove(path: &Path) -> io::Result<()> {
+    match path.exists() {
+        true => std::fs::remove_file(path).map_err(|e| write_error(path, &e)),
+        false => Ok(()),
+    }
 }
 
-/// Like [`execute`]; `gate`, in minutes, replaces the file's.
+/// Runs a scenario, and returns whether all checks passed and all expectations are met.
+pub fn execute(file: &Path, options: &Options, output: &Output) -> io::Result<bool> {
+    execute_with(file, options, &Settings::default(), Detail::Summary, output)
+}
+
+/// Like [`execute`], with more settings that replace the file's.
 pub(crate) fn execute_with(
     file: &Path,
     options: &Options,
-    gate: Option<u64>,
+    settings: &Settings,
     detail: Detail,
     output: &Output,
 ) -> io::Result<bool> {
-    let scenario = load_each(file, &[(options.overrides, gate)])
-        .map_err(io::Error::other)?
-        .remove(0);
+    let scenario = load_with(file, options.overrides, settings).map_err(io::Error::other)?;
     let (case, json) = (&scenario.case, output.args.json);
     let folder = (options.out.clone()).or_else(|| (!json).then(|| sibling_folder(file, "results")));
     let html = (output.html.map(Path::to_owned)).or_else(|| Some(folder.as_ref()?.join("report.html")));
-    let names = ["members.csv", "quarters.csv", "fills.csv"];
+    let names = tables::FILES.map(|(name, _)| name);
     folder.iter().try_for_each(|folder| prepare(folder, &names))?;
     can_write(html.as_deref())?;
     if !json {
         outln!("{}\n{}\n", case.title, tables::setting(&scenario));
         scenario.print_warnings();
     }
-    let (report, costs) = run::run(&scenario, output.args)?;
+    let (report, costs) = run::run(&scenario, output.args, settings.fault_free_cache.as_deref())?;
     if let Some(path) = &html {
         write(path, page::page(&scenario, &report, costs.as_ref()))?;
     }
     if let Some(folder) = &folder {
-        for (name, table) in
-            names
-                .into_iter()
-                .zip([tables::members_csv, tables::quarters_csv, tables::fills_csv])
-        {
+        for (name, table) in tables::FILES {
             let path = folder.join(name);
             let content = costs.as_ref().map(table).transpose()?;
             match content.filter(|content| !content.is_empty()) {
                 Some(content) => write(&path, content)?,
                 // Remove the tables of an earlier run, which would not match this page.
-                None if path.exists() => std::fs::remove_file(&path).map_err(|e| write_error(&path, &e))?,
-                None => {}
+                None => remove(&path)?,
             }
         }
     }

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use study::{Bills, MemberBill, Replay, Seals};
 
 use super::Scenario;
 use super::clients::Shared;
 use super::market::Market;
 use super::market::clearings::{Clearing, Fill, Position};
-use super::market::comparison::{self, Auction, Both, Run, Totals};
+use super::market::comparison::{self, Auction, Both, Potential, Run, Totals};
 use crate::faults::timeline::{EventKind, Timeline};
 
 /// The names of the report's counters that hold a run's totals.
@@ -23,7 +23,7 @@ pub(super) const FIGURES: [&str; 6] = [
 ];
 
 /// What the healed cluster's ledger holds about an epoch.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct SealedEpoch {
     /// The blocks that contain the epoch's seals, by log index, each with the virtual time at which it was created.
     pub(super) blocks: BTreeMap<u64, u64>,
@@ -38,7 +38,7 @@ pub(super) struct SealedEpoch {
 }
 
 /// The effect of the faults on one member. Times are on the community's clock.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct MemberCosts {
     pub(super) name: String,
     pub(super) node: u64,
@@ -50,6 +50,9 @@ pub(super) struct MemberCosts {
     /// With the cluster's market: the auctions in which orders that were never acknowledged gave the member a fill.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) unanswered_orders: Option<u64>,
+    /// With the cluster's market: whether a program places its orders.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) agent: Option<bool>,
     pub(super) fault_free: MemberBill,
     pub(super) first_seal: MemberBill,
     pub(super) corrected: MemberBill,
@@ -200,10 +203,12 @@ impl Billed {
             fault_free: Run {
                 clearings: clearings.fault_free,
                 bills: &fault_free,
+                potential: Potential::of(replay, &seals(epochs.fault_free, |sealed| &sealed.last))?,
             },
             with_faults: Run {
                 clearings: clearings.with_faults,
                 bills: &corrected,
+                potential: Potential::of(replay, &seals(own, |sealed| &sealed.last))?,
             },
         };
         let auctions = comparison::auctions(scenario, market, &runs, &shared.cluster.services.lock().orders);
@@ -298,6 +303,7 @@ impl Costs {
                         .filter(|auction| auction.members[n].unanswered)
                         .count() as u64
                 }),
+                agent: scenario.market.as_ref().map(|market| market.has_program[n]),
                 fault_free: fault_free.members[n],
                 first_seal: first.members[n],
                 corrected: corrected.members[n],
@@ -344,6 +350,11 @@ impl Costs {
             quarters: clock.epochs().zip(epochs).enumerate().map(quarter).collect(),
             members,
         })
+    }
+
+    /// Whether differences from the fault-free run can be attributed to the faults.
+    pub(super) fn is_repeatable(&self) -> bool {
+        self.market.is_none_or(|totals| totals.divergence.is_none())
     }
 
     /// Returns the [`FIGURES`] and the market's counters. Amounts of money are added up without their signs.

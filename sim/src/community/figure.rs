@@ -1,5 +1,7 @@
 //! Draws small line charts as SVG, without scripts.
 
+use std::ops::Range;
+
 use crate::tools::html::escaped;
 
 const WIDTH: f64 = 400.0;
@@ -9,6 +11,8 @@ const LEFT: f64 = 48.0;
 const RIGHT: f64 = 22.0;
 const TOP: f64 = 50.0;
 const BOTTOM: f64 = 42.0;
+const LEGEND_ROW: f64 = 16.0;
+const FAULT_COLOUR: &str = "#fbe9d0";
 /// Colours that are distinguishable with colour blindness, each with its own dash pattern.
 const STYLES: [(&str, &str); 6] = [
     ("#0072b2", "none"),
@@ -22,28 +26,33 @@ const STYLES: [(&str, &str); 6] = [
 /// A line through points with ascending `x`.
 pub(super) struct Line {
     pub(super) name: String,
-    /// Each point is `x` with the minimum, mean and maximum of `y`.
+    /// Each point is `x` with the lower end of its error bar, `y`, and the upper end.
     pub(super) points: Vec<(f64, [f64; 3])>,
 }
 
 pub(super) struct Chart {
     pub(super) title: String,
-    pub(super) x_title: &'static str,
+    pub(super) x_title: String,
     /// The labels that span the x axis, in ascending order. Labels that would overlap are omitted.
     pub(super) x_labels: Vec<(f64, String)>,
     pub(super) lines: Vec<Line>,
+    /// The ranges of `x` to shade, because a fault was in force.
+    pub(super) faults: Vec<Range<f64>>,
 }
 
 /// Draws the charts side by side, each `stretch` times as wide as usual.
 pub(super) fn draw(charts: &[Chart], stretch: f64) -> String {
     let (width, total) = (WIDTH * stretch, WIDTH * stretch * charts.len() as f64);
+    let entries = charts.iter().flat_map(|chart| chart.legend(width));
+    let extra_height = entries.map(|(_, y)| y).fold(0.0, f64::max);
+    let height = HEIGHT + extra_height;
     let mut out = format!(
-        "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{total}\" height=\"{HEIGHT}\" viewBox=\"0 0 {total} {HEIGHT}\" \
+        "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{total}\" height=\"{height}\" viewBox=\"0 0 {total} {height}\" \
          font-family=\"sans-serif\" font-size=\"12\" fill=\"#1b1f24\" role=\"img\">\n\
          <rect width=\"100%\" height=\"100%\" fill=\"#fff\"/>\n"
     );
     for (n, chart) in charts.iter().enumerate() {
-        let (x, drawn) = (n as f64 * width, chart.draw(width).join("\n"));
+        let (x, drawn) = (n as f64 * width, chart.draw(width, extra_height).join("\n"));
         out.push_str(&format!("<g transform=\"translate({x})\">\n{drawn}\n</g>\n"));
     }
     out + "</svg>\n"
@@ -65,7 +74,23 @@ fn step(top: f64) -> u64 {
 }
 
 impl Chart {
-    fn draw(&self, width: f64) -> Vec<String> {
+    /// Lays out the legend's entries: the lines, and then the faults. Returns each one's `x`, and its distance below the first row.
+    fn legend(&self, width: f64) -> Vec<(f64, f64)> {
+        let names = self.lines.iter().map(|line| line.name.as_str());
+        let (mut x, mut y, mut places) = (LEFT, 0.0, Vec::new());
+        for name in names.chain(self.faults.first().map(|_| "fault")) {
+            let length = 40.0 + 6.5 * name.chars().count() as f64;
+            if x > LEFT && x + length > width {
+                (x, y) = (LEFT, y + LEGEND_ROW);
+            }
+            places.push((x, y));
+            x += length;
+        }
+        places
+    }
+
+    /// `extra_height` is the room for the legend's further rows.
+    fn draw(&self, width: f64, extra_height: f64) -> Vec<String> {
         let points = || self.lines.iter().flat_map(|line| &line.points);
         let first = self.x_labels.first().map_or(0.0, |(x, _)| *x);
         let last = self.x_labels.last().map_or(0.0, |(x, _)| *x);
@@ -74,7 +99,7 @@ impl Chart {
         let step = step(top - bottom) as f64;
         let lowest = (bottom * 100.0 / step).floor() as i32;
         let steps = (1..5).find(|n| f64::from(*n) * step >= top * 100.0).unwrap_or(5);
-        let (right, floor) = (width - RIGHT, HEIGHT - BOTTOM);
+        let (right, ceiling, floor) = (width - RIGHT, TOP + extra_height, HEIGHT + extra_height - BOTTOM);
         let x = |value: f64| match last > first {
             true => LEFT + 8.0 + (value - first) / (last - first) * (right - LEFT - 16.0),
             false => (LEFT + right) / 2.0,
@@ -82,15 +107,28 @@ impl Chart {
         let y = |value: f64| {
             floor
                 - (value * 100.0 - f64::from(lowest) * step) / (f64::from(steps - lowest) * step)
-                    * (floor - TOP)
+                    * (floor - ceiling)
         };
         let mut out = vec![
             format!(
                 "<g font-weight=\"bold\">{}</g>",
                 text(LEFT, 16.0, "start", &self.title)
             ),
-            text((LEFT + right) / 2.0, HEIGHT - 6.0, "middle", self.x_title),
+            text(
+                (LEFT + right) / 2.0,
+                floor + BOTTOM - 6.0,
+                "middle",
+                &self.x_title,
+            ),
         ];
+        for fault in &self.faults {
+            // Even a fault without a duration, or one after the last label, is visible.
+            let from = x(fault.start).clamp(LEFT, right - 2.0);
+            let until = x(fault.end).min(right).max(from + 2.0);
+            out.push(format!(
+                "<path class=\"shaded-fault\" d=\"M{from:.1} {ceiling}H{until:.1}V{floor}H{from:.1}Z\" fill=\"{FAULT_COLOUR}\"/>"
+            ));
+        }
         for value in (lowest..=steps).map(|n| f64::from(n) * step / 100.0) {
             out.push(format!(
                 "<path d=\"M{LEFT} {:.1}H{right}\" stroke=\"#e3e6eb\"/>",
@@ -105,18 +143,30 @@ impl Chart {
                 next_free_x = x(*value) + 8.0 * label.len() as f64 + 6.0;
             }
         }
-        let mut legend_x = LEFT;
-        for (line, (colour, dashes)) in self.lines.iter().zip(STYLES.iter().cycle()) {
+        let legend = self.legend(width);
+        if let Some(&(legend_x, below)) = legend.get(self.lines.len()) {
+            out.push(format!(
+                "<path d=\"M{legend_x} {}h22v12h-22Z\" fill=\"{FAULT_COLOUR}\"/>",
+                26.0 + below
+            ));
+            out.push(text(legend_x + 27.0, 36.0 + below, "start", "fault"));
+        }
+        for ((line, (colour, dashes)), (legend_x, below)) in
+            self.lines.iter().zip(STYLES.iter().cycle()).zip(legend)
+        {
+            if line.points.is_empty() {
+                continue;
+            }
             let path = line
                 .points
                 .iter()
                 .map(|(at, [_, mean, _])| format!("{:.1} {:.1}", x(*at), y(*mean)));
             out.push(format!(
-                "<path d=\"M{legend_x} 32h22M{}\" fill=\"none\" stroke=\"{colour}\" stroke-width=\"2\" stroke-dasharray=\"{dashes}\"/>",
+                "<path d=\"M{legend_x} {}h22M{}\" fill=\"none\" stroke=\"{colour}\" stroke-width=\"2\" stroke-dasharray=\"{dashes}\"/>",
+                32.0 + below,
                 path.collect::<Vec<_>>().join("L")
             ));
-            out.push(text(legend_x + 27.0, 36.0, "start", &line.name));
-            legend_x += 40.0 + 6.5 * line.name.len() as f64;
+            out.push(text(legend_x + 27.0, 36.0 + below, "start", &line.name));
             for (at, [min, mean, max]) in line.points.iter().filter(|_| line.points.len() <= 16) {
                 let (x, min, mean, max) = (x(*at), y(*min), y(*mean), y(*max));
                 out.push(format!(

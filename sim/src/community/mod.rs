@@ -2,7 +2,7 @@
 //!
 //! `read` parses the file, `clients` report the members' values, `run` drives the cluster at its `pace`, and `costs` bills and checks its seals.
 //! `cluster` follows changes of its nodes, and `expect` adds expectations. `tables` and `page` present the result, and `sweep`
-//! repeats a scenario with other settings. `market` is the auction that the cluster clears, and `programs` reads who bids in it.
+//! repeats a scenario with other `settings`. `market` is the auction that the cluster clears, and `programs` reads who bids in it.
 
 mod clients;
 mod clock;
@@ -10,6 +10,7 @@ mod cluster;
 mod command;
 mod costs;
 mod expect;
+mod fault_free_cache;
 mod figure;
 mod market;
 mod pace;
@@ -17,6 +18,7 @@ mod page;
 mod programs;
 mod read;
 mod run;
+mod settings;
 pub mod sweep;
 mod tables;
 
@@ -26,8 +28,8 @@ use study::Replay;
 
 pub(crate) use self::command::execute_with;
 pub use self::command::{Options, Output, execute};
-pub(crate) use self::market::read_gate;
 pub use self::read::{Overrides, is_scenario, load};
+pub(crate) use self::settings::Settings;
 use crate::case::Case;
 
 /// A scenario file with a `[community]` table.
@@ -71,6 +73,20 @@ impl Scenario {
             scenario.case.corrupt.clear();
             scenario
         })
+    }
+
+    /// Returns the virtual time until which a run is undisturbed.
+    fn first_fault_ms(&self) -> u64 {
+        match self.case.rough || !self.case.corrupt.is_empty() {
+            true => 0,
+            false => self
+                .case
+                .steps
+                .iter()
+                .map(|(at_ms, _)| *at_ms)
+                .min()
+                .unwrap_or(u64::MAX),
+        }
     }
 
     pub(crate) fn into_case(self) -> Case {

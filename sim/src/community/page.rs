@@ -1,5 +1,7 @@
 //! The run's HTML page, with the members' costs below the timeline.
 
+use std::ops::Range;
+
 use super::Scenario;
 use super::costs::{Costs, MemberCosts};
 use super::figure::{self, Chart, Line};
@@ -14,7 +16,8 @@ const EXPLANATION: &str = "A quarter-hour is sealed once its grace period is ove
     until the member's node has a certified seal with the member's values. \
     A certificate needs the signatures of about two thirds of the nodes.";
 const MARKET_EXPLANATION: &str = "The fault-free run has the same agents and seed. Imbalance is the part of the fills that no meter \
-    backs. Welfare is what the members save against having no market, plus the market's surplus. An auction without trade has no price.";
+    backs. Welfare is what the members save against having no market, plus the market's surplus. Allocative efficiency is the share \
+    that the market realised of the largest gains from trade that the meter values and tariffs allow. An auction without trade has no price.";
 
 pub(super) fn page(scenario: &Scenario, report: &Report, costs: Option<&Costs>) -> String {
     let (clock, epochs) = (&scenario.clock, scenario.clock.epochs());
@@ -42,30 +45,44 @@ pub(super) fn page(scenario: &Scenario, report: &Report, costs: Option<&Costs>) 
         axis: labels
             .filter(|(_, label)| label.ends_with(label_suffix))
             .collect(),
-        section: costs.map(section).unwrap_or_default(),
+        section: costs
+            .map(|costs| section(costs, &faults(scenario, report)))
+            .unwrap_or_default(),
         source: scenario.text.clone(),
     };
     html::page_with(&scenario.case, report, Some(&additions))
 }
 
-fn section(costs: &Costs) -> String {
+/// Returns when faults were in force, in fractional epochs.
+fn faults(scenario: &Scenario, report: &Report) -> Vec<Range<f64>> {
+    let clock = &scenario.clock;
+    let epoch = |at_ms: u64| {
+        clock.epochs().start as f64 + (at_ms as f64 - clock.span_ms().start as f64) / clock.quarter_ms as f64
+    };
+    let spans = report.timeline.spans().into_iter();
+    spans
+        .map(|span| epoch(span.lasts.start)..epoch(span.lasts.end))
+        .collect()
+}
+
+fn section(costs: &Costs, faults: &[Range<f64>]) -> String {
     let auction = match costs.has_auction {
         true => " Bids that miss the gate are left out, and no correction brings them back.",
         false => "",
     };
     let market = costs
         .market
-        .map(|totals| market_section(costs, &totals))
+        .map(|totals| market_section(costs, &totals, faults))
         .unwrap_or_default();
     format!(
         "{market}<h2 id=\"costs\">Who paid what</h2>\n<p class=\"about\">{EXPLANATION}{auction}</p>\n<div class=\"wide\">{}</div>\n\
          <h2>Energy traded among members</h2>\n<div class=\"wide\">{}</div>",
         table(costs),
-        figure::draw(&[chart(costs)], 2.6)
+        figure::draw(&[chart(costs, faults)], 2.6)
     )
 }
 
-fn market_section(costs: &Costs, totals: &Totals) -> String {
+fn market_section(costs: &Costs, totals: &Totals, faults: &[Range<f64>]) -> String {
     let columns = tables::market_columns(totals, &costs.currency);
     let mut rows = String::from_iter(columns.iter().map(|(_, name, _)| format!("<th>{name}</th>")));
     for n in 0..columns[0].2.len() {
@@ -87,15 +104,14 @@ fn market_section(costs: &Costs, totals: &Totals) -> String {
                 points: points.collect(),
             }
         };
-        let mut lines = vec![
+        let lines = vec![
             line("fault-free", |both| both.fault_free),
             line("with faults", |both| both.with_faults),
         ];
-        lines.retain(|line| !line.points.is_empty());
         Chart {
             title,
             lines,
-            ..chart(costs)
+            ..chart(costs, faults)
         }
     };
     let charts = [
@@ -134,8 +150,12 @@ fn table(costs: &Costs) -> String {
             escaped(&group[0].0)
         );
     }
+    let meaning = match costs.is_repeatable() {
+        true => "billed too little (−) or too much (+)",
+        false => "difference between two unrepeatable runs",
+    };
     out += &format!(
-        "<th colspan=\"{}\" class=\"group\">billed too little (−) or too much (+), {}</th></tr>\n<tr>",
+        "<th colspan=\"{}\" class=\"group\">{meaning}, {}</th></tr>\n<tr>",
         2 * bars.len(),
         escaped(&costs.currency)
     );
@@ -170,7 +190,7 @@ fn table(costs: &Costs) -> String {
     out + "</tr>\n</table>\n<p class=\"legend\">Members with late values or missed bids are shaded.</p>"
 }
 
-fn chart(costs: &Costs) -> Chart {
+fn chart(costs: &Costs, faults: &[Range<f64>]) -> Chart {
     let quarters = || {
         costs
             .quarters
@@ -185,7 +205,8 @@ fn chart(costs: &Costs) -> Chart {
     };
     Chart {
         title: "kWh per quarter-hour".into(),
-        x_title: "start of the quarter-hour",
+        x_title: "start of the quarter-hour".into(),
+        faults: faults.to_vec(),
         x_labels: quarters()
             .map(|(x, quarter)| (x, quarter.start.clone()))
             .collect(),

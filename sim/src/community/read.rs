@@ -7,11 +7,12 @@ use std::sync::Arc;
 use clap::Args;
 use serde::Deserialize;
 use server::byzantine::Misbehaviour;
-use study::{Replay, Study};
+use study::{Replay, Source, Study, Supplied};
 use toml::Spanned;
 
 use super::clock::{Clock, read_grace, read_times};
 use super::market::{Market, read_gate};
+use super::settings::{Settings, substitute};
 use super::{Scenario, expect, format_names, programs};
 use crate::case::{Case, CaseError, Corrupt, Expect, read_corrupt};
 use crate::faults::duration::{DurationText, duration, read_duration};
@@ -66,6 +67,8 @@ struct File {
     expect: Vec<Spanned<String>>,
     #[serde(default, rename = "program")]
     programs: Vec<Spanned<ProgramTable>>,
+    #[serde(default)]
+    parameters: BTreeMap<String, Spanned<toml::Value>>,
 }
 
 #[derive(Deserialize)]
@@ -109,38 +112,62 @@ pub fn is_scenario(path: &Path) -> bool {
 
 /// Reads a scenario.
 pub fn load(path: &Path, overrides: Overrides) -> Result<Scenario, CaseError> {
-    load_each(path, &[(overrides, None)]).map(|mut all| all.remove(0))
+    load_with(path, overrides, &Settings::default())
 }
 
-/// Reads a scenario once for each of `settings`, but runs its study only once. A setting's number replaces the gate.
-pub(super) fn load_each(
+pub(super) fn load_with(
     path: &Path,
-    settings: &[(Overrides, Option<u64>)],
-) -> Result<Vec<Scenario>, CaseError> {
+    overrides: Overrides,
+    settings: &Settings,
+) -> Result<Scenario, CaseError> {
+    load_each(path, &[(overrides, settings.clone())], |scenario, _| scenario).map(|mut all| all.remove(0))
+}
+
+/// Reads a scenario once for each combination, and returns what `keep` makes of it. Consecutive combinations share a study if they can.
+pub(super) fn load_each<T>(
+    path: &Path,
+    combinations: &[(Overrides, Settings)],
+    mut keep: impl FnMut(Scenario, &Settings) -> T,
+) -> Result<Vec<T>, CaseError> {
     let error = |line, what| CaseError {
         file: path.display().to_string(),
         line,
         what,
     };
     let text = study::toml_file::read(path).map_err(|e| error(0, format!("can't read the file: {e}")))?;
-    let read = || {
-        let file: File = toml::from_str(&text)
+    let parse = |settings: &Settings| -> Result<File, Located> {
+        let mut file: File = toml::from_str(&text)
             .map_err(|e| (e.span().map_or(0, |span| span.start), e.message().to_owned()))?;
-        let base = file
-            .community
-            .read(path.parent().unwrap_or(Path::new("")), &text)?;
-        settings
-            .iter()
-            .map(|&(overrides, gate)| file.complete(base.clone(), overrides, gate, path))
-            .collect::<Result<Vec<_>, _>>()
+        file.apply(settings)?;
+        Ok(file)
+    };
+    let mut read = || -> Result<Vec<T>, Located> {
+        let (folder, mut kept) = (path.parent().unwrap_or(Path::new("")), Vec::new());
+        for group in
+            combinations.chunk_by(|(_, a), (_, b)| a.variant == b.variant && a.bid_seed == b.bid_seed)
+        {
+            let (_, first) = &group[0];
+            let base = parse(first)?.community.read(folder, &text, first.bid_seed)?;
+            for (overrides, settings) in group {
+                let scenario = parse(settings)?.complete(base.clone(), *overrides, settings.gate, path)?;
+                kept.push(keep(scenario, settings));
+            }
+        }
+        Ok(kept)
     };
     let line = |byte| 1 + text.bytes().take(byte).filter(|byte| *byte == b'\n').count();
     read().map_err(|(byte, what): Located| error(line(byte), what))
 }
 
+fn run_study(path: &Path, bid_seed: Option<u64>) -> Result<Study, study::Error> {
+    let mut supplied = Supplied::default();
+    supplied.bid_seed = bid_seed;
+    Source::read(path)?.prepare(&supplied)?.run(|_, _| Ok(()))
+}
+
 impl Table {
     /// Returns the scenario without its cluster and faults.
-    fn read(&self, folder: &Path, text: &str) -> Result<Scenario, Located> {
+    fn read(&self, folder: &Path, text: &str, bid_seed: Option<u64>) -> Result<Scenario, Located> {
         let grace = self.grace.as_ref();
         let grace_epochs = grace.map_or(Ok(1), |text| {
             read_grace(&text.get_ref().0).map_err(|e| error_at(text, e))
@@ -153,7 +180,7 @@ impl Table {
             );
             return Err(error_at(&self.file, what));
         }
-        let study = Arc::new(Study::run(&path).map_err(|e| error_at(&self.file, e))?);
+        let study = Arc::new(run_study(&path, bid_seed).map_err(|e| error_at(&self.file, e))?);
         let names = || study.variants.iter().map(|(variant, _)| &variant.name);
         let variant = match &self.variant {
             // The first variant is the baseline, so the default is the second if there is one.
@@ -204,6 +231,10 @@ impl Table {
             None => Replay::new(study, variant, epochs),
         };
         let replay = replay.map_err(|e| error_at(&self.file, e))?;
+        if bid_seed.is_some() && !replay.has_random_bids() {
+            let what = format!("--bid-seed needs `bids = {{ random = SEED }}` in the market of {name:?}");
+            return Err(error_at(&self.file, what));
+        }
         warnings.extend(replay.has_fixed_trades().then(|| FIXED_TRADES.to_owned()));
         Ok(Scenario {
             warnings,
@@ -353,6 +384,86 @@ impl Table {
 }
 
 impl File {
+    /// Replaces the variant and the faults' length, and puts the parameters into the programs' commands.
+    fn apply(&mut self, settings: &Settings) -> Result<(), Located> {
+        if let Some(name) = &settings.variant {
+            self.community.variant = Some(Spanned::new(self.community.file.span(), name.clone()));
+        }
+        if let Some(minutes) = settings.fault_length {
+            self.set_fault_length(minutes)?;
+        }
+        self.insert_parameters(&settings.parameters)
+    }
+
+    fn set_fault_length(&mut self, minutes: u64) -> Result<(), Located> {
+        let has_length = |step: &Spanned<Step>| {
+            step.get_ref().lasts.is_some() || matches!(read_times(&step.get_ref().at.0), Ok((_, Some(_))))
+        };
+        if !self.faults.iter().any(has_length) {
+            let what = "--fault-length needs a [[fault]] with `for`, or with a range such as `at = \"12:00 to 13:00\"`";
+            return Err((0, what.to_owned()));
+        }
+        self.faults.retain(|step| minutes > 0 || !has_length(step));
+        for step in self.faults.iter_mut().filter(|step| has_length(step)) {
+            let step = step.get_mut();
+            let start = step.at.0.split_whitespace().take_while(|word| *word != "to");
+            let start = Vec::from_iter(start).join(" ");
+            step.at = DurationText(start);
+            step.lasts = Some(DurationText(format!("{minutes}m")));
+        }
+        Ok(())
+    }
+
+    fn insert_parameters(&mut self, given: &[(String, String)]) -> Result<(), Located> {
+        let mut values = BTreeMap::new();
+        for (name, value) in given {
+            if !self.parameters.contains_key(name) {
+                return Err((
+                    0,
+                    format!("unknown parameter {name:?}; give it a default value in [parameters]"),
+                ));
+            }
+            if values.insert(name.as_str(), value.clone()).is_some() {
+                return Err((0, format!("--parameter sets {name:?} twice; remove one")));
+            }
+        }
+        for (name, default) in &self.parameters {
+            if !name.chars().all(|c| c.is_alphanumeric() || "_-".contains(c)) {
+                return Err(error_at(
+                    default,
+                    format!("invalid name {name:?}; expected letters, digits, `_` and `-`"),
+                ));
+            }
+            let placeholder = format!("{{{name}}}");
+            let mut words = self.programs.iter().flat_map(|table| &table.get_ref().command);
+            if !words.any(|word| word.contains(&placeholder)) {
+                let what = format!("no program uses this parameter; add {placeholder:?} to a `command`");
+                return Err(error_at(default, what));
+            }
+            let text = match default.get_ref() {
+                toml::Value::String(text) => text.clone(),
+                value @ (toml::Value::Integer(_) | toml::Value::Float(_) | toml::Value::Boolean(_)) => {
+                    value.to_string()
+                }
+                _ => {
+                    return Err(error_at(
+                        default,
+                        "expected one number, string or boolean; `sweep --parameter` takes a list",
+                    ));
+                }
+            };
+            values.entry(name.as_str()).or_insert(text);
+        }
+        for word in self
+            .programs
+            .iter_mut()
+            .flat_map(|table| &mut table.get_mut().command)
+        {
+            *word = substitute(word, &values);
+        }
+        Ok(())
+    }
+
     /// Adds the cluster, its market, the faults and the programs.
     fn complete(
         &self,

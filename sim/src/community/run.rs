@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::path::Path;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -17,6 +18,7 @@ use super::Scenario;
 use super::clients::{self, REQUEST_MS, Shared};
 use super::cluster::corrupt_ledgers;
 use super::costs::{Costs, SealedEpoch};
+use super::fault_free_cache::FaultFreeCache;
 use super::market::clearings::Clearing;
 use super::pace::Pace;
 use crate::case::report::Report;
@@ -38,17 +40,31 @@ const PROGRAM_TIMEOUT_MS: u64 = 30_000;
 /// How often the run checks for new blocks and for completion.
 const POLL_MS: u64 = 20;
 
-/// Runs a scenario. There are no costs if a check failed before the end.
-pub(super) fn run(scenario: &Scenario, output: &OutputArgs) -> io::Result<(Report, Option<Costs>)> {
+/// Runs a scenario. There are no costs if a check failed before the end. `cache` is the file that has, or gets, the fault-free run.
+pub(super) fn run(
+    scenario: &Scenario,
+    output: &OutputArgs,
+    cache: Option<&Path>,
+) -> io::Result<(Report, Option<Costs>)> {
+    let cache = cache.filter(|_| scenario.market.is_some());
+    let calm = scenario.market.as_ref().and_then(|_| scenario.without_faults());
+    // A scenario without faults is itself the fault-free run.
+    let own_cache = cache
+        .filter(|_| calm.is_none())
+        .map(FaultFreeCache::lock)
+        .transpose()?;
     let shared = Rc::new(Shared::new(scenario));
     let mut epochs = None;
     let mut report = output.run(scenario.case.seed, || simulate(scenario, &shared, &mut epochs))?;
     let Some(epochs) = epochs else {
         return Ok((report, None));
     };
+    if let Some(cache) = own_cache.filter(|_| report.ok) {
+        cache.store(&epochs)?;
+    }
     let mut fault_free = None;
-    if let Some(calm) = scenario.market.as_ref().and_then(|_| scenario.without_faults()) {
-        fault_free = run_fault_free(&calm, output, &mut report)?;
+    if let Some(calm) = calm {
+        fault_free = run_fault_free(&calm, output, cache, &mut report)?;
         if fault_free.is_none() {
             return Ok((report, None));
         }
@@ -116,8 +132,13 @@ pub(super) fn run(scenario: &Scenario, output: &OutputArgs) -> io::Result<(Repor
 fn run_fault_free(
     scenario: &Scenario,
     output: &OutputArgs,
+    cache: Option<&Path>,
     report: &mut Report,
 ) -> io::Result<Option<Vec<SealedEpoch>>> {
+    let cache = cache.map(FaultFreeCache::lock).transpose()?;
+    if let Some(epochs) = cache.as_ref().and_then(FaultFreeCache::load) {
+        return Ok(Some(epochs));
+    }
     if scenario.case.has_programs() {
         server::errln!("Running the scenario again without faults, for comparison");
     }
@@ -126,6 +147,9 @@ fn run_fault_free(
     let own = history_file::suspended(|| OutputArgs::with_json(output.json).run(scenario.case.seed, run))?;
     report.wall_s += own.wall_s;
     if own.ok {
+        if let (Some(cache), Some(epochs)) = (&cache, &epochs) {
+            cache.store(epochs)?;
+        }
         return Ok(epochs);
     }
     report.ok = false;

@@ -2,9 +2,33 @@
 
 use std::io;
 
+use serde_json::Value;
+
 use super::costs::{Costs, MemberCosts};
 use super::market::comparison::{Both, Totals};
 use super::{Scenario, clock};
+
+/// What follows the statement that the agents aren't repeatable.
+pub(super) const UNREPEATABLE_ADVICE: &str = "The effect of the faults is therefore unknown. \
+    Draw random numbers from `view.random`, and keep no state between runs.";
+
+/// A row of a CSV file, as pairs of heading and value.
+pub(super) type Row = Vec<(String, String)>;
+
+type Writer = fn(&Costs) -> io::Result<Vec<u8>>;
+
+/// A run's CSV files. One without rows is not written.
+pub(super) const FILES: [(&str, Writer); 5] = [
+    ("members.csv", |costs| csv(costs.members.iter().map(member_row))),
+    ("quarters.csv", quarters_csv),
+    ("fills.csv", fills_csv),
+    ("orders.csv", |costs| {
+        orders_csv(costs, |orders| &orders.with_faults)
+    }),
+    ("fault_free_orders.csv", |costs| {
+        orders_csv(costs, |orders| &orders.fault_free)
+    }),
+];
 
 /// Formats `amount / unit`, rounded half away from zero.
 pub(super) fn decimal(amount: i64, unit: u64, places: u32) -> String {
@@ -89,9 +113,10 @@ pub(super) fn summary(costs: &Costs) -> Vec<String> {
             counted(missed.unsigned_abs(), "bid")
         ));
     }
-    if members
-        .iter()
-        .any(|member| member.first_seal != member.fault_free)
+    if costs.is_repeatable()
+        && members
+            .iter()
+            .any(|member| member.first_seal != member.fault_free)
     {
         let [(over, more), (under, less)] =
             sides(|member| member.first_seal.amount - member.fault_free.amount);
@@ -105,12 +130,17 @@ pub(super) fn summary(costs: &Costs) -> Vec<String> {
         ));
     }
     let [(losers, lost), (winners, won)] = sides(MemberCosts::loss);
-    lines.push(match members.iter().all(|member| member.loss() == 0) {
-        true if costs.has_fixed_trades => {
+    let divergence = costs.market.and_then(|totals| totals.divergence);
+    lines.push(match (divergence, members.iter().all(|member| member.loss() == 0)) {
+        (Some(first), _) => format!(
+            "The agents aren't repeatable: before any fault, {:?} decided differently for {} in the two runs. {UNREPEATABLE_ADVICE}",
+            members[first.member].name, costs.quarters[first.quarter].start
+        ),
+        (None, true) if costs.has_fixed_trades => {
             "In the end, every bill equals the fault-free one, but faults can't touch the trades.".to_owned()
         }
-        true => "In the end, every bill equals the fault-free one.".to_owned(),
-        false => format!("In the end, the faults cost {losers} {lost} and saved {winners} {won}."),
+        (None, true) => "In the end, every bill equals the fault-free one.".to_owned(),
+        (None, false) => format!("In the end, the faults cost {losers} {lost} and saved {winners} {won}."),
     });
     let longest = members.iter().map(|member| member.longest_wait_s).max();
     lines.push(format!(
@@ -127,11 +157,14 @@ pub(super) fn summary(costs: &Costs) -> Vec<String> {
 }
 
 fn market_summary(totals: &Totals, costs: &Costs) -> Vec<String> {
+    let lost = match costs.is_repeatable() {
+        true => format!("{} lost all trade and ", totals.missed_auctions),
+        false => String::new(),
+    };
     let mut lines = vec![
         format!(
-            "Of {}, {} lost all trade and {} cleared late ({} after delivery began).",
+            "Of {}, {lost}{} cleared late ({} after delivery began).",
             counted(costs.quarters.len() as u64, "auction"),
-            totals.missed_auctions,
             totals.late_auctions,
             totals.cleared_after_start
         ),
@@ -171,6 +204,12 @@ pub(super) fn market_columns(totals: &Totals, currency: &str) -> Vec<Column> {
             format!("welfare, {currency}"),
             totals.welfare.map(|amount| money(*amount, currency)),
         ),
+        (
+            "efficiency, %".to_owned(),
+            totals
+                .efficiency
+                .map(|share| share.map_or("none".to_owned(), |share| decimal(share, 10_000, 1))),
+        ),
     ];
     let rows = rows.map(|(name, both)| [name, both.fault_free, both.with_faults]);
     let column = |(n, name): (usize, &'static str)| {
@@ -198,7 +237,10 @@ pub(super) fn columns(costs: &Costs) -> Vec<Column> {
     let money = |amount| money(amount, &costs.currency);
     let (bill, wait) = (format!("bill, {}", costs.currency), "certificate, min");
     let mut columns = vec![
-        column("", "member", &|m| m.name.clone()),
+        column("", "member", &|m| match m.agent {
+            Some(true) => format!("{} (agent)", m.name),
+            _ => m.name.clone(),
+        }),
         column("", "node", &|m| m.node.to_string()),
         column("late", "values", &|m| m.late_values.to_string()),
         column("late", "kWh", &|m| kwh(m.late_wh)),
@@ -255,7 +297,7 @@ pub(super) fn text(columns: &[Column]) -> String {
 }
 
 /// Writes rows of named cells as CSV.
-pub(super) fn csv(rows: impl Iterator<Item = Vec<(String, String)>>) -> io::Result<Vec<u8>> {
+pub(super) fn csv(rows: impl Iterator<Item = Row>) -> io::Result<Vec<u8>> {
     let mut file = csv::Writer::from_writer(Vec::new());
     for (n, row) in rows.enumerate() {
         if n == 0 {
@@ -285,40 +327,39 @@ pub(super) fn cells(name: &str, both: Both<impl ToString>) -> [(String, String);
 
 const STAGES: [&str; 3] = ["fault_free", "first_seal", "final"];
 
-pub(super) fn members_csv(costs: &Costs) -> io::Result<Vec<u8>> {
-    csv(costs.members.iter().map(|member| {
-        let mut row = vec![
-            cell("member", study::spreadsheet_text(&member.name)),
-            cell("node", member.node),
-            cell("late_values", member.late_values),
-            cell("late_wh", member.late_wh),
-            cell("missed_bids", member.missed_bids),
-            cell("mean_certificate_s", member.mean_wait_s),
-            cell("longest_certificate_s", member.longest_wait_s),
-            cell("correction", exact(member.correction())),
-        ];
-        for (stage, bill) in STAGES
-            .iter()
-            .zip([member.fault_free, member.first_seal, member.corrected])
-        {
-            row.extend([
-                cell(&format!("{stage}_bill"), exact(bill.amount)),
-                cell(&format!("{stage}_from_community_wh"), bill.bought),
-                cell(&format!("{stage}_to_community_wh"), bill.sold),
-                cell(&format!("{stage}_from_grid_wh"), bill.from_grid),
-                cell(&format!("{stage}_to_grid_wh"), bill.to_grid),
-            ]);
-        }
-        row.extend(
-            member
-                .unanswered_orders
-                .map(|count| cell("unanswered_orders", count)),
-        );
-        row
-    }))
+pub(super) fn member_row(member: &MemberCosts) -> Row {
+    let mut row = vec![
+        cell("member", study::spreadsheet_text(&member.name)),
+        cell("node", member.node),
+        cell("late_values", member.late_values),
+        cell("late_wh", member.late_wh),
+        cell("missed_bids", member.missed_bids),
+        cell("mean_certificate_s", member.mean_wait_s),
+        cell("longest_certificate_s", member.longest_wait_s),
+        cell("correction", exact(member.correction())),
+    ];
+    for (stage, bill) in STAGES
+        .iter()
+        .zip([member.fault_free, member.first_seal, member.corrected])
+    {
+        row.extend([
+            cell(&format!("{stage}_bill"), exact(bill.amount)),
+            cell(&format!("{stage}_from_community_wh"), bill.bought),
+            cell(&format!("{stage}_to_community_wh"), bill.sold),
+            cell(&format!("{stage}_from_grid_wh"), bill.from_grid),
+            cell(&format!("{stage}_to_grid_wh"), bill.to_grid),
+        ]);
+    }
+    row.extend(
+        member
+            .unanswered_orders
+            .map(|count| cell("unanswered_orders", count)),
+    );
+    row.extend(member.agent.map(|agent| cell("agent", agent)));
+    row
 }
 
-pub(super) fn quarters_csv(costs: &Costs) -> io::Result<Vec<u8>> {
+fn quarters_csv(costs: &Costs) -> io::Result<Vec<u8>> {
     csv(costs.quarters.iter().map(|quarter| {
         let mut row = vec![
             cell("epoch", quarter.epoch),
@@ -346,7 +387,7 @@ pub(super) fn quarters_csv(costs: &Costs) -> io::Result<Vec<u8>> {
 }
 
 /// Returns a row for each auction and member, and nothing without the cluster's market.
-pub(super) fn fills_csv(costs: &Costs) -> io::Result<Vec<u8>> {
+fn fills_csv(costs: &Costs) -> io::Result<Vec<u8>> {
     csv(costs.quarters.iter().flat_map(|quarter| {
         let parts = quarter.auction.iter().flat_map(|auction| &auction.members);
         parts.zip(&costs.members).map(move |(part, member)| {
@@ -365,6 +406,25 @@ pub(super) fn fills_csv(costs: &Costs) -> io::Result<Vec<u8>> {
                 part.fill.map(|fill| exact(fill.imbalance_payment)),
             ));
             row
+        })
+    }))
+}
+
+/// Returns a row for each order in one run's books, whether or not it was filled.
+fn orders_csv(costs: &Costs, select: fn(&Both<Vec<Value>>) -> &Vec<Value>) -> io::Result<Vec<u8>> {
+    csv(costs.quarters.iter().flat_map(|quarter| {
+        let parts = quarter.auction.iter().flat_map(|auction| &auction.members);
+        parts.zip(&costs.members).flat_map(move |(part, member)| {
+            select(&part.orders).iter().map(move |order| {
+                vec![
+                    cell("epoch", quarter.epoch),
+                    cell("start", &quarter.start),
+                    cell("member", study::spreadsheet_text(&member.name)),
+                    cell("side", order["side"].as_str().unwrap_or_default()),
+                    cell("energy_wh", &order["energy"]),
+                    cell("price", order["price"].as_i64().map(exact).unwrap_or_default()),
+                ]
+            })
         })
     }))
 }

@@ -44,7 +44,7 @@ pub(crate) struct CommunityRole {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ProgramTable {
-    command: Vec<String>,
+    pub(crate) command: Vec<String>,
     name: Option<String>,
     directory: Option<PathBuf>,
     pub(crate) site: Option<u64>,

@@ -82,7 +82,8 @@ pub(crate) struct CaseOutcome {
     /// The part of `unmet` that had nothing to check.
     #[serde(default)]
     pub(crate) inconclusive: Vec<String>,
-    pub(crate) costs: Option<Costs>,
+    /// With a community: what the faults cost its members.
+    pub(crate) costs: Option<serde_json::Value>,
     /// The implicit expectation, and then those of the file. Empty if the run didn't finish.
     #[serde(default)]
     expectations: Vec<Judgement>,
@@ -113,12 +114,6 @@ pub(crate) struct ProgramOutcome {
     pub(crate) exit_code: Option<i32>,
     pub(crate) ended_ms: u64,
     pub(crate) output: Vec<OutputLine>,
-}
-
-/// The part of a community's costs that isn't among the counters.
-#[derive(Deserialize)]
-pub(crate) struct Costs {
-    pub(crate) market: Option<serde_json::Value>,
 }
 
 /// [`run`], with the failed expectations.

@@ -13,7 +13,7 @@ sharing = false
 "#;
 
 /// The four houses, whose gates are at 11:55, 12:10, 12:25 and 12:40.
-fn folder(rest: &str) -> Folder {
+pub(super) fn folder(rest: &str) -> Folder {
     let scenario = SCENARIO.replace("as agreed", "market");
     let folder = Folder::with(&format!("{scenario}market = 'cluster'\ngate = '5m'\n{rest}"));
     folder.write("community.toml", &format!("{COMMUNITY}{VARIANT}"));
@@ -21,7 +21,7 @@ fn folder(rest: &str) -> Folder {
 }
 
 #[track_caller]
-fn costs(folder: &Folder, options: &str) -> Value {
+pub(super) fn costs(folder: &Folder, options: &str) -> Value {
     let output = folder.sim(format!("scenario noon.toml --json {options}").trim(), 0);
     let result: Value = serde_json::from_str(output.lines().next().unwrap()).unwrap();
     result["costs"].clone()

@@ -1,6 +1,7 @@
 //! Tests scenarios with a community through the built binary, on four houses of the example and about an hour.
 
 mod market;
+mod results;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use meters::Clock;
 
 use crate::details::CHARTED;
+use crate::input::community::market::Bids;
 use crate::input::community::trades::Trade;
 use crate::input::rows::{Cell, Names};
 use crate::input::timeline::Timeline;
@@ -27,6 +28,9 @@ pub struct Supplied {
     pub strict: bool,
     /// Whether every guess about a meter file is refused, whatever the community says.
     pub no_guess: bool,
+    /// Replaces the seed of every market with random bids.
+    #[doc(hidden)]
+    pub bid_seed: Option<u64>,
 }
 
 impl Supplied {
@@ -39,6 +43,11 @@ impl Supplied {
                 .is_some_and(|name| self.mechanisms.contains(name))
         {
             block.file = None;
+        }
+        if let (Some(market), Some(seed)) = (&mut community.terms.market, self.bid_seed)
+            && matches!(market.bids, Bids::Random(_))
+        {
+            market.bids = Bids::Random(seed);
         }
         community.terms.strict = self.strict;
         community.terms.no_guess |= self.no_guess;

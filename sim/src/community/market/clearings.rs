@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use ledger::{AssetId, Epoch, Ledger};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use study::{Replay, Seals};
 
 use super::{ID, Market};
 
 /// A member's fill, settled by one of its seals. Energy that it sold and money that it receives are negative.
-#[derive(Clone, Copy, Debug, Default, Serialize)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Fill {
     pub(crate) fill_wh: i64,
     pub(crate) payment: i64,
@@ -20,7 +20,7 @@ pub(crate) struct Fill {
 }
 
 /// A member's part in a clearing.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Position {
     /// 0 if the book has no list of the member.
     pub(crate) revision: u64,
@@ -32,7 +32,7 @@ pub(crate) struct Position {
 }
 
 /// The result of an epoch's auction.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Clearing {
     /// The virtual time at which a node first had it. A book without orders doesn't clear.
     pub(crate) cleared_ms: Option<u64>,

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use checkers::history::Outcome;
 use checkers::history::market::OrderRequest;
 use serde::{Deserialize, Serialize};
-use study::Bills;
+use serde_json::Value;
+use study::{Bills, Replay, Seals};
 
 use super::clearings::{Clearing, Fill};
 use super::{ID, Market};
@@ -36,6 +37,52 @@ pub(crate) struct Run<'a> {
     pub(crate) clearings: Vec<&'a Clearing>,
     /// By the newest seals.
     pub(crate) bills: &'a Bills,
+    pub(crate) potential: Potential,
+}
+
+/// What a market could achieve with a run's meter values, in millionths of the currency.
+pub(crate) struct Potential {
+    owed_without_market: i64,
+    attainable_gains: i64,
+}
+
+impl Potential {
+    pub(crate) fn of(replay: &Replay, seals: &[Seals]) -> Result<Self, String> {
+        Ok(Potential {
+            owed_without_market: owed(&replay.bills_with_market(seals, &[])?),
+            attainable_gains: replay.attainable_gains(seals)?,
+        })
+    }
+}
+
+fn owed(bills: &Bills) -> i64 {
+    bills.members.iter().map(|bill| bill.amount).sum()
+}
+
+/// The first decision of an agent that differs between the runs although no fault had begun.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct Divergence {
+    /// The indices of the quarter-hour and the member.
+    pub(crate) quarter: usize,
+    pub(crate) member: usize,
+}
+
+impl Divergence {
+    fn find(scenario: &Scenario, market: &Market, runs: &Both<Run>) -> Option<Self> {
+        let (clock, fault_ms) = (&scenario.clock, scenario.first_fault_ms());
+        clock.epochs().enumerate().find_map(|(quarter, epoch)| {
+            let differs = |member: usize| {
+                let Both {
+                    fault_free,
+                    with_faults,
+                } = runs.map(|run| &run.clearings[quarter].positions[member]);
+                market.gate_ms(clock, epoch) <= fault_ms && fault_free.orders != with_faults.orders
+            };
+            let member =
+                (0..scenario.nodes.len()).find(|member| market.has_program[*member] && differs(*member))?;
+            Some(Divergence { quarter, member })
+        })
+    }
 }
 
 /// The whole period. Money is in millionths of the currency, and prices are per kWh.
@@ -48,6 +95,10 @@ pub(crate) struct Totals {
     pub(crate) imbalance_wh: Both<i64>,
     /// What the members save against having no market, plus the market's surplus.
     pub(crate) welfare: Both<i64>,
+    /// Allocative efficiency in millionths: the realised share of the gains from trade that the run's meter values allow, if any.
+    pub(crate) efficiency: Both<Option<i64>>,
+    /// Present if the agents aren't repeatable.
+    pub(crate) divergence: Option<Divergence>,
     /// The auctions that trade only without faults.
     pub(crate) missed_auctions: u64,
     pub(crate) late_auctions: u64,
@@ -64,6 +115,9 @@ pub(crate) struct Totals {
 pub(crate) struct Participation {
     #[serde(flatten)]
     pub(crate) fill: Both<Fill>,
+    /// Its orders in the book, as `market.setOrders` takes them.
+    #[serde(skip)]
+    pub(crate) orders: Both<Vec<Value>>,
     /// Whether it had orders to place, and none reached the book.
     pub(crate) missed: bool,
     /// Whether it has a fill from orders that were never acknowledged.
@@ -94,6 +148,7 @@ pub(crate) fn auctions(
         let key = (request.placed.epoch, request.placed.asset.clone());
         by_list.entry(key).or_default().push(request);
     }
+    let is_repeatable = Divergence::find(scenario, market, runs).is_none();
     let auction = |(n, epoch): (usize, u64)| {
         let clearings = runs.map(|run| run.clearings[n]);
         let participation = |member: usize| {
@@ -101,13 +156,14 @@ pub(crate) fn auctions(
             let (position, key) = (positions.with_faults, (epoch, replay.member_asset(member)));
             let sent = || by_list.get(&key).into_iter().flatten();
             // An agent that can't read the market sends nothing, so the fault-free run shows whether it would have.
-            let has_orders = !positions.fault_free.orders.is_empty()
+            let has_orders = (is_repeatable && !positions.fault_free.orders.is_empty())
                 || sent().any(|request| !request.placed.orders.is_empty());
             let is_answered = sent().any(|request| {
                 request.placed.revision == position.revision && request.outcome == Outcome::Done
             });
             Participation {
                 fill: positions.map(|position| position.last),
+                orders: positions.map(|position| position.orders.clone()),
                 missed: has_orders && position.revision == 0,
                 unanswered: position.last.fill_wh != 0 && !is_answered,
             }
@@ -127,6 +183,13 @@ pub(crate) fn auctions(
 impl Run<'_> {
     fn sum(&self, select: fn(&Clearing) -> i64) -> i64 {
         self.clearings.iter().copied().map(select).sum()
+    }
+
+    fn efficiency(&self) -> Option<i64> {
+        let gains =
+            self.potential.owed_without_market - owed(self.bills) + self.sum(|clearing| clearing.surplus);
+        let share = (i128::from(gains) * 1_000_000).checked_div(self.potential.attainable_gains.into())?;
+        share.try_into().ok()
     }
 
     fn mean_price(&self) -> Option<i64> {
@@ -149,7 +212,6 @@ impl Totals {
         auctions: &[Auction],
         without_market: &Bills,
     ) -> Self {
-        let owed = |bills: &Bills| bills.members.iter().map(|bill| bill.amount).sum::<i64>();
         let imbalance = |clearing: &Clearing| {
             let positions = clearing.positions.iter();
             positions
@@ -174,6 +236,8 @@ impl Totals {
             imbalance_wh: runs.map(|run| run.sum(imbalance)),
             welfare: runs
                 .map(|run| owed(without_market) - owed(run.bills) + run.sum(|clearing| clearing.surplus)),
+            efficiency: runs.map(Run::efficiency),
+            divergence: Divergence::find(scenario, market, runs),
             missed_auctions: volumes
                 .filter(|wh| wh.fault_free > 0 && wh.with_faults == 0)
                 .count() as u64,

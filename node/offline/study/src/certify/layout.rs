@@ -22,7 +22,7 @@ const LABEL: &str = "study";
 const LARGEST: u64 = 1 << 42;
 
 /// The figures of one seal, in watt-hours and grams.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, serde::Serialize, serde::Deserialize)]
 pub struct SealFigures {
     /// What came in less what went out.
     pub net: i64,

@@ -3,6 +3,7 @@
 //! The assets and contracts are those of `certify`, and the bills those of `verify`. The simulator uses this (docs/faults/outages.md).
 
 mod cluster_market;
+mod gains;
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -11,6 +12,7 @@ use market::auction::Order;
 use serde_json::Value;
 
 use crate::certify::layout::{self, Layout};
+use crate::input::community::market::Bids;
 use crate::input::timeline::Timeline;
 use crate::trade::observation::{Energy, Observation, observe_market};
 use crate::trade::{Inputs, Market};
@@ -18,7 +20,7 @@ use crate::verify::bills::Billing;
 use crate::{Community, CommunityError, Comparison, Error, Group, Seals, Study};
 
 /// A member's watt-hours over a period, and its bill in millionths of the currency.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct MemberBill {
     /// From other members.
     pub bought: i64,
@@ -152,6 +154,13 @@ impl Replay {
     /// Whether the variant has an auction.
     pub fn has_auction(&self) -> bool {
         self.community().terms.market.is_some()
+    }
+
+    /// Whether the variant's auction draws the members' limit prices at random.
+    #[doc(hidden)]
+    pub fn has_random_bids(&self) -> bool {
+        let market = self.community().terms.market.as_ref();
+        market.is_some_and(|market| matches!(market.bids, Bids::Random(_)))
     }
 
     /// Whether the variant has a table of trades.

@@ -34,6 +34,12 @@ pub(crate) struct Bill {
     pub(crate) amount: i128,
 }
 
+/// Watt-hours that a member could trade, and the price at which that is as good as dealing with its supplier.
+pub(crate) struct Valuation {
+    pub(crate) energy: i64,
+    pub(crate) price: i64,
+}
+
 struct Deal<'a> {
     seller: usize,
     buyer: usize,
@@ -134,6 +140,25 @@ impl<'a> Billing<'a> {
             trades.amount += i128::from(amount);
         }
         self.settle(epoch, energy, trades)
+    }
+
+    /// Returns the needs and the surpluses that agreements leave to the members of a quarter-hour.
+    pub(crate) fn valuations(&self, epoch: u64, energy: &Energy) -> (Vec<Valuation>, Vec<Valuation>) {
+        let mut trades = vec![Position::default(); self.bills.len()];
+        self.agreements(epoch, energy, &mut trades);
+        let valuations = |index: usize| {
+            let (member, prices) = (&energy.members[index], self.prices.of_member(index, epoch));
+            let (need, surplus) = trades[index].grid(member.drawn - member.fed_in);
+            let valuation = |energy, price| Valuation { energy, price };
+            (
+                valuation(need, prices.buy - prices.within),
+                valuation(surplus, prices.sell),
+            )
+        };
+        (0..trades.len())
+            .filter(|index| self.is_member(*index, epoch))
+            .map(valuations)
+            .unzip()
     }
 
     /// Adds sharing, the supplier and the fees to a quarter-hour's trades.

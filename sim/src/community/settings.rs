@@ -1,0 +1,84 @@
+//! The options that change a community's scenario for one run, and the parameters of its programs.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use clap::Args;
+
+use super::market::read_gate;
+use crate::faults::duration::read_duration;
+
+/// More settings that replace those in the file. A new field in the public `Overrides` would break struct literals.
+#[derive(Args, Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Settings {
+    /// With the cluster's market: replaces the file's gate, as in `5m`.
+    #[arg(long, value_parser = read_gate)]
+    pub(super) gate: Option<u64>,
+    /// With a community: replaces the file's variant.
+    #[arg(long, value_name = "NAME")]
+    pub(super) variant: Option<String>,
+    /// With a community: replaces the length of every fault that has one, as in `90m`. `0m` removes those faults.
+    #[arg(long, value_name = "LENGTH", value_parser = read_fault_length)]
+    pub(super) fault_length: Option<u64>,
+    /// With a community: replaces a value in the file's table `parameters`. May be repeated.
+    #[arg(long = "parameter", value_name = "NAME=VALUE", value_parser = read_parameter)]
+    pub(super) parameters: Vec<(String, String)>,
+    /// With a community: replaces the seed in the variant's `bids = { random = SEED }`.
+    #[arg(long, value_name = "SEED")]
+    pub(super) bid_seed: Option<u64>,
+    /// The file through which the runs of a sweep share their fault-free run.
+    #[arg(long, hide = true)]
+    pub(super) fault_free_cache: Option<PathBuf>,
+}
+
+/// Reads a fault's length as a number of minutes.
+pub(super) fn read_fault_length(text: &str) -> Result<u64, String> {
+    match read_duration(text) {
+        Ok(ms) if ms.is_multiple_of(60_000) => Ok(ms / 60_000),
+        _ => Err("expected whole minutes on the community's clock, such as `0m`, `45m` or `2h`".to_owned()),
+    }
+}
+
+pub(super) fn read_parameter(text: &str) -> Result<(String, String), String> {
+    match text.split_once('=') {
+        Some((name, value)) if !name.is_empty() && !value.is_empty() => {
+            Ok((name.to_owned(), value.to_owned()))
+        }
+        _ => Err("expected a name, `=` and a value, such as `margin=0.02`".to_owned()),
+    }
+}
+
+/// Replaces each `{name}` of a parameter with its value. Other braces stay, also those in a value.
+pub(super) fn substitute(word: &str, parameters: &BTreeMap<&str, String>) -> String {
+    let mut parts = word.split('{');
+    let mut result = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        match part
+            .split_once('}')
+            .and_then(|(name, rest)| Some((parameters.get(name)?, rest)))
+        {
+            Some((value, rest)) => result.extend([value.as_str(), rest]),
+            None => result.extend(["{", part]),
+        }
+    }
+    result
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::support::rng::Rng;
+
+    #[test]
+    fn only_the_placeholders_of_parameters_are_replaced() {
+        let parameters = BTreeMap::from([("a", "{ä}".to_owned())]);
+        let (rng, parts) = (&mut Rng::new(1), ["{", "}", "a", "ä", "{a}", "="]);
+        for _ in 0..5_000 {
+            let word: String = (0..rng.within(0..=6)).map(|_| *rng.pick(&parts)).collect();
+            assert_eq!(substitute(&word, &parameters), word.replace("{a}", "{ä}"));
+            if let Ok((name, value)) = read_parameter(&word) {
+                assert_eq!(format!("{name}={value}"), word);
+            }
+        }
+    }
+}

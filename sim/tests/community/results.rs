@@ -1,0 +1,198 @@
+//! The tables, charts and sweeps of scenarios with the cluster's market.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::market::{costs, folder};
+use super::{Folder, PARTITION};
+
+type Row = BTreeMap<String, String>;
+
+/// A program that notes each of its runs in a file.
+const PROGRAM: &str = "[parameters]\nsize = 1
+[[program]]\nmember = 'House_12'\ncommand = ['sh', '-c', 'echo {size} >> runs.txt']\n";
+
+fn table(folder: &Folder, name: &str) -> Vec<Row> {
+    let mut reader = csv::Reader::from_path(folder.path(name)).expect(name);
+    reader.deserialize::<Row>().map(Result::unwrap).collect()
+}
+
+/// Returns a column of the rows that have the given cells.
+fn numbers(rows: &[Row], cells: &[(&str, &str)], column: &str) -> Vec<f64> {
+    let rows = rows
+        .iter()
+        .filter(|row| cells.iter().all(|(name, value)| row[*name] == *value));
+    rows.map(|row| row[column].parse::<f64>().unwrap()).collect()
+}
+
+/// Cuts off House_08, the largest buyer.
+fn partitioned(rest: &str) -> Folder {
+    folder(&format!("{}{rest}", PARTITION.replace("[1]", "[3]")))
+}
+
+#[test]
+fn truthful_bids_are_fully_efficient_until_orders_go_missing() {
+    let folder = partitioned("");
+    let market = &costs(&folder, "--out out")["market"];
+    let welfare = |run: &str| market["welfare"][run].as_i64().unwrap();
+    assert_eq!(market["efficiency"]["fault_free"], 1_000_000);
+    assert_eq!(
+        market["efficiency"]["with_faults"],
+        welfare("with_faults") * 1_000_000 / welfare("fault_free")
+    );
+    let bids = |file: &str| {
+        numbers(
+            &table(&folder, file),
+            &[("member", "House_08"), ("side", "bid")],
+            "price",
+        )
+    };
+    assert_eq!(bids("out/fault_free_orders.csv"), [0.26; 4]);
+    assert_eq!(bids("out/orders.csv"), [0.26; 2]);
+    assert_eq!(folder.read("out/report.html").matches("shaded-fault").count(), 3);
+}
+
+#[test]
+fn seeds_draw_other_bids_and_give_each_member_an_interval() {
+    let folder = partitioned("");
+    let community = folder
+        .read("community.toml")
+        .replace("k = \"30 %\"", "bids = { random = 1 }");
+    folder.write("community.toml", &community);
+    folder.sim("sweep noon.toml --seeds 0..2 --fault-length 0m,45m --out out", 0);
+    let runs = table(&folder, "out/sweep.csv");
+    assert_eq!(
+        BTreeSet::from_iter(runs.iter().map(|run| &run["fault_free_mean_price"])).len(),
+        2
+    );
+    assert_eq!(
+        numbers(&runs, &[("fault_minutes", "0")], "lost_welfare"),
+        [0.0; 2]
+    );
+
+    // The last run has the file's fault and bids. Here it computes its own fault-free run.
+    folder.sim("scenario noon.toml --seed 1 --out alone", 0);
+    let (members, alone) = (
+        table(&folder, "out/members.csv"),
+        table(&folder, "alone/members.csv"),
+    );
+    assert_eq!((members.len(), alone.len()), (16, 4));
+    for (swept, alone) in members[12..].iter().zip(&alone) {
+        assert!(
+            alone.iter().all(|(name, value)| swept[name] == *value),
+            "{swept:?}\n{alone:?}"
+        );
+    }
+
+    let cells = [
+        ("member", "House_08"),
+        ("fault_minutes", "45"),
+        ("figure", "final_bill"),
+    ];
+    let (bills, summary) = (
+        numbers(&members, &cells[..2], "final_bill"),
+        table(&folder, "out/summary.csv"),
+    );
+    let (mean, margin) = (
+        (bills[0] + bills[1]) / 2.0,
+        12.7062 * (bills[0] - bills[1]).abs() / 2.0,
+    );
+    assert!(margin > 0.001);
+    for (column, expected) in [
+        ("mean", mean),
+        ("ci95_low", mean - margin),
+        ("ci95_high", mean + margin),
+    ] {
+        assert!(
+            f64::abs(numbers(&summary, &cells, column)[0] - expected) < 1e-5,
+            "{column}"
+        );
+    }
+}
+
+#[test]
+fn each_value_of_a_parameter_has_one_fault_free_run() {
+    let folder = partitioned(PROGRAM);
+    folder.sim(
+        "sweep noon.toml --parameter size=-2,3 --fault-length 15m,45m --jobs 4 --out out",
+        0,
+    );
+    let noted = folder.read("runs.txt");
+    assert_eq!(["-2", "3"].map(|size| noted.matches(size).count()), [3, 3]);
+    let runs = table(&folder, "out/sweep.csv");
+    assert_eq!(numbers(&runs, &[], "parameter_size"), [-2.0, -2.0, 3.0, 3.0]);
+    let lost = numbers(&runs, &[], "lost_welfare");
+    assert!(lost[0] < lost[1], "{lost:?}");
+    let figure = folder.read("out/sweep.svg");
+    assert!(figure.contains(">size=3<") && figure.contains(">length of the fault<"));
+    assert_eq!(std::fs::read_dir(folder.path("out")).unwrap().count(), 4);
+}
+
+#[test]
+#[ignore = "needs curl: run by `.ci/run`"]
+fn external_an_agent_that_remembers_earlier_runs_is_not_mistaken_for_a_fault() {
+    let folder = partitioned("[[program]]\nmember = 'House_12'\ncommand = ['sh', 'order.sh']\n");
+    let script = r#"echo >> runs.txt
+        curl -s $GRIDSEAL_NODES/api/market/setOrders -H 'content-type: application/json' -d '{"revision": 1,
+            "marketId": "'$GRIDSEAL_MARKET'", "assetId": "'$GRIDSEAL_MEMBER'", "epoch": '$((GRIDSEAL_LAST_EPOCH - 3))',
+            "orders": [{"side": "bid", "energy": '$(wc -l < runs.txt)', "price": 300000}]}'"#;
+    folder.write("order.sh", script);
+    let output = folder.sim("scenario noon.toml", 0);
+    assert!(
+        output.contains("\"House_12\" decided differently for 12:00"),
+        "{output}"
+    );
+    assert!(
+        output.contains("House_12 (agent)") && !output.contains("the faults cost"),
+        "{output}"
+    );
+    assert!(
+        folder
+            .sim("sweep noon.toml --out out", 0)
+            .contains("aren't repeatable")
+    );
+    assert_eq!(table(&folder, "out/sweep.csv")[0]["lost_welfare"], "");
+    assert_eq!(table(&folder, "out/members.csv")[0]["loss"], "");
+
+    folder.write("order.sh", &script.replace(">>", ">"));
+    assert!(folder.sim("scenario noon.toml", 0).contains("the faults cost"));
+}
+
+#[test]
+fn settings_that_cannot_take_effect_are_refused_before_any_run() {
+    let valid = format!("{PARTITION}{PROGRAM}");
+    for (rest, command, message) in [
+        (
+            valid.as_str(),
+            "sweep --parameter colour=1",
+            "unknown parameter \"colour\"",
+        ),
+        (
+            valid.as_str(),
+            "sweep --parameter size=1 --parameter size=2",
+            "twice",
+        ),
+        (valid.as_str(), "sweep --parameter size=1,", "a value is empty"),
+        (
+            valid.as_str(),
+            "sweep --fault-length 5m,2h",
+            "ends after the simulated hours",
+        ),
+        (
+            valid.as_str(),
+            "sweep --variant market --variant other",
+            "unknown variant",
+        ),
+        (valid.as_str(), "scenario --bid-seed 1", "--bid-seed needs"),
+        (PROGRAM, "sweep --fault-length 5m", "needs a [[fault]]"),
+        (
+            "[parameters]\nsize = 1",
+            "scenario",
+            "noon.toml:14: no program uses",
+        ),
+    ] {
+        let folder = folder(rest);
+        let error = folder.sim(&format!("{command} noon.toml"), 2);
+        assert!(error.contains(message), "{error}");
+        assert!(!folder.path("runs.txt").exists());
+    }
+}
