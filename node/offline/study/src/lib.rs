@@ -50,10 +50,16 @@ pub use ledger_setup::{Contract, EpochAllocation, LedgerSetup, MemberQuantities}
 pub use operation::Operation;
 pub use output::frames::{Frame, FrameColumn};
 pub use prepared::{PreparedStudy, Supplied, TradingRound};
+#[doc(hidden)]
+pub use replay::backtest::{Backtest, BacktestRow};
+#[doc(hidden)]
+pub use replay::sites::{Decisions, Sites};
 pub use replay::{Bills, MemberBill, Replay};
 pub use source::Source;
 pub use table::guarded as spreadsheet_text;
 pub use trade::outcome::{Account, Outcome, QuarterHour, Traded};
+#[doc(hidden)]
+pub use trade::stepping::storage::{BatteryState, BatteryStep};
 pub use trade::stepping::{Action, Agent, Observation, ObservationRanges, Settlement, SteppedMarket};
 pub use verify::{InputsFound, Results};
 

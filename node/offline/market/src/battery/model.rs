@@ -250,6 +250,16 @@ impl Operation {
         matches!(self.battery.status(self.step), Status::Plugged { .. })
     }
 
+    /// Whether `energy` Wh at the terminals are within all limits in the next step.
+    #[doc(hidden)]
+    pub fn allows(&self, energy: i64) -> bool {
+        let after = self.battery.checked_step(self.step, self.state, energy);
+        after.is_ok_and(|state| match self.battery.status(self.step) {
+            Status::Plugged { floor } => state >= floor,
+            Status::Away { .. } => true,
+        })
+    }
+
     /// Takes one step with `wanted` Wh at the terminals, clipped to what is possible, and returns the energy at the terminals.
     ///
     /// A car charges more than wanted if it would otherwise miss a departure. The results always form a valid schedule.

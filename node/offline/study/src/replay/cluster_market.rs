@@ -21,7 +21,7 @@ impl Replay {
         drawn
     }
 
-    fn pricing(&self) -> Result<Pricing, String> {
+    pub(super) fn pricing(&self) -> Result<Pricing, String> {
         let market = self.community().terms.market.as_ref();
         let missing = "the variant has no auction; choose a `variant` with a [market]";
         Ok(market.ok_or(missing)?.pricing())
@@ -56,7 +56,7 @@ impl Replay {
     }
 
     /// Returns the lowest and the highest price at which the study would settle any member's imbalance in the period.
-    fn imbalance_prices(&self) -> Result<(i64, i64), CommunityError> {
+    pub(super) fn imbalance_prices(&self) -> Result<(i64, i64), CommunityError> {
         let curve = |rate: &Option<Rate<Price>>| {
             let curve = rate
                 .as_ref()

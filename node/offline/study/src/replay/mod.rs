@@ -2,8 +2,10 @@
 //!
 //! The assets and contracts are those of `certify`, and the bills those of `verify`. The simulator uses this (docs/faults/outages.md).
 
+pub(crate) mod backtest;
 mod cluster_market;
 mod gains;
+pub(crate) mod sites;
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -269,6 +271,22 @@ impl Replay {
         })
     }
 
+    /// Returns the bills for the replay's own meter values and agreements, without any auction.
+    #[doc(hidden)]
+    pub fn bills_without_market(&self) -> Result<Bills, String> {
+        self.bills_from_meters(self.epochs(), &[])
+    }
+
+    /// Like [`Self::bills_with_market`], from the replay's own quantities, and with the same `deliveries` in each epoch.
+    fn bills_from_meters(&self, epochs: Range<u64>, deliveries: &[(i64, i64)]) -> Result<Bills, String> {
+        self.add_up(epochs, |billing, epoch| {
+            let mut energy = self.energy[self.index(epoch)].clone();
+            // This imbalance belongs to the study's own auction.
+            energy.members.iter_mut().for_each(|member| member.imbalance = 0);
+            billing.add_with_market(epoch, &energy, deliveries)
+        })
+    }
+
     fn bill_each(
         &self,
         seals: &[Seals],
@@ -277,18 +295,29 @@ impl Replay {
         if seals.len() != self.energy.len() {
             return Err(format!("expected the seals of {} epochs", self.energy.len()));
         }
-        let billing = Billing::new(self.community(), &self.study.values, &self.timeline);
-        let mut billing = billing.map_err(|error| error.to_string())?;
-        billing.is_provisional = true;
-        let narrow = |amount: i128| i64::try_from(amount).map_err(|_| "an amount is too large".to_owned());
-        let (assets, mut bills) = (self.sealed_assets(), Bills::default());
-        for (epoch, seals) in self.epochs().zip(seals) {
-            let mut seals = seals.clone();
+        let assets = self.sealed_assets();
+        self.add_up(self.epochs(), |billing, epoch| {
+            let mut seals = seals[self.index(epoch)].clone();
             for asset in &assets {
                 seals.entry(asset.clone()).or_default();
             }
-            let sums = add(&mut billing, epoch, &self.layout.read(epoch, &seals)?);
-            let [traded, ..] = sums.map_err(|why| format!("epoch {epoch}: {why}"))?;
+            let sums = add(billing, epoch, &self.layout.read(epoch, &seals)?);
+            sums.map_err(|why| format!("epoch {epoch}: {why}"))
+        })
+    }
+
+    fn add_up(
+        &self,
+        epochs: Range<u64>,
+        add: impl Fn(&mut Billing, u64) -> Result<[i128; 3], String>,
+    ) -> Result<Bills, String> {
+        let billing = Billing::with_prices(self.community(), &self.study.values, self.market.shared_prices());
+        let mut billing = billing.map_err(|error| error.to_string())?;
+        billing.is_provisional = true;
+        let narrow = |amount: i128| i64::try_from(amount).map_err(|_| "an amount is too large".to_owned());
+        let mut bills = Bills::default();
+        for epoch in epochs {
+            let [traded, ..] = add(&mut billing, epoch)?;
             bills.traded.push(narrow(traded)?);
         }
         for bill in billing.finish()? {

@@ -70,6 +70,10 @@ impl Market {
         &self.quarter.table
     }
 
+    pub(crate) fn shared_prices(&self) -> Arc<PriceTable> {
+        Arc::clone(&self.quarter.table)
+    }
+
     /// Runs the stages before the auction.
     fn serve_agreements(&mut self, epoch: u64, row: &[(u32, u32)]) {
         let (quarter, totals) = (&mut self.quarter, &mut self.totals);

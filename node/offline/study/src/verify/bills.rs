@@ -52,7 +52,7 @@ struct Deal<'a> {
 /// The bills of one variant.
 pub(crate) struct Billing<'a> {
     community: &'a Community,
-    prices: PriceTable,
+    prices: Arc<PriceTable>,
     deals: Vec<Deal<'a>>,
     /// By tariff: `imbalance_buy` and `imbalance_sell`.
     imbalance: Vec<[Option<Curve>; 2]>,
@@ -77,6 +77,19 @@ impl<'a> Billing<'a> {
         series: &MeterValues,
         timeline: &Arc<Timeline>,
     ) -> Result<Self, CommunityError> {
+        Self::with_prices(
+            community,
+            series,
+            Arc::new(PriceTable::new(community, series, timeline)?),
+        )
+    }
+
+    /// Like [`Self::new`], with the community's prices at hand.
+    pub(crate) fn with_prices(
+        community: &'a Community,
+        series: &MeterValues,
+        prices: Arc<PriceTable>,
+    ) -> Result<Self, CommunityError> {
         let mut deals = Vec::new();
         for (ppa, terms) in community.agreements() {
             let index = terms.index.as_ref().filter(|_| ppa.delivery == Delivery::Cfd);
@@ -99,7 +112,7 @@ impl<'a> Billing<'a> {
         let count = community.member.len();
         Ok(Self {
             community,
-            prices: PriceTable::new(community, series, timeline)?,
+            prices,
             deals,
             imbalance,
             auction: Auction::default(),

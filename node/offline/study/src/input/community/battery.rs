@@ -27,7 +27,7 @@ pub(crate) struct BatteryBlock {
     /// In watts.
     #[serde(deserialize_with = "watts")]
     pub(crate) power: i64,
-    efficiency: Share,
+    pub(crate) efficiency: Share,
     pub(crate) control: Control,
     /// A battery with this key is a car.
     pub(crate) trips: Option<Vec<TripBlock>>,
@@ -224,6 +224,17 @@ fn matches(pattern: &str, name: &str) -> bool {
 }
 
 impl Community {
+    /// Returns the index of the member with this name, or else of all who match it as a pattern in which `*` stands for any text.
+    #[doc(hidden)]
+    pub fn members_matching(&self, pattern: &str) -> Vec<usize> {
+        match self.member_index(pattern) {
+            Some(member) => vec![member],
+            None => (0..self.member.len())
+                .filter(|member| matches(pattern, &self.member[*member].name))
+                .collect(),
+        }
+    }
+
     pub(super) fn check_batteries(&self) -> Result<(), CommunityError> {
         let mut names = BTreeSet::new();
         for block in &self.terms.batteries {

@@ -52,6 +52,11 @@ impl Plan {
         }
     }
 
+    /// Returns the watt-hours that the schedule has for a battery's next step.
+    pub(in crate::trade) fn planned(&self, battery: &Operated) -> i64 {
+        self.units[battery.unit].schedule[battery.operation.step()].into()
+    }
+
     /// Makes a battery idle in its next step, until [`Self::follow`] takes that step.
     pub(in crate::trade) fn pause(&mut self, battery: &Operated) {
         self.units[battery.unit].schedule[battery.operation.step()] = 0;

@@ -6,6 +6,7 @@
 mod ranges;
 mod save;
 mod setup;
+pub(crate) mod storage;
 
 use std::collections::BTreeSet;
 use std::ops::Range;
