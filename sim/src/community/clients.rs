@@ -369,8 +369,17 @@ async fn operate(mut pool: Vec<Client<'_>>, scenario: &Scenario, shared: &Shared
     if !has_auction {
         shared.cleared_until.send_replace(clock.epochs().end);
     }
+    // The deliveries depend on what agents do with their batteries.
+    let mut members = scenario
+        .market
+        .iter()
+        .flat_map(|market| &market.has_program)
+        .enumerate();
+    let has_decisions =
+        members.any(|(member, has_program)| *has_program && scenario.replay.battery_count(member) > 0);
+    let delay_ms = if has_decisions { 2 * clock.decision_ms() } else { 0 };
     for epoch in clock.epochs() {
-        pool[0].sleep_until(clock.start_ms(epoch)).await;
+        pool[0].sleep_until(clock.start_ms(epoch) + delay_ms).await;
         if has_auction {
             close_gate(&mut pool[0], epoch, shared).await?;
             shared.cleared_until.send_replace(epoch + 1);

@@ -56,6 +56,12 @@ impl Clock {
         SETUP_MS + (epoch + self.lead_epochs - self.first) * self.quarter_ms
     }
 
+    /// Returns how long after an epoch's start agents may decide on their batteries. The minute lets them learn of a fill whose gate is
+    /// that start.
+    pub(super) fn decision_ms(&self) -> u64 {
+        self.to_virtual(60_000)
+    }
+
     /// Returns the virtual times of the whole period.
     pub(super) fn span_ms(&self) -> Range<u64> {
         self.start_ms(self.first)..self.start_ms(self.epochs().end)

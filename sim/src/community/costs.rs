@@ -8,7 +8,7 @@ use study::{Bills, MemberBill, Replay, Seals};
 use super::Scenario;
 use super::clients::Shared;
 use super::market::Market;
-use super::market::clearings::{Clearing, Fill, Position};
+use super::market::clearings::{Clearing, Fill, Position, operated};
 use super::market::comparison::{self, Auction, Both, Potential, Run, Totals};
 use crate::faults::timeline::{EventKind, Timeline};
 
@@ -184,7 +184,10 @@ impl Billed {
         };
         let check_and_bill = |epochs: &[SealedEpoch]| {
             let last = seals(epochs, |sealed| &sealed.last);
-            check_quantities(replay, &last)?;
+            check_quantities(
+                &operated(replay, epochs.iter().map(|sealed| &sealed.clearing))?,
+                &last,
+            )?;
             for (epoch, sealed) in replay.epochs().zip(epochs) {
                 sealed.clearing.check(market, replay, epoch)?;
             }
@@ -197,7 +200,7 @@ impl Billed {
         let first = bill(own, &seals(own, |sealed| &sealed.first), |position| {
             position.first
         })?;
-        let without_market = replay.bills_with_market(&seals(own, |sealed| &sealed.last), &[])?;
+        let without_market = replay.bills_without_market()?;
         let clearings = epochs.map(|epochs| Vec::from_iter(epochs.iter().map(|sealed| &sealed.clearing)));
         let runs = Both {
             fault_free: Run {
@@ -284,7 +287,9 @@ impl Costs {
             };
             let (mut late, mut waits_s) = (Vec::new(), Vec::new());
             for (epoch, sealed) in clock.epochs().zip(epochs) {
-                late.extend(is_late(sealed, sealed.booked[n]).then(|| replay.metered(epoch, n)));
+                late.extend(
+                    is_late(sealed, sealed.booked[n]).then(|| shared.replay.borrow().metered(epoch, n)),
+                );
                 let block = sealed.blocks.range(sealed.booked[n]..).next();
                 let at_ms = (block.and_then(|(block, _)| certified_ms(block))).ok_or_else(|| {
                     format!("n{node} has no certificate for {} in epoch {epoch}", member.name)

@@ -3,6 +3,7 @@
 //! `read` parses the file, `clients` report the members' values, `run` drives the cluster at its `pace`, and `costs` bills and checks its seals.
 //! `cluster` follows changes of its nodes, and `expect` adds expectations. `tables` and `page` present the result, and `sweep`
 //! repeats a scenario with other `settings`. `market` is the auction that the cluster clears, and `programs` reads who bids in it.
+//! `sites` lets those agents read their meters and operate their batteries.
 
 mod clients;
 mod clock;
@@ -19,6 +20,7 @@ mod programs;
 mod read;
 mod run;
 mod settings;
+mod sites;
 pub mod sweep;
 mod tables;
 

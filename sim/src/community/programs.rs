@@ -1,12 +1,31 @@
 //! Reads the `[[program]]` tables of a scenario with a community.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::clients::TIMEOUT_MS;
-use super::expect::find_member;
-use super::{Scenario, market};
+use super::{Scenario, format_names, market};
 use crate::case::expect::Expect;
 use crate::program::{CommunityRole, ProgramTable};
+
+/// Returns the members that match any of these names and patterns.
+fn choose(patterns: &[String], scenario: &Scenario) -> Result<BTreeSet<usize>, String> {
+    if patterns.is_empty() {
+        return Err("`member` is empty; expected names, or \"*\" for all members".to_owned());
+    }
+    let (community, mut chosen) = (scenario.replay.community(), BTreeSet::new());
+    for pattern in patterns {
+        let matching = community.members_matching(pattern);
+        if matching.is_empty() {
+            let names = format_names(community.member.iter().map(|member| &member.name));
+            return Err(format!(
+                "unknown member {pattern:?}; expected one of {names}, in which * may stand for any text"
+            ));
+        }
+        chosen.extend(matching);
+    }
+    Ok(chosen)
+}
 
 /// Adds a program to the scenario in `file`.
 pub(super) fn add(
@@ -16,24 +35,30 @@ pub(super) fn add(
     is_node: impl Fn(u64) -> bool,
 ) -> Result<(), String> {
     let last_epoch = scenario.clock.epochs().end - 1;
-    let (mut node, mut variables) = (None, vec![("GRIDSEAL_LAST_EPOCH", last_epoch.to_string())]);
+    let (mut members, mut variables) = (Vec::new(), vec![("GRIDSEAL_LAST_EPOCH", last_epoch.to_string())]);
     if scenario.market.is_some() {
         variables.push(("GRIDSEAL_MARKET", market::ID.to_owned()));
     }
-    if let Some(name) = &table.member {
-        let member = find_member(name, scenario)?;
+    if let Some(patterns) = table.members() {
+        let chosen = choose(patterns, scenario)?;
         let Some(market) = &mut scenario.market else {
             return Err("`member` needs `market = \"cluster\"` in [community]".to_owned());
         };
-        if std::mem::replace(&mut market.has_program[member], true) {
-            return Err(format!("two programs place the orders of {name:?}; remove one"));
+        for member in chosen {
+            if std::mem::replace(&mut market.has_program[member], true) {
+                let name = &scenario.replay.community().member[member].name;
+                return Err(format!("two programs place the orders of {name:?}; remove one"));
+            }
+            members.push((member, table.site.unwrap_or(scenario.nodes[member])));
         }
-        variables.push(("GRIDSEAL_MEMBER", scenario.replay.member_asset(member)));
-        // Faults then affect it as they affect a member without a program.
-        node = table.site.is_none().then_some(scenario.nodes[member]);
+        if let [(member, _)] = members[..] {
+            variables.push(("GRIDSEAL_MEMBER", scenario.replay.member_asset(member)));
+        }
+        let nodes = Vec::from_iter(members.iter().map(|(_, node)| node.to_string()));
+        variables.push(("GRIDSEAL_MEMBER_NODES", nodes.join(" ")));
     }
     let programs = Vec::from_iter(scenario.case.programs().cloned());
-    let role = CommunityRole { node, variables };
+    let role = CommunityRole { members, variables };
     let program = table.read_with(file, &programs, is_node, TIMEOUT_MS, Some(role))?;
     scenario.case.expect.push(Expect::Program(Box::new(program)));
     Ok(())

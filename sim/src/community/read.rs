@@ -25,8 +25,6 @@ const MAX_MEMBER_DAYS: usize = 500;
 const MAX_DAYS: u8 = 31;
 const DEFAULT_QUARTER_MS: u64 = 4_000;
 const DEFAULT_GATE_MINUTES: u64 = 15;
-/// A day, and an hour more so that even the earliest gate comes after some values.
-const PAST_EPOCHS: u64 = 100;
 const DAY_MS: u64 = 86_400_000;
 const FIXED_TRADES: &str = "faults can't touch the [trades]: they were computed in advance, and are booked even for a member that is cut off. \
     To test a market under faults, use a variant with a [market], and `market = \"cluster\"`";
@@ -222,7 +220,7 @@ impl Table {
         let period = format!("{} to {}", study.moment(epochs.start), study.moment(epochs.end));
         let earlier = epochs
             .start
-            .saturating_sub(PAST_EPOCHS)
+            .saturating_sub(study::Sites::PAST_EPOCHS)
             .max(study.values.epochs().start)..epochs.start;
         let past = (self.cluster_market().is_some() && !earlier.is_empty())
             .then(|| Replay::with_cluster_market(Arc::clone(&study), variant, earlier));

@@ -21,6 +21,7 @@ use super::costs::{Costs, SealedEpoch};
 use super::fault_free_cache::FaultFreeCache;
 use super::market::clearings::Clearing;
 use super::pace::Pace;
+use super::sites::RunningSites;
 use crate::case::report::Report;
 use crate::env::host::Machine;
 use crate::env::world::{Setup, World};
@@ -29,7 +30,7 @@ use crate::faults::timeline::{Event, EventKind};
 use crate::harness::cluster::{self, ClusterSetup, ClusterView};
 use crate::harness::observer::Observer;
 use crate::harness::run::OutputArgs;
-use crate::program::{self, Programs};
+use crate::program::{self, Programs, SiteApi};
 use crate::support::history_file;
 use crate::support::trace::{self, Origin};
 
@@ -243,6 +244,7 @@ fn simulate(
     });
     let due_ms = clock.start_ms(clock.epochs().end + scenario.grace_epochs) + jumps.sum::<u64>();
     let limit_ms = due_ms + CERTIFY_TIMEOUT_MS;
+    let sites = RunningSites::start(scenario, shared).map_err(io::Error::other)?;
     let for_programs = program::Cluster {
         seed: case.seed,
         genesis: setup.genesis.clone(),
@@ -250,6 +252,7 @@ fn simulate(
         end_ms: due_ms + PROGRAM_TIMEOUT_MS,
         history: Arc::clone(&shared.cluster.history),
         services: Arc::clone(&shared.cluster.services),
+        sites: sites.clone().map(|sites| sites as Rc<dyn SiteApi>),
     };
     let mut programs = Programs::new(case.programs(), for_programs);
     // Programs start when the next gate is that of the first epoch.
@@ -270,6 +273,9 @@ fn simulate(
         if shared.is_set_up.get() && now >= programs_from_ms {
             let failures = programs.step(&world, || true)?;
             view.lock().violations.extend(failures);
+        }
+        if let Some(sites) = &sites {
+            sites.advance(now);
         }
         observer.look(&world);
         if !now.is_multiple_of(POLL_MS) {
@@ -303,6 +309,9 @@ fn simulate(
                 Err(what) => failure = Some(("durability", what)),
             }
         }
+    }
+    if let (Some(sites), Some(epochs)) = (&sites, epochs.as_mut()) {
+        sites.record(epochs);
     }
     // Run a little longer, so that the nodes record their last certificates in the timeline.
     for _ in 0..=cluster::IDLE_SAMPLE_INTERVAL_MS {

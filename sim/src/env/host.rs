@@ -167,7 +167,7 @@ impl Host {
     }
 
     /// Whether the process has a task that is ready without a timer, or is using its disk.
-    pub(super) fn is_busy(&self) -> bool {
+    pub(crate) fn is_busy(&self) -> bool {
         matches!(&self.state, State::Running(process)
             if process.executor.is_woken() || self.time.now_ms() < self.synced_ms + BUSY_AFTER_SYNC_MS)
     }

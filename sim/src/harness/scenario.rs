@@ -181,6 +181,7 @@ impl<'a> Run<'a> {
             end_ms: case.duration_ms,
             history: Arc::clone(&history),
             services: Arc::clone(&services),
+            sites: None,
         };
         Ok(Run {
             world,

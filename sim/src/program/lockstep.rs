@@ -1,5 +1,6 @@
 //! One running program: resumes it when its response or its time has come, and waits in real time for its next request.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::io;
 use std::process::ExitStatus;
@@ -8,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::Cluster;
+use super::exchange::Exchange;
 use super::loopback::{Call, Loopback, Responder};
 use super::output::{MAX_BYTES, MAX_LINES, Output};
 use super::process::Process;
@@ -101,6 +103,8 @@ enum Awaited {
     Nothing,
     Time(u64, Responder),
     Node(Responder),
+    /// A result of the exchange, or else this time.
+    Exchange(u64, Responder),
 }
 
 pub(super) struct Running {
@@ -124,10 +128,19 @@ impl Running {
         cluster: &Cluster,
         world: &World,
     ) -> io::Result<Self> {
-        let loopback = match spec.community.as_ref().and_then(|role| role.node) {
-            Some(node) => Loopback::bind(&[node]),
-            None => Loopback::bind(&Vec::from_iter(world.nodes().iter().map(Host::id))),
-        }?;
+        let members = spec
+            .community
+            .iter()
+            .flat_map(|role| role.members.iter().copied());
+        let (members, member_nodes): (Vec<usize>, Vec<u64>) = members.unzip();
+        // Without a `site`, faults affect an agent as they affect a member without one.
+        let reachable: Vec<u64> = match members.is_empty() || spec.site.is_some() {
+            true => world.nodes().iter().map(Host::id).collect(),
+            false => BTreeSet::from_iter(member_nodes.iter().copied())
+                .into_iter()
+                .collect(),
+        };
+        let loopback = Loopback::bind(&reachable)?;
         let addresses = loopback.addresses()?;
         let nodes = Vec::from_iter(addresses[1..].iter().map(|(_, address)| address.as_str()));
         let mut process = Process::prepare(cluster.seed, &cluster.genesis)?;
@@ -159,8 +172,14 @@ impl Running {
             Arc::clone(&cluster.history),
             Arc::clone(&cluster.services),
         );
-        let mut host =
-            world.client_machine(cluster.seed, position as u64, spec.site, relay.program(recorder));
+        let exchange = Exchange::new(&member_nodes, spec.timeout_ms);
+        let relays = Vec::from_iter(exchange.relays().chain([&relay]).cloned());
+        let mut host = world.client_machine(
+            cluster.seed,
+            position as u64,
+            spec.site,
+            Relay::program(relays, recorder),
+        );
         host.start()?;
         Ok(Running {
             process,
@@ -174,6 +193,9 @@ impl Running {
                 end_ms: cluster.end_ms,
                 default_timeout_ms: spec.timeout_ms,
                 caps_timeouts: spec.community.is_some(),
+                exchange,
+                sites: cluster.sites.clone(),
+                members,
             },
             relay,
             host,
@@ -184,8 +206,12 @@ impl Running {
 
     /// Runs the program's machine for one tick, and the program itself if its wait is over.
     pub(super) fn step(&mut self, now_ms: u64) -> io::Result<Option<Ending>> {
-        self.host.run();
-        watchdog::rest();
+        // The machine has timers only while a request is open.
+        if matches!(self.awaited, Awaited::Node(_)) || !self.service.exchange.is_idle() || self.host.is_busy()
+        {
+            self.host.run();
+            watchdog::rest();
+        }
         // A program whose every wait lasts one tick would never be found waiting below.
         if now_ms > self.service.end_ms {
             return Ok(Some(Ending::Overran));
@@ -194,11 +220,12 @@ impl Running {
             Awaited::Nothing => Some(None),
             Awaited::Time(until_ms, _) => (*until_ms <= now_ms).then(|| Some(self.service.time(now_ms))),
             Awaited::Node(_) => self.relay.take_result(),
+            Awaited::Exchange(until_ms, _) => self.service.poll_exchange(now_ms, *until_ms).map(Some),
         };
         let Some(response) = response else {
             return Ok((now_ms >= self.service.end_ms).then_some(Ending::Overran));
         };
-        if let Awaited::Time(_, responder) | Awaited::Node(responder) =
+        if let Awaited::Time(_, responder) | Awaited::Node(responder) | Awaited::Exchange(_, responder) =
             std::mem::replace(&mut self.awaited, Awaited::Nothing)
         {
             if self.loopback.arrived().is_some() {
@@ -253,6 +280,10 @@ impl Running {
                 None
             }
             Decision::Sleep(ms) => Some(Awaited::Time(now_ms + ms, call.responder)),
+            Decision::Exchange { calls, until_ms } => {
+                self.requests += calls;
+                Some(Awaited::Exchange(until_ms, call.responder))
+            }
             Decision::Forward(outgoing) => {
                 self.requests += 1;
                 self.relay.submit(outgoing);

@@ -1,7 +1,7 @@
 //! Users' programs: real processes that call the simulated cluster over loopback HTTP, in lockstep with virtual time.
 //!
 //! ```text
-//! process ─ loopback ─ service ─┬─ the clock and nonces
+//! process ─ loopback ─ service ─┬─ the clock, nonces, and the members' sites
 //!                               └─ relay ─ simulated network ─ node
 //!                                    └─ recorder ─ history
 //! ```
@@ -9,8 +9,10 @@
 //! Virtual time stands still while a program computes. It advances only while every program waits for a response or has ended, and
 //! programs are resumed one at a time, in the scenario's order. Real time therefore never affects a run, unless it fails it.
 //!
-//! Deliberately absent: streams and concurrent requests, since a program that has one open may be waiting or computing.
+//! Deliberately absent: streams and concurrent requests, since a program that has one open may be waiting or computing. A
+//! program that acts for several members overlaps their requests through `exchange` instead.
 
+mod exchange;
 mod lockstep;
 mod loopback;
 mod output;
@@ -22,6 +24,7 @@ mod service;
 mod spec;
 
 use std::io;
+use std::rc::Rc;
 use std::sync::Arc;
 
 use checkers::Violation;
@@ -31,6 +34,7 @@ use ledger::Genesis;
 use parking_lot::Mutex;
 
 use self::lockstep::Running;
+pub(crate) use self::service::SiteApi;
 pub use self::spec::ProgramSpec;
 pub(crate) use self::spec::{CommunityRole, ProgramTable};
 use crate::env::world::World;
@@ -50,6 +54,8 @@ pub(crate) struct Cluster {
     pub(crate) end_ms: u64,
     pub(crate) history: Arc<Mutex<History>>,
     pub(crate) services: Arc<Mutex<Services>>,
+    /// Present in a community with the cluster's market.
+    pub(crate) sites: Option<Rc<dyn SiteApi>>,
 }
 
 enum State {

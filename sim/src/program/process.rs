@@ -92,6 +92,7 @@ impl Process {
             .env_remove("GRIDSEAL_TOKEN")
             .env_remove("GRIDSEAL_MARKET")
             .env_remove("GRIDSEAL_MEMBER")
+            .env_remove("GRIDSEAL_MEMBER_NODES")
             .env("GRIDSEAL_DATA", &self.data)
             .envs(variables.iter().cloned())
             .stdin(Stdio::null())

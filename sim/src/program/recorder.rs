@@ -1,6 +1,8 @@
 //! Records a program's API calls in the history and the timeline, whichever encoding they use.
 
+use std::cell::Cell;
 use std::ops::Range;
+use std::rc::Rc;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -30,7 +32,8 @@ pub(super) struct Recorder {
     genesis: Genesis,
     history: Arc<Mutex<History>>,
     services: Arc<Mutex<Services>>,
-    write_count: u64,
+    /// Shared by all clones.
+    write_count: Rc<Cell<u64>>,
 }
 
 /// A call that awaits its response. Some calls, such as `cluster.status`, neither write nor read the ledger.
@@ -44,6 +47,8 @@ pub(super) struct OpenCall {
 }
 
 struct OpenWrite {
+    /// Its number among the program's writes.
+    number: u64,
     /// Its position in [`Services::program_writes`].
     position: usize,
     /// The positions of its lists of orders in the history.
@@ -62,7 +67,7 @@ impl Recorder {
             genesis,
             history,
             services,
-            write_count: 0,
+            write_count: Rc::default(),
         }
     }
 
@@ -156,8 +161,9 @@ impl Recorder {
                 .flat_map(|action| OrderRequest::of(&action.to_bytes(), now_ms)),
         );
         let orders = first..orders.len();
-        self.write_count += 1;
+        self.write_count.set(self.write_count.get() + 1);
         OpenWrite {
+            number: self.write_count.get(),
             position: services.program_writes.len() - 1,
             orders,
         }
@@ -226,7 +232,7 @@ impl Recorder {
             }
         }
         let (outcome, index) = (write.outcome.clone(), write.index);
-        let name = format!("{} #{}", self.program, self.write_count);
+        let name = format!("{} #{}", self.program, open.number);
         record_attempt(&name, node, &write.action, write.asked_ms, response);
         for order in &mut services.orders[open.orders] {
             (order.outcome, order.index) = (outcome.clone(), index);

@@ -61,13 +61,20 @@ impl Relay {
         self.result.take()
     }
 
-    /// Returns the code that the machine runs.
-    pub(super) fn program(self: &Rc<Self>, recorder: Recorder) -> Program {
-        let relay = Rc::clone(self);
-        Rc::new(move |machine| Box::pin(Rc::clone(&relay).run(machine, recorder.clone())))
+    /// Returns the code of a machine that serves these relays.
+    pub(super) fn program(relays: Vec<Rc<Self>>, recorder: Recorder) -> Program {
+        Rc::new(move |machine: Machine| {
+            let (relays, recorder) = (relays.clone(), recorder.clone());
+            Box::pin(async move {
+                let running =
+                    Vec::from_iter(relays.iter().map(|relay| relay.run(&machine, recorder.clone())));
+                futures::future::join_all(running).await;
+                Ok::<(), String>(())
+            })
+        })
     }
 
-    async fn run(self: Rc<Self>, machine: Machine, mut recorder: Recorder) -> Result<(), String> {
+    async fn run(&self, machine: &Machine, mut recorder: Recorder) {
         loop {
             self.submitted.notified().await;
             let Some(Outgoing {

@@ -1,16 +1,24 @@
-//! Decides what a program's request asks for, and answers those that need no virtual time: the clock, nonces and refusals.
+//! Decides what a program's request asks for, and answers those that need no virtual time: the clock, nonces, sites and refusals.
 
+use std::rc::Rc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use hyper::{Method, Request, Response, StatusCode};
-use serde_json::json;
+use serde_json::{Value, json};
 
+use super::exchange::Exchange;
 use super::relay::{Outgoing, TIMEOUT_HEADER};
 use crate::support::rng::Rng;
 
 /// The longest sleep or timeout, which is the longest scenario.
 const MAX_MS: u64 = 86_400_000;
+
+/// The meters and batteries of a community's members.
+pub(crate) trait SiteApi {
+    /// Answers `POST /sim/site` for a program that acts for these members.
+    fn answer(&self, members: &[usize], body: &[u8], now_ms: u64) -> Result<Value, String>;
+}
 
 /// What to do with a request.
 pub(super) enum Decision {
@@ -18,6 +26,11 @@ pub(super) enum Decision {
     /// Respond with the time, after this many virtual milliseconds.
     Sleep(u64),
     Forward(Outgoing),
+    /// The exchange has sent `calls` requests. Respond when it has results, or at the virtual time `until_ms`.
+    Exchange {
+        calls: u64,
+        until_ms: u64,
+    },
 }
 
 pub(super) struct Service {
@@ -29,6 +42,10 @@ pub(super) struct Service {
     pub(super) default_timeout_ms: u64,
     /// Whether the default also limits a request's own timeout. In a community's compressed time, a client's usual one takes hours.
     pub(super) caps_timeouts: bool,
+    pub(super) exchange: Exchange,
+    pub(super) sites: Option<Rc<dyn SiteApi>>,
+    /// The members that the program acts for.
+    pub(super) members: Vec<usize>,
 }
 
 impl Service {
@@ -76,11 +93,39 @@ impl Service {
                     None => invalid("the parameter ms, as in /sim/sleep?ms=500,"),
                 }
             }
+            (&Method::POST, "/sim/exchange") => match self.exchange.submit(request.body()) {
+                Ok((calls, until)) => Decision::Exchange {
+                    calls,
+                    until_ms: until.saturating_sub(self.origin_ms),
+                },
+                Err(why) => refusal(StatusCode::BAD_REQUEST, "invalid_parameter", &why),
+            },
+            (&Method::POST, "/sim/site") => {
+                let answer = match &self.sites {
+                    Some(sites) if !self.members.is_empty() => {
+                        sites.answer(&self.members, request.body(), now_ms)
+                    }
+                    _ => Err("the program has no site; give its [[program]] a `member`".to_owned()),
+                };
+                match answer {
+                    Ok(body) => {
+                        Decision::Respond(response(StatusCode::OK, "application/json", body.to_string()))
+                    }
+                    Err(why) => refusal(StatusCode::BAD_REQUEST, "invalid_parameter", &why),
+                }
+            }
             _ => {
                 let message = "expected GET /sim/now, POST /sim/sleep?ms=N or GET /sim/nonce; the API is at $GRIDSEAL_NODES";
                 refusal(StatusCode::NOT_FOUND, "unknown_route", message)
             }
         }
+    }
+
+    /// The response to `POST /sim/exchange`, once its wait is over.
+    pub(super) fn poll_exchange(&mut self, now_ms: u64, until_ms: u64) -> Option<Response<Bytes>> {
+        let results = self.exchange.poll(now_ms, until_ms)?;
+        let body = json!({"now": self.origin_ms + now_ms, "results": results});
+        Some(response(StatusCode::OK, "application/json", body.to_string()))
     }
 
     /// The response that tells the time.

@@ -34,8 +34,8 @@ pub struct ProgramSpec {
 /// How a program takes part in a scenario with a community.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct CommunityRole {
-    /// The only node that it uses.
-    pub(crate) node: Option<u64>,
+    /// The index of each member that it acts for, with the node that this member uses.
+    pub(crate) members: Vec<(usize, u64)>,
     /// Further environment variables.
     pub(crate) variables: Vec<(&'static str, String)>,
 }
@@ -48,12 +48,31 @@ pub(crate) struct ProgramTable {
     name: Option<String>,
     directory: Option<PathBuf>,
     pub(crate) site: Option<u64>,
-    pub(crate) member: Option<String>,
+    #[serde(alias = "members")]
+    member: Option<Members>,
     timeout: Option<DurationText>,
     patience: Option<DurationText>,
 }
 
+#[derive(Deserialize)]
+#[serde(
+    untagged,
+    expecting = "`member` must be a name, a pattern such as \"House_*\", or a list of them"
+)]
+enum Members {
+    One(String),
+    Several(Vec<String>),
+}
+
 impl ProgramTable {
+    /// Returns the names and patterns in `member`.
+    pub(crate) fn members(&self) -> Option<&[String]> {
+        match self.member.as_ref()? {
+            Members::One(pattern) => Some(std::slice::from_ref(pattern)),
+            Members::Several(patterns) => Some(patterns.as_slice()),
+        }
+    }
+
     /// Validates the table of a scenario in `file`, whose earlier programs are `earlier`.
     pub(crate) fn read(
         &self,
@@ -85,8 +104,8 @@ impl ProgramTable {
         if let Some(site) = self.site.filter(|site| !is_node(*site)) {
             return Err(format!("`site` is {site}; expected one of the scenario's nodes"));
         }
-        let name = self.name.as_ref().or(self.member.as_ref());
-        let name = name.cloned().unwrap_or_else(|| shell_words(&self.command));
+        let name = self.name.clone().or_else(|| Some(self.members()?.join(", ")));
+        let name = name.unwrap_or_else(|| shell_words(&self.command));
         if earlier.iter().any(|other| other.name == name) {
             return Err(format!(
                 "two programs are called `{name}`; give each its own `name`"

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ledger::{AssetId, Epoch, Ledger};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use study::{Replay, Seals};
+use study::{BatteryStep, Replay, Seals, Sites};
 
 use super::{ID, Market};
 
@@ -29,6 +29,8 @@ pub(crate) struct Position {
     pub(crate) first: Fill,
     /// By its newest seals.
     pub(crate) last: Fill,
+    /// What the member's batteries did during delivery. The ledger doesn't have this.
+    pub(crate) batteries: Vec<BatteryStep>,
 }
 
 /// The result of an epoch's auction.
@@ -87,6 +89,7 @@ impl Clearing {
                 orders: found.placed.orders.iter().map(|order| json!(order)).collect(),
                 first: settle(ledger.backed(&asset, epoch, Some(0)).filter(|_| is_in_first))?,
                 last: settle(ledger.backed(&asset, epoch, None))?,
+                batteries: Vec::new(),
             };
         }
         Ok(Clearing {
@@ -115,7 +118,8 @@ impl Clearing {
         positions.all(|(member, position)| position.orders == replay.orders(epoch, member))
     }
 
-    /// Fails if a member without a program has other orders than in the study, or if the study's book has other results.
+    /// Fails if a member without a program has other orders than in the study, if a program orders for somebody who isn't a member
+    /// at that time, or if the study's book has other results.
     pub(crate) fn check(&self, market: &Market, replay: &Replay, epoch: u64) -> Result<(), String> {
         let (is_same_book, in_study) = (self.has_orders_of(replay, epoch), replay.fills_in_study(epoch)?);
         for (member, (position, (energy, paid))) in self.positions.iter().zip(in_study).enumerate() {
@@ -128,6 +132,11 @@ impl Clearing {
                     "epoch {epoch}: {name} has other orders than in the study; a program that places them needs `member`"
                 ));
             }
+            if market.has_program[member] && !position.orders.is_empty() && !replay.is_member(epoch, member) {
+                return Err(format!(
+                    "epoch {epoch}: the program of {name} placed orders outside the member's `from` and `until`"
+                ));
+            }
             let Fill { fill_wh, payment, .. } = position.last;
             if is_same_book && (fill_wh, payment) != (energy, paid) {
                 return Err(format!(
@@ -137,4 +146,25 @@ impl Clearing {
         }
         Ok(())
     }
+}
+
+/// Returns the study's replay with the meter values that follow from a run's battery decisions. Fails if the run recorded other steps
+/// than the battery model gives.
+pub(crate) fn operated<'a>(
+    replay: &Replay,
+    clearings: impl Iterator<Item = &'a Clearing>,
+) -> Result<Replay, String> {
+    let mut replay = replay.clone();
+    let mut sites = Sites::new(&replay).map_err(|error| error.to_string())?;
+    for (epoch, clearing) in replay.epochs().zip(clearings) {
+        let recorded = || clearing.positions.iter().map(|position| &position.batteries);
+        let wanted = recorded().map(|steps| Vec::from_iter(steps.iter().map(|step| step.wanted_wh)));
+        let steps = sites.step(&mut replay, &wanted.enumerate().collect());
+        if !steps.iter().eq(recorded()) {
+            return Err(format!(
+                "epoch {epoch}: the batteries' energy doesn't follow from the decisions"
+            ));
+        }
+    }
+    Ok(replay)
 }
