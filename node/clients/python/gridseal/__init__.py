@@ -5,13 +5,40 @@
 `gridseal.env` has a market for learning agents; it needs the extra `gridseal[agents]`.
 """
 
+import importlib
+from typing import TYPE_CHECKING
+
 from . import _native
 from ._client import Client, ClientError, Forbidden, Invalid, NoAnswer, NotFound, Pending, Refused
 from ._errors import StudyError, StudyWarning
-from ._frames import Frame
-from ._mechanism import Quarter, Trade
-from ._meters import read_meters
-from ._study import Results, Study, study
+
+# These modules load pandas, which costs an agent or a client a second and 100 MB. They are imported on first use.
+_LAZY = {
+    "Frame": "._frames",
+    "Quarter": "._mechanism",
+    "Results": "._study",
+    "Study": "._study",
+    "Trade": "._mechanism",
+    "read_meters": "._meters",
+    "study": "._study",
+}
+
+if TYPE_CHECKING:
+    from ._frames import Frame
+    from ._mechanism import Quarter, Trade
+    from ._meters import read_meters
+    from ._study import Results, Study, study
+else:
+
+    def __getattr__(name: str) -> object:
+        if name not in _LAZY:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        globals()[name] = value = getattr(importlib.import_module(_LAZY[name], __name__), name)
+        return value
+
+    def __dir__() -> list[str]:
+        return sorted({*globals(), *_LAZY})
+
 
 __all__ = [
     "Client",

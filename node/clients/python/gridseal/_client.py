@@ -6,13 +6,12 @@ import math
 import os
 import secrets
 import shutil
+import sys
 import sysconfig
 import weakref
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
-
-import numpy as np
 
 from . import _environment, _workers
 
@@ -65,6 +64,12 @@ class NoAnswer(ClientError):
 
 _BY_STATUS: dict[int, type[Refused]] = {401: Forbidden, 403: Forbidden, 404: NotFound}
 _BY_STATUS |= dict.fromkeys((400, 413, 415, 422), Invalid)
+
+
+def refusal(message: str, status: int, response: object) -> Refused:
+    """Returns the error for a node's response."""
+    details = response.get("error") if isinstance(response, dict) else None
+    return _BY_STATUS.get(status, Refused)(message, status, details if isinstance(details, dict) else None)
 
 
 class Client:
@@ -154,8 +159,7 @@ class Client:
         if not status:
             raise ClientError(message)
         if exit_code:
-            details = response.get("error") if isinstance(response, dict) else None
-            raise _BY_STATUS.get(status, Refused)(message, status, details if isinstance(details, dict) else None)
+            raise refusal(message, status, response)
         if isinstance(response, dict) and response.keys() >= {"pending", "missing"} and "assetId" not in response:
             missing = response["missing"]
             raise Pending(message, response["pending"], missing["parties"], missing["admins"])
@@ -168,7 +172,8 @@ def _plain(value: object) -> object:
         raise ValueError(f"{value} has no time zone")
     if isinstance(value, datetime.date):
         return value.isoformat()
-    if isinstance(value, (np.integer, np.floating, np.bool_)):
+    # Only a program that has imported NumPy can have its values.
+    if (np := sys.modules.get("numpy")) and isinstance(value, (np.integer, np.floating, np.bool_)):
         return value.item()
     raise TypeError(f"a parameter can't be of type {type(value).__name__}")
 

@@ -81,6 +81,20 @@ def to_times(epochs: Any, zone: str | None) -> pd.DatetimeIndex:
     return pd.DatetimeIndex(seconds.astype("datetime64[s]"), tz="UTC").tz_convert(zone or "UTC")
 
 
+def to_epoch(name: str, moment: Any, first: int, zone: str | None) -> int:
+    """Reads the argument `name`, which is a time or a number of epochs after `first`."""
+    if isinstance(moment, int | np.integer):
+        return first + int(moment)
+    try:
+        time = pd.Timestamp(moment)
+        seconds = (time if time.tz else time.tz_localize(zone or "UTC")).timestamp()
+    except (TypeError, ValueError) as error:
+        raise StudyError(f"`{name}` is {moment!r}: {error}") from None
+    if seconds % EPOCH_SECONDS:
+        raise StudyError(f"`{name}` is {moment!r}; expected the start of a quarter-hour")
+    return int(seconds // EPOCH_SECONDS)
+
+
 def split_unit(heading: str) -> tuple[str, str | None]:
     """Splits `used_kwh` or `used (kWh)` into the name and the unit."""
     found = re.fullmatch(r"(.*?)[ _(\[]+([km]?wh?)[)\]]?", heading, re.IGNORECASE)

@@ -1,31 +1,34 @@
-"""A community's market as a PettingZoo environment, in which members operate their batteries and place orders."""
+"""A community's market as a PettingZoo environment, in which members operate their batteries and place orders.
+
+`MarketEnv` steps through a study, and shows the coming quarter-hour's load. `AgentEnv` has the views, the gate and the
+imbalance of a cluster's market, so that a policy trained in it also runs in the simulator.
+"""
 
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 import pandas as pd
-from numpy.typing import ArrayLike, NDArray
+from numpy.typing import ArrayLike
 
 from . import _native, _replay
 from ._convert import StrPath
 from ._errors import StudyError, warn
-from ._frames import EPOCH_SECONDS, to_times
+from ._frames import to_epoch, to_times
 from ._study import Study
 
 try:
     from gymnasium.spaces import Box
     from pettingzoo import ParallelEnv
+
+    from ._trading.environment import AgentEnv, Infos, Vector, as_strategy, features
 except ModuleNotFoundError as error:
     raise ModuleNotFoundError(
         "gridseal.env needs the extra `agents`: pip install gymnasium pettingzoo", name=error.name
     ) from error
 
-__all__ = ["MarketEnv"]
-
-Vector: TypeAlias = NDArray[np.float64]
-Infos: TypeAlias = dict[str, dict[str, Any]]
+__all__ = ["AgentEnv", "MarketEnv", "as_strategy", "features"]
 
 PPA_FIELDS = ("seller", "buyer", "delivery", "price", "at_most_wh")
 
@@ -111,7 +114,7 @@ class MarketEnv(ParallelEnv[str, Vector, ArrayLike]):
         if start is None:
             latest = len(self._period) - length if length else 0
             start = self._random.choice(self._day_starts[self._day_starts <= latest])
-        first = max(self._epoch(start), 0)
+        first = max(to_epoch("start", start, self._period.start, self._study._supplied.zone), 0)
         window = range(first, first + length if length else self._period.stop)
         self._market.reset(window.start, window.stop)
         self._window = window
@@ -122,18 +125,6 @@ class MarketEnv(ParallelEnv[str, Vector, ArrayLike]):
         if not isinstance(steps, int | np.integer) or not 0 < steps <= len(self._period):
             raise StudyError(f"an episode can't have {steps!r} steps; expected 1 to {len(self._period)}")
         return int(steps)
-
-    def _epoch(self, start: Any) -> int:
-        if isinstance(start, int | np.integer):
-            return self._period.start + int(start)
-        try:
-            time = pd.Timestamp(start)
-            seconds = (time if time.tz else time.tz_localize(self._study._supplied.zone or "UTC")).timestamp()
-        except (TypeError, ValueError) as error:
-            raise StudyError(f"`start` is {start!r}: {error}") from None
-        if seconds % EPOCH_SECONDS:
-            raise StudyError(f"`start` is {start!r}; expected the start of a quarter-hour")
-        return int(seconds // EPOCH_SECONDS)
 
     @property
     def window(self) -> tuple[pd.Timestamp, pd.Timestamp]:

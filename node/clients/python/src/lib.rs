@@ -3,6 +3,7 @@
 //! It only converts: columns cross as buffers of 64-bit numbers, and the package wraps them in data frames.
 //! `gridseal/_native.pyi` has the signatures.
 
+mod backtest;
 mod market;
 mod mechanism;
 mod worker;
@@ -199,5 +200,7 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(plain_toml, module)?)?;
     module.add_function(wrap_pyfunction!(read_meters, module)?)?;
     module.add_function(wrap_pyfunction!(run, module)?)?;
+    module.add_class::<backtest::FinishedStudy>()?;
+    module.add_class::<backtest::Backtest>()?;
     module.add_class::<market::Market>()
 }
