@@ -53,6 +53,8 @@ pub(super) struct MemberCosts {
     /// With the cluster's market: whether a program places its orders.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) agent: Option<bool>,
+    #[serde(skip)]
+    pub(super) battery_names: Vec<String>,
     pub(super) fault_free: MemberBill,
     pub(super) first_seal: MemberBill,
     pub(super) corrected: MemberBill,
@@ -309,6 +311,7 @@ impl Costs {
                         .count() as u64
                 }),
                 agent: scenario.market.as_ref().map(|market| market.has_program[n]),
+                battery_names: replay.battery_names(n),
                 fault_free: fault_free.members[n],
                 first_seal: first.members[n],
                 corrected: corrected.members[n],

@@ -5,7 +5,7 @@ use std::io;
 use serde_json::Value;
 
 use super::costs::{Costs, MemberCosts};
-use super::market::comparison::{Both, Totals};
+use super::market::comparison::{Both, Participation, Totals};
 use super::{Scenario, clock};
 
 /// What follows the statement that the agents aren't repeatable.
@@ -18,10 +18,11 @@ pub(super) type Row = Vec<(String, String)>;
 type Writer = fn(&Costs) -> io::Result<Vec<u8>>;
 
 /// A run's CSV files. One without rows is not written.
-pub(super) const FILES: [(&str, Writer); 5] = [
+pub(super) const FILES: [(&str, Writer); 6] = [
     ("members.csv", |costs| csv(costs.members.iter().map(member_row))),
     ("quarters.csv", quarters_csv),
     ("fills.csv", fills_csv),
+    ("batteries.csv", batteries_csv),
     ("orders.csv", |costs| {
         orders_csv(costs, |orders| &orders.with_faults)
     }),
@@ -190,7 +191,7 @@ fn market_summary(totals: &Totals, costs: &Costs) -> Vec<String> {
 /// Returns the table that compares the market's totals in the two runs.
 pub(super) fn market_columns(totals: &Totals, currency: &str) -> Vec<Column> {
     let price = |price: &Option<i64>| price.map_or("none".to_owned(), |price| decimal(price, 1_000_000, 4));
-    let rows = [
+    let mut rows = vec![
         ("volume, kWh".to_owned(), totals.volume_wh.map(|wh| kwh(*wh))),
         (
             format!("mean price, {currency}/kWh"),
@@ -211,7 +212,22 @@ pub(super) fn market_columns(totals: &Totals, currency: &str) -> Vec<Column> {
                 .map(|share| share.map_or("none".to_owned(), |share| decimal(share, 10_000, 1))),
         ),
     ];
-    let rows = rows.map(|(name, both)| [name, both.fault_free, both.with_faults]);
+    if totals.final_stored_wh.with_faults.is_some() {
+        rows.extend([
+            (
+                "stored at the end, kWh".to_owned(),
+                totals.final_stored_wh.map(|wh| kwh(wh.unwrap_or(0))),
+            ),
+            (
+                "clipped battery decisions".to_owned(),
+                totals.clipped_decisions.map(u64::to_string),
+            ),
+        ]);
+    }
+    let rows = Vec::from_iter(
+        rows.into_iter()
+            .map(|(name, both)| [name, both.fault_free, both.with_faults]),
+    );
     let column = |(n, name): (usize, &'static str)| {
         (
             String::new(),
@@ -386,25 +402,49 @@ fn quarters_csv(costs: &Costs) -> io::Result<Vec<u8>> {
     }))
 }
 
-/// Returns a row for each auction and member, and nothing without the cluster's market.
-fn fills_csv(costs: &Costs) -> io::Result<Vec<u8>> {
-    csv(costs.quarters.iter().flat_map(|quarter| {
+/// Returns each member's part in each auction, after the cells that identify it.
+fn participations(costs: &Costs) -> impl Iterator<Item = (Row, &MemberCosts, &Participation)> {
+    costs.quarters.iter().flat_map(move |quarter| {
         let parts = quarter.auction.iter().flat_map(|auction| &auction.members);
         parts.zip(&costs.members).map(move |(part, member)| {
-            let mut row = vec![
+            let key = vec![
                 cell("epoch", quarter.epoch),
                 cell("start", &quarter.start),
                 cell("member", study::spreadsheet_text(&member.name)),
-                cell("missed", part.missed),
-                cell("unanswered", part.unanswered),
             ];
-            row.extend(cells("fill_wh", part.fill.map(|fill| fill.fill_wh)));
-            row.extend(cells("payment", part.fill.map(|fill| exact(fill.payment))));
-            row.extend(cells("imbalance_wh", part.fill.map(|fill| fill.imbalance_wh)));
+            (key, member, part)
+        })
+    })
+}
+
+/// Returns a row for each auction and member, and nothing without the cluster's market.
+fn fills_csv(costs: &Costs) -> io::Result<Vec<u8>> {
+    csv(participations(costs).map(|(mut row, _, part)| {
+        row.extend([cell("missed", part.missed), cell("unanswered", part.unanswered)]);
+        row.extend(cells("fill_wh", part.fill.map(|fill| fill.fill_wh)));
+        row.extend(cells("payment", part.fill.map(|fill| exact(fill.payment))));
+        row.extend(cells("imbalance_wh", part.fill.map(|fill| fill.imbalance_wh)));
+        row.extend(cells(
+            "imbalance_payment",
+            part.fill.map(|fill| exact(fill.imbalance_payment)),
+        ));
+        row
+    }))
+}
+
+/// Returns a row for each quarter-hour and battery, and nothing without the cluster's market.
+fn batteries_csv(costs: &Costs) -> io::Result<Vec<u8>> {
+    csv(participations(costs).flat_map(|(key, member, part)| {
+        member.battery_names.iter().enumerate().map(move |(n, name)| {
+            let (mut row, step) = (key.clone(), part.batteries.map(|steps| steps[n]));
+            row.push(cell("battery", study::spreadsheet_text(name)));
             row.extend(cells(
-                "imbalance_payment",
-                part.fill.map(|fill| exact(fill.imbalance_payment)),
+                "wanted_wh",
+                step.map(|step| step.wanted_wh.map(|wh| wh.to_string()).unwrap_or_default()),
             ));
+            row.extend(cells("charged_wh", step.map(|step| step.charged_wh)));
+            row.extend(cells("stored_wh", step.map(|step| step.stored_wh)));
+            row.extend(cells("clipped", step.map(|step| step.clipped)));
             row
         })
     }))
@@ -412,19 +452,15 @@ fn fills_csv(costs: &Costs) -> io::Result<Vec<u8>> {
 
 /// Returns a row for each order in one run's books, whether or not it was filled.
 fn orders_csv(costs: &Costs, select: fn(&Both<Vec<Value>>) -> &Vec<Value>) -> io::Result<Vec<u8>> {
-    csv(costs.quarters.iter().flat_map(|quarter| {
-        let parts = quarter.auction.iter().flat_map(|auction| &auction.members);
-        parts.zip(&costs.members).flat_map(move |(part, member)| {
-            select(&part.orders).iter().map(move |order| {
-                vec![
-                    cell("epoch", quarter.epoch),
-                    cell("start", &quarter.start),
-                    cell("member", study::spreadsheet_text(&member.name)),
-                    cell("side", order["side"].as_str().unwrap_or_default()),
-                    cell("energy_wh", &order["energy"]),
-                    cell("price", order["price"].as_i64().map(exact).unwrap_or_default()),
-                ]
-            })
+    csv(participations(costs).flat_map(|(key, _, part)| {
+        select(&part.orders).iter().map(move |order| {
+            let mut row = key.clone();
+            row.extend([
+                cell("side", order["side"].as_str().unwrap_or_default()),
+                cell("energy_wh", &order["energy"]),
+                cell("price", order["price"].as_i64().map(exact).unwrap_or_default()),
+            ]);
+            row
         })
     }))
 }

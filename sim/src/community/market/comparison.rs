@@ -6,7 +6,7 @@ use checkers::history::Outcome;
 use checkers::history::market::OrderRequest;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use study::{Bills, Replay, Seals};
+use study::{BatteryStep, Bills, Replay, Seals};
 
 use super::clearings::{Clearing, Fill};
 use super::{ID, Market};
@@ -76,7 +76,9 @@ impl Divergence {
                     fault_free,
                     with_faults,
                 } = runs.map(|run| &run.clearings[quarter].positions[member]);
-                market.gate_ms(clock, epoch) <= fault_ms && fault_free.orders != with_faults.orders
+                let decided_ms = clock.start_ms(epoch) + clock.decision_ms();
+                (market.gate_ms(clock, epoch) <= fault_ms && fault_free.orders != with_faults.orders)
+                    || (decided_ms <= fault_ms && fault_free.batteries != with_faults.batteries)
             };
             let member =
                 (0..scenario.nodes.len()).find(|member| market.has_program[*member] && differs(*member))?;
@@ -97,6 +99,10 @@ pub(crate) struct Totals {
     pub(crate) welfare: Both<i64>,
     /// Allocative efficiency in millionths: the realised share of the gains from trade that the run's meter values allow, if any.
     pub(crate) efficiency: Both<Option<i64>>,
+    /// The agents' decisions that exceeded a battery's limits.
+    pub(crate) clipped_decisions: Both<u64>,
+    /// What all batteries hold at the end, which has no value in the bills. `None` without batteries.
+    pub(crate) final_stored_wh: Both<Option<i64>>,
     /// Present if the agents aren't repeatable.
     pub(crate) divergence: Option<Divergence>,
     /// The auctions that trade only without faults.
@@ -118,6 +124,7 @@ pub(crate) struct Participation {
     /// Its orders in the book, as `market.setOrders` takes them.
     #[serde(skip)]
     pub(crate) orders: Both<Vec<Value>>,
+    pub(crate) batteries: Both<Vec<BatteryStep>>,
     /// Whether it had orders to place, and none reached the book.
     pub(crate) missed: bool,
     /// Whether it has a fill from orders that were never acknowledged.
@@ -164,6 +171,7 @@ pub(crate) fn auctions(
             Participation {
                 fill: positions.map(|position| position.last),
                 orders: positions.map(|position| position.orders.clone()),
+                batteries: positions.map(|position| position.batteries.clone()),
                 missed: has_orders && position.revision == 0,
                 unanswered: position.last.fill_wh != 0 && !is_answered,
             }
@@ -185,6 +193,20 @@ impl Run<'_> {
         self.clearings.iter().copied().map(select).sum()
     }
 
+    fn clipped_decisions(&self) -> u64 {
+        let positions = self.clearings.iter().flat_map(|clearing| &clearing.positions);
+        let steps = positions.flat_map(|position| &position.batteries);
+        steps.filter(|step| step.clipped).count() as u64
+    }
+
+    fn final_stored_wh(&self) -> Option<i64> {
+        let positions = self.clearings.last()?.positions.iter();
+        let steps = positions.flat_map(|position| &position.batteries);
+        steps
+            .map(|step| step.stored_wh)
+            .reduce(|sum, stored| sum + stored)
+    }
+
     fn efficiency(&self) -> Option<i64> {
         let gains =
             self.potential.owed_without_market - owed(self.bills) + self.sum(|clearing| clearing.surplus);
@@ -204,7 +226,7 @@ impl Run<'_> {
 }
 
 impl Totals {
-    /// `without_market` are the bills for the same meter values and agreements, but no fills.
+    /// `without_market` are the bills for the study's meter values and agreements, but no fills.
     pub(crate) fn new(
         scenario: &Scenario,
         market: &Market,
@@ -237,6 +259,8 @@ impl Totals {
             welfare: runs
                 .map(|run| owed(without_market) - owed(run.bills) + run.sum(|clearing| clearing.surplus)),
             efficiency: runs.map(Run::efficiency),
+            clipped_decisions: runs.map(Run::clipped_decisions),
+            final_stored_wh: runs.map(Run::final_stored_wh),
             divergence: Divergence::find(scenario, market, runs),
             missed_auctions: volumes
                 .filter(|wh| wh.fault_free > 0 && wh.with_faults == 0)

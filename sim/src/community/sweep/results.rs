@@ -104,6 +104,11 @@ impl Sample<'_> {
                 ),
             ]);
             row.extend(cells("efficiency", market.efficiency.map(optional)));
+            row.extend(cells(
+                "final_stored_wh",
+                market.final_stored_wh.map(|wh| wh.unwrap_or(0)),
+            ));
+            row.extend(cells("clipped_decisions", market.clipped_decisions));
         }
         row.extend(settings(&[Axis::Variant, Axis::Parameter, Axis::FaultLength]));
         row

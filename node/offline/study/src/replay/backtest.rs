@@ -70,9 +70,7 @@ impl Backtest {
     pub fn describe(&self) -> Value {
         let mut description = self.sites.describe(&self.replay, &self.agents);
         description["terms"] = self.terms.clone();
-        let names = |member: usize| {
-            Value::from_iter(self.replay.batteries_of(member).map(|block| block.name.clone()))
-        };
+        let names = |member: usize| self.replay.battery_names(member);
         description["battery_names"] = Value::from_iter((0..self.replay.community().member.len()).map(names));
         description
     }

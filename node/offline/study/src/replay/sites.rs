@@ -46,7 +46,15 @@ impl Replay {
         self.batteries_of(member).count()
     }
 
-    pub(super) fn batteries_of(&self, member: usize) -> impl Iterator<Item = &BatteryBlock> {
+    /// Returns the names of a member's batteries.
+    #[doc(hidden)]
+    pub fn battery_names(&self, member: usize) -> Vec<String> {
+        self.batteries_of(member)
+            .map(|block| block.name.clone())
+            .collect()
+    }
+
+    fn batteries_of(&self, member: usize) -> impl Iterator<Item = &BatteryBlock> {
         let community = self.community();
         let blocks = community.terms.batteries.iter();
         blocks.filter(move |block| block.belongs_to(&community.member[member].name))
