@@ -14,6 +14,16 @@ const WATT_SECOND: i128 = 1_000_000_000;
 const WATT_HOUR: i128 = 3_600 * WATT_SECOND;
 /// 10 TWh: more than any meter counts, and little enough that no later product overflows.
 const MAX_AMOUNT: i128 = 10_000_000_000_000 * WATT_HOUR;
+/// The energy of 1 MWh, 0.1 MWh and so on, as far as it is exact.
+const DIGITS: [i64; 18] = {
+    let mut digits = [(1_000_000 * WATT_HOUR) as i64; 18];
+    let mut place = 1;
+    while place < digits.len() {
+        digits[place] = digits[place - 1] / 10;
+        place += 1;
+    }
+    digits
+};
 
 impl Energy {
     pub(crate) fn watt_hours(number: i64) -> Self {
@@ -73,6 +83,30 @@ impl Unit {
         (-MAX_AMOUNT..=MAX_AMOUNT)
             .contains(&amount)
             .then_some(Energy(amount))
+    }
+
+    /// [`Self::energy`] for a quarter-hour, of a number that it [accepts](Self::accepts). Usual numbers need only one multiplication.
+    #[inline]
+    pub(crate) fn accepted_energy(self, number: Simple) -> Option<Energy> {
+        let Simple::Some { mantissa, scale } = number else {
+            return None;
+        };
+        let digits: &[i64] = match self {
+            Self::MWh => &DIGITS,
+            Self::KWh => &DIGITS[3..],
+            Self::Wh => &DIGITS[6..],
+            Self::W | Self::KW | Self::MW => &[],
+        };
+        match digits.get(usize::from(scale)) {
+            Some(digit) => Some(Energy(i128::from(mantissa) * i128::from(*digit))),
+            None => self.unusual_energy(number),
+        }
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn unusual_energy(self, number: Simple) -> Option<Energy> {
+        self.energy(number.decimal()?, EPOCH_SECONDS)
     }
 
     /// Whether it is a number, and [`Self::energy`] accepts it for a quarter-hour.
@@ -150,6 +184,23 @@ mod tests {
         spread(start, end, amount)
             .map(|(_, part)| part.rounded())
             .collect()
+    }
+
+    #[test]
+    fn accepted_numbers_have_the_same_energy_at_every_scale() {
+        for unit in [Unit::Wh, Unit::KWh, Unit::MWh, Unit::KW] {
+            for scale in 0..=18 {
+                for mantissa in [0, 7, -9_999_999] {
+                    let number = Simple::Some { mantissa, scale };
+                    let exact = unit.energy(number.decimal().expect("a number"), EPOCH_SECONDS);
+                    assert_eq!(
+                        unit.accepted_energy(number),
+                        exact,
+                        "{mantissa}e-{scale} {unit:?}"
+                    );
+                }
+            }
+        }
     }
 
     #[test]

@@ -255,7 +255,11 @@ impl Csv<'_> {
 /// The line that a record begins with, when the reader has counted `until` so many. It skips empty lines before a record, and counts the
 /// end of its own line with it, unless that is a return and a new line.
 fn line(record: &ByteRecord, until: u64, returns: bool) -> u64 {
-    let within = record.as_slice().iter().filter(|byte| **byte == b'\n').count() as u64;
+    // Searching is much faster than counting, and few records have a line break.
+    let within = match record.as_slice().contains(&b'\n') {
+        true => record.as_slice().iter().filter(|byte| **byte == b'\n').count() as u64,
+        false => 0,
+    };
     let before = record.position().map_or(0, csv::Position::line);
     if returns {
         until - within

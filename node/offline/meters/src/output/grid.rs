@@ -33,17 +33,8 @@ impl Grid {
         self.cells.resize(width * height, None);
     }
 
-    pub(crate) fn height(&self) -> usize {
-        self.cells.len().checked_div(self.width).unwrap_or(0)
-    }
-
     pub(crate) fn rows(&self) -> impl Iterator<Item = &[Option<Quarter>]> {
         self.cells.chunks(self.width.max(1))
-    }
-
-    /// The amounts in some rows of a column.
-    pub(crate) fn column(&self, column: usize, rows: Range<usize>) -> impl Iterator<Item = &Quarter> {
-        rows.filter_map(move |row| self.cells[row * self.width + column].as_ref())
     }
 
     /// Empties some columns.

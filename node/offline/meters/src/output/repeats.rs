@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::base::energy::Energy;
-use crate::output::grid::{Grid, Quarter};
+use crate::base::energy::{Energy, span_of};
+use crate::output::grid::Grid;
 
 /// Seconds covered by one block of readings.
 const BLOCK: i64 = 86_400;
@@ -49,29 +49,33 @@ impl Repeats {
         self.stored = stored;
     }
 
-    /// Remembers a grid with a column for each of `series`. It stores column by column, and yet forgets exactly what
-    /// [`Self::remember`] would forget row by row.
+    /// Does what [`Self::remember`] does for each amount of a grid with a column for each of `series`.
+    ///
+    /// It goes row by row, because reading down a column of a large grid waits for one cache miss after another.
     pub(crate) fn remember_grid(&mut self, series: &[usize], grid: &Grid) {
         self.store();
-        // The rows of each column that have been stored.
-        let mut done = vec![0; series.len()];
         let mut stored = self.stored;
-        for (row, quarters) in grid.rows().enumerate() {
-            for (column, quarter) in quarters.iter().enumerate() {
+        let place = |epoch: i32| {
+            let span = span_of(epoch.into());
+            (epoch, span.0.div_euclid(BLOCK), entry(span, Energy(0)))
+        };
+        // Most amounts of a row have the same epoch.
+        let (mut epoch, mut day, mut empty) = place(0);
+        for row in grid.rows() {
+            for (series, quarter) in series.iter().zip(row) {
                 let Some(quarter) = quarter else { continue };
+                if quarter.epoch != epoch {
+                    (epoch, day, empty) = place(quarter.epoch);
+                }
+                let (recent, watt_hours) = (&mut self.series[*series], quarter.energy.lossy());
+                recent.remember(day, Entry { watt_hours, ..empty });
                 stored += 1;
                 if stored > MOST {
-                    let recent = &mut self.series[series[column]];
-                    recent.remember_all(grid.column(column, done[column]..row + 1));
-                    done[column] = row + 1;
-                    stored -= recent.forget(quarter.span().0.div_euclid(BLOCK));
+                    stored -= recent.forget(day);
                 }
             }
         }
         self.stored = stored;
-        for (column, (series, done)) in series.iter().zip(done).enumerate() {
-            self.series[*series].remember_all(grid.column(column, done..grid.height()));
-        }
     }
 
     pub(crate) fn contains(&mut self, series: usize, span: (i64, i64), amount: Energy) -> bool {
@@ -127,13 +131,6 @@ impl Recent {
         block.push(entry);
     }
 
-    fn remember_all<'a>(&mut self, quarters: impl Iterator<Item = &'a Quarter>) {
-        for quarter in quarters {
-            let span = quarter.span();
-            self.remember(span.0.div_euclid(BLOCK), entry(span, quarter.energy));
-        }
-    }
-
     #[inline(never)]
     fn turn_to(&mut self, day: i64) -> &mut Vec<Entry> {
         // A day probably has as many readings as the one before, but a long block must not make many short ones large.
@@ -153,7 +150,10 @@ impl Recent {
     /// Drops the block farthest from `today`, and returns how many readings it had.
     #[inline(never)]
     fn forget(&mut self, today: i64) -> usize {
-        self.blocks.extend(self.current.take());
+        // The current block is today's, so any other one is farther.
+        if self.blocks.is_empty() {
+            return self.current.take().map_or(0, |(_, entries)| entries.len());
+        }
         let distance = |block: Option<(&i64, _)>| block.map(|(day, _)| day.abs_diff(today));
         let block = match distance(self.blocks.first_key_value()) >= distance(self.blocks.last_key_value()) {
             true => self.blocks.pop_first(),

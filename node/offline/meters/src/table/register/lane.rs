@@ -88,33 +88,41 @@ impl<'a> Lane<'a> {
         let (meaning, mut trend) = (register.meaning, register.trend);
         let Reading {
             unit,
-            mut number,
+            number,
             mut line,
             mut estimated,
             ..
         } = self.waiting;
-        // The rows of the last number, and of the one before it.
+        let mut energy =
+            (unit.energy(number, EPOCH_SECONDS)).expect("checked before the value began to wait");
+        let (mut lossy, mut epoch, offset) = (number.lossy(), self.epoch, self.offset);
+        // The last number with its row, and the one before it.
         let (mut last, mut before) = (None, None);
-        let mut booked_until = 0;
         for (row, (time, next)) in numbers.enumerate() {
-            let Some(next) = next.decimal() else { continue };
-            let (epoch, (start, end)) = (self.epoch, span_of(self.epoch.into()));
-            let energy = (unit.energy(number, EPOCH_SECONDS)).expect("checked when the row was parsed");
-            trend.add(number.lossy());
-            (register.daily).add((start + self.offset, end + self.offset), energy.lossy());
+            let Some(decimal) = next.decimal() else { continue };
+            let (start, end) = span_of(epoch.into());
+            trend.add(lossy);
+            (register.daily).add((start + offset, end + offset), energy.lossy());
             self.booked.mark(epoch.into());
-            let energy = meaning.direct(energy);
             let quarter = Quarter {
-                energy,
+                energy: meaning.direct(energy),
                 line,
                 epoch,
                 estimated,
             };
             grid.set(row, column, quarter);
-            (number, line, estimated, self.epoch) = (next, time.line, false, time.epoch);
-            (last, before, booked_until) = (Some(time), last, end);
+            energy = unit
+                .accepted_energy(*next)
+                .expect("checked when the row was parsed");
+            (lossy, line, estimated, epoch) = (decimal.lossy(), time.line, false, time.epoch);
+            (last, before) = (Some((time, next)), last);
         }
-        let Some(last) = last else { return };
+        let Some((last, Some(number))) = last.map(|(time, number)| (time, number.decimal())) else {
+            return;
+        };
+        let before = before.map(|(time, _)| time);
+        let (_, booked_until) = span_of(before.map_or(self.epoch, |time| time.epoch).into());
+        self.epoch = epoch;
         register.trend = trend;
         register.previous = Some(before.map_or(self.waiting.stamp, |time| time.stamp));
         register.last = Some((booked_until, EPOCH_SECONDS));
