@@ -7,6 +7,7 @@ Energy is in watt-hours, prices are in the currency per kWh, and payments in the
 
 from __future__ import annotations
 
+import logging
 import math
 import os
 from collections.abc import Iterable, Mapping
@@ -58,6 +59,8 @@ def run(
     member = member or os.environ.get("GRIDSEAL_MEMBER")
     if not member:
         raise ValueError("no member; set GRIDSEAL_MEMBER to its asset, or `member` in the scenario's [[program]]")
+    if battery is not None:
+        logging.getLogger(__name__).warning("%s only places orders; `battery` needs a scenario or a backtest", member)
     client = client or Client()
     settings = Settings(strategy, market or _only_market(client), auctions or math.inf, lead, history)
     ClientLink.run(Trader(ClientLink(client), settings, member).trade())

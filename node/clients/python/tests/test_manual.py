@@ -58,3 +58,6 @@ def test_five_commands_lead_from_an_agent_to_a_report_on_a_partition(tmp_path):
     assert done.returncode == 0, done.stdout + done.stderr
     assert re.search(".*".join(re.escape(part.strip()) for part in shown.split("…")), done.stdout, re.DOTALL), done.stdout
     assert "The market</h2>" in (tmp_path / "agents/scenario-results/report.html").read_text(encoding="utf-8")
+    examples = "".join(re.findall(r"(?ms)^```python\n(.*?)^```$", page))
+    done = subprocess.run([sys.executable, "-c", examples], cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert done.returncode == 0 and "House_20" in done.stdout, done.stderr

@@ -66,6 +66,8 @@ class Setting:
         self, study: Study | Config, variant: str | None, gate: str, grace: str, lead: float, history: int
     ) -> None:
         check_options(lead, history)
+        if lead < 0.1:
+            raise ValueError(f"lead is {lead}; expected at least 0.1, since later orders may miss a cluster's gate")
         self.horizons = horizons(_minutes("gate", gate, 1), _minutes("grace", grace, 15) // 15, lead)
         study = study if isinstance(study, Study) else Study(study)
         if study._supplied.mechanisms:

@@ -32,7 +32,7 @@ def to_orders(result: Any, view: View) -> Orders:
     """Rounds orders, and refuses those that the market's terms don't allow, as a node would."""
     if result is None:
         return []
-    if isinstance(result, Order) or not isinstance(result, (list, Iterable)):
+    if isinstance(result, (Order, str, dict)) or not isinstance(result, (list, Iterable)):
         result = [result]
     orders, total = [], 0
     for order in result:

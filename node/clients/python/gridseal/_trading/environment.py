@@ -86,7 +86,8 @@ class AgentEnv(ParallelEnv[str, Vector, Any]):
         self._members, self._observe, self._order_wh = self._setting.members(members), observe, order_wh
         self.possible_agents = [self._setting.names[member] for member in self._members]
         self._arguments = (study, self.possible_agents, variant, gate, grace, lead, history, observe, order_wh)
-        first, _ = self.reset(options={"end": 1})
+        self._seed = -1
+        first, _ = self.reset(self._seed, options={"end": 1})
         self.observation_spaces = {name: Box(-np.inf, np.inf, seen.shape, np.float64) for name, seen in first.items()}
         self.action_spaces = {name: Box(-1, 1, (3,), np.float64) for name in first}
         self.agents = []
@@ -103,9 +104,13 @@ class AgentEnv(ParallelEnv[str, Vector, Any]):
         return self.action_spaces[agent]
 
     def reset(self, seed: int | None = None, options: dict[str, Any] | None = None) -> tuple[dict[str, Vector], Infos]:
-        """Starts an episode. `options` may have its `start` and `end`, and `seed` seeds `view.random`."""
+        """Starts an episode. `options` may have its `start` and `end`, and `seed` seeds `view.random`.
+
+        Without a seed, an episode has the next after that of the previous episode.
+        """
         self._epochs = self._setting.window((options or {}).get("start"), (options or {}).get("end"))
-        self._session = Session(self._setting, self._members, self._epochs, seed or 0)
+        self._seed = self._seed + 1 if seed is None else seed
+        self._session = Session(self._setting, self._members, self._epochs, self._seed)
         self._turns: Iterator[tuple[Turn, int]] = self._session.turns()
         self.agents = list(self.possible_agents)
         return self._next_turn()

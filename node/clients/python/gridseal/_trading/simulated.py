@@ -111,10 +111,16 @@ class SiteTrader(Trader):
         for moment, following in itertools.pairwise(sorted({*starts, *(at - sites.gate_ms for at in starts)})):
             if moment > self.last * sites.epoch_ms:
                 return
-            await link.sleep_until(moment + PAUSE_MS)
-            with contextlib.suppress(Unavailable):
-                if link.now() < following:
+            cleared = (moment + sites.gate_ms) // sites.epoch_ms
+            # The clearing may take a little while, so it asks again at growing intervals.
+            delay_ms = PAUSE_MS
+            while max(moment + delay_ms, link.now()) < following:
+                await link.sleep_until(moment + delay_ms)
+                with contextlib.suppress(Unavailable):
                     await self.learn(link, following + self.clock_offset)
+                if cleared in self.fills or cleared not in self.trading:
+                    break
+                delay_ms *= 2
 
 
 async def _operate(exchange: Exchange, sites: Sites, owners: list[SiteTrader], strategy: BatteryStrategy) -> None:

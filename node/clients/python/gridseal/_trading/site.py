@@ -9,8 +9,9 @@ from typing import Any, NamedTuple
 from .view import MILLION, NO_BATTERY, Battery, Fill, SeededView, Turn, View, terms_in_view
 
 _EPOCH_SECONDS = 900
-# A view shows an imbalance once its seal has been due for this part of an epoch.
-_SEALING = Fraction(1, 4)
+# A view shows an imbalance once its seal has been due for this many epochs. The leader looks for due epochs every two
+# seconds, which is a whole epoch at a scenario's shortest `quarter_hour`.
+_SEALING = Fraction(5, 4)
 
 
 class Horizon(NamedTuple):
