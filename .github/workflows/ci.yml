@@ -1,5 +1,5 @@
 # The gate and the release stages, as on any machine, and a check of the dependencies' licences and advisories.
-# If all pass for a tag `vVERSION`, the tarball and the wheel are attached to that tag's release.
+# If all pass for a tag `vVERSION`, the tarballs and wheels for x86-64 and 64-bit ARM are attached to that tag's release.
 name: ci
 on:
   push:
@@ -31,7 +31,20 @@ jobs:
       - if: matrix.stage == 'package'
         uses: actions/upload-artifact@v4
         with:
-          name: packages
+          name: packages-x86_64
+          path: target/package/gridseal-*
+          if-no-files-found: error
+          retention-days: 7
+  arm:
+    runs-on: ubuntu-24.04-arm
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v4
+      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - run: .ci/package && .ci/installed
+      - uses: actions/upload-artifact@v4
+        with:
+          name: packages-aarch64
           path: target/package/gridseal-*
           if-no-files-found: error
           retention-days: 7
@@ -44,7 +57,7 @@ jobs:
           rust-version: "1.95"
   publish:
     if: github.event_name == 'push' && startsWith(github.ref, 'refs/tags/v')
-    needs: [run, release, deny]
+    needs: [run, release, arm, deny]
     runs-on: ubuntu-latest
     permissions:
       contents: write
@@ -55,7 +68,8 @@ jobs:
     steps:
       - uses: actions/download-artifact@v4
         with:
-          name: packages
+          pattern: packages-*
+          merge-multiple: true
       - name: Check that the tag names the packages' version
         run: ls "gridseal-${TAG#v}"-*.tar.gz "gridseal-${TAG#v}"-*.whl
       - name: Attach the packages and their checksums
