@@ -7,6 +7,7 @@ mod commands;
 mod community_changes;
 mod community_import;
 mod fault_injection;
+mod first_steps;
 mod invoices;
 mod live;
 mod resealing;

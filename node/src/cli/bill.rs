@@ -20,7 +20,8 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// The shortest pause between two requests of --wait.
 const POLL: Duration = Duration::from_secs(1);
 
-const REMEDY: &str = "Send any missing values, or 0 for a meter that is gone (if it sent readings, its last one with a later time). If the nodes don't seal automatically, run `gridseal seal` for the period";
+const GET_SIGNATURES: &str = "A seal waits for the signatures of more nodes. If that lasts, `gridseal status` shows which nodes are stopped, cut off or have an alarm";
+const GET_SEALS: &str = "Send any missing values, or 0 for a meter that is gone (if it sent readings, its last one with a later time). If the nodes don't seal automatically, run `gridseal seal` for the period";
 
 /// Make an asset's bill for a month or any other period, with a proof that verifies offline.
 ///
@@ -96,6 +97,7 @@ impl Command {
             let Some(why) = bill.why_not_final() else {
                 return Ok((proof, bill));
             };
+            let remedy = remedy(&bill);
             let has_time = Instant::now() < deadline;
             if let Some(fewer) = bill
                 .only_unchecked()
@@ -105,7 +107,7 @@ impl Command {
             } else if self.wait && has_time {
                 if !std::mem::replace(&mut has_waited, true) {
                     text::note(&format!(
-                        "Waiting up to {} s for a final bill: {why}. {REMEDY}.",
+                        "Waiting up to {} s for a final bill: {why}. {remedy}.",
                         self.timeout
                     ));
                 }
@@ -113,11 +115,11 @@ impl Command {
                 sleep_until(deadline.min(Instant::now() + POLL.max(2 * started.elapsed()))).await;
             } else if self.wait || self.strict {
                 return Err(Failure::Refused(format!(
-                    "the bill is not final: {why}. {REMEDY}"
+                    "the bill is not final: {why}. {remedy}"
                 )));
             } else {
                 text::note(&format!(
-                    "warning: the bill is not final: {why}. Add --wait to wait for it. {REMEDY}."
+                    "warning: the bill is not final: {why}. Add --wait to wait for it. {remedy}."
                 ));
                 return Ok((proof, bill));
             }
@@ -146,6 +148,15 @@ impl Command {
                 "the node returned the bill of another asset or period".to_owned(),
             )),
         }
+    }
+}
+
+/// What the user can do about a bill that isn't final.
+fn remedy(bill: &Bill) -> String {
+    match (bill.awaits_signatures(), bill.awaits_seals()) {
+        (true, true) => format!("{GET_SIGNATURES}. {GET_SEALS}"),
+        (true, false) => GET_SIGNATURES.to_owned(),
+        (false, _) => GET_SEALS.to_owned(),
     }
 }
 

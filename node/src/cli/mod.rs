@@ -158,7 +158,7 @@ impl From<server::keys::identity::IdentityError> for Failure {
 /// Runs the command that the process was started with.
 #[must_use]
 pub fn main() -> ExitCode {
-    let cli = match parse() {
+    let cli = match parse().or_else(|error| action_help(&error).ok_or(error)) {
         Ok(cli) => cli,
         Err(help) => return print(&help),
     };
@@ -190,6 +190,20 @@ fn parse() -> Result<Cli, clap::Error> {
     let mut command = help::grouped(Cli::command());
     let mut matches = command.try_get_matches_from_mut(std::env::args_os())?;
     Cli::from_arg_matches_mut(&mut matches).map_err(|error| error.format(&mut command))
+}
+
+/// The command that describes an action, if the arguments are `call ACTION --help`. clap would print the general help of `call`.
+fn action_help(error: &clap::Error) -> Option<Cli> {
+    if error.kind() != clap::error::ErrorKind::DisplayHelp {
+        return None;
+    }
+    let others = std::env::args_os().filter(|argument| !matches!(argument.to_str(), Some("--help" | "-h")));
+    let mut cli = Cli::try_parse_from(others).ok()?;
+    match &mut cli.command {
+        Some(Command::Call(call)) if call.action.is_some() => call.describe = true,
+        _ => return None,
+    }
+    Some(cli)
 }
 
 /// Prints a help text, or what is wrong with the command line.

@@ -15,7 +15,7 @@ use super::support::poll::Poll;
 use super::support::{admin, client, leader};
 use server::base::config::Cluster;
 use server::base::seams::{Clock as _, SystemClock};
-use server::keys::identity::{self, os_entropy};
+use server::keys::identity::{self, IdentityError, os_entropy};
 use server::{errln, outln};
 
 /// How long the change may take.
@@ -63,13 +63,12 @@ impl FirstRules {
     /// As [`identity::init`].
     pub(super) fn init(&self, data: &Path, cluster: &Cluster) -> Result<Genesis, Failure> {
         let (now, rules) = (SystemClock.now(), Some(self.number()));
-        Ok(identity::init_with_rules(
-            data,
-            cluster,
-            now,
-            rules,
-            &mut os_entropy,
-        )?)
+        identity::init_with_rules(data, cluster, now, rules, &mut os_entropy).map_err(|error| match error {
+            IdentityError::Disagreement { .. } => {
+                Failure::Usage(format!("{error}. {}", alternatives(data, cluster)))
+            }
+            other => Failure::from(other),
+        })
     }
 
     /// Refuses `--rules` if the cluster would be founded with other ones.
@@ -101,6 +100,23 @@ impl FirstRules {
 
     pub(super) fn number(&self) -> u32 {
         self.rules.unwrap_or(NEWEST)
+    }
+}
+
+/// How to get the cluster of a file that contradicts the genesis in `data`.
+fn alternatives(data: &Path, cluster: &Cluster) -> String {
+    let start_over =
+        "To start over with this file and an empty ledger, choose a new directory with --data DIR";
+    let has_new_nodes = identity::load_genesis(data).is_ok_and(|genesis| {
+        cluster
+            .founders()
+            .any(|id| genesis.nodes.iter().all(|(founder, _)| *founder != id))
+    });
+    match has_new_nodes {
+        true => format!(
+            "{start_over}. To keep the ledger, give each new node `genesis = false`, and add it to the running cluster with `gridseal member add`"
+        ),
+        false => start_over.to_owned(),
     }
 }
 

@@ -214,6 +214,7 @@ impl Up {
         let waiting = WaitNotice::new();
         loop {
             let (ready, late) = readiness(client, ids, &waiting).await?;
+            warn_of_unlisted_voters(client, ids).await;
             match late {
                 Some(late) if 2 * ready.len() <= ids.len() => {
                     if self.once {
@@ -408,6 +409,30 @@ async fn readiness(
         }
     }
     Ok((members, late))
+}
+
+/// Warns if the cluster has voters besides the nodes `ids` of the cluster file.
+async fn warn_of_unlisted_voters(client: &Client, ids: &[u64]) {
+    // If no node responds, the caller reports that.
+    let Ok(view) = leader::best_view(client).await else {
+        return;
+    };
+    let voters = view.status.voters;
+    let unlisted: Vec<String> = voters
+        .iter()
+        .filter(|id| !ids.contains(id))
+        .map(ToString::to_string)
+        .collect();
+    if !unlisted.is_empty() {
+        errln!(
+            "warning: this cluster has {} voters, and a certificate needs the signatures of {}. These are not in the cluster file, and \
+             weren't started: {}. Unless they run elsewhere, name the file that lists all nodes with --cluster FILE, or start over in a \
+             new directory with --data DIR.",
+            voters.len(),
+            ledger::log::voters::quorum(voters.len()),
+            unlisted.join(", ")
+        );
+    }
 }
 
 /// Whether a ready node reports that node `id` is not a member.

@@ -1,6 +1,9 @@
 //! `gridseal call`: calls any API action from a shell.
 
+mod help;
 mod pipe;
+mod surprises;
+mod units;
 
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
@@ -8,8 +11,10 @@ use std::time::Duration;
 
 use clap::Args;
 use hyper::body::Bytes;
+use protocol::request::cluster;
 use protocol::response::books::metering::{CounterReading, Ignored};
 use protocol::response::books::write::Written;
+use protocol::response::node::cluster::Genesis;
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
 
@@ -19,7 +24,10 @@ pub(super) use super::support::client::{addresses, print, random_key};
 use super::support::program_name::as_called;
 use super::{Failure, text};
 use server::api;
-use server::client::{ApiRequest, ApiResponse};
+use server::base::output;
+use server::base::seams::{Clock as _, SystemClock};
+use server::client::{ApiRequest, ApiResponse, Client, simulated_nodes};
+use units::EpochClock;
 
 /// The default number of seconds to keep retrying.
 const PATIENCE: u64 = 20;
@@ -29,10 +37,14 @@ const PATIENCE: u64 = 20;
 /// Parameters are key=value. Ids are always strings; other values are parsed as a number, true, false or null if possible, and are
 /// strings otherwise. key:=JSON passes literal JSON (key:='"12"' is a string of digits); a.b=value sets a nested field. @FILE sends
 /// a file as the body (@- is standard input): JSON (.json), or NDJSON, one object per line (.ndjson, .jsonl).
+///
+/// An energy may have a unit (1.5kWh), and so may a price (20ct). An epoch may be a time in it (2026-12-01T12:00+01:00), or `last` for
+/// the last one that has ended. `gridseal call ACTION --help` lists an action's parameters.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples: gridseal call asset.upsert assetId=pv1 balancerule.to=house1
           gridseal call balancing.addSettlement meterId=pv1 epoch=1337 consumption=500 label=virtual_1
+          gridseal call balancing.setSettlement meterId=house1 epoch=last drawn=1.5kWh label=meter
           gridseal call balancing.addSettlements @readings.json
           gridseal call balancing.balance assetId=house1 epoch=1337 --consistency local
 
@@ -42,7 +54,7 @@ does the same. Exit codes: 0 success, or signed and waiting for others (`pending
 pub(super) struct Call {
     /// SERVICE.ACTION, such as balancing.seal; /api/openapi.json on any node lists them.
     #[arg(required_unless_present = "pipe")]
-    action: Option<String>,
+    pub(super) action: Option<String>,
     /// key=value, key:=JSON, nested.key=value, or @FILE.
     #[arg(value_name = "PARAMETER")]
     parameters: Vec<String>,
@@ -69,15 +81,40 @@ pub(super) struct Call {
     /// Make the calls that arrive on standard input, for the Python client.
     #[arg(long, hide = true, conflicts_with = "action")]
     pipe: bool,
+    /// Whether to print the action's help instead of calling it.
+    #[arg(skip)]
+    pub(super) describe: bool,
 }
 
 impl Call {
     pub(super) async fn run(mut self) -> Result<(), Failure> {
+        if self.describe
+            && let Some(action) = &self.action
+        {
+            let help = help::of(action).map_err(Failure::Usage)?;
+            return output::print_text(as_called(&help))
+                .map_err(|error| Failure::Broken(format!("standard output: {error}")));
+        }
         let nodes = addresses(&self.node, self.cluster.as_deref())?;
         let patience = Duration::from_secs(self.patience.unwrap_or(PATIENCE));
         let Some(action) = self.action else {
             return pipe::serve(&self.credentials.client(nodes, patience)?).await;
         };
+        let mut clock = None;
+        if self
+            .parameters
+            .iter()
+            .any(|parameter| units::needs_clock(&action, parameter))
+        {
+            if self.patience.is_none() {
+                check_listening(&nodes).await?;
+            }
+            clock = Some(epoch_clock(&Client::new(nodes.clone(), patience)).await?);
+        }
+        for parameter in &mut self.parameters {
+            let converted = units::convert(&action, parameter, clock);
+            *parameter = converted.map_err(|why| Failure::Usage(format!("{parameter:?}: {why}")))?;
+        }
         let (body, content_type) = body(&action, &self.parameters)?;
         if self.patience.is_none() {
             check_listening(&nodes).await?;
@@ -104,6 +141,7 @@ impl Call {
         print(&answer.body, self.json)?;
         notes(&ask.action, &answer)
             .iter()
+            .chain(&surprises::of(&ask, &answer))
             .for_each(|note| text::note(note));
         if let (Some(key), 401 | 403, None) = (no_file, answer.status, client.signer()) {
             text::note(&format!(
@@ -112,6 +150,17 @@ impl Call {
         }
         Ok(answer.ok(&ask.action).map(drop)?)
     }
+}
+
+async fn epoch_clock(client: &Client) -> Result<EpochClock, Failure> {
+    let response = client.call(0, &ApiRequest::of(&cluster::Genesis::new())).await?;
+    // An idle ledger's time lags, so it is used only in a simulation, where this machine's clock means nothing.
+    let simulated = response.now.filter(|_| simulated_nodes().is_some());
+    let genesis: Genesis = response.parse("cluster.genesis")?;
+    Ok(EpochClock {
+        epoch_ms: genesis.epoch_ms.max(1),
+        now: simulated.unwrap_or_else(|| SystemClock.now().get()),
+    })
 }
 
 /// What the user should know about a response, besides its body.

@@ -52,6 +52,10 @@ impl Remark {
         }
     }
 
+    pub(super) fn is_uncertified(self) -> bool {
+        matches!(self, Remark::Uncertified | Remark::UncertifiedCorrection)
+    }
+
     /// Why the epoch keeps a bill from being final, if it does.
     pub(super) fn why_not_final(self) -> Option<&'static str> {
         match self {

@@ -278,6 +278,20 @@ impl Bill {
             .filter(|_| unfinished.len() == 1)
     }
 
+    /// Whether a seal of the period lacks the signatures of a quorum.
+    #[doc(hidden)]
+    pub fn awaits_signatures(&self) -> bool {
+        self.unfinished().into_keys().any(Remark::is_uncertified)
+    }
+
+    /// Whether an epoch of the period has to be sealed, or sealed again.
+    #[doc(hidden)]
+    pub fn awaits_seals(&self) -> bool {
+        self.unfinished()
+            .into_keys()
+            .any(|remark| !remark.is_uncertified() && remark != Remark::Unchecked)
+    }
+
     /// The number of epochs with each remark that keeps it from being final.
     fn unfinished(&self) -> BTreeMap<Remark, u64> {
         let corrected = self

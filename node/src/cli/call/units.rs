@@ -1,0 +1,231 @@
+//! Converts values such as `1.5kWh`, `20ct`, `last` and times into the numbers that the API takes. No I/O.
+//!
+//! A parameter's declared unit decides what it accepts. Plain numbers and `key:=JSON` are never changed, and words are left to the node.
+
+use ledger::base::units::round_decimal;
+use protocol::input::Json;
+use protocol::input::epochs::{DayEdge, dated};
+use protocol::spec::{Param, Unit};
+use protocol::{request, schema};
+
+/// The units in which a quantity may be written.
+struct Quantity {
+    /// Each unit, with the power of ten that converts it to `base`.
+    units: &'static [(&'static str, usize)],
+    base: &'static str,
+    expected: &'static str,
+}
+
+const ENERGY: Quantity = Quantity {
+    units: &[("Wh", 0), ("wh", 0), ("kWh", 3), ("kwh", 3), ("MWh", 6)],
+    base: "watt-hours",
+    expected: "an energy in Wh, kWh or MWh, such as 1.5kWh",
+};
+const ANNUAL_ENERGY: Quantity = Quantity {
+    units: &[("kWh", 0), ("kwh", 0), ("MWh", 3)],
+    base: "kilowatt-hours",
+    expected: "a year's energy in kWh or MWh, such as 3500kWh",
+};
+const PRICE: Quantity = Quantity {
+    units: &[("ct", 4), ("ct/kWh", 4), ("ct/kwh", 4)],
+    base: "millionths of the currency per kWh",
+    expected: "a price in cents per kWh, such as 20ct",
+};
+const EPOCH: &str = "an epoch's number, `last` for the last one that has ended, or a time such as 2026-12-01T12:00+01:00 (UTC without an offset)";
+
+impl Quantity {
+    fn of(unit: Unit) -> Option<Quantity> {
+        match unit {
+            Unit::Energy => Some(ENERGY),
+            Unit::AnnualEnergy => Some(ANNUAL_ENERGY),
+            Unit::Price => Some(PRICE),
+            _ => None,
+        }
+    }
+
+    fn describe(&self) -> String {
+        format!("{}; a plain number is in {}", self.expected, self.base)
+    }
+
+    fn parse(&self, text: &str) -> Result<i64, String> {
+        let expected = || format!("expected {}", self.describe());
+        let unit = text.trim_start_matches(|c: char| c.is_ascii_digit() || matches!(c, '+' | '-' | '.'));
+        let number = &text[..text.len() - unit.len()];
+        let known = self.units.iter().find(|(name, _)| *name == unit.trim());
+        let &(_, power) = known.ok_or_else(expected)?;
+        let value = round_decimal(&format!("{number}e{power}")).map_err(|_| expected())?;
+        let decimals = number.split_once('.').map_or("", |(_, decimals)| decimals);
+        match decimals.trim_end_matches('0').len() <= power {
+            true => Ok(value),
+            false => Err(format!("expected a whole number of {}", self.base)),
+        }
+    }
+}
+
+/// The placeholder for a value of this unit in the help, and how to write such a value.
+pub(super) fn describe(unit: Unit) -> Option<(&'static str, String)> {
+    match unit {
+        Unit::Epoch => Some(("EPOCH", EPOCH.to_owned())),
+        Unit::Price => Some(("PRICE", PRICE.describe())),
+        _ => Some(("ENERGY", Quantity::of(unit)?.describe())),
+    }
+}
+
+/// The cluster's epoch length and the current time, in milliseconds.
+#[derive(Clone, Copy)]
+pub(super) struct EpochClock {
+    pub(super) epoch_ms: u64,
+    pub(super) now: u64,
+}
+
+impl EpochClock {
+    fn parse(self, text: &str) -> Result<u64, String> {
+        if text == "last" {
+            let last = (self.now / self.epoch_ms).checked_sub(1);
+            return last.ok_or_else(|| "no epoch has ended yet".to_owned());
+        }
+        let epoch = dated(self.epoch_ms.cast_signed(), DayEdge::First)(&Json::Text(text.to_owned()));
+        epoch
+            .map(ledger::Epoch::get)
+            .map_err(|_| format!("expected {EPOCH}"))
+    }
+}
+
+/// The declaration and the value of a `key=value` that the node wouldn't understand as it is.
+fn convertible<'a>(action: &str, parameter: &'a str) -> Option<(&'static Param, &'a str)> {
+    let (name, text) = parameter.split_once('=')?;
+    let param = request::find(action)?
+        .params
+        .iter()
+        .find(|param| param.name == name)?;
+    let text = text.trim();
+    let is_more_than_a_number = text.contains(|c: char| c.is_ascii_digit()) && text.parse::<f64>().is_err();
+    let is_convertible = match param.unit? {
+        Unit::Epoch if text == "last" => true,
+        // The node reads these dates itself, because a day may stand for its end, or be in the request's time zone.
+        Unit::Epoch if [schema::DATED, schema::PERIOD_EDGE].contains(&param.schema) => false,
+        Unit::Epoch if param.schema == schema::EPOCHS => text.contains(':'),
+        _ => is_more_than_a_number,
+    };
+    is_convertible.then_some((param, text))
+}
+
+/// Whether [`convert`] needs a clock for this parameter.
+pub(super) fn needs_clock(action: &str, parameter: &str) -> bool {
+    convertible(action, parameter).is_some_and(|(param, _)| param.unit == Some(Unit::Epoch))
+}
+
+/// Returns the parameter with its value in the API's unit.
+pub(super) fn convert(action: &str, parameter: &str, clock: Option<EpochClock>) -> Result<String, String> {
+    let Some((param, text)) = convertible(action, parameter) else {
+        return Ok(parameter.to_owned());
+    };
+    let name = param.name;
+    if let (Some(Unit::Epoch), Some(clock)) = (param.unit, clock) {
+        let epoch = clock.parse(text)?;
+        return Ok(match param.schema == schema::EPOCHS {
+            true => format!("{name}:=[{epoch}]"),
+            false => format!("{name}={epoch}"),
+        });
+    }
+    Ok(match param.unit.and_then(Quantity::of) {
+        Some(quantity) => format!("{name}={}", quantity.parse(text)?),
+        None => parameter.to_owned(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rand_xoshiro::SplitMix64;
+    use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
+
+    const SET: &str = "balancing.setSettlement";
+    const ADD: &str = "contract.add";
+
+    /// Converts as `call` does, in the last millisecond of epoch 100.
+    fn converted(action: &str, parameter: &str) -> Result<String, String> {
+        let clock = EpochClock {
+            epoch_ms: 900_000,
+            now: 101 * 900_000 - 1,
+        };
+        convert(action, parameter, needs_clock(action, parameter).then_some(clock))
+    }
+
+    #[test]
+    fn units_and_times_become_the_numbers_of_the_api() {
+        for (action, given, sent) in [
+            (SET, "drawn=-1.5kWh", "drawn=-1500"),
+            (SET, "drawn=1.0010 kWh", "drawn=1001"),
+            (SET, "drawn=7Wh", "drawn=7"),
+            (ADD, "energy_total=2MWh", "energy_total=2000000"),
+            (ADD, "price=20ct", "price=200000"),
+            (ADD, "price=-8.29ct/kWh", "price=-82900"),
+            ("demometer.populate24h", "kwha=3.5MWh", "kwha=3500"),
+            (SET, "epoch=last", "epoch=99"),
+            (ADD, "valid_from=last", "valid_from=99"),
+            ("balancing.sealEpochs", "epochs=last", "epochs:=[99]"),
+            (SET, "epoch=2016-06-06T00:14+02:00", "epoch=1627960"),
+            (SET, "epoch=2016-06-06T00:00", "epoch=1627968"),
+        ] {
+            assert_eq!(converted(action, given), Ok(sent.to_owned()));
+        }
+    }
+
+    #[test]
+    fn everything_else_keeps_its_meaning() {
+        for (action, given) in [
+            (SET, "drawn=2.5"),
+            (SET, "drawn=1e3"),
+            (SET, "drawn:=\"1kWh\""),
+            (SET, "epoch=20260101"),
+            (SET, "label=1kWh"),
+            (SET, "meterId=last"),
+            (ADD, "priority=last"),
+            (ADD, "load_max=null"),
+            (ADD, "valid_until=2026-12-31"),
+            ("balancing.bill", "to=2026-12-31T06:00"),
+            ("metering.updateReading", "time=2026-12-31T06:00"),
+            ("asset.upsert", "energy=5kWh"),
+            ("no.such", "epoch=last"),
+        ] {
+            assert_eq!(converted(action, given), Ok(given.to_owned()));
+        }
+    }
+
+    #[test]
+    fn a_unit_that_does_not_fit_is_refused() {
+        for (action, given, hint) in [
+            (SET, "drawn=20ct", "an energy"),
+            (SET, "drawn=2kW", "an energy"),
+            (SET, "drawn=2mWh", "an energy"),
+            (SET, "drawn=1,5kWh", "1.5kWh"),
+            (SET, "drawn=99999999999999999MWh", "an energy"),
+            (SET, "drawn=0.0004kWh", "whole number of watt-hours"),
+            (ADD, "price=1kWh", "a price"),
+            (ADD, "price=20ct/MWh", "a price"),
+            (SET, "epoch=5kWh", "`last`"),
+            (SET, "epoch=1969-01-01T00:00", "`last`"),
+        ] {
+            let why = converted(action, given).expect_err(given);
+            assert!(why.contains(hint), "{given}: {why}");
+        }
+    }
+
+    #[test]
+    fn random_text_is_refused_or_converted_to_its_value() {
+        const PIECES: [&str; 10] = ["0", "1", "7", "25", ".", "-", "+", "e", "€", "k"];
+        let (mut random, mut accepted) = (SplitMix64::seed_from_u64(1), 0);
+        for length in (0..6).cycle().take(6_000) {
+            let number: String = (0..length)
+                .map(|_| PIECES[(random.next_u64() % 10) as usize])
+                .collect();
+            if let Ok(wh) = ENERGY.parse(&format!("{number}kWh")) {
+                let kwh: f64 = number.parse().expect("only numbers are accepted");
+                assert!((kwh * 1000.0 - wh as f64).abs() < 0.01, "{number}");
+                accepted += 1;
+            }
+        }
+        assert!(accepted > 500, "{accepted}");
+    }
+}
