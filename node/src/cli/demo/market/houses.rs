@@ -50,17 +50,25 @@ impl Houses {
         self.0[(epoch % self.0.len() as u64) as usize][house]
     }
 
-    /// An item of `market.setOrdersMany`: exactly what the meter will show, at a limit that differs from house to house.
+    /// The street's demand as a percentage of its demand and supply together.
+    fn scarcity(&self, epoch: u64) -> i64 {
+        let values = || (0..HOUSES).map(|house| self.drawn(house, epoch));
+        100 * values().filter(|wh| *wh > 0).sum::<i64>() / values().map(i64::abs).sum::<i64>()
+    }
+
+    /// An item of `market.setOrdersMany`: exactly what the meter will show. The limit differs from house to house, and rises when
+    /// power is scarce.
     pub(super) fn orders(&self, house: usize, epoch: u64) -> SetOrders {
-        let order = |side, energy, cents: usize| Order {
+        let scarcity = self.scarcity(epoch);
+        let order = |side, energy, tenths_of_cent: usize, scarcity_cents: i64| Order {
             side,
             energy,
-            price: (cents as u64).cast_signed() * CENT,
+            price: (tenths_of_cent as u64).cast_signed() * CENT / 10 + scarcity_cents * CENT * scarcity / 100,
         };
         let orders = match self.drawn(house, epoch) {
             0 => Vec::new(),
-            wh @ 1.. => vec![order(Side::Bid, wh, 12 + house * 7 % HOUSES)],
-            wh => vec![order(Side::Offer, -wh, 8 + house * 3)],
+            wh @ 1.. => vec![order(Side::Bid, wh, 100 + 7 * (house * 7 % HOUSES), 9)],
+            wh => vec![order(Side::Offer, -wh, 70 + 15 * house, 10)],
         };
         SetOrders::new(MARKET, name(house), epoch, 1, orders)
     }
@@ -74,6 +82,42 @@ impl Houses {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn price_and_volume_move_also_while_a_node_is_cut_off() {
+        use deal::auction::{self, Auction, Pricing};
+        let houses = Houses::example();
+        let clear = |epoch: u64, is_cut: bool| {
+            let present = (0..HOUSES).filter(|house| !is_cut || house % 3 != 2);
+            let orders = present.flat_map(|house| houses.orders(house, epoch).orders);
+            let book: Vec<auction::Order> = orders
+                .zip(0..)
+                .map(|(order, member)| auction::Order {
+                    member,
+                    side: if order.side == Side::Bid {
+                        auction::Side::Bid
+                    } else {
+                        auction::Side::Offer
+                    },
+                    energy: order.energy,
+                    price: order.price,
+                })
+                .collect();
+            let mut auction = Auction::default();
+            let clearing = auction
+                .clear(&book, Pricing::LastPair { k: 500_000 }, epoch)
+                .expect("valid");
+            (clearing.price.expect("a trade"), clearing.volume)
+        };
+        let [whole, cut] = [false, true]
+            .map(|is_cut| Vec::from_iter((0..houses.0.len() as u64).map(|epoch| clear(epoch, is_cut))));
+        for run in whole.windows(4).chain(cut.windows(4)) {
+            assert!(run.iter().any(|(price, _)| *price != run[0].0), "{run:?}");
+            assert!(run.iter().any(|(_, volume)| *volume != run[0].1), "{run:?}");
+        }
+        let moved_by_the_cut = whole.iter().zip(&cut).filter(|(a, b)| a.0 != b.0).count();
+        assert!(3 * moved_by_the_cut > whole.len(), "{moved_by_the_cut}");
+    }
 
     #[test]
     fn every_epoch_has_a_trade_within_the_terms() {
