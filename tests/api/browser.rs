@@ -33,6 +33,15 @@ fn external_a_newcomer_finds_the_lesson_and_breaks_the_cluster() {
 
 #[test]
 #[ignore = "needs Chromium: run by `.ci/run`"]
+fn external_a_newcomer_trades_and_sees_the_nodes_differ_and_agree() {
+    let place = UpDirectory::new();
+    let mut up = place.start(&["--demo-epochs", "60"]);
+    up.until("Ctrl-C stops the nodes");
+    walk("browser_trade.py", &[&format!("http://{}", place.api(1))]);
+}
+
+#[test]
+#[ignore = "needs Chromium: run by `.ci/run`"]
 fn external_the_page_warns_of_a_bill_that_is_not_final() {
     let cluster = Plan::nodes(1).start();
     walk("browser_bill.py", &[&format!("http://{}", cluster.api(1))]);

@@ -90,6 +90,11 @@ fn what_is_broken_on_purpose_is_noticed_and_mended() {
         let _ = ask(&place, 1, "balancing.sealEpoch", &json!({"epoch": 6}));
         status(&place, 2)["alarms"].as_array()?.first().cloned()
     });
+    eventually("node 2 isn't said to agree", SOON, || {
+        broken(&[])
+            .contains("same on nodes 1 and 3. Node 2 has an alarm")
+            .then_some(())
+    });
     broken(&["mend", "2"]);
     eventually("all agree", SOON, || {
         let said = broken(&[]);
@@ -176,4 +181,32 @@ fn a_lost_response_is_booked_once_and_a_delay_shows_in_the_status() {
             .1
             .contains("No faults are injected")
     );
+}
+
+#[test]
+fn only_a_development_cluster_relays_calls_and_only_those_of_its_own_trade_panel() {
+    let relay = |place: &UpDirectory, node: u64, action: &str| {
+        let call = json!({"node": node, "action": action, "parameters": {"assetId": "roof"}, "local": true});
+        Request {
+            url: format!("http://{}/api/relay", place.api(1)),
+            ..Request::post(&place.api(1), "a.b", &call)
+        }
+    };
+    let code = |request: Request| request.send().expect("an answer").status;
+    let (place, _up) = begin();
+    work(&place, 2, 1);
+    assert_eq!(code(relay(&place, 2, "contract.list")), 200);
+    assert_eq!(code(relay(&place, 4, "contract.list")), 422);
+    assert_eq!(code(relay(&place, 2, "asset.get")), 422);
+    let foreign = relay(&place, 2, "contract.list").header("sec-fetch-site", "cross-site");
+    assert_eq!(code(foreign), 403);
+    assert_eq!(breaks(&place, &["kill", "2"]).0, 0);
+    eventually("node 2 is gone", SOON, || {
+        (code(relay(&place, 2, "contract.list")) == 504).then_some(())
+    });
+
+    let production = UpDirectory::in_production();
+    let mut up = production.start(&["--no-demo"]);
+    up.until("Ctrl-C stops the nodes");
+    assert_eq!(code(relay(&production, 2, "contract.list")), 403);
 }

@@ -33,7 +33,7 @@ use axum::extract::{Request, State};
 use axum::http::Method;
 use axum::middleware::{self, Next};
 use axum::response::Response;
-use axum::routing::get;
+use axum::routing::{get, post};
 use bytes::Bytes;
 use ledger::Action;
 use tokio::time::Instant;
@@ -51,7 +51,7 @@ use http::spec::Access;
 use http::state::{ClusterNodes, Limits};
 use http::{ApiError, ApiRequest, AppState, Route, csrf, ids};
 use reader::Reader;
-use routes::{events, fault_injection, health, stream, web_page};
+use routes::{events, fault_injection, health, relay, stream, web_page};
 
 pub use crate::base::id_text::quoted_id;
 pub use protocol::input::ids::normalized as normalized_id;
@@ -100,7 +100,7 @@ pub fn router<B: Backend>(backend: Arc<B>, cluster: &Cluster) -> Router {
     };
     Router::new()
         .route("/", get(web_page::index))
-        .route("/page/{name}", get(web_page::file))
+        .route("/page/{*name}", get(web_page::file))
         .route("/healthz", get(health::healthz))
         .route("/readyz", get(health::readyz))
         .route("/metrics", get(health::metrics))
@@ -115,6 +115,7 @@ pub fn router<B: Backend>(backend: Arc<B>, cluster: &Cluster) -> Router {
             fault_injection::LIVE_PATH,
             get(fault_injection::show_live).post(fault_injection::switch_live),
         )
+        .route(relay::PATH, post(relay::serve))
         .method_not_allowed_fallback(dispatch)
         .route_layer(middleware::from_fn_with_state(state.clone(), close_unlisted))
         .fallback(dispatch)

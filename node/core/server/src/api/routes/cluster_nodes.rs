@@ -85,24 +85,29 @@ impl ClusterNodes {
 
     async fn survey(&self, own: &Status, token: Option<&str>) -> Value {
         let statuses = self.statuses(own).await;
-        let newest: Vec<(usize, Block)> = statuses
-            .iter()
-            .enumerate()
-            .filter_map(|(place, status)| {
-                Some((
-                    place,
-                    Status::deserialize(status.as_ref().ok()?).ok()?.newest_block?,
-                ))
-            })
-            .collect();
+        let (mut newest, mut alarmed) = (Vec::<(usize, Block)>::new(), Vec::<NodeId>::new());
+        for (place, status) in statuses.iter().enumerate() {
+            if let Ok(status) = status
+                && let Ok(status) = Status::deserialize(status)
+            {
+                if !status.alarms.is_empty() {
+                    alarmed.push(self.ids[place]);
+                }
+                newest.extend(status.newest_block.map(|block| (place, block)));
+            }
+        }
         let common = newest.iter().map(|(_, block)| block.index).min();
         let agreed = match common {
             None => None,
-            Some(index) => Some(compare(index, self.digests(index, &newest, token).await)),
+            Some(index) => Some(compare(
+                index,
+                self.digests(index, &newest, token).await,
+                &alarmed,
+            )),
         };
         let agreement = agreed.as_ref().map_or_else(
             || "Nothing is sealed yet.".to_owned(),
-            |agreed| sentence(agreed, &self.ids),
+            |agreed| sentence(agreed, &self.ids, &alarmed),
         );
         let nodes = statuses.iter().enumerate().map(|(place, status)| Node {
             node: self.ids[place],
@@ -119,14 +124,16 @@ impl ClusterNodes {
     }
 }
 
-/// Splits the nodes into those with the most common digest of `block`, and the others.
-fn compare(block: u64, digests: Vec<(NodeId, Option<Hex>)>) -> Agreed {
+/// Splits the nodes into those with the most common digest of `block`, and the others. A node with an alarm never counts as agreeing:
+/// its ledger may have the common block although its actors computed another.
+fn compare(block: u64, digests: Vec<(NodeId, Option<Hex>)>, alarmed: &[NodeId]) -> Agreed {
     let count = |digest: &Option<Hex>| digests.iter().filter(|(_, other)| other == digest).count();
     let most = digests
         .iter()
         .map(|(_, digest)| digest)
         .max_by_key(|digest| count(digest));
-    let (same, differ): (Vec<_>, Vec<_>) = digests.iter().partition(|(_, digest)| Some(digest) == most);
+    let (mut same, differ): (Vec<_>, Vec<_>) = digests.iter().partition(|(_, digest)| Some(digest) == most);
+    same.retain(|(id, _)| !alarmed.contains(id));
     let ids = |nodes: Vec<&(NodeId, Option<Hex>)>| nodes.into_iter().map(|(id, _)| *id).collect();
     Agreed {
         block,
@@ -135,28 +142,37 @@ fn compare(block: u64, digests: Vec<(NodeId, Option<Hex>)>) -> Agreed {
     }
 }
 
-fn sentence(agreed: &Agreed, all: &[NodeId]) -> String {
+fn sentence(agreed: &Agreed, all: &[NodeId], alarmed: &[NodeId]) -> String {
     let Agreed { block, nodes, differ } = agreed;
     let same = named(nodes);
     let found = match (&nodes[..], &differ[..]) {
         _ if all.len() == 1 => {
             return "There is one node only, so no other node checks its results.".to_owned();
         }
-        ([_], []) => {
+        ([_], []) if alarmed.is_empty() => {
             return format!(
                 "Only {same} could be queried, so there is nothing to compare its sealed results with."
             );
         }
+        ([], _) | ([_], []) => "No two nodes confirm each other's sealed results.".to_owned(),
         (_, []) => format!("All sealed results up to block {block} are the same on {same}."),
         _ => format!(
             "The sealed results up to block {block} differ: {} disagrees with {same}.",
             named(differ)
         ),
     };
+    let found = match alarmed {
+        [] => found,
+        [node] => format!("{found} Node {node} has an alarm, so its results can't be trusted."),
+        _ => format!(
+            "{found} There are alarms on {}, so their results can't be trusted.",
+            named(alarmed)
+        ),
+    };
     let others: Vec<NodeId> = all
         .iter()
         .copied()
-        .filter(|node| !agreed.includes(*node))
+        .filter(|node| !agreed.includes(*node) && !alarmed.contains(node))
         .collect();
     match others.is_empty() {
         true => found,
@@ -202,7 +218,7 @@ mod tests {
             let digests = digests
                 .iter()
                 .map(|(id, digest)| (*id, Some(Hex(ledger::Digest([*digest; 32])))));
-            sentence(&compare(7, digests.collect()), all)
+            sentence(&compare(7, digests.collect(), &[]), all, &[])
         };
         let all = [1, 2, 3];
         for (digests, sentence) in [
@@ -226,5 +242,20 @@ mod tests {
             assert_eq!(describe(digests, &all), sentence);
         }
         assert!(describe(&[(1, b'a')], &[1]).contains("one node only"));
+    }
+
+    #[test]
+    fn a_node_with_an_alarm_does_not_agree_although_it_has_the_same_block() {
+        let all: [NodeId; 3] = [1, 2, 3];
+        let digests = all.map(|id| (id, Some(Hex(ledger::Digest([1; 32])))));
+        let describe = |alarmed: &[NodeId]| sentence(&compare(7, digests.to_vec(), alarmed), &all, alarmed);
+        assert_eq!(
+            describe(&[3]),
+            "All sealed results up to block 7 are the same on nodes 1 and 2. Node 3 has an alarm, so its results can't be trusted."
+        );
+        assert_eq!(
+            describe(&[2, 3]),
+            "No two nodes confirm each other's sealed results. There are alarms on nodes 2 and 3, so their results can't be trusted."
+        );
     }
 }

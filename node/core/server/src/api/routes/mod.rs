@@ -20,6 +20,7 @@ mod market;
 mod meritorder;
 mod metering;
 mod parties;
+pub(super) mod relay;
 mod settlement;
 pub(super) mod stream;
 pub(super) mod web_page;

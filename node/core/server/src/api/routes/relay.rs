@@ -1,0 +1,93 @@
+//! `/api/relay`: passes a call of the web page's trade panel on to another node of a development cluster.
+//!
+//! A browser lets the page call only the node that served it. The panel needs every node's own result, and a node that takes writes
+//! while the page's node is cut off. The target is always a node of the cluster file, and the call carries no credentials.
+
+use axum::Json;
+use axum::extract::State;
+use axum::extract::rejection::JsonRejection;
+use axum::http::StatusCode;
+use axum::http::request::Parts;
+use axum::response::Response;
+use ledger::NodeId;
+use protocol::Call as _;
+use protocol::request::{balancing, contract};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::api::http::{ApiError, AppState, csrf, response};
+use crate::client;
+
+pub(crate) const PATH: &str = "/api/relay";
+
+const ACTIONS: [&str; 6] = [
+    balancing::SealedBalance::NAME,
+    balancing::SetSettlements::NAME,
+    balancing::SealEpoch::NAME,
+    contract::List::NAME,
+    contract::Add::NAME,
+    contract::Cancel::NAME,
+];
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct RelayedCall {
+    node: NodeId,
+    action: String,
+    parameters: Value,
+    /// Whether to read the node's own state, which may be stale.
+    #[serde(default)]
+    local: bool,
+}
+
+pub(crate) async fn serve(
+    State(state): State<AppState>,
+    request: Parts,
+    call: Result<Json<RelayedCall>, JsonRejection>,
+) -> Response {
+    let result = relay(&state, &request, call.ok().map(|Json(call)| call)).await;
+    result.unwrap_or_else(|error| state.error_response(&error))
+}
+
+async fn relay(state: &AppState, request: &Parts, call: Option<RelayedCall>) -> Result<Response, ApiError> {
+    let nodes = &state.cluster_nodes;
+    let Some(hosts) = &nodes.development_hosts else {
+        return Err(ApiError::Unbreakable(
+            "only a development cluster relays calls".to_owned(),
+        ));
+    };
+    csrf::may_write(&request.headers)?;
+    csrf::may_write_unsigned(&request.method, &request.headers, hosts)?;
+    let Some(call) = call.filter(|call| ACTIONS.contains(&call.action.as_str())) else {
+        let expected = format!(
+            "JSON with node, action and parameters; the actions are {}",
+            ACTIONS.join(", ")
+        );
+        return Err(ApiError::invalid("body", "something else".to_owned(), expected));
+    };
+    let Some(place) = nodes.ids.iter().position(|id| *id == call.node) else {
+        return Err(ApiError::invalid(
+            "node",
+            call.node.to_string(),
+            "a node of the cluster file",
+        ));
+    };
+    let mut relayed = client::ApiRequest::new(&call.action, &call.parameters);
+    relayed.local = call.local;
+    let (status, body) = match nodes.client.transmit(place, &relayed, None).await {
+        // A response without the ledger's time is a proxy's.
+        Ok(Ok(raw)) if raw.now.is_some() => {
+            let answer = client::ApiResponse::of(raw, nodes.client.address(place));
+            (
+                StatusCode::from_u16(answer.status).unwrap_or(StatusCode::BAD_GATEWAY),
+                answer.body,
+            )
+        }
+        _ => {
+            let message = format!("node {} didn't respond, so the outcome is unknown", call.node);
+            let body = json!({"error": {"code": "outcome_unknown", "message": message}});
+            (StatusCode::GATEWAY_TIMEOUT, body)
+        }
+    };
+    Ok(response::json(status, body, state.now()))
+}
