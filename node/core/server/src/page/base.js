@@ -1,6 +1,6 @@
 // What every view needs: asking the node, making elements, writing figures. Users' text only ever becomes text nodes.
 
-import { request } from './token.js'
+import { request } from './access/token.js'
 
 const silent = () => { throw new Error('This node is not responding.') }
 

@@ -1,6 +1,6 @@
 // Subscribes to the node's events. An EventSource can't send a header, so with a token the stream is read with fetch.
 
-import { hasToken, request } from './token.js'
+import { hasToken, request } from './access/token.js'
 
 const RETRY_MS = 3000
 

@@ -2,13 +2,13 @@
 // A key that reads only one member of a community gets that member's month.
 
 import { ROOT, assetLink, h, number, read, section, table } from './base.js'
-import { communityLinks, readCommunities } from './community.js'
+import { communityLinks, readCommunities } from './community/community.js'
 import { marketSections, readMarkets } from './market.js'
-import { memberView } from './member.js'
+import { memberView } from './community/member.js'
 import { overview } from './overview.js'
-import { signedIn } from './signin.js'
-import { hasToken } from './token.js'
-import { readWaiting, waiting } from './waiting.js'
+import { signedIn } from './access/signin.js'
+import { hasToken } from './access/token.js'
+import { readWaiting, waiting } from './access/waiting.js'
 
 /** Assets that are listed. */
 const SHOWN = 100

@@ -9,10 +9,10 @@ import { find, health, overview } from './overview.js'
 import { subscribe } from './events.js'
 import { home } from './home.js'
 import { clearingView, marketView } from './market.js'
-import { memberView } from './member.js'
-import { treasurer } from './treasurer.js'
-import { signIn } from './signin.js'
-import { needsToken } from './token.js'
+import { memberView } from './community/member.js'
+import { treasurer } from './community/treasurer.js'
+import { signIn } from './access/signin.js'
+import { needsToken } from './access/token.js'
 
 const views = { '': home, before: overview, epoch, asset, find, community: treasurer, member: memberView, market: marketView, clearing: clearingView }
 const element = id => document.getElementById(id)

@@ -15,39 +15,40 @@ use crate::api::http::response::NOW;
 const INDEX: &str = include_str!("../../page/index.html");
 const SCRIPT: &str = "text/javascript; charset=utf-8";
 
+macro_rules! embed {
+    ($name:literal, $kind:expr) => {
+        ($name, $kind, include_str!(concat!("../../page/", $name)))
+    };
+}
+
 /// The other files: name, type, content.
 const FILES: &[(&str, &str, &str)] = &[
-    ("asset.js", SCRIPT, include_str!("../../page/asset.js")),
-    ("base.js", SCRIPT, include_str!("../../page/base.js")),
-    ("bill.js", SCRIPT, include_str!("../../page/bill.js")),
-    ("break.js", SCRIPT, include_str!("../../page/break.js")),
-    ("chart.js", SCRIPT, include_str!("../../page/chart.js")),
-    ("epoch.js", SCRIPT, include_str!("../../page/epoch.js")),
-    ("gesture.js", SCRIPT, include_str!("../../page/gesture.js")),
-    ("icon.svg", "image/svg+xml", include_str!("../../page/icon.svg")),
-    ("live.js", SCRIPT, include_str!("../../page/live.js")),
-    ("main.js", SCRIPT, include_str!("../../page/main.js")),
-    ("market.js", SCRIPT, include_str!("../../page/market.js")),
-    ("proof.js", SCRIPT, include_str!("../../page/proof.js")),
-    ("money.js", SCRIPT, include_str!("../../page/money.js")),
-    ("overview.js", SCRIPT, include_str!("../../page/overview.js")),
-    (
-        "style.css",
-        "text/css; charset=utf-8",
-        include_str!("../../page/style.css"),
-    ),
-    ("verify.js", SCRIPT, include_str!("../../page/verify.js")),
-    ("community.js", SCRIPT, include_str!("../../page/community.js")),
-    ("computed.js", SCRIPT, include_str!("../../page/computed.js")),
-    ("download.js", SCRIPT, include_str!("../../page/download.js")),
-    ("member.js", SCRIPT, include_str!("../../page/member.js")),
-    ("treasurer.js", SCRIPT, include_str!("../../page/treasurer.js")),
-    // For clusters whose reads are private.
-    ("events.js", SCRIPT, include_str!("../../page/events.js")),
-    ("home.js", SCRIPT, include_str!("../../page/home.js")),
-    ("signin.js", SCRIPT, include_str!("../../page/signin.js")),
-    ("token.js", SCRIPT, include_str!("../../page/token.js")),
-    ("waiting.js", SCRIPT, include_str!("../../page/waiting.js")),
+    embed!("icon.svg", "image/svg+xml"),
+    embed!("style.css", "text/css; charset=utf-8"),
+    embed!("access/signin.js", SCRIPT),
+    embed!("access/token.js", SCRIPT),
+    embed!("access/waiting.js", SCRIPT),
+    embed!("asset.js", SCRIPT),
+    embed!("base.js", SCRIPT),
+    embed!("bill.js", SCRIPT),
+    embed!("break.js", SCRIPT),
+    embed!("chart.js", SCRIPT),
+    embed!("community/community.js", SCRIPT),
+    embed!("community/computed.js", SCRIPT),
+    embed!("community/member.js", SCRIPT),
+    embed!("community/treasurer.js", SCRIPT),
+    embed!("download.js", SCRIPT),
+    embed!("epoch.js", SCRIPT),
+    embed!("events.js", SCRIPT),
+    embed!("gesture.js", SCRIPT),
+    embed!("home.js", SCRIPT),
+    embed!("live.js", SCRIPT),
+    embed!("main.js", SCRIPT),
+    embed!("market.js", SCRIPT),
+    embed!("money.js", SCRIPT),
+    embed!("overview.js", SCRIPT),
+    embed!("proof.js", SCRIPT),
+    embed!("verify.js", SCRIPT),
 ];
 
 /// The chart library. It is large and changes only with its version, which is part of its URL.

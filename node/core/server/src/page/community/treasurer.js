@@ -1,6 +1,6 @@
 // The treasurer's view of a community: which meters lack which days, and the billing runs.
 
-import { h, moment, number, plural, read, section, table } from './base.js'
+import { h, moment, number, plural, read, section, table } from '../base.js'
 import { checkMonth, communityName, dayRange, memberLink, monthName, monthPicker, readCommunity, toCommunity } from './community.js'
 import { computed, placeholder } from './computed.js'
 

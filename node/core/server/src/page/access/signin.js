@@ -1,7 +1,7 @@
 // Signing in to a jointly founded cluster, and downloads with its token.
 
-import { fromNode, h, moment, section } from './base.js'
-import { save } from './download.js'
+import { fromNode, h, moment, section } from '../base.js'
+import { save } from '../download.js'
 import { claims, hasToken, request, setToken } from './token.js'
 
 function submit(event) {

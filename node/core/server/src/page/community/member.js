@@ -1,8 +1,8 @@
 // A member's view: its month in the community, and its invoices. The node decides what belongs to it.
 
-import { h, plural, read, readFile, section, table } from './base.js'
-import { fileName, save } from './download.js'
-import { stacked } from './chart.js'
+import { h, plural, read, readFile, section, table } from '../base.js'
+import { fileName, save } from '../download.js'
+import { stacked } from '../chart.js'
 import { checkMonth, communityName, dayRange, monthName, monthPicker, readCommunity, shortId, toCommunity, toMember } from './community.js'
 import { computed, placeholder } from './computed.js'
 

@@ -1,6 +1,6 @@
 // What waits for the signed-in key's confirmation or approval, each with the command that gives it. The page itself can't sign.
 
-import { assetLink, energy, flow, genesis, h, moment, plural, read, section, span, table } from './base.js'
+import { assetLink, energy, flow, genesis, h, moment, plural, read, section, span, table } from '../base.js'
 
 export async function readWaiting() {
   const [{ epoch_ms: ms }, lists] = await Promise.all([genesis(), read('access.pending')])
