@@ -1,8 +1,9 @@
 // An asset: its balances, one journal, its contracts in merit order, late values, and the seal with its certificate.
 
-import { ROOT, assetLink, clock, energy, flow, genesis, h, name, plural, read, section, span, table, to, write } from './base.js'
+import { assetLink, clock, energy, flow, genesis, h, name, plural, read, section, span, table, to, write } from './base.js'
 import { billOffer } from './bill.js'
 import { course as draw } from './chart.js'
+import { contractTable, readRules, termsOf, upstreams } from './directory.js'
 import { sealedFill } from './market.js'
 import { PRICE_COLUMNS, partnerContracts, priced } from './money.js'
 import { proofCheck } from './proof.js'
@@ -25,8 +26,8 @@ function why({ kind, label, contractId }) {
   return { metered: `measured, ${label}`, residual: 'passed upstream', market: 'traded in the market', contract: `contract ${contractId}`, counter: `not passed upstream: sold or bought under ${contractId}` }[kind] ?? kind
 }
 
-function upstream({ balancerule: rule }) {
-  const [from, to] = [rule.from ?? ROOT, rule.to ?? ROOT]
+function upstream(asset, rules) {
+  const [from, to] = upstreams(asset, rules)
   const place = which => h('span', {}, assetLink(which))
   return from === to ? ['It draws from and delivers to ', place(to), '.'] : ['It draws from ', place(from), ' and delivers to ', place(to), '.']
 }
@@ -87,9 +88,9 @@ function check({ assetId, epoch, version, watermark }, count) {
 
 export async function asset(id, given, version) {
   const course = (limit, before) => read('balancing.course', { assetId: id, limit, before })
-  const [{ epoch_ms: ms, development }, about, [newest]] = await Promise.all([genesis(), read('asset.get', { assetId: id }), course(1)])
+  const [{ epoch_ms: ms, development }, about, [newest], rules] = await Promise.all([genesis(), read('asset.get', { assetId: id }), course(1), readRules()])
   const at = given === undefined ? newest?.epoch : Number(given)
-  const [journal, seals = [], order, late, all = [], theirs] = at === undefined ? [] : await Promise.all([
+  const [journal, seals = [], order = [], late, all = [], theirs] = at === undefined ? [] : await Promise.all([
     read('balancing.journal', { assetId: id, epoch: at, limit: SHOWN }),
     read('balancing.sealedBalance', { assetId: id, epoch: at, brief: true }),
     read('meritorder.get', { assetId: id, epoch: at, limit: SHOWN }),
@@ -98,6 +99,7 @@ export async function asset(id, given, version) {
     course(COURSE, at + COURSE / 2 <= newest?.epoch ? at + COURSE / 2 : undefined),
     read('contract.list', { partnerId: id, epoch: at }),
   ])
+  const agreed = at === undefined ? (await Promise.all(['assetId', 'partnerId'].map(side => read('contract.list', { [side]: id, limit: SHOWN })))).flat() : []
   // A file of the archive may be damaged.
   const epochs = all.filter(one => one.got !== undefined)
   // The newest comes first.
@@ -107,8 +109,8 @@ export async function asset(id, given, version) {
     const isWhole = statements.length < SHOWN
     return [
       h('h1', {}, id),
-      h('p', {}, ...upstream(about), about.type ? ` Type: ${about.type}.` : ''),
-      at === undefined ? h('p', {}, 'Nothing is booked to this asset yet.') : [
+      h('p', {}, ...upstream(about, rules), about.type ? ` Type: ${about.type}.` : ''),
+      at === undefined ? [h('p', {}, 'Nothing is booked to this asset yet.'), agreed.length > 0 && section('Contracts', contractTable(agreed, ms))] : [
         epochs.length > 0 && section('Energy from and to others', chart(id, epochs, at, ms), h('details', { id: 'course' }, h('summary', {}, 'As a table'),
           table(['epoch', '#received', '#delivered'], epochs.map(one => [h('a', { href: to.asset(id, one.epoch) }, span(one.epoch, ms)), energy(one.got), energy(one.gave)])))),
         h('h2', {}, span(at, ms)),
@@ -131,9 +133,7 @@ export async function asset(id, given, version) {
       ],
     ]
   }
-  // A contract's running total isn't shown, and changes with every epoch that is sealed.
-  const terms = contract => ({ ...contract, balanced: undefined })
-  return { title: name(id), data: [about, epochs, journal, seals.length, order.map(terms), late], draw: show }
+  return { title: name(id), data: [about, epochs, journal, seals.length, order.map(termsOf), late, agreed], draw: show }
 }
 
 function chart(id, epochs, at, ms) {

@@ -11,11 +11,17 @@ function called(party, group) {
 }
 
 /** What came from the grid, and what went there. */
-export function moved({ parties, flows, assetId }, group) {
+export function gridFlows({ parties, flows, assetId }) {
   const far = at => parties[at].outside || (assetId === ROOT && parties[at].assetId === ROOT)
   const sum = side => flows.filter(flow => far(flow[side])).reduce((sum, flow) => sum + flow.energy, 0)
+  return { fromGrid: sum('from'), toGrid: sum('to') }
+}
+
+/** The same as a sentence. */
+export function moved(data, group) {
+  const { fromGrid, toGrid } = gridFlows(data)
   const [from, to] = group ? ['from outside', 'outside'] : ['from the grid', 'to the grid']
-  const said = [sum('from') && `${energy(sum('from'))} came ${from}`, sum('to') && `${energy(sum('to'))} went ${to}`].filter(Boolean)
+  const said = [fromGrid && `${energy(fromGrid)} came ${from}`, toGrid && `${energy(toGrid)} went ${to}`].filter(Boolean)
   return said.length ? `${said.join(', and ')}.` : `Nothing came ${from}, and nothing went ${to}.`
 }
 

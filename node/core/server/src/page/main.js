@@ -1,8 +1,10 @@
 // Addresses, and what moves: `#/`, `#/before/EPOCH`, `#/epoch/EPOCH/GROUP`, `#/asset/ID/EPOCH/VERSION`, `#/find/TEXT`,
-// `#/community/ID/MONTH`, `#/member/COMMUNITY/ID/MONTH`, `#/market/ID/LAST_EPOCH`, `#/clearing/MARKET/EPOCH`.
+// `#/community/ID/MONTH`, `#/member/COMMUNITY/ID/MONTH`, `#/market/ID/LAST_EPOCH`, `#/clearing/MARKET/EPOCH`,
+// `#/assets/OFFSET`, `#/contracts/OFFSET`.
 
 import { ZONE, cluster, h, number, time } from './base.js'
 import { asset } from './asset.js'
+import { assets, contracts } from './directory.js'
 import { epoch } from './epoch.js'
 import { isInGesture } from './gesture.js'
 import { find, health, overview } from './overview.js'
@@ -14,7 +16,7 @@ import { treasurer } from './community/treasurer.js'
 import { signIn } from './access/signin.js'
 import { needsToken } from './access/token.js'
 
-const views = { '': home, before: overview, epoch, asset, find, community: treasurer, member: memberView, market: marketView, clearing: clearingView }
+const views = { '': home, before: overview, epoch, asset, assets, contracts, find, community: treasurer, member: memberView, market: marketView, clearing: clearingView }
 const element = id => document.getElementById(id)
 const view = element('view')
 
@@ -38,6 +40,17 @@ async function status() {
 // What is drawn anew keeps the focus where it was.
 const controls = () => [...view.querySelectorAll('a, button, input, select, summary')]
 const key = control => control.id || control.href || `${control.parentElement?.id} ${control.textContent}`
+
+/** Replaces the view's content. An element that is in it already stays attached, and so keeps its caret and a phone's keyboard. */
+function fill(parts) {
+  for (const old of [...view.childNodes]) if (!parts.includes(old)) old.remove()
+  let next = view.firstChild
+  for (const part of parts) {
+    if (part === next) next = next.nextSibling
+    else if (next) next.before(part)
+    else view.append(part)
+  }
+}
 
 let turn = 0
 let drawn
@@ -64,7 +77,7 @@ async function show(again) {
   drawn = data
   const [focused, place] = [key(document.activeElement), controls().indexOf(document.activeElement)]
   const open = [...view.querySelectorAll('details[open][id]')].map(details => details.id)
-  view.replaceChildren(...page.draw().flat(Infinity).filter(Boolean))
+  fill(page.draw().flat(Infinity).filter(Boolean))
   document.title = `${page.title} · GridSeal`
   if (again) {
     for (const id of open) element(id)?.setAttribute('open', '')
@@ -91,6 +104,8 @@ function soon() {
 
 addEventListener('hashchange', () => show(false))
 addEventListener('changed', soon)
+// The user's own action shows at once, and again when the nodes have reacted.
+addEventListener('acted', () => { show(true); soon() })
 addEventListener('token', () => { listen(); status(); show(false) })
 document.addEventListener('visibilitychange', () => { listen(); soon() })
 element('find').addEventListener('submit', event => {
@@ -112,7 +127,7 @@ function listen() {
 }
 // Nodes that fall silent say nothing. Only the overview shows them all. Billing runs send no event either.
 setInterval(() => {
-  if (/^#?\/?((before|community|member)\/|$)/.test(location.hash)) soon()
+  if (/^#?\/?((before|community|member)\/|assets|contracts|$)/.test(location.hash)) soon()
   else if (!document.hidden) status()
 }, 4000)
 element('zone').textContent = `Times are in ${ZONE}.`

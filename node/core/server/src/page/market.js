@@ -2,14 +2,13 @@
 
 import { assetLink, genesis, h, moment, number, plural, read, section, span, table } from './base.js'
 import { curves, prices } from './chart.js'
+import { CENT } from './money.js'
 import { proofCheck } from './proof.js'
 
 /** How many clearings and orders a view shows, and how many markets get a chart on the first page. */
 const CLEARINGS = 96
 const ORDERS = 200
 const CHARTED = 2
-/** In the ledger's millionths. */
-const CENT = 10_000
 
 const decimal = (value, least, most) => value.toLocaleString(undefined, { minimumFractionDigits: least, maximumFractionDigits: most })
 const kwh = wh => `${decimal(wh / 1000, 3, 3)} kWh`

@@ -3,6 +3,8 @@
 import { assetLink, energy, h, section, table } from './base.js'
 
 const MILLION = 1e6
+/** A hundredth of the currency. */
+export const CENT = 10_000
 const decimal = (millionths, least, most) =>
   (millionths / MILLION).toLocaleString(undefined, { minimumFractionDigits: least, maximumFractionDigits: most })
 

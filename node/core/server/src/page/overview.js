@@ -1,10 +1,15 @@
 // The overview: the nodes, and how far the newest epochs are.
 
-import { ROOT, STATES, cluster, genesis, h, moment, name, named, number, plural, read, section, span, state, table, to } from './base.js'
+import { STATES, cluster, genesis, h, moment, named, number, plural, read, section, span, state, to } from './base.js'
 import { diagram, moved, trades } from './epoch.js'
 import { controls, faults as ask } from './break.js'
 import { certifiedEpochs, certifiedLines, horizon, liveStatus, liveSwitch, suggestLive } from './live.js'
 import { marketSections, readMarkets } from './market.js'
+import { assetTable, readRules } from './directory.js'
+import { daySection, isSealed, readDay } from './panels/day.js'
+import { network } from './panels/network.js'
+import { isBehind, role } from './panels/standing.js'
+import { readTrade, tradePanel } from './panels/trade.js'
 
 /** What is wrong comes first, in a sentence, with what to do. */
 export function health({ nodes, agreed, agreement }) {
@@ -40,11 +45,10 @@ function actorLines({ seals, clearings, lag, matched, mismatch_at }) {
 }
 
 function card({ node, api, status }, newest, all, faults, { certified, live, ms }) {
-  const role = !status ? ['bad', 'unreachable'] : status.alarms.length ? ['bad', 'alarm'] : status.disk_hung ? ['bad', 'disk hung'] : !status.majority ? ['warn', 'cut off']
-    : status.missing.length ? ['warn', 'starting'] : status.leader === node ? ['good', 'leader'] : ['good', 'follower']
+  const [kind, word] = role({ node, status })
   const behind = status && newest - status.applied
   return h('div', { 'data-node': node },
-    h('h3', {}, `Node ${node} `, h('span', { class: role[0] }, role[1])),
+    h('h3', {}, `Node ${node} `, h('span', { class: kind }, word)),
     h('p', { class: 'soft' }, !status ? 'no response' : status.alarms.length ? 'stopped signing' : (behind > 0 ? `${plural(behind, 'log entry', 'log entries')} behind` : 'up to date')),
     certifiedLines(node, certified, ms),
     status?.actors && actorLines(status.actors),
@@ -83,54 +87,64 @@ async function look(epoch) {
   return seen.data
 }
 
+/** A node with an alarm serves no seals, but its page must still show the nodes. */
+function unlessAlarm(error) {
+  if (error.code !== 'alarm') throw error
+}
+
 export async function overview(before) {
-  const [{ epoch_ms: ms, development }, nodes, epochs, markets] =
-    await Promise.all([genesis(), cluster(), read('balancing.epochs', { before, limit: 96 }), readMarkets()])
+  const [{ epoch_ms: ms, development }, nodes, served, markets = []] =
+    await Promise.all([genesis(), cluster(), read('balancing.epochs', { before, limit: 96 }).catch(unlessAlarm), readMarkets().catch(unlessAlarm)])
+  const epochs = served ?? []
   const [faults, live] = development ? await Promise.all([ask(), liveStatus()]) : []
   const end = horizon(live)
   const newest = Math.max(...nodes.nodes.map(node => node.status?.applied ?? 0))
   const all = nodes.nodes.map(({ node }) => node)
   const oldest = epochs.at(-1)?.epoch
-  const [latest, certified] = await Promise.all([
-    look(epochs.find(epoch => (epoch.seals || epoch.archived) && !epoch.open && epoch.epoch < (end ?? Infinity)) ?? epochs[0]), certifiedEpochs(end)])
-  const lastEpoch = () => latest && section(`${latest.seals || latest.archived ? 'Last sealed' : 'Last measured'}: ${span(latest.epoch, ms)}`,
+  // The rest of the view doesn't depend on the day's many reads.
+  const [day, made, certified] = await Promise.all([development && readDay(epochs, ms).catch(() => undefined), readTrade(nodes), certifiedEpochs(end)])
+  const busiest = day && end === undefined && day.peak.summary
+  const latest = await look(busiest || (epochs.find(epoch => isSealed(epoch) && epoch.epoch < (end ?? Infinity)) ?? epochs[0]))
+  const behind = nodes.nodes.filter(node => isBehind(node, nodes)).map(({ node }) => node)
+  const lastEpoch = () => latest && section(`${busiest ? 'The day’s peak' : latest.seals || latest.archived ? 'Last sealed' : 'Last measured'}: ${span(latest.epoch, ms)}`,
     latest.contracts ? h('div', { class: live?.traded > 0 && 'steady' }, trades(latest), h('p', {}, moved(latest))) : diagram(latest),
     h('p', {}, h('a', { href: to.epoch(latest.epoch) }, 'All deliveries in this epoch')))
   const draw = () => [
-    h('h1', {}, 'Who delivered energy to whom, agreed by all nodes'),
-    h('p', { class: 'soft' }, 'Meters report their measurements. Each node computes who delivered to whom and signs only its own result. ',
-      'A result signed by enough nodes is certified and can’t be changed.'),
+    h('h1', {}, 'Who delivered energy to whom'),
+    h('p', { class: 'soft lead' }, 'Each node computes every trade from the meter values, seals the result so that it can’t be altered, and signs it.'),
+    development ? tradePanel(made, nodes, faults, ms) : section('The network', network(nodes)),
     // Next to the nodes, where a fault's effect on it is in view.
-    markets.length > 0 ? marketSections(markets) : lastEpoch(),
+    marketSections(markets),
+    day && daySection(day, ms),
+    markets.length === 0 && lastEpoch(),
     section('Nodes',
       h('p', { class: 'soft' }, 'Each node holds the whole ledger. The leader orders incoming requests; if it fails, another node takes over. ',
         'Before a node signs a result, its actors compute it a second time; they count from the node’s start.'),
       liveSwitch(live),
       h('div', { class: 'cards' }, nodes.nodes.map(node => card(node, newest, all, faults, { certified, live, ms }))),
-      h('p', { id: 'agreement' }, nodes.agreement),
-      faults && h('p', { class: 'soft' }, 'This is a development cluster: cut a node off, stop it or make it miscalculate, and see that the sealed results still agree. ',
+      h('p', { id: 'agreement' }, nodes.agreement, behind.length > 0 && ` Newer results haven’t reached ${named(behind)} yet.`),
+      faults && h('p', { class: 'soft' }, 'This is a development cluster: cut a node off, stop it or make it miscalculate, and see what the others do. ',
         'From a shell: ', h('code', {}, 'gridseal break --help'))),
     markets.length > 0 && lastEpoch(),
-    section('Epochs',
-      h('p', {}, epochs.length ? `Each square is an epoch of ${ms % 60000 ? plural(ms / 1000, 'second') : plural(ms / 60000, 'minute')}, from ${moment(oldest * ms, ms)} to ${moment((epochs[0].epoch + 1) * ms, ms)}. Select one to see who delivered to whom.` : ['Nothing is booked yet. Start with ', h('code', {}, `gridseal call balancing.addSettlement meterId=roof epoch=${Math.floor(Date.now() / ms)} consumption=-500 label=solar`)]),
+    !served ? h('p', { class: 'bad' }, 'This node shows no epochs while it has an alarm. Open the page of another node.') : section('Epochs',
+      h('p', {}, epochs.length ? `Each square is an epoch of ${ms % 60000 ? plural(ms / 1000, 'second') : plural(ms / 60000, 'minute')}, from ${moment(oldest * ms, ms)} to ${moment((epochs[0].epoch + 1) * ms, ms)}. Select one to see who delivered to whom.` : ['Nothing is booked yet. Start with ', h('code', {}, 'gridseal call balancing.setSettlement meterId=roof epoch=last drawn=-1.5kWh label=meter')]),
       h('ol', { class: 'band', onkeydown: walk, 'aria-label': 'Epochs, oldest first' }, [...epochs].reverse().map((epoch, at) => cell(epoch, ms, at))),
       epochs.length > 0 && h('ul', { class: 'legend' }, Object.entries(STATES).map(([word, [letter, label]]) => h('li', {}, h('b', { class: `state-${word}`, 'aria-hidden': 'true' }, letter), label))),
       h('div', { class: 'actions' },
         epochs.length === 96 && h('a', { class: 'button', href: `#/before/${oldest}` }, 'Earlier'),
         before && h('a', { class: 'button', href: '#/' }, 'Newest'))),
   ]
-  return { title: 'Overview', data: [nodes, epochs, faults, latest, live, certified, markets], draw }
+  return { title: 'Overview', data: [nodes, epochs, faults, latest, live, certified, markets, day, made], draw }
 }
 
 export async function find(text) {
-  const [{ epoch_ms: ms }, found] = await Promise.all([genesis(), search(text)])
+  const [{ epoch_ms: ms }, found, rules] = await Promise.all([genesis(), search(text), readRules()])
   const isEpoch = /^\d{1,12}$/.test(text)
   const draw = () => [
     h('h1', {}, `Results for “${text}”`),
     isEpoch && h('p', {}, h('a', { href: to.epoch(text) }, `Epoch ${text}, ${span(Number(text), ms)}`)),
     found.length === 0 && !isEpoch && h('p', {}, 'No asset matches. An asset exists once something is booked to it.'),
-    found.length > 0 && section('Assets', table(['asset', 'type', 'delivers to'],
-      found.map(asset => [h('a', { href: to.asset(asset.assetId) }, asset.assetId), asset.type ?? '', name(asset.balancerule.to ?? ROOT)])),
+    found.length > 0 && section('Assets', assetTable(found, rules),
       found.length === 50 && h('p', { class: 'soft' }, 'Showing the first 50. Type more of the name to narrow the search.')),
   ]
   return { title: text, data: found, draw }

@@ -128,3 +128,11 @@ export async function verify(proof, trusted) {
   }
   return { signers: [...signers.keys()].sort((a, b) => a - b), voters: voters.at(-1).length }
 }
+
+/** The claims of a seal's token, if this key (in hexadecimal) has signed it. */
+export async function signedClaims(token, signer) {
+  const [head, claims, signature] = token.split('.')
+  const key = await crypto.subtle.importKey('raw', unhex(signer), 'Ed25519', false, ['verify'])
+  const isValid = await crypto.subtle.verify('Ed25519', key, unbase64url(signature), utf8.encode(`${head}.${claims}`))
+  return isValid ? JSON.parse(new TextDecoder().decode(unbase64url(claims))) : undefined
+}

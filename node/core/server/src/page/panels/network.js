@@ -1,0 +1,86 @@
+// The drawing of the nodes and their links. Where faults may be injected, a click cuts or mends.
+
+import { h, write } from '../base.js'
+import { differs, isBehind, isCut, isIsolated, role } from './standing.js'
+
+function svg(name, attributes, ...children) {
+  const element = document.createElementNS('http://www.w3.org/2000/svg', name)
+  for (const [key, value] of Object.entries(attributes)) element.setAttribute(key, value)
+  element.append(...children)
+  return element
+}
+
+/** Places on a ring that fills the drawing, in percent. */
+function ring(count) {
+  const angles = Array.from({ length: count }, (_, at) => count === 2 ? Math.PI * (at + 0.5) : 2 * Math.PI * at / count)
+  const stretch = values => {
+    const [least, range] = [Math.min(...values), Math.max(...values) - Math.min(...values)]
+    return values.map(value => range < 0.01 ? 50 : 100 * (value - least) / range)
+  }
+  const ys = stretch(angles.map(angle => -Math.cos(angle)))
+  return stretch(angles.map(angle => -Math.sin(angle))).map((x, at) => ({ x, y: ys[at] }))
+}
+
+const placed = ({ x, y }) => `left: ${x}%; top: ${y}%`
+
+/** Why the last click had no effect. */
+const failure = h('p', { role: 'status', class: 'bad' })
+
+const injecting = commands => async () => {
+  failure.textContent = ''
+  try {
+    for (const command of commands) await write('break', command)
+  } catch (error) {
+    failure.textContent = error.message
+  }
+  dispatchEvent(new Event('acted'))
+}
+
+const misses = (one, other) => !one.status || one.status.members?.some(member => member.node === other.node && member.unreachable)
+
+/** A link's line, and its button at the fraction `along` of its length. */
+function link(a, b, along, faults) {
+  const isBroken = faults ? isCut(a.node, b.node, faults) : misses(a, b) || misses(b, a)
+  const ends = { x1: `${a.x}%`, y1: `${a.y}%`, x2: `${b.x}%`, y2: `${b.y}%` }
+  const line = svg('g', { class: isBroken ? 'link broken' : 'link' }, svg('line', ends))
+  if (!faults) return { line }
+  // A fault of a whole node can be cleared only as a whole.
+  const repairs = [a.node, b.node].filter(node => isIsolated(node, faults)).map(node => ({ node, harm: 'mend' }))
+  const onclick = injecting([...repairs, { node: a.node, other: b.node, harm: isBroken ? 'mend' : 'cut' }])
+  line.appendChild(svg('line', { ...ends, class: 'target' })).addEventListener('click', onclick)
+  const label = `${isBroken ? 'Mend' : 'Cut'} the link between nodes ${a.node} and ${b.node}`
+  const style = placed({ x: a.x + along * (b.x - a.x), y: a.y + along * (b.y - a.y) })
+  const attributes = { id: `link-${a.node}-${b.node}`, class: isBroken ? 'switch bad' : 'switch', style, title: label, 'aria-label': label, onclick }
+  return { line, button: h('button', attributes, isBroken ? 'mend' : 'cut') }
+}
+
+function disc(one, survey, faults) {
+  const { node } = one
+  const others = survey.nodes.map(other => other.node).filter(other => other !== node)
+  const isAlone = others.length > 0 && others.every(other => isCut(node, other, faults))
+  const [kind, word] = isAlone && role(one)[0] === 'good' ? ['warn', 'cut off'] : role(one)
+  const mark = differs(one, survey) ? ['bad', 'different result'] : isBehind(one, survey) && ['warn', 'behind']
+  const content = [h('b', {}, `Node ${node}`), ' ', h('small', {}, word), ' ', mark && h('span', { class: `badge ${mark[0]}` }, mark[1])]
+  const attributes = { id: `node-${node}`, class: `disc ${kind}`, style: placed(one) }
+  if (!faults || !others.length) return h('div', attributes, content)
+  // Each link is cut separately, so that each can be mended separately.
+  const [title, commands] = isAlone || faults.nodes[node]
+    ? [`Mend node ${node}`, [{ node, harm: 'mend' }]]
+    : [`Cut node ${node} off`, others.map(other => ({ node, other, harm: 'cut' }))]
+  return h('button', { ...attributes, title, onclick: injecting(commands) }, content)
+}
+
+/** Draws the response of `cluster.nodes`. Without `faults`, nothing can be clicked. */
+export function network(survey, faults) {
+  const nodes = ring(survey.nodes.length).map((place, at) => ({ ...survey.nodes[at], ...place }))
+  // The links between opposite nodes all cross in the middle.
+  const along = distance => nodes.length > 2 && 2 * distance === nodes.length ? 0.3 : 0.5
+  const links = nodes.flatMap((a, at) => nodes.slice(at + 1).map((b, between) => link(a, b, along(between + 1), faults)))
+  return [
+    h('div', { class: nodes.length > 3 ? 'network many' : 'network', role: 'group', 'aria-label': 'The nodes and their links' },
+      svg('svg', { 'aria-hidden': 'true' }, ...links.map(({ line }) => line)),
+      nodes.map(one => disc(one, survey, faults)),
+      links.map(({ button }) => button)),
+    failure,
+  ]
+}

@@ -1,0 +1,207 @@
+"""Makes a first trade in a headless Chromium, on a desktop and on a phone: cuts a node off, corrects a value, and sees the nodes differ and agree.
+
+usage: browser_trade.py URL [FOLDER]
+The cluster has run at least 60 epochs of the demonstration. With a folder, it only saves the manual's pictures there.
+"""
+
+import re
+import shutil
+import sys
+
+from browser_live import FLAGS, MONDAY, ZONE, call
+from playwright.sync_api import Page, expect, sync_playwright
+
+EVIL = "<img src=x onerror=alert(1)>"
+NODES = (1, 2, 3)
+USED = "Buyer’s meter"
+
+
+def submit(page: Page, values: dict[str, str]) -> None:
+    for label, value in values.items():
+        page.locator("#trade form").get_by_label(label, exact=label in ("Seller", "Buyer")).fill(value)
+    page.get_by_role("button", name="and seal").click()
+
+
+def shows(page: Page, node: int, *texts: str) -> None:
+    expect(page.locator(f"#result-{node}")).to_contain_text(re.compile(".*".join(map(re.escape, texts))))
+
+
+def all_agree(page: Page, *texts: str) -> None:
+    for node in NODES:
+        shows(page, node, "same result", *texts, "… valid")
+    expect(page.locator("#outcome")).to_contain_text("All 3 nodes computed and signed the same result")
+
+
+def fits(page: Page) -> None:
+    excess = page.locator("html, .wide, .result").evaluate_all("all => all.map(one => one.scrollWidth - one.clientWidth)")
+    assert max(excess) <= 0, (page.url, excess)
+
+
+def differ(page: Page, node: int) -> None:
+    """Trades, cuts the node off, and corrects the buyer's value."""
+    submit(page, {})
+    all_agree(page, "2.5 kWh for 50 ct", "1.5 kWh to the grid")
+    page.get_by_title(f"Cut node {node} off").click()
+    expect(page.locator("#outcome")).to_contain_text("change a meter value")
+    submit(page, {USED: "3.2"})
+    for other in set(NODES) - {node}:
+        shows(page, other, "same result", "3.2 kWh for 64 ct", "0.8 kWh to the grid")
+    shows(page, node, "behind", "2.5 kWh for 50 ct")
+    expect(page.locator(f"#node-{node}")).to_contain_text("behind")
+    expect(page.locator("#agreement")).to_contain_text(f"haven’t reached node {node}")
+    fits(page)
+
+
+def demonstration(page: Page, url: str) -> None:
+    """The page opens on the nodes and on daylight, and its totals are the ledger's."""
+    for node in NODES:
+        expect(page.locator(f"#node-{node}")).to_be_in_viewport()
+    expect(page.get_by_role("heading", name="The day’s peak")).to_contain_text(re.compile(r"6 Jun 2016, (09|1[0-4]):"))
+    traded = sum(one["balanced"] for one in call(url, "contract/list") if one["contractId"].startswith("ppa-"))
+    street = call(url, "balancing/course", assetId="LV3.101", before=MONDAY + 96, limit=96)
+    figures = page.get_by_role("region", name="A day of trading").locator("dd").all_inner_texts()
+    for text, wh in [(figures[0], traded), (figures[2], sum(one["got"] for one in street)), (figures[3], sum(one["gave"] for one in street))]:
+        assert abs(float(text.removesuffix(" kWh")) * 1000 - wh) < 6, (figures, wh)
+
+
+def desktop(page: Page, url: str) -> None:
+    """The node that is cut off is the leader. Afterwards, the bill has what the page shows."""
+    leader = call(url, "cluster/status")["leader"]
+    differ(page, leader)
+    page.get_by_title(f"Mend node {leader}").click()
+    all_agree(page, "3.2 kWh for 64 ct")
+    codes = page.locator(".result code").all_inner_texts()
+    assert (len(set(codes[::2])), len(set(codes[1::2]))) == (1, 3), codes
+
+    submit(page, {"Sells up to": "3", "Price": "12.5"})
+    all_agree(page, "3 kWh for 37.5 ct", "bakery: 0.2 kWh from the grid")
+    epoch = call(url, "contract/list", assetId="solar-farm")[0]["valid_from"]
+    bill = call(url, "balancing/bill", assetId="bakery", to=epoch, **{"from": epoch})["bill"]
+    assert "'0.375000'" in str(bill), bill
+    expect(page.get_by_role("heading", name="The day’s peak")).to_contain_text("2016")
+
+
+def links(page: Page, _url: str) -> None:
+    """Without a majority nothing is booked, and one mended link is enough."""
+    for pair in ("1 and 2", "1 and 3", "2 and 3"):
+        page.get_by_role("button", name=f"Cut the link between nodes {pair}").click()
+    expect(page.locator(".link.broken")).to_have_count(3)
+    submit(page, {USED: "1"})
+    expect(page.locator("#trade-status")).to_contain_text("Nothing was booked")
+    page.get_by_role("button", name="Mend the link between nodes 2 and 3").click()
+    expect(page.locator(".link.broken")).to_have_count(2)
+    submit(page, {})
+    shows(page, 2, "same result", "1 kWh for 12.5 ct")
+    page.get_by_title("Mend node 1").click()
+    all_agree(page, "1 kWh for 12.5 ct")
+
+
+def typing(page: Page, url: str) -> None:
+    """A redraw leaves the caret where it is, and names stay text."""
+    seller = page.get_by_label("Seller", exact=True)
+    seller.fill("bakry")
+    for _ in "ry":
+        seller.press("ArrowLeft")
+    for harm, count in [("cut", 2), ("mend", 0)]:
+        call(url, "break", node=3, harm=harm)
+        expect(page.locator(".link.broken")).to_have_count(count)
+    page.keyboard.type("e\n")
+    expect(page.locator("#trade-status")).to_contain_text("two different names")
+    submit(page, {"Seller": EVIL, "Buyer": "mill"})
+    all_agree(page, f"{EVIL}: 3 kWh to the grid")
+
+
+def forgery(page: Page, url: str) -> None:
+    """Another node's signature doesn't pass for that of node 3."""
+
+    def impersonate(route):
+        sent = route.request.post_data_json
+        if sent["local"] and sent["node"] == 3:
+            route.fulfill(json=call(url, "relay", **sent | {"node": 2}), headers={"gridseal-now": "1"})
+        else:
+            route.fallback()
+
+    page.route("**/api/relay", impersonate)
+    submit(page, {USED: "2"})
+    shows(page, 3, "invalid signature")
+    page.unroute("**/api/relay", impersonate)
+    all_agree(page, "2 kWh for 25 ct")
+
+
+def miscalculation(page: Page, url: str) -> None:
+    """A node that computes something else is marked, even on its own page."""
+    call(url, "break", node=1, harm="wrong")
+    expect(page.locator("[data-node='1']")).to_contain_text("miscalculates")
+    submit(page, {USED: "0.4"})
+    shows(page, 1, "different result")
+    expect(page.locator("#node-1")).to_contain_text("different result")
+    expect(page.locator("#agreement")).to_contain_text("same on nodes 2 and 3. Node 1 has an alarm")
+    page.get_by_title("Mend node 1").click()
+    all_agree(page, "0.4 kWh for 5 ct")
+
+
+def phone(page: Page, _url: str) -> None:
+    """The node that is cut off serves the page. After the reload, the form corrects the earlier trade instead of doubling it."""
+    page.set_viewport_size({"width": 360, "height": 740})
+    page.reload()
+    differ(page, 1)
+    for node in NODES:
+        expect(page.locator(f"#result-{node}")).to_be_in_viewport()
+    assert len(set(page.locator(".result").evaluate_all("all => all.map(one => one.offsetTop)"))) == 1
+    page.get_by_title("Mend node 1").click()
+    all_agree(page, "3.2 kWh for 64 ct")
+
+
+def lists(page: Page, url: str) -> None:
+    """The lists are complete, and lead to assets that have no values yet."""
+    call(url, "contract/add", contractId="a-first", assetId="shop", partnerId="barn", direction="from", energy=5000, price=205_000)
+    for asset in ("barn", "shop"):
+        page.get_by_role("link", name="Contracts", exact=True).click()
+        expect(page.get_by_role("heading", level=1)).to_have_text("Contracts")
+        row = page.get_by_role("row").filter(has_text="a-first")
+        expect(row.get_by_role("cell")).to_have_text(["a-first", "barn → shop", "active", "5,000 Wh", "20.5"])
+        fits(page)
+        row.get_by_role("link", name=asset).click()
+        expect(page.get_by_role("heading", level=1)).to_have_text(asset)
+        expect(row).to_be_visible()
+
+    ids = [asset["assetId"] for asset in call(url, "asset/find")]
+    for start in range(0, len(ids), 100):
+        page.get_by_role("link", name="Next" if start else "Assets").click()
+        expect(page.locator("td:first-child")).to_have_text(ids[start : start + 100])
+        fits(page)
+    expect(page.get_by_role("link", name="Next")).to_have_count(0)
+    page.get_by_role("link", name="production1").click()
+    expect(page.get_by_role("main")).to_contain_text("It draws from and delivers to seller1.")
+
+
+def pictures(page: Page, folder: str) -> None:
+    page.locator(".chart svg").first.wait_for()
+    page.screenshot(path=f"{folder}/page.png", full_page=True)
+    differ(page, 3)
+    page.locator("#trade").screenshot(path=f"{folder}/trade.png")
+    page.get_by_title("Mend node 3").click()
+    all_agree(page)
+
+
+def main(url: str, folder: str | None = None) -> None:
+    troubles = []
+    with sync_playwright() as playwright:
+        browser = playwright.chromium.launch(executable_path=shutil.which("chromium"), args=FLAGS)
+        page = browser.new_page(locale="en-GB", timezone_id=ZONE, viewport={"width": 1100, "height": 800})
+        page.set_default_timeout(60_000)
+        expect.set_options(timeout=60_000)
+        page.on("pageerror", lambda error: troubles.append(str(error)))
+        page.on("console", lambda said: "Content Security" in said.text and troubles.append(said.text))
+        page.goto(url)
+        if folder:
+            pictures(page, folder)
+        else:
+            for step in (demonstration, desktop, links, typing, forgery, miscalculation, phone, lists):
+                step(page, url)
+        browser.close()
+    assert not troubles, troubles
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
