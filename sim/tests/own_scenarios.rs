@@ -142,3 +142,12 @@ fn learners_make_no_majority() {
     let evidence = result["expectations"][1]["evidence"].to_string();
     assert!(evidence.contains("n3") && !evidence.contains("n1"), "{evidence}");
 }
+
+#[test]
+fn a_sole_voter_leads_without_its_learners() {
+    let scenario = "nodes = 1\nduration = '4s'\nworkload = { settle = 1 }
+        expect = ['minority refuses writes', 'node 1 leads at 3s', 'node 1 acknowledges writes between 3s and 4s']
+        fault = [{ at = '500ms', do = 'join', nodes = [2, 3] }, { at = '2s', do = 'partition', nodes = [2, 3] }]";
+    let result = run("scenario", scenario, 0);
+    assert_eq!(result["expectations"][2]["evidence"], "with 0 followers");
+}

@@ -308,9 +308,9 @@ impl Fields<'_> {
             }
             Side => {
                 let side: BTreeSet<u64> = self.nodes()?.into_iter().collect();
-                match u64::try_from(side.len()) {
-                    Ok(n) if n < self.nodes => Ok(vec![Fault::Partition(side)]),
-                    _ => Err("`nodes` has all nodes; expected one side of the partition".into()),
+                match (side.len() as u64) < self.nodes + self.joiners.len() as u64 {
+                    true => Ok(vec![Fault::Partition(side)]),
+                    false => Err("`nodes` has all nodes; expected one side of the partition".into()),
                 }
             }
             Crash(silent) => {
@@ -501,6 +501,19 @@ mod tests {
     }
 
     #[test]
+    fn a_partition_must_leave_a_founder_or_a_joiner_on_the_other_side() {
+        let step: Step = toml::from_str("at = '2s'\ndo = 'partition'\nnodes = [1, 2, 3]").unwrap();
+        for (founders, joiners) in [(3, vec![4]), (2, vec![3, 4]), (4, vec![])] {
+            let faults = step.read(founders, &BTreeSet::from_iter(joiners)).unwrap();
+            assert_eq!(faults[0].fault, Fault::Partition([1, 2, 3].into()));
+        }
+        for (founders, joiners) in [(3, vec![]), (2, vec![3])] {
+            let error = step.read(founders, &BTreeSet::from_iter(joiners)).unwrap_err();
+            assert!(error.contains("has all nodes"), "{error}");
+        }
+    }
+
+    #[test]
     fn errors_name_the_mistake_and_the_expected_input() {
         for (text, message) in [
             (
@@ -530,10 +543,6 @@ mod tests {
             (
                 "at = \"2s\"\ndo = \"one-way\"\nfrom = 2\nto = 2",
                 "`from` and `to` are both 2",
-            ),
-            (
-                "at = \"2s\"\ndo = \"partition\"\nnodes = [1, 2, 3, 4, 5]",
-                "has all nodes",
             ),
             (
                 "at = \"2s\"\ndo = \"crash\"\nnode = 1\nloses = \"all\"",
