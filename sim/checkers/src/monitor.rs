@@ -540,7 +540,7 @@ impl Monitor {
         } else {
             u64::MAX
         };
-        let (compared, defects) = program_reads::check(&reads, book, known_to);
+        let (compared, defects) = program_reads::check(&reads, &history.operations, book, known_to);
         self.checked(
             "linearizable reads",
             compared,

@@ -1,11 +1,13 @@
 //! The journals that users' programs read, compared with the log.
 //!
 //! A program's labels needn't be unique, so log indexes give the order. Every read returns a journal as it was after some entry. Unless
-//! the read is local, that entry is no older than any that a program had learned of, from a write or a read, before it was sent.
+//! the read is local, that entry is no older than any that a program had learned of, or that was acknowledged to a built-in client,
+//! before the read was sent.
 
 use std::collections::BTreeMap;
 
 use super::answers::is_statement;
+use crate::history::Operation;
 use crate::history::services::{JournalPage, ProgramRead};
 use crate::oracle::book::Book;
 use crate::oracle::model::Statement;
@@ -14,7 +16,12 @@ use crate::oracle::model::Statement;
 type Journal<'a> = Vec<(u64, &'a Statement)>;
 
 /// Checks the reads of journals, except those with statements after `last_index`. Returns their number, and the violations.
-pub(crate) fn check(reads: &[ProgramRead], book: &Book, last_index: u64) -> (u64, Vec<(u64, String)>) {
+pub(crate) fn check(
+    reads: &[ProgramRead],
+    operations: &[Operation],
+    book: &Book,
+    last_index: u64,
+) -> (u64, Vec<(u64, String)>) {
     let mut journals: BTreeMap<(&str, u64), Journal<'_>> = BTreeMap::new();
     let (mut compared, mut violations) = (0, Vec::new());
     for read in reads {
@@ -33,7 +40,12 @@ pub(crate) fn check(reads: &[ProgramRead], book: &Book, last_index: u64) -> (u64
             own.map(|((index, _), s)| (index, s)).collect()
         });
         compared += 1;
-        let required_index = if read.local { 0 } else { read.known_index };
+        let required_index = match read.local {
+            true => 0,
+            false => read
+                .known_index
+                .max(acknowledged_before(operations, read.asked_ms)),
+        };
         if let Some(defect) = find_defect(page, journal, required_index) {
             let what = format!(
                 "the journal of {asset} in epoch {epoch}, which the program `{}` requested from n{} at {} ms, {defect}",
@@ -43,6 +55,13 @@ pub(crate) fn check(reads: &[ProgramRead], book: &Book, last_index: u64) -> (u64
         }
     }
     (compared, violations)
+}
+
+/// The highest log index that a built-in client had been told before `at_ms`, or 0.
+fn acknowledged_before(operations: &[Operation], at_ms: u64) -> u64 {
+    let earlier = operations.iter().filter(|operation| operation.ended.ms < at_ms);
+    let indexes = earlier.filter_map(|operation| operation.told.as_ref()?.index);
+    indexes.max().unwrap_or(0)
 }
 
 fn find_defect(page: &JournalPage, journal: &[(u64, &Statement)], mut required_index: u64) -> Option<String> {
@@ -67,6 +86,31 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::history::write_response::WriteResponse;
+    use crate::history::{Moment, Outcome};
+
+    #[test]
+    fn only_earlier_acknowledgements_bind_a_read() {
+        let operations =
+            [(10, Some(7)), (15, None), (20, Some(9)), (25, Some(8))].map(|(ms, index)| Operation {
+                key: String::new(),
+                keyed: true,
+                action: String::new(),
+                body: json!({}),
+                settles: Vec::new(),
+                asked: Moment::at(0),
+                ended: Moment::at(ms),
+                outcome: Outcome::Done,
+                told: Some(WriteResponse {
+                    index,
+                    ..WriteResponse::default()
+                }),
+            });
+        assert_eq!(
+            [10, 11, 20, 30].map(|at_ms| acknowledged_before(&operations, at_ms)),
+            [0, 7, 7, 9]
+        );
+    }
 
     #[test]
     fn a_stale_torn_or_invented_journal_is_a_defect() {
