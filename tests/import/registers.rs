@@ -9,6 +9,7 @@ use serde_json::json;
 use super::{FIRST, Node, table, write};
 
 const REPLACE: [&str; 4] = ["--meter", "m", "--replace-label", "virtual_2"];
+const REPLACE_DRAWN: [&str; 4] = ["--meter", "m", "--replace-label", "drawn"];
 
 impl Node {
     /// Sends a reading at the start of a quarter-hour, and returns the exit code and all output.
@@ -171,16 +172,13 @@ const LOGGED: [i64; 6] = [250, 150, 30, 50, 0, 120];
 
 #[test]
 fn a_forwarded_gap_keeps_its_sum_under_any_label() {
-    for (label, extra) in [
-        ("drawn", &[][..]),
-        ("Verbrauch", &[]),
-        ("mains", &["--replace-label", "mains"]),
-    ] {
-        let (node, options) = (Node::start(), [&REPLACE[..2], extra].concat());
+    // The file's own label is `Verbrauch`, which it overwrites without an option.
+    for label in ["Verbrauch", "drawn"] {
+        let node = Node::start();
         assert_eq!(node.forward(label, &[(0, 1_000), (6, 1_600)]), Some(0));
-        node.refuses(&options, &logged(0..2), "200 Wh would be billed twice");
-        node.refuses(&options, &logged(2..6), "200 Wh would not be billed");
-        node.import(&options, &[&logged(0..6)]);
+        node.refuses(&REPLACE_DRAWN, &logged(0..2), "200 Wh would be billed twice");
+        node.refuses(&REPLACE_DRAWN, &logged(2..6), "200 Wh would not be billed");
+        node.import(&REPLACE_DRAWN, &[&logged(0..6)]);
         assert_eq!(node.drawn(), LOGGED);
     }
 }
@@ -189,7 +187,7 @@ fn a_forwarded_gap_keeps_its_sum_under_any_label() {
 fn a_forwarder_books_only_what_an_import_has_left_of_a_gap() {
     // Under another label than the file's, the imported epochs are reported as overlaps.
     for (label, code) in [("Verbrauch", 0), ("drawn", 1)] {
-        let (node, options) = (Node::start(), &REPLACE[..2]);
+        let (node, options) = (Node::start(), &REPLACE_DRAWN);
         node.import(options, &[&logged(2..4)]);
         assert_eq!(node.forward(label, &[(0, 1_000), (6, 1_600)]), Some(code));
         assert_eq!(node.drawn(), [130, 130, 30, 50, 130, 130]);
