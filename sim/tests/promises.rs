@@ -25,7 +25,7 @@ fn blackout(seed: u64, lying_disks: bool) -> Report {
         rough: true,
         lying_disks,
         steps: Plan::blackout(3, 5_000, 8_000).steps,
-        ..Case::default()
+        ..sim::case::parse("blackout.toml", "title = 'A blackout'\nthorough = true").expect("a scenario")
     };
     let _guard = crate::SIMULATING.lock();
     let run = OutputArgs::default().run(seed, || case.run());

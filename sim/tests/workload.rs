@@ -73,3 +73,19 @@ fn the_final_checks_end_as_soon_as_the_cluster_is_at_rest() {
     let report = run("title = 'Short'\nseed = 7\nnodes = 1\nclients = 1\nduration = '1s'");
     assert!(report.virtual_s < 5.0, "{}", report.to_text());
 }
+
+#[test]
+fn only_thorough_final_checks_have_faults_of_their_own() {
+    for thorough in [false, true] {
+        let report = run(&format!(
+            "title = 'Calm'\nnodes = 3\nclients = 1\nduration = '1s'\nthorough = {thorough}"
+        ));
+        assert_eq!(
+            report.faults.contains_key("power-cut"),
+            thorough,
+            "{}",
+            report.to_text()
+        );
+        assert_eq!(report.virtual_s > 6.0, thorough, "{}", report.to_text());
+    }
+}

@@ -60,6 +60,8 @@ struct Raw {
     #[serde(default)]
     generated_logs: bool,
     #[serde(default)]
+    thorough: bool,
+    #[serde(default)]
     corrupt: Vec<Spanned<Corrupt>>,
     rules: Option<Spanned<u64>>,
     workload: Option<Spanned<Mix>>,
@@ -153,6 +155,7 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
         .unzip();
     let mut mix = Mix::of_scenario(listed, rules).map_err(|what| error_at(at.unwrap_or(0), what))?;
     mix.generated_logs = raw.generated_logs;
+    mix.thorough = raw.thorough;
     let duration_ms = match &raw.duration {
         None => defaults.duration_ms,
         Some(duration) => read_duration(&duration.get_ref().0)

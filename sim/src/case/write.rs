@@ -34,6 +34,7 @@ impl Case {
             ("lying_disks", self.lying_disks),
             ("parties", self.parties),
             ("generated_logs", self.mix.generated_logs),
+            ("thorough", self.mix.thorough),
         ] {
             if set {
                 line(format_args!("{name} = true"));

@@ -1,4 +1,4 @@
-//! Faults injected during the final checks, after the planned faults have ended.
+//! Faults injected during the final checks of random seeds and `thorough` scenarios, after the planned faults have ended.
 //!
 //! - One founding node stays down until the others have sealed and certified everything. The snapshot transfer to it is then
 //!   interrupted once.

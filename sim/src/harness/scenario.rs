@@ -142,7 +142,13 @@ impl<'a> Run<'a> {
         let options = workload_options(case, &plan, &setup, Arc::clone(&roster), corrupt_ledgers);
         // With one node down the others are a quorum, provided that all founding nodes vote and none is otherwise faulty.
         let can_spare_a_node = options.unmoved && corrupt.len() == observer.forgers.len() && !case.parties;
-        let final_faults = FinalPhaseFaults::draw(seed, nodes, can_spare_a_node, roster, Arc::clone(&view));
+        let final_faults = FinalPhaseFaults::draw(
+            seed,
+            nodes,
+            can_spare_a_node && case.mix.thorough,
+            roster,
+            Arc::clone(&view),
+        );
         let time_limit_ms = time_limit_ms(&options, &final_faults, observer.grace_ms);
 
         let (view_for_leader, view_for_change) = (Arc::clone(&view), Arc::clone(&view));
@@ -396,8 +402,8 @@ fn workload_options(
         request_ms: setup.cluster.timing.request_ms,
         seals_after: setup.seals_after(),
         unmoved: survives_power_loss && plan.orders().iter().all(keeps_voters),
-        whole: survives_power_loss,
-        idle,
+        whole: survives_power_loss && case.mix.thorough,
+        idle: idle && case.mix.thorough,
         orders: Some(plan.orders()),
         roster,
         mix: case.mix,

@@ -381,6 +381,7 @@ impl Shrinker<'_> {
     /// Tries to remove bad links and clock skew, generated faults, Byzantine nodes, and each kind of operation in turn.
     fn simplify_environment(&mut self) {
         self.try_edit("no generated logs", |case| case.mix.generated_logs = false);
+        self.try_edit("no faults in the final checks", |case| case.mix.thorough = false);
         self.try_edit("perfect links", |case| case.rough = false);
         self.try_edit("no generated faults", |case| case.drawn = false);
         self.try_edit("no Byzantine node", |case| case.corrupt.clear());

@@ -74,6 +74,8 @@ pub struct Mix {
     rules: Option<u32>,
     /// Whether the run also tests the ledger alone on generated logs, as random seeds do.
     pub(crate) generated_logs: bool,
+    /// Whether the final checks may cut power, keep a node down and leave the cluster idle, as those of random seeds do.
+    pub(crate) thorough: bool,
 }
 
 /// An index into [`KINDS`].
@@ -87,6 +89,7 @@ impl Default for Mix {
             weights: KINDS.map(|(_, weight)| weight),
             rules: None,
             generated_logs: false,
+            thorough: false,
         }
     }
 }
@@ -178,6 +181,7 @@ impl Mix {
         };
         let mut mix = Mix::standard(rules);
         mix.generated_logs = true;
+        mix.thorough = true;
         extra
             .iter()
             .chain(features)
@@ -201,6 +205,7 @@ impl Mix {
     pub(crate) fn of_parties() -> Self {
         let mut mix = Mix {
             rules: Some(NEWEST),
+            thorough: true,
             ..Mix::default()
         };
         mix["market"] = 1;

@@ -103,7 +103,7 @@ pub struct Options {
     pub seals_after: Option<u64>,
     /// Whether all founding nodes remain voters and a quorum can sign. Every block must then be certified without a later one.
     pub unmoved: bool,
-    /// Whether all disks are undamaged, so that every node comes back after a power loss.
+    /// Whether the final checks cut power. All disks must then be undamaged, so that every node comes back.
     pub whole: bool,
     /// Whether the run ends with an idle period, in which ledger time must still advance. It must be false if clocks jump.
     pub idle: bool,
