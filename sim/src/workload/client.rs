@@ -62,8 +62,12 @@ struct Sent {
 }
 
 impl Client {
+    /// The epoch that the built-in clients work on. Without any it never advances, so the final checks seal and read no unused epochs.
     pub(super) fn epoch(&self) -> u64 {
-        FIRST_EPOCH + self.time.now_ms() / EPOCH_EVERY_MS
+        match self.load.clients {
+            0 => FIRST_EPOCH,
+            _ => FIRST_EPOCH + self.time.now_ms() / EPOCH_EVERY_MS,
+        }
     }
 
     /// The nodes that must pass all final checks.
