@@ -304,7 +304,7 @@ async fn report(mut client: Client<'_>, member: usize, shared: &Shared) -> Resul
         while queued == next
             || (queued < *cleared_until.borrow() && clock.start_ms(queued + 1) <= client.time.now_ms())
         {
-            queue.extend(shared.replay.borrow().totals(queued).0.swap_remove(member));
+            queue.extend(shared.replay.borrow().member_totals(queued, member));
             queued += 1;
         }
         let what = format!("{next}-{queued}");

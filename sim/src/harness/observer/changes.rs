@@ -47,11 +47,13 @@ impl Changes {
         now_ms - self.changed_ms
     }
 
-    /// Whether the expensive checks are due. If so, the caller must run them.
-    pub(super) fn take_due(&mut self, now_ms: u64) -> bool {
+    /// Whether the expensive checks are due. If so, the caller must run them. While nothing changes, they wait for a step that
+    /// `has_news`; see [`Changes::look`].
+    pub(super) fn take_due(&mut self, now_ms: u64, has_news: bool) -> bool {
         let interval_ms = match self.changed_ms >= self.checked_ms {
             true => BUSY_INTERVAL_MS,
-            false => IDLE_INTERVAL_MS,
+            false if has_news => IDLE_INTERVAL_MS,
+            false => return false,
         };
         let is_due = now_ms >= self.checked_ms + interval_ms;
         if is_due {

@@ -156,7 +156,7 @@ impl Observer {
     pub fn look(&mut self, world: &World) {
         let now = world.now_ms();
         let has_news = self.changes.look(world);
-        let full_check = self.changes.take_due(now);
+        let full_check = self.changes.take_due(now, has_news);
         if !has_news && !full_check {
             return;
         }
@@ -186,8 +186,8 @@ impl Observer {
 
     /// Records the topology and checks nothing. A run with a forged log calls this instead of [`Observer::look`].
     pub(crate) fn look_at_topology(&mut self, world: &World) {
-        self.changes.look(world);
-        if self.changes.take_due(world.now_ms()) {
+        let has_news = self.changes.look(world);
+        if self.changes.take_due(world.now_ms(), has_news) {
             let view = self.cluster_view.lock();
             let leader = view.leader().and_then(|leader| view.gateway(leader));
             let voters = leader.map(|leader| leader.status().configs).unwrap_or_default();

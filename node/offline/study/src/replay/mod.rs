@@ -216,6 +216,17 @@ impl Replay {
         (members, totals.into_iter().map(row).collect())
     }
 
+    /// Returns one member's part of [`Self::totals`].
+    #[doc(hidden)]
+    pub fn member_totals(&self, epoch: u64, member: usize) -> Vec<Value> {
+        let mut totals = self.layout.totals(&self.energy[self.index(epoch)]);
+        let meters = self.layout.meters(member).into_iter();
+        meters
+            .filter_map(|id| totals.remove_entry(&id))
+            .map(|(id, (drawn, co2))| layout::total(&id, epoch, drawn, co2))
+            .collect()
+    }
+
     /// Returns the watt-hours that a member drew or fed in during an epoch.
     pub fn metered(&self, epoch: u64, member: usize) -> i64 {
         let member = &self.energy[self.index(epoch)].members[member];
