@@ -281,6 +281,9 @@ pub(super) fn check_leader_after_heal(case: &Case, events: &[Event], ms: u64) ->
 
 /// Checks that every member ends with its newest block certified. Nodes with a damaged disk or a corrupt ledger are exempt.
 pub(super) fn check_all_certified(case: &Case, events: &[Event]) -> Verdict {
+    if case.corrupt.values().any(|how| how.what.forges_log()) {
+        return Verdict::NotChecked("a run with a forged log has no final checks".into());
+    }
     let mut damaged = case.plan().damaged();
     damaged.extend(events.iter().filter_map(|event| match &event.what {
         EventKind::Fault(fault) => fault.damages(),
