@@ -22,7 +22,7 @@ ZONE = "Europe/Berlin"
 FLAGS = ["--disable-gpu", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"]
 
 
-def call(url, action, **body):
+def call(url, action, /, **body):
     request = urllib.request.Request(f"{url}/api/{action}", json.dumps(body).encode(), {"content-type": "application/json"})
     with urllib.request.urlopen(request) as response:
         return json.load(response)

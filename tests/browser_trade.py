@@ -8,7 +8,7 @@ import re
 import shutil
 import sys
 
-from browser_live import FLAGS, MONDAY, ZONE, call
+from browser_live import FLAGS, MONDAY, ZONE, book_and_seal, call
 from playwright.sync_api import Page, expect, sync_playwright
 
 EVIL = "<img src=x onerror=alert(1)>"
@@ -130,11 +130,13 @@ def forgery(page: Page, url: str) -> None:
 
 def miscalculation(page: Page, url: str) -> None:
     """A node that computes something else is marked, even on its own page."""
-    call(url, "break", node=1, harm="wrong")
-    expect(page.locator("[data-node='1']")).to_contain_text("miscalculates")
-    submit(page, {USED: "0.4"})
-    shows(page, 1, "different result")
+    other = "http://" + call(url, "cluster/nodes")["nodes"][1]["api"]
+    call(other, "break", node=1, harm="wrong")
+    book_and_seal(other, "shed", 1)
     expect(page.locator("#node-1")).to_contain_text("different result")
+    submit(page, {USED: "0.4"})
+    shows(page, 2, "same result", "0.4 kWh for 5 ct")
+    shows(page, 1, "different result")
     expect(page.locator("#agreement")).to_contain_text("same on nodes 2 and 3. Node 1 has an alarm")
     page.get_by_title("Mend node 1").click()
     all_agree(page, "0.4 kWh for 5 ct")

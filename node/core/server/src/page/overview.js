@@ -6,7 +6,7 @@ import { controls, faults as ask } from './break.js'
 import { certifiedEpochs, certifiedLines, horizon, liveStatus, liveSwitch, suggestLive } from './live.js'
 import { marketSections, readMarkets } from './market.js'
 import { assetTable, readRules } from './directory.js'
-import { daySection, isSealed, readDay } from './panels/day.js'
+import { dayOf, daySection, isSealed } from './panels/day.js'
 import { network } from './panels/network.js'
 import { isBehind, role } from './panels/standing.js'
 import { readTrade, tradePanel } from './panels/trade.js'
@@ -87,6 +87,14 @@ async function look(epoch) {
   return seen.data
 }
 
+const drawn = {}
+/** Keeps a section while its data stays the same. The nodes' statuses change all the time, and charts are slow to draw. */
+function unlessDrawn(part, data, draw) {
+  const key = JSON.stringify(data)
+  if (drawn[part]?.key !== key || !drawn[part].element.isConnected) drawn[part] = { key, element: draw() }
+  return drawn[part].element
+}
+
 /** A node with an alarm serves no seals, but its page must still show the nodes. */
 function unlessAlarm(error) {
   if (error.code !== 'alarm') throw error
@@ -101,21 +109,23 @@ export async function overview(before) {
   const newest = Math.max(...nodes.nodes.map(node => node.status?.applied ?? 0))
   const all = nodes.nodes.map(({ node }) => node)
   const oldest = epochs.at(-1)?.epoch
-  // The rest of the view doesn't depend on the day's many reads.
-  const [day, made, certified] = await Promise.all([development && readDay(epochs, ms).catch(() => undefined), readTrade(nodes), certifiedEpochs(end)])
+  const { day, isPending } = development ? dayOf(epochs, ms) : {}
+  const [made, certified] = await Promise.all([readTrade(nodes), certifiedEpochs(end)])
   const busiest = day && end === undefined && day.peak.summary
-  const latest = await look(busiest || (epochs.find(epoch => isSealed(epoch) && epoch.epoch < (end ?? Infinity)) ?? epochs[0]))
+  const latest = !isPending && await look(busiest || (epochs.find(epoch => isSealed(epoch) && epoch.epoch < (end ?? Infinity)) ?? epochs[0]))
   const behind = nodes.nodes.filter(node => isBehind(node, nodes)).map(({ node }) => node)
-  const lastEpoch = () => latest && section(`${busiest ? 'The day’s peak' : latest.seals || latest.archived ? 'Last sealed' : 'Last measured'}: ${span(latest.epoch, ms)}`,
+  const drawEpoch = () => section(`${busiest ? 'The day’s peak' : latest.seals || latest.archived ? 'Last sealed' : 'Last measured'}: ${span(latest.epoch, ms)}`,
     latest.contracts ? h('div', { class: live?.traded > 0 && 'steady' }, trades(latest), h('p', {}, moved(latest))) : diagram(latest),
     h('p', {}, h('a', { href: to.epoch(latest.epoch) }, 'All deliveries in this epoch')))
+  const lastEpoch = () => latest && unlessDrawn('epoch', [latest, busiest, live?.traded > 0], drawEpoch)
   const draw = () => [
     h('h1', {}, 'Who delivered energy to whom'),
     h('p', { class: 'soft lead' }, 'Each node computes every trade from the meter values, seals the result so that it can’t be altered, and signs it.'),
     development ? tradePanel(made, nodes, faults, ms) : section('The network', network(nodes)),
     // Next to the nodes, where a fault's effect on it is in view.
     marketSections(markets),
-    day && daySection(day, ms),
+    isPending && h('p', { class: 'soft' }, 'Adding up the day …'),
+    day && unlessDrawn('day', day, () => daySection(day, ms)),
     markets.length === 0 && lastEpoch(),
     section('Nodes',
       h('p', { class: 'soft' }, 'Each node holds the whole ledger. The leader orders incoming requests; if it fails, another node takes over. ',
@@ -134,7 +144,7 @@ export async function overview(before) {
         epochs.length === 96 && h('a', { class: 'button', href: `#/before/${oldest}` }, 'Earlier'),
         before && h('a', { class: 'button', href: '#/' }, 'Newest'))),
   ]
-  return { title: 'Overview', data: [nodes, epochs, faults, latest, live, certified, markets, day, made], draw }
+  return { title: 'Overview', data: [nodes, epochs, faults, latest, live, certified, markets, day, isPending, made], draw }
 }
 
 export async function find(text) {

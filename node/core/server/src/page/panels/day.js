@@ -12,6 +12,7 @@ const LEAST_EPOCHS = 8
 const READS_AT_ONCE = 4
 
 const sum = (list, of) => list.reduce((total, one) => total + of(one), 0)
+const isLarge = epoch => epoch.statements > MOST_STATEMENTS
 export const isSealed = epoch => Boolean(epoch.seals || epoch.archived) && !epoch.open
 
 async function readTotals(summary) {
@@ -33,15 +34,15 @@ const keyOf = ({ epoch, statements, seals }) => `${epoch} ${statements} ${seals}
  * The 24 hours that contain the most of these epochs, so that a single trade of today doesn't displace the demonstration.
  * Undefined if there is no such day, or if nothing was traded in it.
  */
-export async function readDay(epochs, ms) {
+async function readDay(epochs, ms) {
   const length = DAY_MS / ms
-  if (length > MOST_EPOCHS || !Number.isInteger(length)) return undefined
   const dayUpTo = (last, list) => list.filter(one => (one.seals || one.archived) && one.epoch <= last && one.epoch > last - length)
   const fullest = epochs.map(one => dayUpTo(one.epoch, epochs)).reduce((best, day) => day.length > best.length ? day : best, [])
   if (fullest.length < LEAST_EPOCHS) return undefined
   const last = fullest[0].epoch
   const day = dayUpTo(last, last === epochs[0].epoch ? epochs : await read('balancing.epochs', { before: last + 1, limit: length }))
-  if (day.some(one => one.statements > MOST_STATEMENTS)) return undefined
+  // The list doesn't have the sizes of archived epochs.
+  if (fullest[0].archived && isLarge(await read('balancing.epoch', { epoch: last, limit: 1 }))) return undefined
   const [waiting, totals] = [[...day], []]
   await Promise.all(Array.from({ length: READS_AT_ONCE }, async () => {
     for (let one = waiting.pop(); one; one = waiting.pop()) totals.push(known.get(keyOf(one)) ?? await readTotals(one))
@@ -50,6 +51,23 @@ export async function readDay(epochs, ms) {
   totals.sort((a, b) => a.summary.epoch - b.summary.epoch)
   const peak = totals.reduce((best, one) => one.traded > best.traded ? one : best)
   return peak.traded > 0 ? { totals, peak } : undefined
+}
+
+let [shown, shownKey, isReading] = [{ isPending: true }, undefined, false]
+
+/** The `day` as far as it is known. Its many reads run in the background; until the first have ended, it `isPending`. */
+export function dayOf(epochs, ms) {
+  if (epochs.length < LEAST_EPOCHS || DAY_MS / ms > MOST_EPOCHS || DAY_MS % ms || epochs.some(isLarge)) return {}
+  const key = epochs.map(keyOf).join()
+  if (key === shownKey || isReading) return shown
+  isReading = true
+  readDay(epochs, ms).then(day => {
+    const event = new Event(shown.isPending ? 'acted' : 'changed')
+    shown = { day }
+    shownKey = key
+    dispatchEvent(event)
+  }, () => { shown = {} }).finally(() => { isReading = false })
+  return shown
 }
 
 export function daySection({ totals, peak }, ms) {

@@ -10,6 +10,9 @@ function svg(name, attributes, ...children) {
   return element
 }
 
+const scissors = () => svg('svg', { viewBox: '0 0 20 20', 'aria-hidden': 'true' },
+  svg('circle', { cx: 4, cy: 5, r: 2.7 }), svg('circle', { cx: 4, cy: 15, r: 2.7 }), svg('path', { d: 'M6.2 6.6 18 15M6.2 13.4 18 5' }))
+
 /** Places on a ring that fills the drawing, in percent. */
 function ring(count) {
   const angles = Array.from({ length: count }, (_, at) => count === 2 ? Math.PI * (at + 0.5) : 2 * Math.PI * at / count)
@@ -51,7 +54,7 @@ function link(a, b, along, faults) {
   const label = `${isBroken ? 'Mend' : 'Cut'} the link between nodes ${a.node} and ${b.node}`
   const style = placed({ x: a.x + along * (b.x - a.x), y: a.y + along * (b.y - a.y) })
   const attributes = { id: `link-${a.node}-${b.node}`, class: isBroken ? 'switch bad' : 'switch', style, title: label, 'aria-label': label, onclick }
-  return { line, button: h('button', attributes, isBroken ? 'mend' : 'cut') }
+  return { line, button: h('button', attributes, isBroken ? 'mend' : scissors()) }
 }
 
 function disc(one, survey, faults) {
