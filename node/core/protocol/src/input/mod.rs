@@ -71,13 +71,13 @@ impl Input {
     ) -> Result<Input, InputError> {
         let nonce = idempotency_key.map(nonce::from_idempotency_key).transpose()?;
         let mut batch = Vec::new();
-        let (mut bytes, mut settlements) = (None, None);
-        match (Media::of(content_type), kind) {
-            _ if body.is_empty() => {}
-            (Media::Json, Body::Batch) => match plain_batch::parse(&body, declared, limits) {
-                None => batch = items(&body)?,
-                plain => settlements = plain,
-            },
+        let (mut bytes, media) = (None, Media::of(content_type));
+        let settlements = match kind {
+            Body::Batch => plain_batch::parse(&body, media, declared, limits),
+            _ => None,
+        };
+        match (media, kind) {
+            _ if body.is_empty() || settlements.is_some() => {}
             (Media::Json, _) if kind.is_list() => batch = items(&body)?,
             (Media::Lines, _) if kind.is_list() => batch = lines(&body)?,
             (Media::Bytes, Body::Bytes) | (Media::Packed, Body::Batch) => bytes = Some(body),

@@ -1,4 +1,4 @@
-//! A fast parser for the JSON batches that programs usually send: whole numbers, and normalized ids without escapes.
+//! A fast parser for the JSON and NDJSON batches that programs usually send: whole numbers, and normalized ids without escapes.
 //!
 //! It accepts only what the general parser accepts with the same result, and leaves everything else to that one, errors included.
 
@@ -7,6 +7,7 @@ use ledger::{Epoch, GramsCo2, Settlement, Wh};
 use serde::Deserialize;
 
 use super::Limits;
+use super::media::Media;
 use super::{epochs, ids};
 use crate::spec::Param;
 
@@ -34,16 +35,29 @@ fn given<'de, D: serde::Deserializer<'de>, T: Deserialize<'de>>(from: D) -> Resu
 /// The settlements or totals in `body` and their marks, for a route with these parameters.
 pub(super) fn parse(
     body: &[u8],
+    media: Media,
     declared: &[Param],
     limits: Limits,
 ) -> Option<(Vec<Settlement>, Vec<Option<Flow>>)> {
     let declares = |name: &str| declared.iter().any(|param| param.name == name);
     let (is_totals, is_settlements) = (declares("drawn"), declares("consumption"));
-    // serde would also take a list of values for a row.
-    if !(is_totals || is_settlements) || body.trim_ascii_start().get(1..)?.contains(&b'[') {
+    if !(is_totals || is_settlements) {
         return None;
     }
-    let rows: Vec<Row> = serde_json::from_str(std::str::from_utf8(body).ok()?).ok()?;
+    let text = std::str::from_utf8(body).ok()?;
+    // serde would also take a list of values for a row, so no `[` may begin one.
+    let rows: Vec<Row> = match media {
+        Media::Json if !body.trim_ascii_start().get(1..)?.contains(&b'[') => {
+            serde_json::from_str(text).ok()?
+        }
+        Media::Lines if !body.contains(&b'[') => {
+            let lines = text.split('\n').filter(|line| !line.trim_ascii().is_empty());
+            lines
+                .map(|line| serde_json::from_str(line).ok())
+                .collect::<Option<_>>()?
+        }
+        _ => return None,
+    };
     if !(1..=limits.batch).contains(&rows.len()) {
         return None;
     }

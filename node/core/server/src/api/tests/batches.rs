@@ -345,7 +345,7 @@ fn a_signed_batch_is_refused_for_an_unnormalized_id() {
     assert_eq!(submit(["a", "b"], 2).body["accepted"], 2);
 }
 
-/// NDJSON always takes the general parser, and a JSON array the fast one where it can.
+/// A body with a byte order mark always takes the general parser, and any other the fast one where it can.
 #[test]
 fn both_parsers_agree_on_random_batches() {
     const ODD: &[&str] = &[
@@ -385,7 +385,7 @@ fn both_parsers_agree_on_random_batches() {
         "autoseal",
         "other",
     ];
-    let (array, lines) = (Client::newest(), Client::newest());
+    let (array, lines, general) = (Client::newest(), Client::newest(), Client::newest());
     let mut state = ledger::Digest([1; 32]);
     let mut below = |bound: usize| {
         state = ledger::crypto::digest::digest("test", &state.0);
@@ -435,6 +435,31 @@ fn both_parsers_agree_on_random_batches() {
         let fast = send(&array, "application/json", format!("[{row}]"));
         accepted += usize::from(fast.0.is_success());
         assert_eq!(fast, send(&lines, "application/x-ndjson", row.clone()), "{row}");
+        assert_eq!(
+            fast,
+            send(&general, "application/x-ndjson", format!("\u{feff}{row}")),
+            "{row}"
+        );
     }
     assert!(accepted > 150, "{accepted}");
+}
+
+#[test]
+fn ndjson_needs_exactly_one_settlement_on_each_line_that_is_not_blank() {
+    let (client, row) = (
+        Client::newest(),
+        r#"{"meterId":"m","epoch":3,"label":"x","consumption":4}"#,
+    );
+    for (body, accepted) in [
+        (format!("\n{row}\r\n \n{row}"), Some(2)),
+        (format!("{row}{row}"), None),
+        (format!("{row}\n{{"), None),
+        (row.replace(',', ",\n"), None),
+        ("\n".to_owned(), None),
+    ] {
+        let ndjson = [("content-type", "application/x-ndjson")];
+        let got = client.raw("POST", "/api/balancing/addSettlements", &ndjson, body.clone());
+        assert_eq!(got.status.is_success(), accepted.is_some(), "{body}");
+        assert_eq!(got.body["accepted"].as_u64(), accepted, "{body}");
+    }
 }
