@@ -68,15 +68,12 @@ impl Backend for Gateway {
             if !self.inner.signs_for_all {
                 return Err(RequestError::UnsignedRefused);
             }
-            let settlements = match action {
-                Action::Settle { settlements } if nonce.is_none() && coalescer::merges(&settlements) => {
-                    settlements
-                }
-                action => return self.deliver_alone(action, nonce).await.inspect(note_commit),
-            };
-            match self.is_late(&settlements).await {
-                true => self.deliver_alone(Action::Settle { settlements }, nonce).await,
-                false => self.merge(settlements).await,
+            let merges = nonce.is_none()
+                && coalescer::is_small(&action)
+                && coalescer::merges(&action, &*self.read_ledger().await);
+            match merges {
+                true => self.merge(action).await,
+                false => self.deliver_alone(action, nonce).await,
             }
             .inspect(note_commit)
         })

@@ -13,18 +13,22 @@
 //! request depends on another; an alarm or an unknown outcome would have hit each alone. Each keeps its own deadline. Requests
 //! with an idempotency key are never merged. There is no timer: a request leaves at once while fewer than [`IN_FLIGHT`] envelopes
 //! are in flight.
+//!
+//! Packed batches are merged likewise, into one `SettleRoster`, with a queue for each roster, epoch and label.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use ledger::{Action, Outcome, ROOT, Settlement};
+use ledger::model::roster::{RosterId, Row};
+use ledger::model::settlement::beyond;
+use ledger::{Action, Epoch, Label, Ledger, Outcome, ROOT, Settlement};
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::{Deadlines, Gateway, Receipt, RequestError};
 
-/// The maximum number of merged envelopes in flight: one is synced while the next is sent.
+/// The maximum number of merged envelopes in flight for each queue: one is synced while the next is sent.
 const IN_FLIGHT: usize = 2;
 /// The maximum number of settlements in a request that is merged. A larger request is signed separately.
 const SMALL: usize = 256;
@@ -32,26 +36,94 @@ const SMALL: usize = 256;
 const REPLY_GRACE: Duration = Duration::from_millis(300);
 /// The approximate maximum size of a merged envelope, in bytes.
 const ENVELOPE_BYTES: usize = 512 << 10;
+/// The size of a packed row, in bytes.
+const ROW_BYTES: usize = 20;
 
-/// Whether settlements may be merged with other requests: none can be refused, and none asks for a seal.
-pub(super) fn merges(settlements: &[Settlement]) -> bool {
-    let harmless = |settlement: &Settlement| {
-        settlement.autoseal.is_none() && settlement.meter != *ROOT && settlement.out_of_range().is_none()
-    };
-    (1..=SMALL).contains(&settlements.len()) && settlements.iter().all(harmless)
+/// Whether an action consists of a few settlements. This part of [`merges`] needs no lock on the ledger.
+pub(super) fn is_small(action: &Action) -> bool {
+    (1..=SMALL).contains(&count_of(action))
+}
+
+/// Whether a request may be merged with others: it is small, none of its settlements can be refused, and none asks for a seal.
+/// Requests for archived epochs stay alone too, because the budget for loading those is per request.
+pub(super) fn merges(action: &Action, ledger: &Ledger) -> bool {
+    let is_live = |epoch| ledger.archived_bytes(epoch).is_none();
+    match action {
+        _ if !is_small(action) => false,
+        Action::Settle { settlements } => settlements.iter().all(|settlement| {
+            settlement.autoseal.is_none()
+                && settlement.meter != *ROOT
+                && settlement.out_of_range().is_none()
+                && is_live(settlement.epoch)
+        }),
+        Action::SettleRoster { batch } => {
+            let meters = ledger.roster(&batch.roster).map_or(0, |meters| meters.len());
+            let fits =
+                |row: Row| (row.place as usize) < meters && !beyond(row.consumption) && !beyond(row.co2eq);
+            is_live(batch.epoch) && batch.rows.iter().all(fits)
+        }
+        _ => false,
+    }
+}
+
+/// What packed batches must share to be merged; `None` for settlements that name their meters.
+type QueueId = Option<(RosterId, Epoch, Label)>;
+
+fn queue_of(action: &Action) -> QueueId {
+    match action {
+        Action::SettleRoster { batch } => Some((batch.roster, batch.epoch, batch.label.clone())),
+        _ => None,
+    }
+}
+
+/// The number of settlements in a request.
+fn count_of(action: &Action) -> usize {
+    match action {
+        Action::Settle { settlements } => settlements.len(),
+        Action::SettleRoster { batch } => batch.rows.len(),
+        _ => 0,
+    }
+}
+
+/// The size of the canonical encoding of a request's settlements, in bytes.
+fn bytes_of(action: &Action) -> usize {
+    let bytes =
+        |one: &Settlement| 2 + one.meter.as_str().len() + 8 + 8 + 2 + one.label.as_str().len() + 8 + 1;
+    match action {
+        Action::Settle { settlements } => settlements.iter().map(bytes).sum(),
+        packed => count_of(packed) * ROW_BYTES,
+    }
+}
+
+/// One action with the settlements of one or more requests from the same queue, in order.
+fn concatenate(requests: &[Waiting]) -> Action {
+    let mut all = requests[0].action.clone();
+    for request in &requests[1..] {
+        match (&mut all, &request.action) {
+            (Action::Settle { settlements }, Action::Settle { settlements: more }) => {
+                settlements.extend_from_slice(more);
+            }
+            (Action::SettleRoster { batch }, Action::SettleRoster { batch: more }) => {
+                more.rows.iter().for_each(|row| batch.rows.push(row));
+            }
+            _ => unreachable!("a queue holds one kind of settlements"),
+        }
+    }
+    all
 }
 
 /// A request waiting to be merged.
 struct Waiting {
-    settlements: Vec<Settlement>,
+    action: Action,
     deadline: Instant,
     answer: oneshot::Sender<Result<Receipt, RequestError>>,
 }
 
-/// The queued requests and the number of envelopes in flight.
+/// The queues. Each exists only while a task drains it.
 #[derive(Default)]
-pub(crate) struct Coalescer(Mutex<State>);
+pub(crate) struct Coalescer(Mutex<BTreeMap<QueueId, State>>);
 
+/// The queued requests and the number of envelopes in flight.
 #[derive(Default)]
 struct State {
     queue: VecDeque<Waiting>,
@@ -61,7 +133,8 @@ struct State {
 impl Coalescer {
     /// Queues a request. Returns whether a task must be started to drain the queue.
     fn push(&self, waiting: Waiting) -> bool {
-        let mut state = self.0.lock();
+        let mut queues = self.0.lock();
+        let state = queues.entry(queue_of(&waiting.action)).or_default();
         state.queue.push_back(waiting);
         let more = state.in_flight < IN_FLIGHT;
         state.in_flight += usize::from(more);
@@ -69,22 +142,18 @@ impl Coalescer {
     }
 
     /// Returns requests to the front of the queue. They have had no effect, and not all of them have timed out.
-    fn put_back(&self, taken: Vec<Waiting>, settlements: Vec<Settlement>, counts: &[u32]) {
-        let mut settlements = settlements.into_iter();
-        let whole = taken.into_iter().zip(counts).map(|(waiting, count)| Waiting {
-            settlements: settlements.by_ref().take(*count as usize).collect(),
-            ..waiting
-        });
-        let whole: Vec<Waiting> = whole.collect();
-        let mut state = self.0.lock();
-        for waiting in whole.into_iter().rev() {
+    fn put_back(&self, id: &QueueId, taken: Vec<Waiting>) {
+        let mut queues = self.0.lock();
+        let state = queues.entry(id.clone()).or_default();
+        for waiting in taken.into_iter().rev() {
             state.queue.push_front(waiting);
         }
     }
 
     /// Takes as many unexpired requests as fit into one envelope. `None` ends the calling task's turn.
-    fn take(&self, now: Instant) -> Option<Vec<Waiting>> {
-        let mut state = self.0.lock();
+    fn take(&self, id: &QueueId, now: Instant) -> Option<Vec<Waiting>> {
+        let mut queues = self.0.lock();
+        let state = queues.get_mut(id)?;
         let mut taken = Vec::new();
         let mut bytes = 0;
         while bytes < ENVELOPE_BYTES
@@ -97,30 +166,29 @@ impl Coalescer {
             }
             // Drop a request whose client has disconnected.
             if !next.answer.is_closed() {
-                bytes += next.settlements.iter().map(bytes_of).sum::<usize>();
+                bytes += bytes_of(&next.action);
                 taken.push(next);
             }
         }
         if taken.is_empty() {
             state.in_flight -= 1;
+            if state.in_flight == 0 {
+                queues.remove(id);
+            }
             return None;
         }
         Some(taken)
     }
 }
 
-/// The size of a settlement's canonical encoding, in bytes.
-fn bytes_of(settlement: &Settlement) -> usize {
-    2 + settlement.meter.as_str().len() + 8 + 8 + 2 + settlement.label.as_str().len() + 8 + 1
-}
-
 impl Gateway {
-    /// Submits settlements together with the other queued requests.
-    pub(super) async fn merge(&self, settlements: Vec<Settlement>) -> Result<Receipt, RequestError> {
+    /// Submits a request that [`merges`] together with the other queued requests.
+    pub(super) async fn merge(&self, action: Action) -> Result<Receipt, RequestError> {
         let (_place, Deadlines { last: deadline, .. }) = self.begin()?;
         let (answer, outcome) = oneshot::channel();
+        let id = queue_of(&action);
         let waiting = Waiting {
-            settlements,
+            action,
             deadline,
             answer,
         };
@@ -130,7 +198,7 @@ impl Gateway {
             let gateway = self.clone();
             self.inner
                 .supervisor
-                .spawn_once("request coalescer", async move { gateway.carry().await });
+                .spawn_once("request coalescer", async move { gateway.carry(id).await });
         }
         // Enforce this request's own deadline, because the envelope is retried until the latest of the merged ones.
         let outcome = tokio::time::timeout_at(deadline + REPLY_GRACE, outcome).await;
@@ -141,30 +209,22 @@ impl Gateway {
     }
 
     /// Delivers the queued requests, one envelope at a time, until the queue is empty.
-    async fn carry(&self) {
-        while let Some(mut taken) = self.inner.coalescer.take(Instant::now()) {
+    async fn carry(&self, id: QueueId) {
+        while let Some(taken) = self.inner.coalescer.take(&id, Instant::now()) {
             let deadlines = || taken.iter().map(|waiting| waiting.deadline);
             let until = Deadlines {
                 first: deadlines().min().unwrap_or_else(Instant::now),
                 last: deadlines().max().unwrap_or_else(Instant::now),
             };
-            let counts: Vec<u32> = taken
-                .iter()
-                .map(|waiting| u32::try_from(waiting.settlements.len()).unwrap_or(u32::MAX))
-                .collect();
-            let settlements = taken
-                .iter_mut()
-                .flat_map(|waiting| std::mem::take(&mut waiting.settlements))
-                .collect();
-            let (action, outcome) = self
-                .deliver_own(Action::Settle { settlements }, None, until)
-                .await;
-            if let (Err(RequestError::NoLeader), Action::Settle { settlements }) = (&outcome, action) {
-                self.inner.coalescer.put_back(taken, settlements, &counts);
+            let merged = concatenate(&taken);
+            let (_, outcome) = self.deliver_own(merged, None, until).await;
+            if matches!(outcome, Err(RequestError::NoLeader)) {
+                self.inner.coalescer.put_back(&id, taken);
                 continue;
             }
             let mut offset = 0;
-            for (waiting, count) in taken.into_iter().zip(counts) {
+            for waiting in taken {
+                let count = u32::try_from(count_of(&waiting.action)).unwrap_or(u32::MAX);
                 let part = outcome.clone().map(|receipt| part(receipt, offset, count));
                 // Sending fails only if the client has disconnected.
                 let _ = waiting.answer.send(part);
@@ -185,7 +245,7 @@ fn part(mut receipt: Receipt, offset: u32, settled: u32) -> Receipt {
 
 #[cfg(test)]
 mod tests {
-    use ledger::{AssetId, Epoch, GramsCo2, Label, Timestamp, Wh};
+    use ledger::{AssetId, GramsCo2, Timestamp, Wh};
 
     use super::*;
 
@@ -200,8 +260,13 @@ mod tests {
         }
     }
 
+    fn settle(settlements: Vec<Settlement>) -> Action {
+        Action::Settle { settlements }
+    }
+
     #[test]
     fn only_settlements_that_cannot_be_refused_are_merged() {
+        let merges = |settlements: &[Settlement]| merges(&settle(settlements.to_vec()), &Ledger::new());
         assert!(merges(&[settlement("a"), settlement("b")]));
 
         assert!(!merges(&[]));
@@ -254,7 +319,7 @@ mod tests {
     fn waiting(settlements: usize) -> (Waiting, oneshot::Receiver<Result<Receipt, RequestError>>) {
         let (answer, outcome) = oneshot::channel();
         let waiting = Waiting {
-            settlements: vec![settlement("a"); settlements],
+            action: settle(vec![settlement("a"); settlements]),
             deadline: Instant::now() + PATIENCE,
             answer,
         };
@@ -273,17 +338,17 @@ mod tests {
             .count();
         assert_eq!(bearers, IN_FLIGHT);
         let mut carried = 0;
-        let limit = ENVELOPE_BYTES + SMALL * bytes_of(&settlement("a"));
-        while let Some(taken) = coalescer.take(Instant::now()) {
-            let settlements: usize = taken.iter().map(|waiting| waiting.settlements.len()).sum();
-            assert!(settlements * bytes_of(&settlement("a")) <= limit);
+        let limit = ENVELOPE_BYTES + bytes_of(&waiting(SMALL).0.action);
+        while let Some(taken) = coalescer.take(&None, Instant::now()) {
+            assert!(bytes_of(&concatenate(&taken)) <= limit);
             carried += taken.len();
         }
         assert_eq!(carried, 100);
         assert!(
-            coalescer.take(Instant::now()).is_none(),
+            coalescer.take(&None, Instant::now()).is_none(),
             "the second finds nothing to carry"
         );
+        assert!(coalescer.0.lock().is_empty());
         assert!(
             coalescer.push(waiting(1).0),
             "all have gone home: the next sends for one"
@@ -304,7 +369,7 @@ mod tests {
         assert_eq!(sent_for, [true, true, false]);
         let late = Instant::now() + PATIENCE;
         for _ in 0..IN_FLIGHT {
-            assert!(coalescer.take(late).is_none());
+            assert!(coalescer.take(&None, late).is_none());
         }
         for mut outcome in outcomes {
             let told = outcome.try_recv();
@@ -319,28 +384,20 @@ mod tests {
         let mut answers = Vec::new();
         for (n, meter) in [(2, "a"), (1, "b"), (3, "c")] {
             let (mut waiting, answer) = waiting(n);
-            waiting.settlements = vec![settlement(meter); n];
+            waiting.action = settle(vec![settlement(meter); n]);
             coalescer.push(waiting);
             answers.push(answer);
         }
-        let mut taken = coalescer.take(Instant::now()).expect("three wait");
+        let taken = coalescer.take(&None, Instant::now()).expect("three wait");
         let (late, answer) = waiting(1);
         coalescer.push(late);
         answers.push(answer);
-        let settlements = taken
-            .iter_mut()
-            .flat_map(|w| std::mem::take(&mut w.settlements))
-            .collect();
-        coalescer.put_back(taken, settlements, &[2, 1, 3]);
-        let again = coalescer.take(Instant::now()).expect("all four wait");
-        let meters: Vec<Vec<&str>> = again
-            .iter()
-            .map(|w| w.settlements.iter().map(|s| s.meter.as_str()).collect())
-            .collect();
-        assert_eq!(
-            meters,
-            [vec!["a", "a"], vec!["b"], vec!["c", "c", "c"], vec!["a"]]
-        );
+        coalescer.put_back(&None, taken);
+        let again = coalescer.take(&None, Instant::now()).expect("all four wait");
+        let counts: Vec<usize> = again.iter().map(|w| count_of(&w.action)).collect();
+        assert_eq!(counts, [2, 1, 3, 1]);
+        let expected = ["a", "a", "b", "c", "c", "c", "a"].map(settlement);
+        assert_eq!(concatenate(&again), settle(expected.into()));
     }
 
     #[test]
@@ -351,9 +408,9 @@ mod tests {
         coalescer.push(gone);
         let (stays, outcome) = waiting(2);
         coalescer.push(stays);
-        let taken = coalescer.take(Instant::now()).expect("one stays");
+        let taken = coalescer.take(&None, Instant::now()).expect("one stays");
         assert_eq!(taken.len(), 1);
-        assert_eq!(taken[0].settlements.len(), 2);
+        assert_eq!(count_of(&taken[0].action), 2);
         drop(outcome);
     }
 }

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use ledger::{Action, Ledger, Settlement};
+use ledger::{Action, Ledger};
 use tokio::sync::SemaphorePermit;
 
 use crate::gateway::{Deadlines, Gateway, RequestError};
@@ -44,13 +44,6 @@ fn share(epochs: impl Iterator<Item = u64>) -> Result<u32, usize> {
 }
 
 impl Gateway {
-    /// Whether any settlement is for an archived epoch. Such requests aren't merged, because the archive budget is per request.
-    pub(in crate::gateway) async fn is_late(&self, settlements: &[Settlement]) -> bool {
-        let ledger = self.read_ledger().await;
-        let is_archived = |settlement: &Settlement| ledger.archived_bytes(settlement.epoch).is_some();
-        settlements.iter().any(is_archived)
-    }
-
     /// Waits for and reserves the budget for the archived epochs that an action needs.
     ///
     /// # Errors

@@ -5,6 +5,7 @@ mod batches;
 mod billing_runs;
 mod forger;
 mod members;
+mod merging;
 mod mock_leader;
 mod reads;
 mod three_nodes;
