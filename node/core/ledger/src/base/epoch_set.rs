@@ -25,6 +25,11 @@ impl EpochSet {
         if start >= end {
             return;
         }
+        // Epochs mostly come in ascending order, and then only extend the last range.
+        if let Some(mut last) = self.0.last_entry().filter(|last| *last.get() == start) {
+            last.insert(end);
+            return;
+        }
         while let Some((&from, &to)) = self.0.range(..=end).next_back().filter(|(_, to)| **to >= start) {
             self.0.remove(&from);
             (start, end) = (start.min(from), end.max(to));

@@ -94,11 +94,14 @@ impl<T> MultiMap<T> {
     /// Panics if `number` is 2^31 or more.
     pub fn first(&mut self, handle: u32, number: u32, make: impl FnOnce(Option<u32>) -> T) -> Option<&mut T> {
         assert!(number < FULL, "less than 2^31 statements in an epoch");
-        if self.slots.contains(handle) {
-            return Some(self.filled(handle, make));
+        match self.slots.get(handle).copied() {
+            Some(slot) if slot & FULL != 0 => Some(&mut self.full[(slot & !FULL) as usize]),
+            Some(_) => Some(self.filled(handle, make)),
+            None => {
+                *self.slots.entry(handle) = number;
+                None
+            }
         }
-        *self.slots.entry(handle) = number;
-        None
     }
 }
 

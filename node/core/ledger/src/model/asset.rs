@@ -287,6 +287,7 @@ impl Assets {
     }
 
     /// The asset's upstreams in an epoch.
+    #[inline]
     pub(crate) fn links_in(&self, handle: Handle, epoch: Epoch) -> Links {
         match self.dated.get(&handle) {
             None => self.links(handle),

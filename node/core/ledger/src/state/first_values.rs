@@ -20,6 +20,7 @@ impl FirstValues {
             .is_some_and(|first| *first <= epoch.get())
     }
 
+    #[inline]
     pub(crate) fn record(&mut self, meter: Handle, epoch: Epoch) {
         if !self.has_reported_by(meter, epoch) {
             let (epochs, index) = (&mut *self.0, meter as usize);

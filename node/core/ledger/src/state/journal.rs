@@ -293,13 +293,13 @@ impl Book {
 
     /// Adds a statement to one side's journal.
     fn enter(&mut self, number: u32, asset: Handle) {
-        let known = self.journals.get(asset);
-        if known.is_none_or(|journal| journal.open_entries().is_empty()) {
-            self.open.entry(asset);
-        }
         let Some(journal) = self.journals.first(asset, number, Journal::of) else {
+            self.open.entry(asset);
             return;
         };
+        if List::Full(&*journal).open_entries().is_empty() {
+            self.open.entry(asset);
+        }
         journal.push(number, asset, &self.statements);
     }
 

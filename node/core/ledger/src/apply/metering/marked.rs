@@ -51,6 +51,9 @@ impl Ledger {
 
     /// Refuses the first marked total whose energy readings have booked, unless the batch replaces what they booked.
     fn check_against_readings(&self, totals: &[Settlement], flows: &[Option<Flow>]) -> Result<(), Refusal> {
+        if self.readings.is_empty() {
+            return Ok(());
+        }
         let epoch_ms = self.epoch_ms().unwrap_or(1).max(1);
         let replaced: BTreeSet<_> = totals
             .iter()
