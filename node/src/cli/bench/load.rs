@@ -340,8 +340,13 @@ impl Shared {
                 }
                 Err(silence) if self.dying.load(Ordering::Relaxed) => {
                     drop(silence);
-                    // Connecting to a killed node fails immediately, so the loop would spin without a pause.
-                    sleep(PUSHED_BACK).await;
+                    // Wait for the node. Each further request would fail at once, and add its settlements to the final check.
+                    let hello = ApiRequest::get("/healthz");
+                    while !self.stop.load(Ordering::Relaxed)
+                        && self.client.send(self.node(me), &hello).await?.is_err()
+                    {
+                        sleep(PUSHED_BACK).await;
+                    }
                     return Ok(Outcome::Unknown);
                 }
                 Err(silence) => return Err(Failure::Unavailable(silence)),
