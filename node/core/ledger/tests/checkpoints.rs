@@ -63,7 +63,10 @@ fn archiving_reuses_a_checkpoints_digest_only_for_an_unchanged_epoch() {
         ledger.apply_raw(*index, bytes);
         if let Some(archived) = ledger.resident_epoch(epoch) {
             let expected = archived.clone().scan().digest();
-            assert_eq!(cache.scan(archived).digest(), expected, "entry {index}");
+            // Several books are hashed together, where the processor can do that.
+            let scanned = cache.clone().scan(vec![archived; 8]);
+            let found = Vec::from_iter(scanned.iter().map(|archived| archived.digest()));
+            assert_eq!(found, [expected; 8], "entry {index}");
             digests.push(expected);
         }
         ledger

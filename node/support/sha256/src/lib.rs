@@ -1,14 +1,18 @@
 //! SHA-256 by the library that is faster on this processor.
 //!
 //! With SHA instructions that is `sha2`, which has the least overhead per message. Without them it is `ring`, which has assembly
-//! where `sha2` falls back to portable code.
+//! where `sha2` falls back to portable code. With AVX2, hashing several messages at once is faster still; see [`digest_many`].
 //!
 //! This crate is internal to GridSeal, and its interface may change in any release.
+
+mod lanes;
 
 use std::fmt;
 
 use ring::digest::{Context, SHA256};
 use sha2::Digest as _;
+
+pub use lanes::LANES;
 
 /// A digest that is being computed.
 #[derive(Clone)]
@@ -87,6 +91,27 @@ pub fn digest_in_place(blocks: &mut [[u8; 64]], length: usize) -> [u8; 32] {
     }
 }
 
+/// Whether [`digest_many`] is faster on this processor than hashing the messages one by one.
+pub fn prefers_batches() -> bool {
+    !has_sha_instructions() && lanes::is_vectorized()
+}
+
+/// The digest of each message, in order. It is fastest if each run of [`LANES`] messages has similar lengths.
+pub fn digest_many<'a>(messages: &'a [&[u8]]) -> impl Iterator<Item = [u8; 32]> + 'a {
+    messages.chunks(LANES).flat_map(|messages| {
+        let blocks = || messages.iter().map(|message| lanes::block_count(message));
+        let fills_half = 2 * blocks().sum::<usize>() >= LANES * blocks().max().unwrap_or(0);
+        // Debug builds don't vectorize the lanes.
+        let digests = match fills_half && prefers_batches() && !cfg!(debug_assertions) {
+            true => lanes::digest(messages),
+            false => {
+                std::array::from_fn(|lane| messages.get(lane).map_or([0; 32], |message| digest(message)))
+            }
+        };
+        digests.into_iter().take(messages.len())
+    })
+}
+
 /// SHA-256's initial hash value.
 const INITIAL: [u32; 8] = [
     0x6a09_e667,
@@ -132,6 +157,22 @@ fn has_sha_instructions() -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn messages_of_any_lengths_get_their_own_digests_when_hashed_together() {
+        let bytes: Vec<u8> = (1..=u8::MAX).cycle().take(2_000).collect();
+        for (shortest, step) in (0..200).flat_map(|shortest| [(shortest, 0), (shortest, 1), (shortest, 61)]) {
+            let messages: Vec<&[u8]> = (0..shortest % 19)
+                .map(|number| &bytes[number..][..shortest + step * (number * 7 % 19)])
+                .collect();
+            let expected: Vec<[u8; 32]> = messages.iter().map(Sha256::digest).collect();
+            assert_eq!(Vec::from_iter(digest_many(&messages)), expected);
+            // This covers the lanes on processors that don't prefer them.
+            for (messages, expected) in messages.chunks(LANES).zip(expected.chunks(LANES)) {
+                assert_eq!(&lanes::digest(messages)[..messages.len()], expected);
+            }
+        }
+    }
 
     /// A processor uses only one library, but the nodes of a cluster may have different processors.
     #[test]

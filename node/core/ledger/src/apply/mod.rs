@@ -30,7 +30,7 @@ mod terms;
 
 use crate::base::canonical::Canonical;
 use crate::base::units::{Epoch, Timestamp};
-use crate::crypto::digest::{Digest, finish, hasher};
+use crate::crypto::digest::{Digest, digest_each, finish, hasher};
 use crate::log::action::Action;
 use crate::log::entry::{Body, Entry};
 use crate::log::envelope::Envelope;
@@ -76,8 +76,9 @@ impl Ledger {
             }
             Body::Envelopes { envelopes } => {
                 self.clear_due_books(&mut work);
-                for envelope in envelopes {
-                    self.answer(&mut work, envelope);
+                let actions = digest_each(envelopes, |envelope, out| envelope.action.write_preimage(out));
+                for (envelope, action) in envelopes.iter().zip(actions) {
+                    self.answer(&mut work, envelope, action);
                 }
                 self.fold(&mut work);
             }
@@ -179,10 +180,9 @@ impl Ledger {
         })
     }
 
-    /// Admits and executes one envelope, and records its outcome.
-    fn answer(&mut self, work: &mut ApplyContext, envelope: &Envelope) {
+    /// Admits and executes one envelope, and records its outcome. `action` is the digest of its action.
+    fn answer(&mut self, work: &mut ApplyContext, envelope: &Envelope, action: Digest) {
         let id = envelope.id();
-        let action = envelope.action_digest();
         let (outcome, duplicate, let_in) = match self.admit(envelope, action) {
             Err(refusal) => (refusal.into(), false, false),
             Ok(Some(first)) => (first, true, true),

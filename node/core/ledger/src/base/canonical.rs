@@ -93,6 +93,12 @@ impl Encoder {
         start..self.as_bytes().len()
     }
 
+    /// Appends zeros up to this length, and returns all bytes.
+    pub(crate) fn pad_to(&mut self, length: usize) -> &mut [u8] {
+        self.bytes.resize(length, 0);
+        &mut self.bytes
+    }
+
     /// Creates an empty encoder.
     pub fn new() -> Self {
         Encoder::default()

@@ -11,7 +11,7 @@ use crate::crypto::digest::{Digest, digest};
 use crate::state::archive::{ArchiveFile, ArchivedEpoch, AssetBitmap};
 use crate::state::journal::Book;
 use crate::state::ledger::Ledger;
-use crate::state::snapshot::{BOOK_DOMAIN, Captured, ChunkedEncoder, SnapshotError, book_digest};
+use crate::state::snapshot::{BOOK_DOMAIN, Captured, ChunkedEncoder, SnapshotError, book_digests};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
@@ -29,12 +29,28 @@ pub struct Checkpoint {
 pub struct DigestCache(BTreeMap<Epoch, (Weak<Book>, EpochSummary)>);
 
 impl DigestCache {
-    /// Like [`ArchivedEpoch::scan`], but doesn't hash a book again that is unchanged since the last checkpoint.
+    /// Like [`ArchivedEpoch::scan`] for each epoch, but doesn't hash a book again that is unchanged since the last checkpoint.
     #[doc(hidden)]
-    pub fn scan(&self, archived: ArchivedEpoch) -> ArchivedEpoch {
-        let cached = self.0.get(&archived.epoch);
-        let unchanged = cached.filter(|(book, _)| book.as_ptr() == Arc::as_ptr(&archived.book));
-        archived.scan_with(unchanged.map(|(_, (digest, _))| *digest))
+    pub fn scan(mut self, epochs: Vec<ArchivedEpoch>) -> Vec<ArchivedEpoch> {
+        self.add_missing(epochs.iter().map(|archived| (&archived.epoch, &archived.book)));
+        let scan = |archived: ArchivedEpoch| {
+            let digest = self.get(archived.epoch, &archived.book);
+            archived.scan_with(digest)
+        };
+        epochs.into_iter().map(scan).collect()
+    }
+
+    fn get(&self, epoch: Epoch, book: &Arc<Book>) -> Option<Digest> {
+        let (known, (digest, _)) = self.0.get(&epoch)?;
+        (known.as_ptr() == Arc::as_ptr(book)).then_some(*digest)
+    }
+
+    fn add_missing<'a>(&mut self, books: impl Iterator<Item = (&'a Epoch, &'a Arc<Book>)>) {
+        let missing = Vec::from_iter(books.filter(|(epoch, book)| self.get(**epoch, book).is_none()));
+        let books: Vec<&Book> = missing.iter().map(|(_, book)| &***book).collect();
+        for (&(epoch, book), digest) in missing.iter().zip(book_digests(&books)) {
+            self.insert(*epoch, book, digest);
+        }
     }
 
     fn insert(&mut self, epoch: Epoch, book: &Arc<Book>, digest: Digest) {
@@ -45,11 +61,7 @@ impl DigestCache {
     fn update(&mut self, captured: &Captured) {
         self.0
             .retain(|epoch, (known, _)| captured.books.get(epoch).map(Arc::as_ptr) == Some(known.as_ptr()));
-        for (epoch, book) in captured.books.iter() {
-            if !self.0.contains_key(epoch) {
-                self.insert(*epoch, book, book_digest(book));
-            }
-        }
+        self.add_missing(captured.books.iter());
     }
 }
 

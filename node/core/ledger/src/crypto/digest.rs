@@ -1,7 +1,7 @@
 //! SHA-256 digests with a domain prefix, so that values of different kinds never share a digest.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
-use sha256::Sha256;
+use sha256::{LANES, Sha256};
 use std::fmt;
 
 /// A SHA-256 value. Written in lower-case hexadecimal everywhere.
@@ -43,23 +43,56 @@ const ROOM: usize = 512;
 
 /// The digest of the bytes that `fill` encodes. Prefix and content are hashed from one buffer in a single call.
 pub(crate) fn digest_of(kind: &str, fill: impl FnOnce(&mut Encoder)) -> Digest {
-    digest_of_version(kind, 1, fill)
+    digest_one(|out| {
+        write_domain(kind, 1, out);
+        fill(out);
+    })
 }
 
-/// Like `digest_of`, with a later, single-digit version in the domain prefix.
-pub(crate) fn digest_of_version(kind: &str, version: u8, fill: impl FnOnce(&mut Encoder)) -> Digest {
-    let mut out = Encoder::with_capacity(ROOM);
+/// Writes the prefix with which a preimage begins. The version has a single digit.
+pub(crate) fn write_domain(kind: &str, version: u8, out: &mut Encoder) {
     out.raw(b"gridseal/");
     out.raw(kind.as_bytes());
-    out.raw(b"/v");
-    out.byte(b'0' + version);
-    out.byte(0);
-    fill(&mut out);
-    let mut bytes = out.into_bytes();
-    let length = bytes.len();
-    bytes.resize((length + 9).next_multiple_of(64), 0);
-    let (blocks, _) = bytes.as_chunks_mut();
-    Digest(sha256::digest_in_place(blocks, length))
+    out.raw(&[b'/', b'v', b'0' + version, 0]);
+}
+
+/// The digest of a preimage, which includes its prefix.
+#[doc(hidden)]
+pub fn digest_one(write_preimage: impl FnOnce(&mut Encoder)) -> Digest {
+    let mut out = Encoder::with_capacity(ROOM);
+    write_preimage(&mut out);
+    hash_and_clear(&mut out)
+}
+
+/// Like [`digest_one`] for each item, but hashes several at once on processors where that is faster.
+#[doc(hidden)]
+pub fn digest_each<T>(items: &[T], write_preimage: impl Fn(&T, &mut Encoder)) -> Vec<Digest> {
+    let (mut digests, mut out) = (Vec::with_capacity(items.len()), Encoder::with_capacity(ROOM));
+    if !sha256::prefers_batches() {
+        for item in items {
+            write_preimage(item, &mut out);
+            digests.push(hash_and_clear(&mut out));
+        }
+        return digests;
+    }
+    for items in items.chunks(LANES) {
+        let mut ranges = [const { 0..0 }; LANES];
+        for (range, item) in ranges.iter_mut().zip(items) {
+            *range = out.range_of(|out| write_preimage(item, out));
+        }
+        let preimages = ranges.map(|range| &out.as_bytes()[range]);
+        digests.extend(sha256::digest_many(&preimages[..items.len()]).map(Digest));
+        out.clear();
+    }
+    digests
+}
+
+fn hash_and_clear(out: &mut Encoder) -> Digest {
+    let length = out.as_bytes().len();
+    let (blocks, _) = out.pad_to((length + 9).next_multiple_of(64)).as_chunks_mut();
+    let digest = Digest(sha256::digest_in_place(blocks, length));
+    out.clear();
+    digest
 }
 
 /// Creates a hasher initialized with the domain prefix of `kind`.

@@ -4,9 +4,9 @@
 //! statements appended since the last.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
-use crate::crypto::digest::Digest;
+use crate::crypto::digest::{Digest, digest_each};
 use serde::{Deserialize, Serialize};
-use sha256::Sha256;
+use sha256::{LANES, Sha256};
 use smallvec::SmallVec;
 
 /// The hash of a leaf.
@@ -26,10 +26,31 @@ pub fn node(left: &Digest, right: &Digest) -> Digest {
     Digest(sha256::digest_in_place(&mut blocks, 65))
 }
 
+/// The [`leaf`] hash of each digest.
+#[doc(hidden)]
+pub fn leaf_hashes(data: &[Digest]) -> Vec<Digest> {
+    digest_each(data, |data, out| {
+        out.byte(0);
+        out.raw(&data.0);
+    })
+}
+
 /// The Merkle root of a list. The root of an empty list is the hash of the empty string.
 pub fn root(leaves: &[Digest]) -> Digest {
+    // The wide levels are hashed as batches. A node without a sibling moves up unchanged.
+    let mut level = leaf_hashes(leaves);
+    while level.len() >= LANES {
+        let (pairs, single) = level.as_chunks::<2>();
+        let mut parents = digest_each(pairs, |[left, right], out| {
+            out.byte(1);
+            out.raw(&left.0);
+            out.raw(&right.0);
+        });
+        parents.extend(single);
+        level = parents;
+    }
     let mut frontier = Frontier::default();
-    leaves.iter().for_each(|leaf| frontier.push(*leaf));
+    level.into_iter().for_each(|hash| frontier.push_leaf(hash));
     frontier.root()
 }
 
@@ -210,6 +231,9 @@ mod tests {
             let tree = &leaves[..n];
             let expected = by_definition(tree);
             assert_eq!(root(tree), expected, "{n} leaves");
+            let mut frontier = Frontier::default();
+            tree.iter().for_each(|leaf| frontier.push(*leaf));
+            assert_eq!(frontier.root(), expected, "{n} leaves");
             for (i, leaf) in tree.iter().enumerate() {
                 let path = path(tree, i).expect("the leaf is there");
                 let count = n as u64;

@@ -1,8 +1,8 @@
 //! Actions: the operations that a client can submit in an envelope.
 
-use crate::base::canonical::{Canonical, canonical_enum};
+use crate::base::canonical::{Canonical, Encoder, canonical_enum};
 use crate::base::units::{Epoch, Timestamp, Wh};
-use crate::crypto::digest::{Digest, digest};
+use crate::crypto::digest::{Digest, digest_one, write_domain};
 use crate::crypto::key::PublicKey;
 use crate::log::batch::{AssetUpsert, NewContract};
 use crate::log::voters::{NodeId, Voter};
@@ -318,7 +318,13 @@ impl Action {
 
     /// The digest of the action's canonical bytes, which identifies it while it is pending.
     pub fn digest(&self) -> Digest {
-        digest("action", &self.to_bytes())
+        digest_one(|out| self.write_preimage(out))
+    }
+
+    /// Writes the bytes that [`Action::digest`] hashes.
+    pub(crate) fn write_preimage(&self, out: &mut Encoder) {
+        write_domain("action", 1, out);
+        self.encode(out);
     }
 }
 

@@ -5,7 +5,7 @@
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical_struct};
 use crate::base::units::{Epoch, GramsCo2, MicroCurrency, OutOfRange, Wh};
-use crate::crypto::digest::{ClusterId, Digest, digest_of, digest_of_version};
+use crate::crypto::digest::{ClusterId, Digest, digest_one, write_domain};
 use crate::crypto::key::PublicKey;
 use crate::crypto::merkle::{self, Frontier};
 use crate::model::asset::AssetId;
@@ -158,10 +158,14 @@ impl Canonical for Seal {
 impl Seal {
     /// The digest of the content: a leaf of its block's Merkle tree.
     pub fn digest(&self) -> Digest {
-        match self.standing {
-            None => digest_of("seal", |out| self.content(out)),
-            Some(_) => digest_of_version("seal", 2, |out| self.content(out)),
-        }
+        digest_one(|out| self.write_preimage(out))
+    }
+
+    /// Writes the bytes that [`Seal::digest`] hashes.
+    #[doc(hidden)]
+    pub fn write_preimage(&self, out: &mut Encoder) {
+        write_domain("seal", if self.standing.is_some() { 2 } else { 1 }, out);
+        self.content(out);
     }
 
     /// The seal's id.

@@ -3,7 +3,7 @@
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical_struct, string_enum};
 use crate::base::id::name;
 use crate::base::units::{Epoch, GramsCo2, MicroCurrency, Wh};
-use crate::crypto::digest::{Digest, digest_of};
+use crate::crypto::digest::{Digest, digest_one, write_domain};
 use crate::model::asset::AssetId;
 use crate::model::contract::ContractId;
 use serde::{Deserialize, Serialize};
@@ -226,7 +226,13 @@ impl Statement {
 
     /// The digest of its canonical bytes; the leaf of a journal's Merkle tree.
     pub fn digest(&self) -> Digest {
-        self.parts().digest()
+        digest_one(|out| self.write_preimage(out))
+    }
+
+    /// Writes the bytes that [`Statement::digest`] hashes.
+    #[doc(hidden)]
+    pub fn write_preimage(&self, out: &mut Encoder) {
+        self.parts().write_preimage(out);
     }
 
     fn side(&self, side: MeterSide) -> &AssetId {
@@ -291,8 +297,9 @@ impl StatementFields<'_> {
         out.optional(self.value.as_ref());
     }
 
-    fn digest(&self) -> Digest {
-        digest_of("statement", |out| self.encode(out))
+    fn write_preimage(&self, out: &mut Encoder) {
+        write_domain("statement", 1, out);
+        self.encode(out);
     }
 }
 
@@ -337,6 +344,12 @@ impl Metered<'_> {
 
     /// The digest, equal to [`Statement::digest`] of the full statement.
     pub fn digest(&self) -> Digest {
+        digest_one(|out| self.write_preimage(out))
+    }
+
+    /// Writes the bytes that [`Metered::digest`] hashes.
+    #[doc(hidden)]
+    pub fn write_preimage(&self, out: &mut Encoder) {
         let parts = StatementFields {
             id: self.id,
             from: self.from,
@@ -354,7 +367,7 @@ impl Metered<'_> {
             contract: None,
             value: None,
         };
-        parts.digest()
+        parts.write_preimage(out);
     }
 }
 

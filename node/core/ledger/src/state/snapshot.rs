@@ -34,7 +34,7 @@ use crate::base::chunks::Chunks;
 use crate::base::epoch_map::EpochMap;
 use crate::base::units::Epoch;
 use crate::crypto::checksum::Checksum;
-use crate::crypto::digest::{Digest, finish, hasher};
+use crate::crypto::digest::{Digest, digest_each, finish, hasher, write_domain};
 use crate::crypto::merkle::Frontier;
 use crate::market::ClearingRecord;
 use crate::model::asset;
@@ -44,7 +44,7 @@ use crate::state::archive_row::Row;
 use crate::state::journal::{Book, SealRecord};
 use crate::state::nonce::CapturedNonces;
 use crate::state::stored::Stored;
-use sha256::Sha256;
+use sha256::LANES;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -181,7 +181,8 @@ pub(crate) struct ChunkedEncoder<'a> {
 
 enum Sink<'a> {
     Chunks(&'a mut dyn FnMut(Vec<u8>)),
-    Hash(&'a mut Sha256),
+    /// Only reads each chunk, so that the buffer can be reused.
+    Borrowed(&'a mut dyn FnMut(&[u8])),
 }
 
 impl<'a> ChunkedEncoder<'a> {
@@ -197,7 +198,7 @@ impl<'a> ChunkedEncoder<'a> {
     pub(crate) fn next(&mut self) -> &mut Encoder {
         let limit = match self.sink {
             Sink::Chunks(_) => PIECE,
-            Sink::Hash(_) => HASHED_PIECE,
+            Sink::Borrowed(_) => HASHED_PIECE,
         };
         if self.open.as_bytes().len() >= limit {
             self.start_chunk();
@@ -209,8 +210,8 @@ impl<'a> ChunkedEncoder<'a> {
     fn start_chunk(&mut self) {
         match &mut self.sink {
             Sink::Chunks(_) => self.cut(Encoder::with_capacity(PIECE + PIECE / 16)),
-            Sink::Hash(hash) => {
-                hash.update(self.open.as_bytes());
+            Sink::Borrowed(read) => {
+                read(self.open.as_bytes());
                 self.open.clear();
             }
         }
@@ -219,13 +220,18 @@ impl<'a> ChunkedEncoder<'a> {
     /// The digest of what `fill` encodes.
     pub(crate) fn digest(kind: &str, fill: impl FnOnce(&mut ChunkedEncoder<'_>)) -> Digest {
         let mut hash = hasher(kind);
+        ChunkedEncoder::stream(&mut |bytes| hash.update(bytes), fill);
+        finish(hash)
+    }
+
+    /// Passes what `fill` encodes to `read`, in small chunks.
+    fn stream(read: &mut dyn FnMut(&[u8]), fill: impl FnOnce(&mut ChunkedEncoder<'_>)) {
         let mut out = ChunkedEncoder {
-            sink: Sink::Hash(&mut hash),
+            sink: Sink::Borrowed(read),
             open: Encoder::with_capacity(2 * HASHED_PIECE),
         };
         fill(&mut out);
         out.finish();
-        finish(hash)
     }
 
     /// Appends a copy of raw bytes.
@@ -249,7 +255,7 @@ impl<'a> ChunkedEncoder<'a> {
     fn give(&mut self, piece: Vec<u8>) {
         match &mut self.sink {
             Sink::Chunks(give) => give(piece),
-            Sink::Hash(hash) => hash.update(piece),
+            Sink::Borrowed(read) => read(&piece),
         }
     }
 
@@ -268,10 +274,26 @@ pub(crate) const BOOK_DOMAIN: &str = "checkpoint-epoch";
 
 /// The digest that stands for a book in a [checkpoint](crate::checkpoint). Certificates sign it, so its bytes must never change.
 pub(crate) fn book_digest(book: &Book) -> Digest {
-    ChunkedEncoder::digest(BOOK_DOMAIN, |out| {
-        encode_book(book, out);
-        encode_clearings(book, out);
-    })
+    ChunkedEncoder::digest(BOOK_DOMAIN, |out| encode_hashed_book(book, out))
+}
+
+/// The [`book_digest`] of each book.
+pub(crate) fn book_digests(books: &[&Book]) -> Vec<Digest> {
+    // Books that are hashed together are first encoded completely, so each may only have about a megabyte.
+    let is_small = |book: &&Book| book.statements.len() + 10 * (book.sealed + book.cleared_weight) <= 25_000;
+    let hash = |books: &[&Book]| match sha256::prefers_batches() && books.iter().all(is_small) {
+        true => digest_each(books, |book, out| {
+            write_domain(BOOK_DOMAIN, 1, out);
+            ChunkedEncoder::stream(&mut |bytes| out.raw(bytes), |out| encode_hashed_book(book, out));
+        }),
+        false => books.iter().copied().map(book_digest).collect(),
+    };
+    books.chunks(LANES).flat_map(hash).collect()
+}
+
+fn encode_hashed_book(book: &Book, out: &mut ChunkedEncoder<'_>) {
+    encode_book(book, out);
+    encode_clearings(book, out);
 }
 
 fn encode_book(book: &Book, out: &mut ChunkedEncoder<'_>) {

@@ -1,8 +1,9 @@
 //! Maps the numbers in stored statements back to the names of assets, contracts and labels.
 
+use crate::base::canonical::Encoder;
 use crate::base::chunks::{Chunks, push_sparingly};
 use crate::base::units::{Epoch, GramsCo2, MAX_FIGURE, MicroCurrency, Wh};
-use crate::crypto::digest::Digest;
+use crate::crypto::digest::{Digest, digest_one};
 use crate::model::asset::{self, AssetId, Handle};
 use crate::model::statement::{Kind, Label, Metered, Statement};
 use crate::model::{contract, merit_order};
@@ -104,10 +105,15 @@ impl<'a> SymbolTable<'a> {
         }
     }
 
-    /// The digest of a stored statement. Metered statements, the majority, are hashed without building the full statement.
+    /// The digest of a stored statement.
     pub(crate) fn digest(&self, epoch: Epoch, stored: &Stored) -> Digest {
+        digest_one(|out| self.write_preimage(epoch, stored, out))
+    }
+
+    /// Writes the bytes that the digest hashes. Metered statements, the majority, don't need the full statement for that.
+    pub(crate) fn write_preimage(&self, epoch: Epoch, stored: &Stored, out: &mut Encoder) {
         let (Tag::Metered { meter, label }, false) = (stored.tag, stored.back) else {
-            return self.statement(epoch, stored).digest();
+            return self.statement(epoch, stored).write_preimage(out);
         };
         let metered = Metered {
             id: stored.id,
@@ -119,7 +125,7 @@ impl<'a> SymbolTable<'a> {
             meter,
             label: self.label(label),
         };
-        metered.digest()
+        metered.write_preimage(out);
     }
 }
 

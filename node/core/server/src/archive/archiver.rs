@@ -116,8 +116,7 @@ impl Archive {
     /// Writes a group as it was planned, and evicts those of its epochs that haven't changed since.
     async fn archive_group(&self, epochs: Vec<ArchivedEpoch>, pace: Priority) -> io::Result<()> {
         let digests = self.checkpoints.digests.lock().clone();
-        let scan = move || Vec::from_iter(epochs.into_iter().map(|archived| digests.scan(archived)));
-        let mut epochs = raft::spawn_background(pace, scan).await?;
+        let mut epochs = raft::spawn_background(pace, move || digests.scan(epochs)).await?;
         {
             let ledger = status::read(&self.ledger);
             epochs.iter_mut().for_each(|archived| ledger.add_leaves(archived));

@@ -13,7 +13,6 @@ use gridseal_table::{Concatenation, Table};
 use ledger::state::archive::{ArchivedEpoch, Extent, GroupPart, Slice};
 use ledger::{ClusterId, Digest, Epoch};
 use raft::Attachment;
-use sha256::Sha256;
 
 use super::format::{self, Names, TABLES};
 
@@ -70,14 +69,25 @@ pub(super) fn encode(epochs: &[ArchivedEpoch], cluster: ClusterId, names: &Names
 }
 
 /// The last slice includes the footer, so that reading all epochs finds any damage to the file.
-fn slices<'a>(content: &'a [u8], tables: &'a [Range<usize>]) -> impl Iterator<Item = Slice> + 'a {
-    let ends = tables.iter().skip(1).map(|next| next.start);
-    (tables.iter().zip(ends.chain([content.len()]))).map(|(table, end)| Slice {
+fn slices(content: &[u8], tables: &[Range<usize>]) -> Vec<Slice> {
+    let ends = tables
+        .iter()
+        .skip(1)
+        .map(|next| next.start)
+        .chain([content.len()]);
+    let contents: Vec<&[u8]> = tables
+        .iter()
+        .zip(ends)
+        .map(|(table, end)| &content[table.start..end])
+        .collect();
+    let hashed = contents.iter().zip(sha256::digest_many(&contents));
+    let slices = tables.iter().zip(hashed).map(|(table, (content, digest))| Slice {
         offset: table.start as u64,
-        bytes: (end - table.start) as u64,
+        bytes: content.len() as u64,
         table_bytes: table.len() as u64,
-        digest: Digest(Sha256::digest(&content[table.start..end])),
-    })
+        digest: Digest(digest),
+    });
+    slices.collect()
 }
 
 /// An epoch's table out of a whole archive file, which may be a group's.

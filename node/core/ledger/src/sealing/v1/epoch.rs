@@ -22,7 +22,7 @@ impl Ledger {
         epoch: Epoch,
         scope: Option<&BTreeSet<Handle>>,
     ) -> (Vec<SealRef>, Vec<Held>) {
-        self.leaves = self.prepared.take_leaves(epoch);
+        self.leaves = self.take_leaves(epoch, scope.is_none());
         let mut seals = Vec::new();
         loop {
             let pass = self.pass(work, epoch, scope);

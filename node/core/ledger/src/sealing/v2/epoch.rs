@@ -29,7 +29,7 @@ impl Ledger {
         scope: Scope<'_>,
     ) -> Result<(Vec<SealRef>, Vec<Held>), Refusal> {
         let allocation = self.allocation_of(epoch)?;
-        self.leaves = self.prepared.take_leaves(epoch);
+        self.leaves = self.take_leaves(epoch, scope.is_none());
         let unsettled = self.allocations.unsettled(epoch, &allocation);
         self.book_trades(work, &allocation, epoch, scope, unsettled.as_ref());
         let mut due = self.due(&allocation, epoch, scope, unsettled);

@@ -4,7 +4,9 @@
 //! of the statements so far. Both are caches. What a log books is the same whether, and whenever, the steps are run.
 
 use crate::base::units::Epoch;
+use crate::crypto::digest::digest_each;
 use crate::crypto::leaf_cache::LeafHashCache;
+use crate::crypto::merkle;
 use crate::state::ledger::Ledger;
 use crate::state::rules_version::Rules;
 
@@ -27,12 +29,29 @@ pub(crate) struct Prepared {
 }
 
 impl Prepared {
-    /// The cache with which to seal a whole epoch.
-    pub(crate) fn take_leaves(&mut self, epoch: Epoch) -> LeafHashCache {
-        match self.epoch == Some(epoch) {
-            true => std::mem::take(self).leaves,
-            false => LeafHashCache::enabled(),
+    fn new(epoch: Option<Epoch>) -> Prepared {
+        Prepared {
+            epoch,
+            leaves: LeafHashCache::enabled(),
+            ..Prepared::default()
         }
+    }
+
+    /// Hashes the epoch's next statements, until the first `end` are hashed.
+    fn hash_until(&mut self, end: usize, ledger: &Ledger, epoch: Epoch) {
+        if let Some(book) = ledger.epochs.get(&epoch) {
+            let symbols = ledger.symbols(book);
+            let numbers: Vec<u32> = (0..).take(end).skip(self.hashed).collect();
+            for numbers in numbers.chunks(HASHED_AT_ONCE) {
+                let digests = digest_each(numbers, |number, out| {
+                    symbols.write_preimage(epoch, &book.statements.get(*number), out);
+                });
+                for (number, hash) in numbers.iter().zip(merkle::leaf_hashes(&digests)) {
+                    self.leaves.insert(*number, hash);
+                }
+            }
+        }
+        self.hashed = self.hashed.max(end);
     }
 }
 
@@ -78,15 +97,7 @@ impl PreparationStep<'_> {
             }
             Task::Hash => {
                 let mut prepared = std::mem::take(&mut ledger.prepared);
-                if let Some(book) = ledger.epochs.get(&epoch) {
-                    let symbols = ledger.symbols(book);
-                    for number in (0..).skip(prepared.hashed).take(self.size) {
-                        prepared
-                            .leaves
-                            .of(number, || symbols.digest(epoch, &book.statements.get(number)));
-                    }
-                }
-                prepared.hashed += self.size;
+                prepared.hash_until(prepared.hashed + self.size, ledger, epoch);
                 ledger.prepared = prepared;
             }
         }
@@ -94,6 +105,23 @@ impl PreparationStep<'_> {
 }
 
 impl Ledger {
+    /// The cache with which to seal an epoch. Sealing all of it for the first time needs every leaf, so they are hashed as a batch.
+    pub(crate) fn take_leaves(&mut self, epoch: Epoch, is_whole: bool) -> LeafHashCache {
+        let mut prepared = match self.prepared.epoch == Some(epoch) {
+            true => std::mem::take(&mut self.prepared),
+            false => Prepared::new(Some(epoch)),
+        };
+        if let Some(book) = self
+            .epochs
+            .get(&epoch)
+            .filter(|book| is_whole && book.sealed == 0)
+        {
+            let end = book.statements.len().min(book.open.len() * HASHED_PER_ASSET);
+            prepared.hash_until(end, self, epoch);
+        }
+        prepared.leaves
+    }
+
     /// The next step that would make sealing the next epoch quicker, if there is one. Call it between entries.
     pub fn next_preparation(&mut self) -> Option<PreparationStep<'_>> {
         let epoch = self.choose_prepared_epoch()?;
@@ -137,11 +165,7 @@ impl Ledger {
         let booked = unsealed.filter(|(_, book)| !book.has_only_clearings());
         let epoch = booked.last().map(|(epoch, _)| *epoch);
         if epoch != self.prepared.epoch {
-            self.prepared = Prepared {
-                epoch,
-                leaves: LeafHashCache::enabled(),
-                ..Prepared::default()
-            };
+            self.prepared = Prepared::new(epoch);
         }
         self.allocations
             .prepared

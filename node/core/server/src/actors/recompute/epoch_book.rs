@@ -69,13 +69,18 @@ impl OpenPart {
         self.0.as_slice().len()
     }
 
+    /// The statements that were not hashed on arrival.
+    pub(crate) fn unhashed(&self) -> &[u32] {
+        &self.0.as_slice()[self.0.tally().map_or(0, |tally| tally.hashed)..]
+    }
+
     /// Extends the frontier of the sealed part by these statements.
     pub(crate) fn extend(&self, sealed: Frontier, mut leaf: impl FnMut(u32) -> Digest) -> Frontier {
-        let (mut frontier, hashed) = match self.0.tally().filter(|tally| tally.hashed > 0) {
-            Some(tally) => (tally.ahead.clone(), tally.hashed),
-            None => (sealed, 0),
+        let mut frontier = match self.0.tally().filter(|tally| tally.hashed > 0) {
+            Some(tally) => tally.ahead.clone(),
+            None => sealed,
         };
-        for number in &self.0.as_slice()[hashed..] {
+        for number in self.unhashed() {
             frontier.push_leaf(leaf(*number));
         }
         frontier

@@ -7,14 +7,16 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
+use ledger::base::canonical::Encoder;
 use ledger::base::chunks::Chunks;
 use ledger::base::epoch_map::EpochMap;
+use ledger::crypto::digest::digest_each;
 use ledger::crypto::merkle;
 use ledger::log::event::Sealed;
 use ledger::model::seal::Seal;
 use ledger::{AssetId, Digest, Epoch};
 
-use super::asset_numbers::{AssetNum, AssetNumbers, ROOT_NUM};
+use super::asset_numbers::{AssetNum, AssetNumbers};
 use super::epoch_book::{EpochBook, Hashes, OpenPart};
 use super::statements::Statements;
 use crate::actors::mismatch;
@@ -62,47 +64,48 @@ impl Batch {
     /// # Errors
     /// The first seal that differs from the ledger's.
     pub(crate) fn hash(self) -> Result<Vec<Hashed>, String> {
-        // `collect` would reuse the jobs' buffer, which is three times as large, and keep it until the entry ends.
-        let mut hashed = Vec::with_capacity(self.jobs.len());
-        for (job, before) in self.jobs {
-            hashed.push(job.hash(before, &self.statements, &self.names, &self.leaves)?);
-        }
-        Ok(hashed)
+        hash_jobs(self.jobs, &self.statements, &self.names, &self.leaves)
     }
 }
 
-impl Job {
-    fn hash(
-        mut self,
-        before: Hashes,
-        statements: &Statements,
-        names: &Chunks<AssetId>,
-        leaves: &Leaves,
-    ) -> Result<Hashed, String> {
-        let (seal, epoch) = (&mut self.seal, self.claim.seal.epoch);
-        let mut frontier = self.open.extend(before.frontier, |number| {
-            let leaf = || merkle::leaf(&statements.digest(number, epoch, names));
-            match leaves.page(number as usize / PAGE) {
-                Some(page) if !statements.sides(number).contains(&ROOT_NUM) => {
-                    *page[number as usize % PAGE].get_or_init(leaf)
-                }
-                _ => leaf(),
-            }
+/// Completes and hashes seals of one epoch, none of which builds on another.
+fn hash_jobs(
+    mut jobs: Vec<(Job, Hashes)>,
+    statements: &Statements,
+    names: &Chunks<AssetId>,
+    leaves: &Leaves,
+) -> Result<Vec<Hashed>, String> {
+    let Some(epoch) = jobs.first().map(|(job, _)| job.seal.epoch) else {
+        return Ok(Vec::new());
+    };
+    let needed = jobs.iter().flat_map(|(job, _)| job.open.unhashed());
+    leaves.fill(needed.copied(), |number, out| {
+        statements.write_preimage(*number, epoch, names, out)
+    });
+    for (Job { seal, open, .. }, Hashes { digest, frontier }) in &mut jobs {
+        *frontier = open.extend(std::mem::take(frontier), |number| {
+            let cached = leaves.cell(number).and_then(OnceLock::get).copied();
+            cached.unwrap_or_else(|| merkle::leaf(&statements.digest(number, epoch, names)))
         });
         frontier.shrink();
-        (seal.watermark, seal.previous, seal.root) = (frontier.len(), before.digest, frontier.root());
-        let digest = seal.digest();
-        if digest != self.claim.digest {
-            let what = mismatch::between(seal, &*self.claim.seal);
-            return Err(format!("seal of {}/{epoch}: {what}", seal.asset));
-        }
-        Ok(Hashed {
-            place: self.place,
-            epoch,
-            asset: self.asset,
-            hashes: Hashes { digest, frontier },
-        })
+        (seal.watermark, seal.previous, seal.root) = (frontier.len(), *digest, frontier.root());
     }
+    let digests = digest_each(&jobs, |(job, _), out| job.seal.write_preimage(out));
+    // `collect` would reuse the jobs' buffer, which is three times as large, and keep it until the entry ends.
+    let mut hashed = Vec::with_capacity(jobs.len());
+    for ((job, Hashes { frontier, .. }), digest) in jobs.into_iter().zip(digests) {
+        if digest != job.claim.digest {
+            let what = mismatch::between(&job.seal, &*job.claim.seal);
+            return Err(format!("seal of {}/{epoch}: {what}", job.seal.asset));
+        }
+        hashed.push(Hashed {
+            place: job.place,
+            epoch,
+            asset: job.asset,
+            hashes: Hashes { digest, frontier },
+        });
+    }
+    Ok(hashed)
 }
 
 /// Leaf hashes by statement number, shared by all batches of an epoch: most statements are in two journals.
@@ -117,8 +120,22 @@ impl Leaves {
         }
     }
 
-    fn page(&self, number: usize) -> Option<&[OnceLock<Digest>; PAGE]> {
-        (number < self.0.len()).then(|| &**self.0.at(number))
+    fn cell(&self, number: u32) -> Option<&OnceLock<Digest>> {
+        let (page, place) = (number as usize / PAGE, number as usize % PAGE);
+        (page < self.0.len()).then(|| &self.0.at(page)[place])
+    }
+
+    /// Hashes those of these statements that the cache has room for and doesn't hold yet.
+    fn fill(&self, numbers: impl Iterator<Item = u32>, write_preimage: impl Fn(&u32, &mut Encoder)) {
+        let is_missing = |number: &u32| self.cell(*number).is_some_and(|cell| cell.get().is_none());
+        let mut missing: Vec<u32> = numbers.filter(is_missing).collect();
+        missing.sort_unstable();
+        missing.dedup();
+        let hashes = merkle::leaf_hashes(&digest_each(&missing, write_preimage));
+        for (cell, hash) in missing.iter().filter_map(|number| self.cell(*number)).zip(hashes) {
+            // Another actor may have hashed the statement meanwhile.
+            cell.get_or_init(|| hash);
+        }
     }
 }
 
@@ -234,17 +251,18 @@ impl PendingSeals {
         for (epoch, seals) in self.epochs.iter_mut().filter(|(_, seals)| !seals.jobs.is_empty()) {
             let book = books.get_mut(epoch).ok_or(LOST)?;
             seals.leaves.cover(&book.statements, seals.count);
-            for (job, before) in seals.jobs.drain(..) {
-                let hashed = job.hash(before, &book.statements, names.all(), &seals.leaves)?;
+            let jobs = std::mem::take(&mut seals.jobs);
+            for hashed in hash_jobs(jobs, &book.statements, names.all(), &seals.leaves)? {
                 store(book, hashed)?;
             }
         }
         for job in self.later.drain(..) {
             let book = books.get_mut(&job.seal.epoch).ok_or(LOST)?;
             let before = book.past_mut(job.asset).and_then(|past| past.hashes.take());
-            let before = before.ok_or(LOST)?;
-            let hashed = job.hash(before, &book.statements, names.all(), &Leaves::default())?;
-            store(book, hashed)?;
+            let jobs = vec![(job, before.ok_or(LOST)?)];
+            for hashed in hash_jobs(jobs, &book.statements, names.all(), &Leaves::default())? {
+                store(book, hashed)?;
+            }
         }
         Ok(digests)
     }

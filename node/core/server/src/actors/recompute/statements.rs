@@ -2,7 +2,9 @@
 
 use std::ops::Range;
 
+use ledger::base::canonical::Encoder;
 use ledger::base::chunks::Chunks;
+use ledger::crypto::digest::digest_one;
 use ledger::model::balance::Balance;
 use ledger::model::statement::{Kind, Label, MeterSide, Metered};
 use ledger::{AssetId, Digest, Epoch, GramsCo2, Statement, StatementId, Wh};
@@ -134,12 +136,6 @@ impl Statements {
         0..u32::try_from(self.kept.len()).unwrap_or(u32::MAX)
     }
 
-    /// The sender and the receiver of a statement.
-    pub(crate) fn sides(&self, number: u32) -> [AssetNum; 2] {
-        let kept = self.kept.at(number as usize);
-        [kept.from, kept.to]
-    }
-
     fn id(&self, number: u32) -> StatementId {
         // Binary search for the last entry that begins at or before this statement.
         let (mut low, mut high) = (0, self.entries.len());
@@ -189,8 +185,19 @@ impl Statements {
 
     /// A statement's digest.
     pub(crate) fn digest(&self, number: u32, epoch: Epoch, names: &Chunks<AssetId>) -> Digest {
+        digest_one(|out| self.write_preimage(number, epoch, names, out))
+    }
+
+    /// Writes the bytes that a statement's digest hashes.
+    pub(crate) fn write_preimage(
+        &self,
+        number: u32,
+        epoch: Epoch,
+        names: &Chunks<AssetId>,
+        out: &mut Encoder,
+    ) {
         let Some(row) = self.row(number) else {
-            return self.other(number, epoch, names).digest();
+            return self.other(number, epoch, names).write_preimage(out);
         };
         let metered = Metered {
             id: row.id,
@@ -202,7 +209,7 @@ impl Statements {
             meter: row.meter,
             label: self.labels.at(row.label as usize),
         };
-        metered.digest()
+        metered.write_preimage(out);
     }
 
     /// Adds a statement from the perspective of `asset`.
