@@ -233,6 +233,28 @@ fn killed_in_the_middle_it_takes_its_nodes_along_and_goes_on_later_without_booki
 }
 
 #[test]
+fn an_interrupted_set_up_of_the_street_is_completed() {
+    let place = UpDirectory::new();
+    let mut running = place.start(&["--no-demo"]);
+    running.until("Ctrl-C stops the nodes");
+    // The group is among the first assets that the demonstration creates.
+    let group = json!({"assetId": "LV3.101", "balancerule": {"from": "grid", "to": "grid"}});
+    Request::post(&place.api(1), "asset.upsert", &group)
+        .send()
+        .expect("an answer")
+        .ok();
+    running.signal(Signal::INT);
+    running.0.wait().expect("a child");
+
+    let [resumed, fresh] = [place, UpDirectory::new()].map(|place| {
+        let (code, out, error) = place.up(&["--once", "--demo-epochs", "2"]);
+        assert_eq!(code, 0, "{out}{error}");
+        out
+    });
+    assert_eq!(figures(&resumed)[..6], figures(&fresh)[..6]);
+}
+
+#[test]
 fn it_comes_up_again_without_a_node_that_was_removed() {
     let place = UpDirectory::new();
     let mut running = place.start(&["--no-demo"]);

@@ -28,9 +28,10 @@ pub(super) struct Done {
     pub(super) sealed: u64,
 }
 
-/// Books assets and contracts, unless they are there.
+/// Books assets and contracts, unless an earlier run has booked all of them.
 pub(super) async fn prepare(client: &Client, week: &Week, street: &Street) -> Result<(), Failure> {
-    if client.find(0, &asset::Get::new(GROUP)).await?.is_some() {
+    let group = client.find(0, &asset::Get::new(GROUP)).await?;
+    if group.is_some_and(|group| street::is_set_up(&group)) {
         return Ok(());
     }
     let key = |id: &str| format!("demo-{id}");
@@ -93,16 +94,17 @@ async fn window(
     let mut done = Done::default();
     let readings = (rows.len() * week.meters.len()) as u64;
     let mut open = Vec::new();
-    for (epoch, _) in rows {
-        if !client
-            .fetch(turn, &balancing::IsSealed::new(GRID, *epoch))
-            .await?
-        {
-            open.push(*epoch);
+    if booked(client, turn, week, rows).await? {
+        for (epoch, _) in rows {
+            if !client
+                .fetch(turn, &balancing::IsSealed::new(GRID, *epoch))
+                .await?
+            {
+                open.push(*epoch);
+            }
         }
-    }
-    // Automatic sealing may have sealed the firm contracts before the values arrive.
-    if !booked(client, turn, week, rows).await? {
+    } else {
+        // Automatic sealing may have sealed the firm contracts before the values arrive, so every epoch is sealed now.
         settle(client, turn, week, rows).await?;
         done.settled = readings;
         open = rows.iter().map(|(epoch, _)| *epoch).collect();
