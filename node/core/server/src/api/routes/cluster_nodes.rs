@@ -132,7 +132,8 @@ fn compare(block: u64, digests: Vec<(NodeId, Option<Hex>)>, alarmed: &[NodeId]) 
         .iter()
         .map(|(_, digest)| digest)
         .max_by_key(|digest| count(digest));
-    let (mut same, differ): (Vec<_>, Vec<_>) = digests.iter().partition(|(_, digest)| Some(digest) == most);
+    let (mut same, differ): (Vec<&(NodeId, _)>, Vec<_>) =
+        digests.iter().partition(|(_, digest)| Some(digest) == most);
     same.retain(|(id, _)| !alarmed.contains(id));
     let ids = |nodes: Vec<&(NodeId, Option<Hex>)>| nodes.into_iter().map(|(id, _)| *id).collect();
     Agreed {
