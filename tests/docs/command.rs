@@ -51,13 +51,15 @@ impl fmt::Display for Command {
     }
 }
 
-/// A word in capitals stands for a value, for which a number or an address will do.
+/// A word in capitals stands for a value, for which a number, an address or an action will do.
 fn value(word: &str) -> String {
     let stands_for_one = word
         .chars()
         .all(|c| c.is_ascii_uppercase() || c == ':' || c == '.');
     if word == "HOST:PORT" {
         "localhost:4000".to_owned()
+    } else if word == "ACTION" {
+        "contract.add".to_owned()
     } else if stands_for_one {
         "4".to_owned()
     } else {
