@@ -10,8 +10,9 @@ use crate::table::lookahead::Lookahead;
 use crate::table::register::lane::{Block, RowTime};
 use crate::table::stamp::Stamp;
 
-/// Cells in a block, unless that gives fewer or more rows than these. Two blocks should fit into the processor's caches.
-const CELLS: usize = if cfg!(test) { 100 } else { 40_000 };
+/// Cells in a block, unless that gives fewer or more rows than these. Each block loads the state of every register into the
+/// processor's caches again, so a wide table needs many rows in it.
+const CELLS: usize = if cfg!(test) { 100 } else { 100_000 };
 const FEWEST_ROWS: usize = 8;
 const MOST_ROWS: usize = 256;
 
