@@ -10,6 +10,9 @@ use crate::base::energy::{EPOCH_SECONDS, Flow, Unit};
 use crate::base::error::Error;
 use crate::options::{Column, OPEN, Options, Values, is_ignored};
 
+/// The `heading_offset` of a draft: the headings move to the last columns, unless the times already stand under their own.
+pub(crate) const OPEN_OFFSET: u16 = u16::MAX;
+
 /// How to read files: the user's options, and the tables that `--save-layout` has recorded.
 #[derive(Clone, Debug, Default)]
 pub struct Layout {

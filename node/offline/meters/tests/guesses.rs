@@ -244,6 +244,13 @@ fn a_draft_covers_further_tables_and_missing_headings() {
 }
 
 #[test]
+fn an_unnamed_last_column_takes_one_edit() {
+    let file = table("Start;Consumption (Wh)", |hour| [load(hour), 1]);
+    let answers = [("heading_offset", "0")];
+    assert_eq!(after_one_edit(&file, "", &answers).totals(), (USED, 0));
+}
+
+#[test]
 fn a_guess_is_a_warning_with_its_energy_or_is_refused() {
     let file = table("Start;Delivered (Wh);Export (Wh);Garage (Wh)", |hour| {
         [load(hour), sun(hour), load(hour) / 4]

@@ -20,7 +20,7 @@ use crate::heading::Heading;
 use crate::options::{Column, RegisterKind, Role, Values};
 use crate::output::outline::Outline;
 use crate::output::report::Report;
-use crate::saved::Layout;
+use crate::saved::{Layout, OPEN_OFFSET};
 
 /// How often a file is read at most. Each reading but the last finds a new point.
 const MOST_READINGS: usize = 20;
@@ -260,6 +260,6 @@ fn make_up(key: Key, trial: &mut Layout) {
         Key::Stamp => options.stamp = Some(IntervalLabel::Start),
         Key::Step => options.step_minutes = Some(15),
         Key::Hold => trial.hold = Some(true),
-        Key::HeadingOffset => trial.heading_offset = Some(u16::MAX),
+        Key::HeadingOffset => trial.heading_offset = Some(OPEN_OFFSET),
     }
 }

@@ -13,7 +13,7 @@ use crate::heading::Heading;
 use crate::input::csv::Row;
 use crate::layout::{Sample, Title, clean, has_day_columns, is_stamp, known};
 use crate::options::{Column, Options};
-use crate::saved::Layout;
+use crate::saved::{Layout, OPEN_OFFSET};
 
 fn cell(row: &Row, column: usize) -> &str {
     row.cells
@@ -181,7 +181,7 @@ impl Header<'_> {
     }
 
     /// Where the rows have more cells than a heading, moves it right by up to `offset` columns, and numbers those without a name.
-    pub(super) fn widen(&self, heading: &mut Row, offset: usize) {
+    pub(super) fn widen(&self, heading: &mut Row, offset: u16) {
         let width = |cells: &[String]| {
             cells
                 .iter()
@@ -193,7 +193,14 @@ impl Header<'_> {
             self.sample.rows.iter().map(|row| width(row)).max().unwrap_or(0),
         );
         if named < used {
-            let offset = offset.min(used - named);
+            let first_time = heading
+                .cells
+                .iter()
+                .position(|cell| Heading::read(cell).is_time());
+            let offset = match offset {
+                OPEN_OFFSET if first_time == Some(self.stamp) => 0,
+                _ => usize::from(offset).min(used - named),
+            };
             let name = |column: usize| match column.checked_sub(offset).filter(|own| *own < named) {
                 Some(own) => heading.cells[own].clone(),
                 None => format!("column {}", column + 1),

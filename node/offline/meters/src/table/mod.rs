@@ -319,7 +319,7 @@ impl Reader<'_, '_, '_> {
         };
         let mut heading = header.compose(&mut self.title, self.options);
         if let Some(offset) = self.given.heading_offset {
-            header.widen(&mut heading, offset.into());
+            header.widen(&mut heading, offset);
         }
         if self.given.series_period.is_some() && self.found == 0 {
             self.report.captions = header.captions(&heading, self.options);
