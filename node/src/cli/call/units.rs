@@ -84,6 +84,10 @@ impl EpochClock {
             let last = (self.now / self.epoch_ms).checked_sub(1);
             return last.ok_or_else(|| "no epoch has ended yet".to_owned());
         }
+        // A date without a time would silently stand for only the day's first epoch.
+        if !text.contains(':') {
+            return Err(format!("expected {EPOCH}"));
+        }
         let epoch = dated(self.epoch_ms.cast_signed(), DayEdge::First)(&Json::Text(text.to_owned()));
         epoch
             .map(ledger::Epoch::get)
@@ -204,6 +208,7 @@ mod tests {
             (SET, "drawn=0.0004kWh", "whole number of watt-hours"),
             (ADD, "price=1kWh", "a price"),
             (ADD, "price=20ct/MWh", "a price"),
+            (SET, "epoch=2026-12-01", "a time"),
             (SET, "epoch=5kWh", "`last`"),
             (SET, "epoch=1969-01-01T00:00", "`last`"),
         ] {

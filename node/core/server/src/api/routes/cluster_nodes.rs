@@ -127,7 +127,12 @@ impl ClusterNodes {
 /// Splits the nodes into those with the most common digest of `block`, and the others. A node with an alarm never counts as agreeing:
 /// its ledger may have the common block although its actors computed another.
 fn compare(block: u64, digests: Vec<(NodeId, Option<Hex>)>, alarmed: &[NodeId]) -> Agreed {
-    let count = |digest: &Option<Hex>| digests.iter().filter(|(_, other)| other == digest).count();
+    let count = |digest: &Option<Hex>| {
+        digests
+            .iter()
+            .filter(|(id, other)| other == digest && !alarmed.contains(id))
+            .count()
+    };
     let most = digests
         .iter()
         .map(|(_, digest)| digest)
@@ -243,6 +248,13 @@ mod tests {
             assert_eq!(describe(digests, &all), sentence);
         }
         assert!(describe(&[(1, b'a')], &[1]).contains("one node only"));
+    }
+
+    #[test]
+    fn nodes_with_alarms_do_not_outvote_a_healthy_one() {
+        let digest = |byte: u8| Some(Hex(ledger::Digest([byte; 32])));
+        let agreed = compare(7, vec![(1, digest(1)), (2, digest(2)), (3, digest(2))], &[2, 3]);
+        assert_eq!((agreed.nodes, agreed.differ), (vec![1], vec![2, 3]));
     }
 
     #[test]
