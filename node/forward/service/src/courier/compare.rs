@@ -1,6 +1,6 @@
 //! Reads what the ledger has for the totals that are due. New epochs cost one request for each meter.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use gridseal_client::{Client, Error};
@@ -19,7 +19,20 @@ impl Courier<'_> {
     /// Returns what must be sent, in order of epochs. The other totals are delivered or held.
     pub(super) async fn compare(&mut self, due: &[Due]) -> Result<Vec<Change>, Error> {
         let mut by_meter = BTreeMap::<String, Vec<Due>>::new();
-        for due in due.iter().filter(|due| self.is_ready(due)) {
+        let ready: BTreeSet<usize> = due
+            .iter()
+            .filter(|due| self.is_ready(due))
+            .map(|due| due.register)
+            .collect();
+        // A late reading changes the held totals of a gap too, and a gap is balanced as a whole.
+        let is_wanted = |due: &&Due| {
+            let overlaps = self
+                .holds
+                .get(&key_of(due))
+                .is_some_and(|hold| hold.reason == Reason::Overlap);
+            self.is_ready(due) || overlaps && ready.contains(&due.register)
+        };
+        for due in due.iter().filter(is_wanted) {
             by_meter.entry(self.meter(due)).or_default().push(*due);
         }
         let (client, node) = (self.client, self.node);
