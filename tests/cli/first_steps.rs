@@ -27,9 +27,12 @@ fn call_takes_units_and_notes_lost_fractions_and_uncovered_epochs() {
     let earliest = last();
     let set = "balancing.setSettlement label=meter";
     let (booked, notes) = call(&format!("{set} meterId=roof epoch=last drawn=-1.5kWh"));
-    let epoch = booked["statement"]["epoch"].as_i64().expect("an epoch");
+    let epoch = booked["statements"][0]["epoch"].as_i64().expect("an epoch");
     assert!((earliest..=last()).contains(&epoch), "{booked}");
-    assert_eq!(json!([booked["statement"]["energy"], notes]), json!([1500, ""]));
+    assert_eq!(
+        json!([booked["statements"][0]["energy"], notes]),
+        json!([1500, ""])
+    );
 
     let (code, _, error) = run(&format!("call {set} meterId=ann epoch=last drawn=20ct"));
     assert!(code == 2 && error.contains("expected an energy"), "{error}");
