@@ -38,7 +38,7 @@ def clearing(page: Page, url: str) -> None:
     page.get_by_role("region", name="Prices").get_by_text("As a table").click()
     page.locator(f"#clearings a[href$='/{epoch}']").click()
     figures = page.get_by_role("region", name="Supply and demand").locator("dd")
-    expect(figures).to_have_text([f"{ct:.1f} ct/kWh", f"{kwh:.3f} kWh", "20", "✓ certified"])
+    expect(figures).to_have_text([f"{ct} ct/kWh", f"{kwh:.3f} kWh", "20", "✓ certified"])
     shown = traces(page)
     for side, name in [("offer", "supply: offers to sell"), ("bid", "demand: bids to buy")]:
         orders = sorted(((one["price"], one["energy"]) for one in book["orders"] if one["side"] == side), reverse=side == "bid")
