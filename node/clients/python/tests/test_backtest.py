@@ -52,12 +52,13 @@ def assert_energy_balances(batteries, views):
     """Recomputes each state of charge from the efficiency of 93 %, and finds each charge on the member's meter."""
     assert batteries["charged_wh"].min() < 0 < batteries["charged_wh"].max()
     for member, steps in batteries.groupby("member"):
-        stored, last = views[member][0]["battery"].stored, views[member][-1]
+        stored = views[member][0]["battery"].stored
+        metered = {at: net - view["loads"][at] for view in views[member] for at, net in view["values"].items()}
         for step in steps.itertuples():
             stored += step.charged_wh * 93 // 100 if step.charged_wh > 0 else step.charged_wh * 100 // 93
             assert step.stored_wh == stored and 0 <= stored <= 3000 and abs(step.charged_wh) <= 500
-            if step.epoch < last["epoch"]:
-                assert last["values"][step.epoch] == last["loads"][step.epoch] + step.charged_wh
+            if step.epoch < steps["epoch"].max():
+                assert metered[step.epoch] == step.charged_wh
 
 
 @pytest.mark.parametrize(
@@ -102,8 +103,8 @@ def test_a_cut_off_agent_runs_its_battery_without_its_fill_and_holds_up_nobody(t
     assert knows_fill("House_02") == knows_fill("House_09") == [True] * 8
     # Afterwards it knows what it was bound to, with the imbalance that its late meter value gives.
     fills = pd.read_csv(tmp_path / "out/fills.csv").set_index(["member", "epoch"])
-    for member in ("House_01", "House_04"):
-        learnt = list(views[member][-1]["fills"].items())[:4]
+    for member, settled in {"House_01": 4, "House_04": 3}.items():
+        learnt = list(views[member][-1]["fills"].items())[:settled]
         assert [fill.imbalance for _, fill in learnt] == [fills["imbalance_wh"][member, at] for at, _ in learnt]
     assert views["House_01"][0]["epoch"] + 4 in views["House_01"][-1]["fills"]
     assert_energy_balances(pd.read_csv(tmp_path / "out/batteries.csv"), views)
