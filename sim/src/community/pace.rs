@@ -1,5 +1,6 @@
 //! Decides when a community's run may take coarse steps, which skip most heartbeats (docs/faults/outages.md).
 
+use std::collections::BTreeSet;
 use std::io;
 use std::ops::Range;
 
@@ -15,22 +16,22 @@ const INTERVALS_PER_QUARTER: u64 = 20;
 const BEFORE_MS: u64 = 1_000;
 /// How long afterwards they are. This covers an election and TCP's longest retransmission timeout.
 const AFTER_MS: u64 = 6_000;
+/// How long after a gate they are, so that its auction clears on time.
+const AFTER_GATE_MS: u64 = 40;
 
 pub(super) struct Pace {
     timer_interval_ms: u64,
     /// The virtual times at which timers are exact.
     exact: Vec<Range<u64>>,
+    /// The virtual times of the market's gates.
+    gates: BTreeSet<u64>,
 }
 
 impl Pace {
     pub(super) fn of(scenario: &Scenario) -> Self {
         let case = &scenario.case;
-        // Gates and programs depend on milliseconds, and the other settings cause faults at times that the file doesn't name.
-        let is_always_exact = scenario.market.is_some()
-            || case.has_programs()
-            || case.rough
-            || case.drawn
-            || !case.corrupt.is_empty();
+        // These settings cause faults at times that the file doesn't name.
+        let is_always_exact = case.rough || case.drawn || !case.corrupt.is_empty();
         let start = 0..if is_always_exact { u64::MAX } else { AFTER_MS };
         let faults = case
             .steps
@@ -38,7 +39,12 @@ impl Pace {
             .map(|(at_ms, fault)| exact_around(*at_ms, fault));
         // Faults without an end of their own last until the simulated hours end.
         let end = exact_around(case.duration_ms, &Fault::Heal);
+        let (clock, mut gates) = (&scenario.clock, BTreeSet::new());
+        if let Some(market) = &scenario.market {
+            gates.extend(clock.epochs().map(|epoch| market.gate_ms(clock, epoch)));
+        }
         Pace {
+            gates,
             timer_interval_ms: MAX_TIMER_INTERVAL_MS.min(scenario.clock.quarter_ms / INTERVALS_PER_QUARTER),
             exact: faults.chain([start, end]).collect(),
         }
@@ -46,7 +52,9 @@ impl Pace {
 
     /// Advances the world by at least a millisecond, and at most to `until_ms`.
     pub(super) fn step(&self, world: &mut World, until_ms: u64) -> io::Result<()> {
-        match self.exact.iter().any(|times| times.contains(&until_ms)) {
+        let recent = world.now_ms().saturating_sub(AFTER_GATE_MS)..=until_ms;
+        let is_at_gate = self.gates.range(recent).next().is_some();
+        match is_at_gate || self.exact.iter().any(|times| times.contains(&until_ms)) {
             true => world.step(),
             false => world.step_coarsely(self.timer_interval_ms, until_ms),
         }

@@ -267,15 +267,19 @@ fn simulate(
     let mut failure = None;
     let pace = Pace::of(scenario);
     while epochs.is_none() && failure.is_none() && !observer.watch.is_broken() {
-        let next_poll_ms = (world.now_ms() + 1).next_multiple_of(POLL_MS);
-        pace.step(&mut world, next_poll_ms)?;
+        let earliest_ms = world.now_ms() + 1;
+        let next_poll_ms = earliest_ms.next_multiple_of(POLL_MS);
+        match programs.asleep_until_ms() {
+            Some(wake_ms) => pace.step(&mut world, wake_ms.clamp(earliest_ms, next_poll_ms))?,
+            None => world.step()?,
+        }
         let now = world.now_ms();
+        if let Some(sites) = &sites {
+            sites.advance(now);
+        }
         if shared.is_set_up.get() && now >= programs_from_ms {
             let failures = programs.step(&world, || true)?;
             view.lock().violations.extend(failures);
-        }
-        if let Some(sites) = &sites {
-            sites.advance(now);
         }
         observer.look(&world);
         if !now.is_multiple_of(POLL_MS) {

@@ -52,11 +52,11 @@ impl RunningSites {
         })))
     }
 
-    /// Applies the decisions whose deadline has come.
+    /// Applies the decisions whose deadline has passed.
     pub(super) fn advance(&self, now_ms: u64) {
         let (clock, mut sites) = (&self.scenario.clock, self.sites.borrow_mut());
         while sites.epoch() < clock.epochs().end
-            && now_ms >= clock.start_ms(sites.epoch()) + clock.decision_ms()
+            && now_ms > clock.start_ms(sites.epoch()) + clock.decision_ms()
         {
             let steps = sites.step(&mut self.shared.replay.borrow_mut(), &self.decisions.take());
             self.steps.borrow_mut().push(steps);
