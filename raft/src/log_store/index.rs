@@ -3,6 +3,9 @@
 use std::collections::VecDeque;
 use std::io;
 
+use openraft::EntryPayload as Kind;
+
+use super::placeholder;
 use crate::codec;
 use crate::types::{Entry, LogId, Vote};
 use crate::wal::{FrameLocation, Recovered};
@@ -14,6 +17,8 @@ struct Slot {
     place: Option<FrameLocation>,
     /// The cached entry, until it is evicted.
     entry: Option<Entry>,
+    /// A copy that is never evicted, if the entry changes the membership and was appended since the start.
+    membership: Option<Box<Entry>>,
     bytes: usize,
 }
 
@@ -44,6 +49,7 @@ impl Index {
                 bytes: place.len as usize,
                 place: Some(place),
                 entry: None,
+                membership: None,
             })
             .collect();
         Index {
@@ -98,6 +104,7 @@ impl Index {
                 log_id: entry.log_id,
                 place: None,
                 entry: Some(entry.clone()),
+                membership: matches!(entry.payload, Kind::Membership(_)).then(|| Box::new(entry.clone())),
                 bytes,
             });
         }
@@ -166,12 +173,18 @@ impl Index {
         }
     }
 
-    /// The ids of the entries of `start..end` that exist.
-    pub(super) fn log_ids(&self, start: u64, end: u64) -> Vec<LogId> {
+    /// Placeholders for the entries of `start..end` that exist. A membership change that a caller may be waiting for is returned whole,
+    /// because openraft builds its response from the entry.
+    pub(super) fn placeholders(&self, start: u64, end: u64) -> Vec<Entry> {
         let slots = self
             .slots
             .range(self.position(start)..self.position(end.max(start)));
-        slots.map(|slot| slot.log_id).collect()
+        slots
+            .map(|slot| match &slot.membership {
+                Some(entry) => Entry::clone(entry),
+                None => placeholder::of(slot.log_id),
+            })
+            .collect()
     }
 
     /// The entries of `start..end` that exist, up to about `max_bytes` but at least one.

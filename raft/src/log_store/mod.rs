@@ -237,8 +237,8 @@ impl RaftLogReader<TypeConfig> for LogStore {
         RB: RangeBounds<u64> + Clone + std::fmt::Debug + OptionalSend,
     {
         let (start, end) = bounds(&range);
-        let ids = self.index.lock().log_ids(start, end);
-        let entries: Vec<io::Result<Entry>> = ids.into_iter().map(|id| Ok(placeholder::of(id))).collect();
+        let entries = self.index.lock().placeholders(start, end);
+        let entries: Vec<io::Result<Entry>> = entries.into_iter().map(Ok).collect();
         stream::iter(entries)
     }
 
