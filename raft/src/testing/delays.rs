@@ -449,6 +449,16 @@ async fn even_a_single_voter_is_added_and_removed_through_a_joint_configuration(
     assert_eq!(leader.status().addrs, members([1]));
 }
 
+/// openraft builds its response from the membership entry, so that must not be a placeholder.
+#[tokio::test(start_paused = true)]
+async fn a_learner_is_removed_although_no_entry_is_cached() {
+    let mut config = config(1);
+    config.log.cache_bytes = 0;
+    let (leader, _learner) = with_learner(&Links::default(), config).await;
+    let (_, before) = write(&[&leader], "before").await;
+    assert_eq!(leader.remove(2).await, Ok(before + 1));
+}
+
 /// The lagging member never has all entries that the newest snapshot covers.
 #[tokio::test(start_paused = true)]
 async fn replicated_entries_are_purged_although_one_member_always_lags() {
