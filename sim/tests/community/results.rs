@@ -110,6 +110,7 @@ fn seeds_draw_other_bids_and_give_each_member_an_interval() {
 }
 
 #[test]
+#[ignore = "slow: run by `.ci/release sim`"]
 fn each_value_of_a_parameter_has_one_fault_free_run() {
     let folder = partitioned(PROGRAM);
     folder.sim(
