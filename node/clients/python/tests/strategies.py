@@ -1,5 +1,6 @@
 """Strategies that the tests run with and without a cluster. As a scenario's program, it saves every view."""
 
+import copy
 import pickle
 import runpy
 from pathlib import Path
@@ -28,9 +29,16 @@ def trade(view):
     return learning(view) if int(view.member[-2:]) % 2 else zero_intelligence(view)
 
 
+def fields(view):
+    return vars(copy.copy(view)) | {
+        "random": hash(view.random.getstate()[1]),
+        "last": (view.last_value, view.last_load),
+    }
+
+
 def recording(strategy, views):
     def record(view):
-        views.setdefault(view.member, []).append({name: value for name, value in vars(view).items() if name[0] != "_"})
+        views.setdefault(view.member, []).append(fields(view))
         return strategy(view)
 
     return record

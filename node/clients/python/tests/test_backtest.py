@@ -11,7 +11,7 @@ import pandas as pd
 import pytest
 import tomli_w
 from pettingzoo.test import parallel_api_test
-from strategies import back_the_fill, recording, trade
+from strategies import back_the_fill, fields, recording, trade
 
 import gridseal
 from gridseal import agent
@@ -195,6 +195,13 @@ def test_a_view_has_the_time_the_tariff_and_nothing_from_the_future(market):
         settled = [epoch for epoch, fill in night["fills"].items() if fill.imbalance is not None]
         assert [max(known) - night["epoch"] for known in (night["values"], night["fills"], settled)] == horizon
     assert not results.batteries["clipped"].any()
+
+
+def test_a_view_that_is_read_later_has_the_content_of_its_turn(market):
+    kept, views = [], {}
+    for strategy in (kept.append, recording(lambda _: None, views)):
+        agent.backtest(market, strategy, battery=strategy, **NOON | {"members": "House_01"})
+    assert [fields(view) for view in reversed(kept)] == views["House_01"][::-1]
 
 
 def test_a_policy_from_the_environment_is_a_strategy(market):

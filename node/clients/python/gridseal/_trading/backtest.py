@@ -14,8 +14,9 @@ from .._errors import StudyError
 from .._frames import to_epoch, to_times
 from .._study import Config, Study
 from .decisions import Charges, Orders, decide, to_charges, to_orders
+from .history import History
 from .site import horizons, sites_of
-from .view import MILLION, BatteryStrategy, Fill, Strategy, Turn, View, check_options
+from .view import MILLION, BatteryStrategy, Strategy, Turn, View, check_options
 
 _F = TypeVar("_F", bound=Callable[[View], Any])
 
@@ -132,11 +133,7 @@ class Session:
         self.sites = sites_of(description, seed, setting.history)
         self.owners = [agent for agent, site in enumerate(self.sites) if site.limits]
         self._battery_names: list[list[str]] = description["battery_names"]
-        # The extension's results by epoch, until the views show them.
-        self._cleared: dict[int, tuple[int | None, list[tuple[int, int]]]] = {}
-        self._delivered: dict[int, list[tuple[int, int, int, int, int]]] = {}
-        self._fills: list[dict[int, Fill]] = [{} for _ in members]
-        self._prices: dict[int, float] = {}
+        self._history = History(self.sites, epochs, setting.history)
         self._read_batteries()
 
     def turns(self) -> Iterator[tuple[Turn, int]]:
@@ -149,49 +146,22 @@ class Session:
                 yield "orders", now + ahead
 
     def views(self, turn: Turn, epoch: int, agents: Iterable[int]) -> dict[int, View]:
-        metered, cleared, settled = (epoch + offset for offset in self._setting.horizons[turn])
-        for due in [due for due in self._cleared if due <= cleared]:
-            self._show_clearing(due)
-        for due in [due for due in self._delivered if due <= settled]:
-            self._show_imbalance(due)
-        # The last turns look beyond the last auction, and still forget the oldest.
-        if cleared >= self._epochs.stop:
-            self._prices.pop(cleared - self._setting.history, None)
-            for fills in self._fills:
-                fills.pop(cleared - self._setting.history, None)
-        return {
-            agent: self.sites[agent].view(turn, epoch, metered, self._fills[agent].copy(), self._prices.copy(), [])
-            for agent in agents
-        }
-
-    def _show_clearing(self, epoch: int) -> None:
-        (price, results), forgotten = self._cleared.pop(epoch), epoch - self._setting.history
-        if price is not None:
-            self._prices[epoch] = price / MILLION
-        self._prices.pop(forgotten, None)
-        for site, fills, (energy, payment) in zip(self.sites, self._fills, results, strict=True):
-            if epoch in site.trading:
-                fills[epoch] = Fill(energy, payment / MILLION, None, None)
-            fills.pop(forgotten, None)
-
-    def _show_imbalance(self, epoch: int) -> None:
-        for fills, (_, _, imbalance, payment, _) in zip(self._fills, self._delivered.pop(epoch), strict=True):
-            if fill := fills.get(epoch):
-                fills[epoch] = Fill(fill.energy, fill.payment, imbalance, payment / MILLION)
+        return self._history.views(turn, epoch, self._setting.horizons[turn], agents)
 
     def traders(self, epoch: int) -> list[int]:
         """The agents whose `from` and `until` include an epoch."""
         return [agent for agent, site in enumerate(self.sites) if epoch in site.trading]
 
-    def clear(self, epoch: int, orders: Mapping[int, Orders]) -> None:
-        self._cleared[epoch] = self._market.clear([orders.get(agent, ()) for agent in range(len(self.sites))])
+    def clear(self, orders: Mapping[int, Orders]) -> None:
+        self._history.cleared.append(self._market.clear([orders.get(agent, ()) for agent in range(len(self.sites))]))
 
-    def deliver(self, epoch: int, charges: Mapping[int, Charges]) -> list[int]:
+    def deliver(self, charges: Mapping[int, Charges]) -> list[int]:
         """Returns each agent's bill for the epoch, in millionths."""
         results = self._market.deliver({self._members[agent]: own for agent, own in charges.items()})
-        self._delivered[epoch] = results
+        self._history.delivered.append(results)
         for site, result in zip(self.sites, results, strict=True):
-            site.readings[epoch] = result[:2]
+            site.values.append(result[0])
+            site.loads.append(result[1])
         self._read_batteries()
         return [result[-1] for result in results]
 
@@ -236,8 +206,8 @@ def run(
     for turn, epoch in session.turns():
         if turn == "orders":
             views = session.views(turn, epoch, session.traders(epoch)).items()
-            session.clear(epoch, {agent: decide(ordering[agent], view, to_orders) for agent, view in views})
+            session.clear({agent: decide(ordering[agent], view, to_orders) for agent, view in views})
         else:
             views = session.views(turn, epoch, operating).items()
-            session.deliver(epoch, {agent: decide(operating[agent], view, to_charges) for agent, view in views})
+            session.deliver({agent: decide(operating[agent], view, to_charges) for agent, view in views})
     return session.results()

@@ -142,10 +142,10 @@ class AgentEnv(ParallelEnv[str, Vector, Any]):
             )
 
         if turn == "orders":
-            session.clear(epoch, {agent: decided(agent, to_orders) for agent in session.traders(epoch)})
+            session.clear({agent: decided(agent, to_orders) for agent in session.traders(epoch)})
             bills = [0] * len(names)
         else:
-            bills = session.deliver(epoch, {agent: decided(agent, to_charges) for agent in session.owners})
+            bills = session.deliver({agent: decided(agent, to_charges) for agent in session.owners})
         observations, infos = self._next_turn()
         rewards = {name: -bill / MILLION for name, bill in zip(names, bills, strict=True)}
         return observations, rewards, dict.fromkeys(names, not self.agents), dict.fromkeys(names, False), infos

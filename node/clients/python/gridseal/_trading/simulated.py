@@ -12,7 +12,7 @@ from .decisions import Charges, decide, to_charges
 from .links import Channel, ClientLink, Exchange, Link, Task
 from .site import Site, horizons, sites_of
 from .trader import PAUSE_MS, Settings, Trader, Unavailable, decode
-from .view import MILLION, BatteryStrategy, Fill, Turn, View
+from .view import MILLION, BatteryStrategy, Fill, Turn, View, generator
 
 
 def has_members() -> bool:
@@ -45,7 +45,8 @@ class Sites:
             return
         states = _environment.post("/sim/site", {"do": "read", "from": self._unread})
         for site, state in zip(self.all, states, strict=True):
-            site.readings.update(enumerate(state["values"], self._unread))
+            site.values += [net for net, _ in state["values"]]
+            site.loads += [load for _, load in state["values"]]
             site.set_batteries(state["batteries"])
         self._read_in, self._unread = phase, self._unread + len(states[0]["values"])
 
@@ -88,9 +89,9 @@ class SiteTrader(Trader):
 
     def agrees_with_meter(self, epoch: int) -> bool:
         """Whether a fill was settled by the site's meter value. Without agreements, no correction can follow."""
-        if epoch not in self.site.readings:
+        if (index := epoch - self.site.first_value) >= len(self.site.values):
             return False
-        fill, net = self.fills[epoch], self.site.readings[epoch][0]
+        fill, net = self.fills[epoch], self.site.values[index]
         return fill.imbalance == fill.energy - max(min(net, 0), min(fill.energy, max(net, 0)))
 
     def known(self, turn: Turn, epoch: int) -> View:
@@ -101,8 +102,15 @@ class SiteTrader(Trader):
         fills = {at: self.fills[at] for at in shown if at in self.fills}
         for at in fills.keys() & range(settled + 1, cleared + 1):
             fills[at] = Fill(fills[at].energy, fills[at].payment, None, None)
-        prices = {at: self.prices[at] for at in shown if at in self.prices}
-        return self.site.view(turn, epoch, metered, fills, prices, self.missed.copy())
+        return View(
+            **self.site.fields(turn, epoch),
+            values=self.site.recent(self.site.values, metered),
+            loads=self.site.recent(self.site.loads, metered),
+            fills=fills,
+            prices={at: self.prices[at] for at in shown if at in self.prices},
+            missed=self.missed.copy(),
+            random=generator(self.site.seed, self.member, epoch, turn),
+        )
 
     async def listen(self, link: Link) -> None:
         """Asks for the fills after each gate and before each decision on the batteries."""

@@ -1,4 +1,4 @@
-"""Builds a member's views, in the same way in the simulator and without a cluster."""
+"""What a member's views contain, which is the same in the simulator and without a cluster."""
 
 import datetime
 import math
@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from fractions import Fraction
 from typing import Any, NamedTuple
 
-from .view import MILLION, NO_BATTERY, Battery, Fill, SeededView, Turn, View, terms_in_view
+from .view import MILLION, NO_BATTERY, Battery, Turn, terms_in_view
 
 _EPOCH_SECONDS = 900
 # A view shows an imbalance once its seal has been due for this many epochs. The leader looks for due epochs every two
@@ -39,43 +39,35 @@ class Site:
         self.member: str = own["asset"]
         self.trading = range(*own["trading"])
         self.has_agreements: bool = own["has_agreements"]
-        # By epoch: the net draw, with and without the batteries.
-        self.readings: dict[int, Sequence[int]] = dict(enumerate(own["past"], min(by_epoch) - len(own["past"])))
+        # The net draw with and without the batteries, in each epoch from `first_value` on.
+        self.values: list[int] = [net for net, _ in own["past"]]
+        self.loads: list[int] = [load for _, load in own["past"]]
+        self.first_value = min(by_epoch) - len(self.values)
         self.limits = {
             battery["name"]: (battery["capacity"], battery["power"], battery["efficiency"] / MILLION)
             for battery in own["batteries"]
         }
-        self._by_epoch, self._seed, self._history = by_epoch, seed, history
+        self.seed, self._by_epoch, self._history = seed, by_epoch, history
         self._batteries: dict[str, Battery] = {}
         self._battery = NO_BATTERY
-        self._values: dict[int, int] = {}
-        self._loads: dict[int, int] = {}
-        self._next_value = min(by_epoch) - len(own["past"])
 
     def set_batteries(self, states: Iterable[Sequence[Any]]) -> None:
         for (name, limits), state in zip(self.limits.items(), states, strict=True):
             self._batteries[name] = Battery(*limits, *state)
         self._battery = next(iter(self._batteries.values()), NO_BATTERY)
 
-    def view(
-        self, turn: Turn, epoch: int, metered: int, fills: dict[int, Fill], prices: dict[int, float], missed: list[int]
-    ) -> View:
-        """Returns a view with the meter values up to the epoch `metered`. It takes over the other arguments."""
-        values, loads = self._values, self._loads
-        while (due := self._next_value) <= metered and due in self.readings:
-            values[due], loads[due] = self.readings[due]
-            if len(values) > self._history:
-                del values[due - self._history], loads[due - self._history]
-            self._next_value += 1
+    def fields(self, turn: Turn, epoch: int) -> dict[str, Any]:
+        """Returns the fields of a view, except for its histories and its generator."""
         fields = self._by_epoch[epoch].copy()
-        fields["member"], fields["turn"], fields["_seed"] = self.member, turn, self._seed
-        fields["values"], fields["loads"] = values.copy(), loads.copy()
-        fields["fills"], fields["prices"], fields["missed"] = fills, prices, missed
+        fields["member"], fields["turn"] = self.member, turn
         fields["batteries"], fields["battery"] = self._batteries.copy(), self._battery
-        # A frozen dataclass's constructor would take longer than the rest of a turn.
-        view = object.__new__(SeededView)
-        object.__setattr__(view, "__dict__", fields)
-        return view
+        return fields
+
+    def recent(self, series: list[int], metered: int) -> dict[int, int]:
+        """Returns the history of `values` or `loads` up to the epoch `metered`."""
+        stop = max(metered + 1 - self.first_value, 0)
+        start = max(stop - self._history, 0)
+        return dict(enumerate(series[start:stop], self.first_value + start))
 
 
 def sites_of(description: dict[str, Any], seed: object, history: int) -> list[Site]:

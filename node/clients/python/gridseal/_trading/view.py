@@ -2,7 +2,6 @@
 
 import dataclasses
 import datetime
-import functools
 import math
 import numbers
 from collections.abc import Callable, Iterable, Mapping
@@ -120,16 +119,6 @@ class View:
     def last_load(self) -> int:
         """The newest of `loads`, or 0 before the first."""
         return next(reversed(self.loads.values()), 0)
-
-
-class SeededView(View):
-    """A view whose generator is created on first use, because seeding takes as long as the rest of a turn."""
-
-    _seed: object
-
-    @functools.cached_property
-    def random(self) -> Random:
-        return generator(self._seed, self.member, self.epoch, self.turn)
 
 
 Strategy = Callable[[View], Iterable[Order] | Order | None]
