@@ -6,7 +6,6 @@ use ledger::model::estimate::{Estimates, gap_mark, is_mark};
 use ledger::model::statement::LABELS_OF_READINGS;
 use serde::{Deserialize, Serialize};
 
-use crate::register::Definition;
 use crate::totals::Total;
 
 /// An unanswered request can take effect until its envelope expires, which is within 15 minutes.
@@ -109,15 +108,15 @@ impl Delivery {
         self
     }
 
-    /// Decides what to send. The second result is the magnitude of the ledger's energy in the register's direction.
+    /// Decides what to send. The second result is the magnitude of the ledger's energy that has the register's `sign`.
     pub(crate) fn plan(
         &self,
-        register: &Definition,
+        label: &str,
+        sign: i64,
         total: Total,
         statements: &[(String, i64)],
         is_separate: &dyn Fn(&str) -> bool,
     ) -> (Plan, i64) {
-        let (label, sign) = (register.label.as_str(), register.sign());
         let (mut sums, mut estimates) = (BTreeMap::<&str, i64>::new(), Estimates::default());
         for (label, drawn) in statements {
             let sum = sums.entry(label).or_default();

@@ -315,9 +315,13 @@ impl Site {
             separate.iter().any(|own| own == label)
                 || all.any(|other| other.meter == register.definition.meter && other.label == label)
         };
-        register
-            .delivery(due.epoch)
-            .plan(&register.definition, due.total, statements, &is_separate)
+        register.delivery(due.epoch).plan(
+            &register.definition.label,
+            register.definition.sign(),
+            due.total,
+            statements,
+            &is_separate,
+        )
     }
 
     /// Notes a step in the delivery of a total. Save [`Progress::Sending`] before the request leaves.
