@@ -50,6 +50,9 @@ def run(
     several members, the simulator's own connections take the place of `client`. A real cluster only takes orders.
     """
     check_options(lead, history)
+    for function in [strategy] if battery is None else [strategy, battery]:
+        if not callable(function):
+            raise TypeError(f"a strategy is {function!r}; expected one function, which may look at `view.member`")
     if auctions is not None and auctions < 1:
         raise ValueError(f"auctions is {auctions}; expected 1 or more")
     market = market or os.environ.get("GRIDSEAL_MARKET")
@@ -100,6 +103,8 @@ def backtest(
     setting = offline.Setting(study, variant, gate, grace, lead, history)
     warn(setting.warnings)
     strategies: dict[int, Strategy] = setting.assign(strategy, setting.members(members))
+    if not strategies:
+        raise ValueError("`strategy` is empty; expected a function, or functions by members' names or patterns")
     batteries: dict[int, BatteryStrategy] = {} if battery is None else setting.assign(battery, strategies)
     return offline.run(setting, strategies, batteries, setting.window(start, end), seed)
 

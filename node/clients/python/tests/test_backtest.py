@@ -67,6 +67,7 @@ def assert_energy_balances(batteries, views):
         ({}, {}, {}),
         ({"gate": "0m", "grace": "0m"}, {"lead": 1, "history": 3}, {"delivery": "firm"}),
         ({"gate": "23m", "grace": "30m"}, {"history": 7}, {"share": "40 %"}),
+        ({"gate": "3m"}, {"lead": 0.75}, {}),
     ],
 )
 def test_three_strategies_give_the_fault_free_run_to_the_watt_hour(tmp_path, market, timing, options, agreement):
@@ -89,6 +90,28 @@ def test_three_strategies_give_the_fault_free_run_to_the_watt_hour(tmp_path, mar
     assert results.bills["bill"].tolist() == pd.read_csv(tmp_path / "out/members.csv")["final_bill"].tolist()
     assert results.fills["imbalance_wh"].min() < 0 < results.fills["imbalance_wh"].max()
     assert_energy_balances(results.batteries, views)
+
+
+def test_an_owner_of_a_battery_meets_a_gate_that_coincides_with_the_decision_on_it(tmp_path, market):
+    script, timing = "agent.run(lambda _: agent.bid(1, 0.2), lead=0.05)", {"gate": "14m", "hours": "11:00 to 11:30"}
+    simulate(tmp_path, market, script, community=timing, members="House_02")
+    assert pd.read_csv(tmp_path / "out/orders.csv").query("member == 'House_02'")["energy_wh"].tolist() == [1, 1]
+
+
+def test_a_car_charges_for_its_trip_against_its_agent_and_the_report_counts_that(tmp_path, market):
+    trip = {"from": "12:00", "until": "12:30", "energy": "3 kWh", "needs": "4 kWh"}
+    sizes = {"capacity": "4 kWh", "power": "4 kW", "efficiency": "100 %", "feeds_back": True}
+    market["battery"].append({"name": "car", "members": ["House_01"], "control": "own-use", "trips": [trip], **sizes})
+    decision = {"home": 0, "car": -1000}
+    output = simulate(tmp_path, market, f"agent.run(trade, battery=lambda _: {decision})", members="House_01")
+    results = agent.backtest(market, trade, battery=lambda _: decision, **NOON | {"members": "House_01"})
+    for batteries in (results.batteries, pd.read_csv(tmp_path / "out/batteries.csv")):
+        own = batteries.query("member == 'House_01'").set_index("battery")
+        assert own["charged_wh"]["home"].tolist() == [0] * 8
+        assert own["charged_wh"]["car"].tolist() == [-1000, -1000, 1000, 1000, 0, 0, -1000, 0]
+        assert own["stored_wh"]["car"].tolist() == [3000, 2000, 3000, 4000, 1000, 1000, 0, 0]
+    assert results.bills["bill"].tolist() == pd.read_csv(tmp_path / "out/members.csv")["final_bill"].tolist()
+    assert results.bills["clipped"].sum() == 5 and "clipped battery decisions 5 5 " in " ".join(output.split())
 
 
 def test_a_cut_off_agent_runs_its_battery_without_its_fill_and_holds_up_nobody(tmp_path, market):
@@ -153,7 +176,11 @@ assert post("/sim/site", {{"do": "read", "from": 0}})[0]["values"] == []
 @pytest.mark.parametrize(
     ("arguments", "error", "message"),
     [
-        ({"strategy": lambda _: 5}, TypeError, "(?s)expected orders.*House_01 for epoch 1628292"),
+        ({"strategy": lambda _: 5}, TypeError, "(?s)returned 5; expected orders.*House_01 for epoch 1628292"),
+        ({"strategy": lambda _: ""}, TypeError, "returned ''; expected orders"),
+        ({"strategy": lambda _: b""}, TypeError, "returned b''; expected orders"),
+        ({"strategy": {}}, ValueError, "`strategy` is empty"),
+        ({"seed": 7.0}, TypeError, "seed is 7.0"),
         ({"strategy": lambda _: agent.bid(1, 26)}, gridseal.Refused, "takes 0.07 to 0.36"),
         ({"strategy": lambda _: [agent.bid(1, 0.2), agent.offer(1, 0.2)]}, gridseal.Refused, "crosses"),
         ({"strategy": {"*": trade, "House_01": trade}}, ValueError, "two strategies"),
@@ -170,6 +197,12 @@ assert post("/sim/site", {{"do": "read", "from": 0}})[0]["values"] == []
 def test_a_backtest_explains_mistakes(market, arguments, error, message):
     with pytest.raises(error, match=message):
         agent.backtest(market, **NOON | {"strategy": trade} | arguments)
+
+
+@pytest.mark.parametrize("argument", ["strategy", "battery"])
+def test_run_refuses_a_dictionary_of_strategies_at_once(argument):
+    with pytest.raises(TypeError, match="expected one function"):
+        agent.run(**{"strategy": trade} | {argument: {"House_01": trade}})
 
 
 def test_decisions_beyond_the_limits_are_clipped_and_counted(market):

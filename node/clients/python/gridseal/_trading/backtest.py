@@ -127,6 +127,9 @@ class Session:
     """One pass through a period. Agents are numbered by their position in `members`."""
 
     def __init__(self, setting: Setting, members: list[int], epochs: range, seed: int) -> None:
+        # The generators are seeded with text, in which 7.0 differs from a scenario's 7.
+        if isinstance(seed, bool) or not isinstance(seed, (int, np.integer)):
+            raise TypeError(f"seed is {seed!r}; expected an integer, as in a scenario")
         self._setting, self._members, self._epochs = setting, members, epochs
         self._market = setting.study.backtest(setting.variant, epochs.start, epochs.stop, members)
         description = json.loads(self._market.describe())

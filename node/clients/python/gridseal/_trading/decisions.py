@@ -32,10 +32,9 @@ def to_orders(result: Any, view: View) -> Orders:
     """Rounds orders, and refuses those that the market's terms don't allow, as a node would."""
     if result is None:
         return []
-    if isinstance(result, (Order, str, dict)) or not isinstance(result, (list, Iterable)):
-        result = [result]
+    is_single = isinstance(result, (Order, str, bytes, dict)) or not isinstance(result, (list, Iterable))
     orders, total = [], 0
-    for order in result:
+    for order in [result] if is_single else result:
         if not isinstance(order, Order):
             raise TypeError(f"the strategy returned {result!r}; expected orders from bid() and offer()")
         if energy := round(order.energy):

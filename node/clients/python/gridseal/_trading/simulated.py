@@ -66,9 +66,10 @@ class SiteTrader(Trader):
         return await self.market_state(self.sites.epochs.stop * self.sites.epoch_ms)
 
     async def view(self, epoch: int, deadline: int, terms: dict[str, Any]) -> View:
-        if self.site.limits:
-            # The view has the batteries as the decision for the current epoch leaves them.
-            await self.link.sleep_until(self.sites.decision_at(self.link.now() // self.sites.epoch_ms) + 1)
+        # The view has the batteries as the decision for the current epoch leaves them, unless the gate comes too soon.
+        decided_at = self.sites.decision_at(self.link.now() // self.sites.epoch_ms) + 1
+        if self.site.limits and decided_at + self.clock_offset + PAUSE_MS < deadline:
+            await self.link.sleep_until(decided_at)
         await self.learn(self.link, deadline)
         return self.known("orders", epoch)
 
