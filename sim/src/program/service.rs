@@ -115,7 +115,7 @@ impl Service {
                 }
             }
             _ => {
-                let message = "expected GET /sim/now, POST /sim/sleep?ms=N or GET /sim/nonce; the API is at $GRIDSEAL_NODES";
+                let message = "expected GET /sim/now, POST /sim/sleep?ms=N, GET /sim/nonce, POST /sim/exchange or POST /sim/site; the API is at $GRIDSEAL_NODES";
                 refusal(StatusCode::NOT_FOUND, "unknown_route", message)
             }
         }
