@@ -12,13 +12,14 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+import numpy as np
 import pandas as pd
 import polars as pl
 import pytest
 
 import gridseal
 from gridseal import agent
-from gridseal.env import MarketEnv
+from gridseal.env import AgentEnv, MarketEnv, as_strategy, features
 
 METERS = """\
 start,House_1_load_Wh,House_1_pv_Wh,House_2_load_Wh
@@ -50,6 +51,11 @@ def community(folder):
     return folder / "community.toml"
 
 
+def describe(default):
+    """A function's `repr` has its address, which differs between runs."""
+    return default.__name__ if inspect.isfunction(default) else repr(default)
+
+
 def parameters(function):
     """What callers rely on: which parameters are required, their positions, and their defaults."""
     every = inspect.signature(function).parameters.values()
@@ -57,13 +63,20 @@ def parameters(function):
     return (
         {"required": [each.name for each in named if each.default is each.empty]}
         | {each.name: {} if each.kind == each.KEYWORD_ONLY else {"position": place} for place, each in enumerate(named)}
-        | {"defaults": {each.name: repr(each.default) for each in named if each.default is not each.empty}}
+        | {"defaults": {each.name: describe(each.default) for each in named if each.default is not each.empty}}
     )
 
 
 def interface(_folder):
     found = {}
-    for item in [MarketEnv, *(getattr(gridseal, name) for name in gridseal.__all__)]:
+    for item in [
+        MarketEnv,
+        AgentEnv,
+        as_strategy,
+        features,
+        agent.backtest,
+        *(getattr(gridseal, name) for name in gridseal.__all__),
+    ]:
         if inspect.isfunction(item):
             found[item.__name__] = parameters(item)
             continue
@@ -248,12 +261,47 @@ def episodes(_folder):
 
 def trading(_folder: Path) -> dict[str, object]:
     calls = {item.__name__: parameters(item) for item in (agent.run, agent.bid, agent.offer, agent.Order)}
-    given = (agent.View, agent.Fill)
+    given = (agent.View, agent.Fill, agent.Battery)
     fields = {item.__name__: dict.fromkeys(inspect.signature(item).parameters, True) for item in given}
     return calls | fields | {"orders": [vars(agent.bid(500, 0.24)), vars(agent.offer(800, 0.09))]}
 
 
-PROGRAMS = (interface, studies, agents, client, frames, mechanisms, sweeps, episodes, trading)
+MARKET = PAIR | {"no_guess": True, "market": {"kind": "uniform"}, "battery": [BATTERY | {"control": "own-use"}]}
+
+
+def backtests(_folder):
+    views = []
+
+    def operate(view):
+        views.append(view)
+        return {"home": 400} if view.time.minute < 30 else -100
+
+    strategies = {"r*": lambda _view: [agent.offer(300, 0.08)], "shop": lambda _view: [agent.bid(450, 0.2)]}
+    study = gridseal.Study(MARKET, METER_VALUES)
+    results = agent.backtest(study, strategies, battery=operate, start="2024-06-01 12:00", end=4, seed=7, grace="0m")
+    last = views[-1]
+    fields = ("member", "epoch", "turn", "buy_price", "sell_price", "grid_fee", "last_value", "last_load")
+    return {name: columns(getattr(results, name)) for name in ("orders", "fills", "batteries", "bills")} | {
+        "view": {field: getattr(last, field) for field in fields},
+        "time": last.time.isoformat(),
+        "battery": last.battery._asdict(),
+        "random": last.random.random(),
+    }
+
+
+def policies(_folder):
+    study, action = gridseal.Study(MARKET, METER_VALUES), np.array([-0.5, -0.8, 0.4])
+    env = AgentEnv(study, members="roof", order_wh=600)
+    steps = [env.reset(seed=1, options={"start": 1, "end": 3})[0]["roof"].tolist()]
+    while env.agents:
+        observations, *rest, infos = env.step({"roof": action})
+        steps.append([observations["roof"].tolist(), *rest, infos["roof"]["view"].turn])
+    strategy = as_strategy(lambda _observation: action, observe=features, order_wh=600)
+    replayed = agent.backtest(study, strategy, battery=strategy, members="roof", start=1, end=3)
+    return {"steps": steps, "bills": columns(env.results().bills), "replayed": columns(replayed.bills)}
+
+
+PROGRAMS = (interface, studies, agents, client, frames, mechanisms, sweeps, episodes, trading, backtests, policies)
 
 
 def assert_unchanged(recorded, current, path):
