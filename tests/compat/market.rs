@@ -1,4 +1,6 @@
-//! Opens the markets that `market.sh` and `backing.sh` had an earlier build run. In each book of the first, `roof` sells 800 Wh at 0.125.
+//! Opens the markets that `market.sh` and `backing.sh` had an earlier build run. In most books of the first, `roof` sells 800 Wh at 0.125.
+
+use std::path::Path;
 
 use serde_json::Value;
 
@@ -12,14 +14,18 @@ use crate::common::parties::Party;
 const OPEN: [u64; 2] = [FIRST + 60, FIRST + 61];
 
 /// Runs a check in a copy of each fixture. The node isn't started.
-fn with_node(file: &str, check: impl Fn(&mut [Party; 1])) {
+pub(super) fn with_node(file: &str, check: impl Fn(&mut [Party; 1])) {
     for archive in fixtures(file) {
-        let dir = tempfile::tempdir().expect("a temporary directory");
-        extract(&archive, dir.path());
-        let mut nodes = [Party::new(dir.path().to_owned(), 1)];
-        relocate(&nodes);
-        check(&mut nodes);
+        with_copy(&archive, &check);
     }
+}
+
+fn with_copy(archive: &Path, check: impl Fn(&mut [Party; 1])) {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    extract(archive, dir.path());
+    let mut nodes = [Party::new(dir.path().to_owned(), 1)];
+    relocate(&nodes);
+    check(&mut nodes);
 }
 
 fn book(node: &Party, epoch: u64) -> Value {
@@ -132,4 +138,39 @@ fn bills_of_rules_4_keep_their_imbalance_in_corrections_under_rules_5() {
         }
         run(node, "audit");
     });
+}
+
+#[test]
+fn a_bill_with_a_missing_meter_verifies_and_is_corrected() {
+    // Release 0.4.0 named no missing meters.
+    let mut archives = fixtures("market.tar.gz");
+    archives.retain(|archive| !archive.ends_with("0.4.0/market.tar.gz"));
+    assert!(!archives.is_empty(), "no fixture has such a bill");
+    for archive in archives {
+        with_copy(&archive, |nodes| {
+            let files = "unfinished.proof.json unfinished.txt unfinished.csv unfinished.html";
+            let verdict = run_json(
+                &nodes[0],
+                &format!("verify {files} --json --genesis data/genesis.json"),
+            );
+            assert_eq!(verdict["final"], false, "{verdict}");
+
+            start(nodes);
+            let ([node], epoch) = (&*nodes, FIRST + 13);
+            let period = format!("--from {epoch} --to {epoch}");
+            run(
+                node,
+                &format!("call balancing.setSettlement meterId=attic epoch={epoch} drawn=-500 label=day"),
+            );
+            run(node, &format!("seal {period}"));
+            let bill = run_json(
+                node,
+                &format!(
+                    "bill shop {period} --since unfinished.proof.json --wait --timeout 60 --format json"
+                ),
+            );
+            // The shop sells 500 Wh of its fill back at 0.05.
+            assert!(bill["final"] == true && bill["due"] == "-0.025000", "{bill}");
+        });
+    }
 }

@@ -2,7 +2,8 @@
 # market.sh BINARY FIXTURE: has a build write FIXTURE/market.tar.gz. Needs jq and faketime.
 #
 # Counted from the first epoch, the books 0 to 11 are settled and partly archived, and 12 is only cleared. Book 60 is open in the
-# snapshot, and 61 in the log.
+# snapshot, and 61 in the log. In book 13, `barn` resells what a contract delivers, and the shop's meter `attic` has no value.
+# The suspension of `barn` is in the snapshot, and that of `mill` in the log.
 source "$(dirname "$0")/common.sh"
 
 market() { call node "market.$1" marketId=fair "${@:2}"; }
@@ -34,13 +35,18 @@ admin node access.setLimits key="$trader" memory_bytes=5000000 horizon_epochs=20
 call node contract.add contractId=sun assetId=roof partnerId=shop direction=to delivery=matched energy=100 price=120000
 terms=(max_energy=5000 min_price=50000 max_price=400000 imbalance_buy=450000 imbalance_sell=50000)
 market open price_rule=last-pair k=0.25 gate=0.5 "${terms[@]}"
-market admit assets:='["roof","shop"]'
-order 'range(13), 60'
+call node contract.add contractId=wind assetId=mill partnerId=barn direction=to delivery=as_available energy=500 price=40000
+call node asset.upsert assetId=attic balancerule:='{"from":"shop","to":"shop"}'
+market admit assets:='["roof","shop","barn","mill"]'
+order 'range(14), 60'
+market setOrders assetId=barn epoch=$((first + 13)) revision=1 orders:='[{"side":"offer","energy":200,"price":70000}]'
+market suspend assets:='["barn"]'
 stop TERM
 
 offset=$((offset + 5 * 3600))
 start node
-await market clearing epoch=$((first + 12))
+await market clearing epoch=$((first + 13))
+jq -n "[range(12) | {epoch: ($first + .), label: \"day\", meterId: \"attic\", drawn: 0}]" | call node balancing.setSettlements @-
 deliver 0 11 700
 await compgen -G "node/data/node-1/disk/archive/*$first-*$((first + 3))-seals-*"
 bill roof first
@@ -51,10 +57,16 @@ admin node access.setLimits requests_per_second=400
 call node market.open marketId=other kind=pay-as-bid "${terms[@]}"
 call node market.admit marketId=other assets:='["shop"]'
 call node market.close marketId=other
+market suspend assets:='["mill"]'
 order 61
+call node balancing.setSettlement meterId=mill epoch=$((first + 13)) drawn=-300 label=day
+call node balancing.setSettlement meterId=barn epoch=$((first + 13)) drawn=100 label=day
+deliver 13 13 700
 deliver 1 1 800
 bill roof corrected --since first.proof.json
 bill fair fair
+at node bill shop --from $((first + 13)) --to $((first + 13)) --out unfinished
+jq -e '.format == "gridseal-bill/4"' node/unfinished.proof.json
 market clearing assetId=roof epoch="$first" >node/fill.json
 {
     period="\"marketId\": \"fair\", \"from\": $first, \"to\": $((first + 12))"
@@ -66,6 +78,10 @@ market clearing assetId=roof epoch="$first" >node/fill.json
         for action in orders clearing; do record node market.$action "{$book, \"assetId\": \"shop\"}"; done
     done
     record node balancing.journal "{\"assetId\": \"roof\", \"epoch\": $((first + 1))}"
+    record node market.members '{"marketId": "fair", "suspended": true}'
+    for asset in shop barn; do
+        record node market.fills "{\"marketId\": \"fair\", \"from\": $((first + 13)), \"to\": $((first + 13)), \"assetId\": \"$asset\"}"
+    done
     # Usage falls once the open books clear.
     record node access.limits '{}' | jq -c 'del(.[2].keys[].usage)'
 } >node/said.jsonl

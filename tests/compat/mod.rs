@@ -8,7 +8,8 @@
 //!   a cluster with the defaults of `keys init`; and one that went from rules 2 to rules 3. Made by `parties.sh`.
 //! - `documents.tar.gz`: their cards, genesis, proofs, bills and certified study results. Made by the same run.
 //! - `community.tar.gz`: a node with two billing runs, their invoices, and the community file. Made by `community.sh`.
-//! - `market.tar.gz`: a node with settled, cleared and open books, limits and a certified snapshot; its backup and bills. Made by `market.sh`.
+//! - `market.tar.gz`: a node with settled, cleared and open books, limits, suspended members and a certified snapshot; its backup and bills. Made by `market.sh`.
+//! - `forward.tar.gz`: a forwarder's configuration and undelivered backlog, and its node with marked totals and empty blocks. Made by `forward.sh`.
 //! - `backing.tar.gz`: a node and bills with imbalance that only rules 4 charge. Made once, by `backing.sh`.
 //! - `client.txt`: a recorded client. [`recording`] describes the format.
 //! - `differences.txt`: intended differences from the recorded responses, with reasons.
@@ -31,6 +32,7 @@ mod community;
 mod decoding;
 mod differences;
 mod documents;
+mod forward;
 mod generate;
 mod imported;
 mod market;
