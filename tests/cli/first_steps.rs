@@ -65,6 +65,27 @@ fn call_takes_units_and_notes_lost_fractions_and_uncovered_epochs() {
 }
 
 #[test]
+fn a_write_with_an_idempotency_key_needs_a_fixed_epoch() {
+    let cluster = Plan::nodes(1).start();
+    let run = |line: &str| cluster.cli(&line.split(' ').collect::<Vec<_>>());
+    let add = "call balancing.addSettlement meterId=ann consumption=1kWh label=last";
+    let mut suggested = Vec::new();
+    for option in ["--idempotency-key", "--key"] {
+        let (code, _, error) = run(&format!("{add} epoch=last {option} once"));
+        assert!(code == 2 && error.contains("another epoch"), "{error}");
+        suggested.extend(error.split_whitespace().next_back().map(str::to_owned));
+    }
+    assert!(!run("call asset.find").1.contains("\"ann\""));
+
+    let fixed = format!("{add} {} --idempotency-key once", suggested[0]);
+    let (code, booked, error) = run(&fixed);
+    assert_eq!(code, 0, "{error}");
+    assert_eq!(run(&fixed).1, booked);
+    let (code, _, error) = run("call contract.list epoch=last --idempotency-key once");
+    assert_eq!(code, 0, "{error}");
+}
+
+#[test]
 fn the_help_of_an_action_lists_its_parameters_without_a_cluster() {
     let (code, help, error) = gridseal(&["call", "contract.add", "assetId=roof", "--help"]);
     assert_eq!(code, 0, "{error}");

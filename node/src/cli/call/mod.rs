@@ -111,19 +111,26 @@ impl Call {
             }
             clock = Some(epoch_clock(&Client::new(nodes.clone(), patience)).await?);
         }
-        for parameter in &mut self.parameters {
-            let converted = units::convert(&action, parameter, clock);
-            *parameter = converted.map_err(|why| Failure::Usage(format!("{parameter:?}: {why}")))?;
-        }
-        let (body, content_type) = body(&action, &self.parameters)?;
-        if self.patience.is_none() {
-            check_listening(&nodes).await?;
-        }
         let no_file = self
             .credentials
             .key
             .take_if(|key| self.idempotency_key.is_none() && !is_key_file(key));
         let no_file = no_file.map(|key| key.to_string_lossy().into_owned());
+        let is_repeatable = (self.idempotency_key.is_some() || no_file.is_some()) && !api::reads(&action);
+        for parameter in &mut self.parameters {
+            let converted = units::convert(&action, parameter, clock);
+            let converted = converted.map_err(|why| Failure::Usage(format!("{parameter:?}: {why}")))?;
+            if is_repeatable && units::is_last_epoch(&action, parameter) {
+                return Err(Failure::Usage(format!(
+                    "{parameter:?} can't be combined with an idempotency key, because a later retry would mean another epoch; write {converted}"
+                )));
+            }
+            *parameter = converted;
+        }
+        let (body, content_type) = body(&action, &self.parameters)?;
+        if self.patience.is_none() {
+            check_listening(&nodes).await?;
+        }
         let client = self.credentials.client(nodes, patience)?;
         let key = match self.idempotency_key.or(no_file.clone()) {
             _ if api::reads(&action) => None,

@@ -119,6 +119,11 @@ pub(super) fn needs_clock(action: &str, parameter: &str) -> bool {
     convertible(action, parameter).is_some_and(|(param, _)| param.unit == Some(Unit::Epoch))
 }
 
+/// Whether this parameter is the epoch `last`, whose number changes with time.
+pub(super) fn is_last_epoch(action: &str, parameter: &str) -> bool {
+    convertible(action, parameter).is_some_and(|(_, text)| text == "last")
+}
+
 /// Returns the parameter with its value in the API's unit.
 pub(super) fn convert(action: &str, parameter: &str, clock: Option<EpochClock>) -> Result<String, String> {
     let Some((param, text)) = convertible(action, parameter) else {
