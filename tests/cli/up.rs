@@ -255,6 +255,38 @@ fn an_interrupted_set_up_of_the_street_is_completed() {
 }
 
 #[test]
+fn a_trade_of_a_house_of_the_street_leaves_the_demonstration_intact() {
+    let place = UpDirectory::new();
+    let mut running = place.start(&["--demo-epochs", "2"]);
+    running.until("Ctrl-C stops the nodes");
+    let ask = |action: &str, body| {
+        Request::post(&place.api(1), action, &body)
+            .send()
+            .expect("an answer")
+            .ok()
+    };
+    let (house, epoch) = ("LV3.101_House_60", 1_700_000);
+    ask(
+        "contract.add",
+        json!({"assetId": house, "partnerId": "bakery", "direction": "to", "energy": 3000}),
+    );
+    ask(
+        "balancing.setSettlement",
+        json!({"meterId": house, "epoch": epoch, "drawn": -4000, "label": "meter"}),
+    );
+    ask("balancing.sealEpoch", json!({"epoch": epoch}));
+    assert_eq!(
+        ask("contract.list", json!({"partnerId": "bakery"}))[0]["balanced"],
+        3000
+    );
+    running.signal(Signal::INT);
+    running.0.wait().expect("a child");
+
+    let (code, out, error) = place.up(&["--once", "--demo-epochs", "2"]);
+    assert_eq!(code, 0, "{out}{error}");
+}
+
+#[test]
 fn it_comes_up_again_without_a_node_that_was_removed() {
     let place = UpDirectory::new();
     let mut running = place.start(&["--no-demo"]);

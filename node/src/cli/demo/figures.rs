@@ -117,7 +117,7 @@ pub(super) async fn read(client: &Client, week: &Week) -> Result<Figures, Failur
     let contracts = client.fetch(0, &contract::List::new().limit(10_000)).await?;
     let balanced = contracts
         .iter()
-        .filter(|contract| contract.fields.id.starts_with("ppa-"))
+        .filter(|contract| is_street_contract(&contract.fields.id))
         .map(|contract| exact(contract.fields.balanced))
         .sum::<Result<i64, _>>()?;
     if let Some(elsewhere) = traded_elsewhere(client, week).await? {
@@ -151,6 +151,11 @@ async fn traded_elsewhere(client: &Client, week: &Week) -> Result<Option<i64>, F
         .try_fold(0, |sum, crossing| async move { Ok(sum + crossing.traded) })
         .await
         .map(Some)
+}
+
+/// Whether the demonstration made this contract. Users may add others for the same houses.
+fn is_street_contract(id: &str) -> bool {
+    id.starts_with("ppa-")
 }
 
 fn expect(what: &str, found: i64, expected: i64) -> Result<(), Failure> {
@@ -237,7 +242,7 @@ async fn crossing(client: &Client, turn: usize, epoch: u64) -> Result<Crossing, 
             ("residual", GRID, GROUP) => sum.from_grid += energy,
             ("residual", GROUP, GRID) => sum.to_grid += energy,
             // Each sale has a counter statement, in which the group supplies the seller with the energy sold.
-            ("counter", GROUP, _) => {
+            ("counter", GROUP, _) if statement.contract_id.as_deref().is_some_and(is_street_contract) => {
                 sum.traded += energy;
                 sum.contracts
                     .extend(statement.contract_id.as_deref().map(str::to_owned));
