@@ -7,6 +7,7 @@ The cluster has run at least 60 epochs of the demonstration. With a folder, it o
 import re
 import shutil
 import sys
+import time
 
 from browser_live import FLAGS, MONDAY, ZONE, book_and_seal, call
 from playwright.sync_api import Page, expect, sync_playwright
@@ -154,6 +155,20 @@ def phone(page: Page, _url: str) -> None:
     all_agree(page, "3.2 kWh for 64 ct")
 
 
+def second_buyer(page: Page, _url: str) -> None:
+    """The result says where the rest of the seller's energy went, after corrections too."""
+    # All of these trades must fall into one epoch.
+    page.clock.set_system_time(time.time() // 900 * 900)
+    submit(page, {"Seller": "windmill", "Buyer": "forge", USED: "3.5"})
+    all_agree(page, "3.5 kWh for 70 ct")
+    submit(page, {USED: "3"})
+    all_agree(page, "3 kWh for 60 ct")
+    expect(page.locator("#result-1")).not_to_contain_text("another trade")
+    submit(page, {"Buyer": "school"})
+    all_agree(page, "1 kWh for 20 ct", "windmill: 3 kWh to forge in another trade", "school: 2 kWh from the grid")
+    fits(page)
+
+
 def lists(page: Page, url: str) -> None:
     """The lists are complete, and lead to assets that have no values yet."""
     call(url, "contract/add", contractId="a-first", assetId="shop", partnerId="barn", direction="from", energy=5000, price=205_000)
@@ -199,7 +214,7 @@ def main(url: str, folder: str | None = None) -> None:
         if folder:
             pictures(page, folder)
         else:
-            for step in (demonstration, desktop, links, typing, forgery, miscalculation, phone, lists):
+            for step in (demonstration, desktop, links, typing, forgery, miscalculation, phone, second_buyer, lists):
                 step(page, url)
         browser.close()
     assert not troubles, troubles

@@ -37,8 +37,22 @@ async function signatureOf(node, seals, digests) {
   return signature
 }
 
+/** What other contracts of these seals' assets delivered, by pair. Without it, the figures of a second trade wouldn't add up. */
+function otherDeliveries(seals, prices) {
+  // A statement between the seller and the buyer is in both seals.
+  const statements = new Map(seals.flatMap(seal => seal.transactions).map(one => [one.id, one]))
+  const pairs = new Map()
+  for (const { kind, contractId, from, to, energy, back } of statements.values()) {
+    if (kind !== 'contract' || Object.hasOwn(prices, contractId)) continue
+    const [seller, buyer, wh] = back ? [to, from, -energy] : [from, to, energy]
+    const key = JSON.stringify([seller, buyer])
+    pairs.set(key, { seller, buyer, wh: wh + (pairs.get(key)?.wh ?? 0) })
+  }
+  return [...pairs.values()].filter(one => one.wh !== 0)
+}
+
 async function readResult(node, { seller, buyer, epoch, prices }) {
-  const versions = assetId => callNode(node, 'balancing.sealedBalance', { assetId, epoch, brief: true }, true).catch(error => {
+  const versions = assetId => callNode(node, 'balancing.sealedBalance', { assetId, epoch }, true).catch(error => {
     if (error.code !== 'unknown_asset') throw error
     return []
   })
@@ -53,6 +67,7 @@ async function readResult(node, { seller, buyer, epoch, prices }) {
     block: seals[0].block,
     wh: served.reduce((sum, one) => sum + one.energy, 0),
     amount: served.reduce((sum, one) => sum + cost(one.energy, prices[one.contractId]), 0),
+    others: otherDeliveries(seals, prices),
     rests: [sold[0], bought[0]].map(({ assetId, upstream, energy }) => ({ assetId, upstream, energy })),
     signature: await signatureOf(node, seals, digests),
   }
@@ -87,7 +102,7 @@ const WITHOUT_FIGURES = {
   silent: 'Its result is unknown.',
 }
 
-function column({ node, verdict, digests, wh, amount, rests, signature }) {
+function column({ node, verdict, digests, wh, amount, others, rests, signature }) {
   const [kind, label] = VERDICTS[verdict]
   const rest = ({ assetId, upstream, energy }) => `${assetId}: ${kwh(Math.abs(energy))} ${energy > 0 ? 'from' : 'to'} ${name(upstream)}`
   const code = (what, text, ...more) => h('p', { class: 'soft' }, `${what} `, h('code', { title: text }, `${text.slice(0, 8)}…`), more)
@@ -96,6 +111,7 @@ function column({ node, verdict, digests, wh, amount, rests, signature }) {
     h('h3', {}, `Node ${node} `, h('span', { class: `badge ${kind}` }, label)),
     digests ? [
       h('p', { class: 'figure' }, h('b', {}, kwh(wh)), ' ', h('span', {}, `for ${(amount / CENT).toLocaleString(undefined, { maximumFractionDigits: 2 })} ct`)),
+      others.map(one => h('p', {}, `${one.seller}: ${kwh(one.wh)} to ${one.buyer} in another trade`)),
       rests.filter(one => one.energy !== 0).map(one => h('p', {}, rest(one))),
       code('Seal', digests.split(',')[0]),
       signature && code('Signature', signature.text, checked),
