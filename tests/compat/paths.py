@@ -23,6 +23,7 @@ CRATES = {"gridseal_server": "gridseal", "gridseal_deal": "deal"} | {
     name: name
     for name in ("gridseal", "ledger", "raft", "meters", "study", "market", "billing", "gridseal_table", "charts", "data")
 }
+CRATES |= {"gridseal_client": "gridseal_client", "gridseal_proofs": "proofs", "gridseal_protocol": "protocol"}
 # Items of other crates that the tests can name, by crate and name.
 FOREIGN = {
     ("bytes", "Bytes"): "hyper::body::Bytes",

@@ -112,6 +112,10 @@ macro_rules! awaits {
 }
 
 #[rustfmt::skip]
+#[path = "0.5.0/paths.rs"]
+mod v0_5_0;
+
+#[rustfmt::skip]
 #[path = "0.4.0/paths.rs"]
 mod v0_4_0;
 
