@@ -34,6 +34,7 @@ FOREIGN = {
     ("serde_core", "Serialize"): "serde::Serialize",
     ("serde_json", "Value"): "serde_json::Value",
 }
+KEYWORDS = {name: f"r#{name}" for name in ("in", "type", "use")}
 UNCHECKED_TRAITS = {"Drop", "Freeze", "RefUnwindSafe", "StructuralPartialEq", "Unpin", "UnsafeUnpin", "UnwindSafe"}
 
 
@@ -177,7 +178,10 @@ class Crate:
         kind, shape = tagged(tagged(item["inner"])[1]["kind"])
         ids = (shape if kind == "tuple" else shape["fields"]) if shape else []
         is_partial = None in ids or (isinstance(shape, dict) and shape["has_stripped_fields"])
-        fields = [f"{field['name']}: {self.type(field['inner']['struct_field'])}" for field in self.items(ids)]
+        fields = [
+            f"{KEYWORDS.get(field['name'], field['name'])}: {self.type(field['inner']['struct_field'])}"
+            for field in self.items(ids)
+        ]
         return fields, not is_partial and "non_exhaustive" not in str(item["attrs"])
 
     def data_type(self, path: str, item: Item) -> list[str]:
@@ -192,6 +196,8 @@ class Crate:
             )
         else:
             fields, builds = self.fields(item)
+            # The protocol documents that its structs gain fields.
+            builds &= self.defined[item["id"]][0] != "gridseal_protocol"
             lines = line("builds" if builds else "reads", path, fields, ", ")
         blocks = [block["inner"]["impl"] for block in self.items(inner["impls"])]
         traits = [

@@ -1906,9 +1906,9 @@ items!(proofs::keys: key_x parse_key_x public sign_envelope);
 calls!(proofs::keys: public(&SigningKey) -> PublicKey, sign_envelope(&SigningKey, ClusterId, Nonce, Timestamp, Action) -> Envelope, key_x(&PublicKey) -> String,
     parse_key_x(&str) -> Result<PublicKey, String>);
 items!(protocol: Call ErrorBody ErrorDetail error id_text request response schema spec stream);
-builds!(ErrorBody: error: ErrorDetail, err: Option<String>, now: u64);
+reads!(ErrorBody: error: ErrorDetail, err: Option<String>, now: u64);
 implements!(ErrorBody: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(ErrorDetail: code: String, message: String, field: Option<String>, got: Option<String>, expected: Option<String>, retry_after: Option<u64>, data: _);
+reads!(ErrorDetail: code: String, message: String, field: Option<String>, got: Option<String>, expected: Option<String>, retry_after: Option<u64>, data: _);
 implements!(ErrorDetail: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
 calls!(ErrorDetail: new(&str, String, _) -> ErrorDetail);
 items!(protocol::error: ErrorBody ErrorDetail);
@@ -1957,7 +1957,7 @@ constants!(protocol::request::asset: ASSET_LIMIT: Param);
 reads!(Upsert: asset_id: String, kind: Option<String>, balancerule: Option<protocol::request::asset::Rule>, valid_from: Option<u64>, metadata: _);
 implements!(Upsert: Call, Clone, Debug, Send, Serialize, Sync);
 calls!(Upsert: balancerule(Upsert, protocol::request::asset::Rule) -> Upsert, valid_from(Upsert, u64) -> Upsert);
-builds!(UpsertMany: 0: Vec<Upsert>);
+reads!(UpsertMany: 0: Vec<Upsert>);
 implements!(UpsertMany: Call, Clone, Debug, Send, Serialize, Sync);
 reads!(Get: asset_id: String, kind: Option<String>, epoch: Option<u64>);
 implements!(Get: Call, Clone, Debug, Send, Serialize, Sync);
@@ -1968,7 +1968,7 @@ calls!(Find: new() -> Find, limit(Find, usize) -> Find, offset(Find, usize) -> F
 reads!(Query: q: serde_json::Value, limit: Option<usize>, offset: Option<usize>);
 implements!(Query: Call, Clone, Debug, Send, Serialize, Sync);
 calls!(Query: new(serde_json::Value) -> Query, limit(Query, usize) -> Query, offset(Query, usize) -> Query);
-builds!(protocol::request::asset::Rule: from: Option<String>, to: Option<String>);
+reads!(protocol::request::asset::Rule: from: Option<String>, to: Option<String>);
 implements!(protocol::request::asset::Rule: Clone, Debug, Default, Eq, PartialEq, Send, Serialize, Sync);
 calls!(protocol::request::asset::Rule: draws_from(&str) -> protocol::request::asset::Rule, delivers_to(&str) -> protocol::request::asset::Rule, both(&str) -> protocol::request::asset::Rule);
 items!(protocol::request::audit: Approve Log RequestApproval SetRule);
@@ -2041,12 +2041,12 @@ calls!(SealEpochs: new(Vec<u64>) -> SealEpochs);
 reads!(AddSettlement: meter_id: String, epoch: u64, consumption: i64, label: String, co2eq: Option<i64>, autoseal: Option<u64>);
 implements!(AddSettlement: Call, Clone, Debug, Send, Serialize, Sync);
 calls!(AddSettlement: co2eq(AddSettlement, i64) -> AddSettlement, autoseal(AddSettlement, u64) -> AddSettlement);
-builds!(AddSettlements: 0: Vec<AddSettlement>);
+reads!(AddSettlements: 0: Vec<AddSettlement>);
 implements!(AddSettlements: Call, Clone, Debug, Send, Serialize, Sync);
 reads!(SetSettlement: meter_id: String, epoch: u64, drawn: i64, label: String, co2eq: Option<i64>, flow: Option<String>);
 implements!(SetSettlement: Call, Clone, Debug, Send, Serialize, Sync);
 calls!(SetSettlement: co2eq(SetSettlement, i64) -> SetSettlement);
-builds!(SetSettlements: 0: Vec<SetSettlement>);
+reads!(SetSettlements: 0: Vec<SetSettlement>);
 implements!(SetSettlements: Call, Clone, Debug, Send, Serialize, Sync);
 reads!(AddRoster: meters: Vec<String>);
 implements!(AddRoster: Call, Clone, Debug, Send, Serialize, Sync);
@@ -2127,7 +2127,7 @@ implements!(Propose: Call, Clone, Debug, Send, Serialize, Sync);
 calls!(Propose: priority(Propose, protocol::request::contract::Priority) -> Propose, share(Propose, f64) -> Propose, load_min(Propose, i64) -> Propose, load_max(Propose, i64) ->
     Propose, energy_total(Propose, i64) -> Propose, valid_from(Propose, u64) -> Propose, valid_until(Propose, u64) -> Propose, price(Propose, i64) -> Propose, balanced(Propose, i64) -> Propose,
     fulfillment(Propose, serde_json::Value) -> Propose, last_cleared_epoch(Propose, serde_json::Value) -> Propose, notice(Propose, u64) -> Propose);
-builds!(AddMany: 0: Vec<protocol::request::contract::Add>);
+reads!(AddMany: 0: Vec<protocol::request::contract::Add>);
 implements!(AddMany: Call, Clone, Debug, Send, Serialize, Sync);
 reads!(protocol::request::contract::Get: contract_id: String, epoch: Option<u64>);
 implements!(protocol::request::contract::Get: Call, Clone, Debug, Send, Serialize, Sync);
@@ -2174,7 +2174,7 @@ implements!(Fills: Call, Clone, Debug, Send, Serialize, Sync);
 calls!(Fills: from(Fills, u64) -> Fills, to(Fills, u64) -> Fills, limit(Fills, usize) -> Fills);
 reads!(SetOrders: market_id: String, asset_id: String, epoch: u64, revision: u64, orders: Vec<protocol::request::market::Order>);
 implements!(SetOrders: Call, Clone, Debug, Send, Serialize, Sync);
-builds!(SetOrdersMany: 0: Vec<SetOrders>);
+reads!(SetOrdersMany: 0: Vec<SetOrders>);
 implements!(SetOrdersMany: Call, Clone, Debug, Send, Serialize, Sync);
 reads!(Orders: market_id: String, asset_id: String, epoch: u64);
 implements!(Orders: Call, Clone, Debug, Send, Serialize, Sync);
@@ -2197,7 +2197,7 @@ calls!(protocol::request::market::List: new() -> protocol::request::market::List
 reads!(protocol::request::market::Members: market_id: String, suspended: Option<bool>, limit: Option<usize>, offset: Option<usize>);
 implements!(protocol::request::market::Members: Call, Clone, Debug, Send, Serialize, Sync);
 calls!(protocol::request::market::Members: suspended(protocol::request::market::Members, bool) -> protocol::request::market::Members, limit(protocol::request::market::Members, usize) -> protocol::request::market::Members, offset(protocol::request::market::Members, usize) -> protocol::request::market::Members);
-builds!(protocol::request::market::Order: side: ledger::market::Side, energy: i64, price: i64);
+reads!(protocol::request::market::Order: side: ledger::market::Side, energy: i64, price: i64);
 implements!(protocol::request::market::Order: Clone, Copy, Debug, Eq, PartialEq, Send, Serialize, Sync);
 items!(protocol::request::meritorder: Get Set);
 reads!(protocol::request::meritorder::Get: asset_id: String, epoch: Option<u64>, offset: Option<usize>, limit: Option<usize>);
@@ -2225,297 +2225,297 @@ reads!(Retrieve: consumption: i64, start_time: u64, end_time: u64);
 implements!(Retrieve: Call, Clone, Debug, Send, Serialize, Sync);
 calls!(Retrieve: new(i64, u64, u64) -> Retrieve);
 items!(protocol::response: Hex Object Sum Text books node);
-builds!(Hex: 0: Digest);
+reads!(Hex: 0: Digest);
 implements!(Hex: Clone, Copy, Debug, DeserializeOwned, Display, Eq, PartialEq, Send, Serialize, Sync);
-builds!(Sum: 0: i128);
+reads!(Sum: 0: i128);
 implements!(Sum: Clone, Copy, Debug, Default, DeserializeOwned, Display, Eq, Ord, PartialEq, PartialOrd, Send, Serialize, Sync);
 calls!(Sum: exact(Sum) -> Option<i64>);
 implements!(protocol::response::Text: Clone, Debug, Deref, DeserializeOwned, Display, Eq, Hash, Ord, PartialEq, PartialOrd, Send, Serialize, Sync);
 items!(protocol::response::books: asset audit balance bill community contract epoch market metering proof run seal statement write);
 items!(protocol::response::books::asset: Asset);
-builds!(protocol::response::books::asset::Asset: metadata: Object, id: String, type: Option<String>, balancerule: Rule);
+reads!(protocol::response::books::asset::Asset: metadata: Object, id: String, r#type: Option<String>, balancerule: Rule);
 implements!(protocol::response::books::asset::Asset: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 items!(protocol::response::books::audit: Approval ApprovalPayload Block LogChunk);
-builds!(protocol::response::books::audit::Block: index: u64, count: u32, root: Hex, previous: Hex, state: Hex, digest: Hex, signatures: usize, certified: bool);
+reads!(protocol::response::books::audit::Block: index: u64, count: u32, root: Hex, previous: Hex, state: Hex, digest: Hex, signatures: usize, certified: bool);
 implements!(protocol::response::books::audit::Block: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(Approval: service: String, success: bool, type: String, payload: ApprovalPayload, audit_id: String);
+reads!(Approval: service: String, success: bool, r#type: String, payload: ApprovalPayload, audit_id: String);
 implements!(Approval: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(ApprovalPayload: asset_id: Option<String>, epoch: Option<u64>, version: Option<usize>, want: Option<u32>, auditors: Option<Vec<PublicKey>>);
+reads!(ApprovalPayload: asset_id: Option<String>, epoch: Option<u64>, version: Option<usize>, want: Option<u32>, auditors: Option<Vec<PublicKey>>);
 implements!(ApprovalPayload: Clone, Debug, Default, DeserializeOwned, Send, Serialize, Sync);
-builds!(LogChunk: content: String, last: bool, certified: Option<(u64, String)>, withheld_from: Option<u64>);
+reads!(LogChunk: content: String, last: bool, certified: Option<(u64, String)>, withheld_from: Option<u64>);
 implements!(LogChunk: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 items!(protocol::response::books::balance: AnyBalance Clearing MarketDelivery OpenBalance Peer Peers Sealed Served);
-builds!(OpenBalance: asset: String, epoch: u64, in: Sum, out: Sum, energy: Sum, upstream: String, upstream_from: String, upstream_to: String, upstreamenergy:
+reads!(OpenBalance: asset: String, epoch: u64, r#in: Sum, out: Sum, energy: Sum, upstream: String, upstream_from: String, upstream_to: String, upstreamenergy:
     Sum, balancesum: Sum, co2eq: Sum, in_co2eq: Sum, out_co2eq: Sum, upstreamco2eq: Sum, clearing: protocol::response::books::balance::Clearing, transactions:
     Vec<Booking>, peers: protocol::response::books::balance::Peers, time: Option<u64>, omitted: Option<usize>);
 implements!(OpenBalance: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(protocol::response::books::balance::Clearing: from: String, to: String, epoch: u64, energy: Sum, co2eq: Sum);
+reads!(protocol::response::books::balance::Clearing: from: String, to: String, epoch: u64, energy: Sum, co2eq: Sum);
 implements!(protocol::response::books::balance::Clearing: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(protocol::response::books::balance::Peers: from: BTreeMap<String, Peer>, to: BTreeMap<String, Peer>);
+reads!(protocol::response::books::balance::Peers: from: BTreeMap<String, Peer>, to: BTreeMap<String, Peer>);
 implements!(protocol::response::books::balance::Peers: Clone, Debug, Default, DeserializeOwned, Send, Serialize, Sync);
-builds!(Peer: energy: Sum, tx: BTreeMap<protocol::response::Text, Sum>);
+reads!(Peer: energy: Sum, tx: BTreeMap<protocol::response::Text, Sum>);
 implements!(Peer: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(protocol::response::books::balance::Sealed: balance: OpenBalance, audit_id: String, seal: Option<String>, version: u32, watermark: u64, residual: i64,
+reads!(protocol::response::books::balance::Sealed: balance: OpenBalance, audit_id: String, seal: Option<String>, version: u32, watermark: u64, residual: i64,
     position: i64, contracts: Vec<protocol::response::books::balance::Served>, digest: Hex, previous: Hex, block: u64, index: u64, standing: Option<i64>,
     market: Option<MarketDelivery>);
 implements!(protocol::response::books::balance::Sealed: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(MarketDelivery: market_id: String, bought: i64, sold: i64, backed: i64);
+reads!(MarketDelivery: market_id: String, bought: i64, sold: i64, backed: i64);
 implements!(MarketDelivery: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(protocol::response::books::balance::Served: contract_id: String, energy: i64, total: Option<i64>, reason: Option<String>);
+reads!(protocol::response::books::balance::Served: contract_id: String, energy: i64, total: Option<i64>, reason: Option<String>);
 implements!(protocol::response::books::balance::Served: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 variants!(AnyBalance: Sealed {0: Box<protocol::response::books::balance::Sealed>} Open {0: Box<OpenBalance>});
 implements!(AnyBalance: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 calls!(AnyBalance: totals(&AnyBalance) -> &OpenBalance);
 items!(protocol::response::books::bill: BillWithProof);
-builds!(BillWithProof: bill: Bill, proof: proofs::bill::Proof);
+reads!(BillWithProof: bill: Bill, proof: proofs::bill::Proof);
 implements!(BillWithProof: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 items!(protocol::response::books::community: Communities CommunityLayout Documents ListedCommunity ListedDocument ListedRun RecordedRuns);
-builds!(CommunityLayout: state: String, operators: BTreeSet<PublicKey>, admins: usize, development: bool, billing_version: u8);
+reads!(CommunityLayout: state: String, operators: BTreeSet<PublicKey>, admins: usize, development: bool, billing_version: u8);
 implements!(CommunityLayout: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(Communities: communities: Vec<ListedCommunity>);
+reads!(Communities: communities: Vec<ListedCommunity>);
 implements!(Communities: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(ListedCommunity: community: String, operator: bool, currency: String, members: Vec<String>, months: Vec<String>, runs: usize);
+reads!(ListedCommunity: community: String, operator: bool, currency: String, members: Vec<String>, months: Vec<String>, runs: usize);
 implements!(ListedCommunity: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(Documents: billed_until: Option<u64>, documents: Vec<ListedDocument>);
+reads!(Documents: billed_until: Option<u64>, documents: Vec<ListedDocument>);
 implements!(Documents: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(ListedDocument: name: String, version: u32, valid_from: u64, index: u64, digest: Hex, bytes: usize, content: Option<String>);
+reads!(ListedDocument: name: String, version: u32, valid_from: u64, index: u64, digest: Hex, bytes: usize, content: Option<String>);
 implements!(ListedDocument: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(RecordedRuns: runs: Vec<ListedRun>);
+reads!(RecordedRuns: runs: Vec<ListedRun>);
 implements!(RecordedRuns: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(ListedRun: number: u32, month: String, first: u64, last: u64, entry: u64, index: u64, recorded_at: u64, root: Hex, incomplete: bool, decimals: u32,
+reads!(ListedRun: number: u32, month: String, first: u64, last: u64, entry: u64, index: u64, recorded_at: u64, root: Hex, incomplete: bool, decimals: u32,
     total: Option<i64>);
 implements!(ListedRun: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 items!(protocol::response::books::contract: Contract ContractFields Disclosure Offer WrittenContract);
-builds!(ContractFields: id: String, asset: String, partner: String, direction: String, status: String, priority: i64, delivery: String, energy: i64, load_min:
+reads!(ContractFields: id: String, asset: String, partner: String, direction: String, status: String, priority: i64, delivery: String, energy: i64, load_min:
     i64, load_max: Option<i64>, energy_total: Option<i64>, valid_from: Option<u64>, valid_until: Option<u64>, price: i64, balanced: Sum, share:
     Option<Option<f64>>);
 implements!(ContractFields: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(protocol::response::books::contract::Contract: fields: ContractFields, age: Option<u32>, offer: Option<protocol::response::books::contract::Offer>);
+reads!(protocol::response::books::contract::Contract: fields: ContractFields, age: Option<u32>, offer: Option<protocol::response::books::contract::Offer>);
 implements!(protocol::response::books::contract::Contract: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(protocol::response::books::contract::Offer: notice: u64, terms: Hex, offered_to: String, confirmed: bool, lapsed: bool, disclosure:
+reads!(protocol::response::books::contract::Offer: notice: u64, terms: Hex, offered_to: String, confirmed: bool, lapsed: bool, disclosure:
     Option<protocol::response::books::contract::Disclosure>);
 implements!(protocol::response::books::contract::Offer: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(protocol::response::books::contract::Disclosure: ahead: Sum, firm_supply: Sum, rules_change: Option<u64>);
+reads!(protocol::response::books::contract::Disclosure: ahead: Sum, firm_supply: Sum, rules_change: Option<u64>);
 implements!(protocol::response::books::contract::Disclosure: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(WrittenContract: fields: ContractFields, index: u64, note: Option<String>, offer: Option<protocol::response::books::contract::Offer>);
+reads!(WrittenContract: fields: ContractFields, index: u64, note: Option<String>, offer: Option<protocol::response::books::contract::Offer>);
 implements!(WrittenContract: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 items!(protocol::response::books::epoch: Delivery EpochCounts EpochFlows EpochSummary Exchanged Flow FlowParty OpenAsset);
-builds!(EpochSummary: epoch: u64, time: u64, archived: bool, certified: bool, up_to_date: Option<bool>, all_sealed: Option<bool>, counts: Option<EpochCounts>);
+reads!(EpochSummary: epoch: u64, time: u64, archived: bool, certified: bool, up_to_date: Option<bool>, all_sealed: Option<bool>, counts: Option<EpochCounts>);
 implements!(EpochSummary: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(EpochCounts: statements: usize, seals: usize, corrections: usize, open: usize);
+reads!(EpochCounts: statements: usize, seals: usize, corrections: usize, open: usize);
 implements!(EpochCounts: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(Exchanged: epoch: u64, time: u64, got: Option<Sum>, gave: Option<Sum>);
+reads!(Exchanged: epoch: u64, time: u64, got: Option<Sum>, gave: Option<Sum>);
 implements!(Exchanged: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(EpochFlows: summary: EpochSummary, asset_id: String, upstream: Option<String>, parties: Vec<FlowParty>, flows:
+reads!(EpochFlows: summary: EpochSummary, asset_id: String, upstream: Option<String>, parties: Vec<FlowParty>, flows:
     Vec<protocol::response::books::epoch::Flow>, deliveries: Vec<protocol::response::books::epoch::Delivery>, contracts: usize, held: Vec<OpenAsset>);
 implements!(EpochFlows: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 variants!(FlowParty: Asset {asset_id: String, group: bool} Others {others: usize} Outside {outside: bool});
 implements!(FlowParty: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(protocol::response::books::epoch::Flow: from: usize, to: usize, energy: Sum);
+reads!(protocol::response::books::epoch::Flow: from: usize, to: usize, energy: Sum);
 implements!(protocol::response::books::epoch::Flow: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(protocol::response::books::epoch::Delivery: contract_id: String, asset_id: String, partner_id: String, direction: String, energy: Sum, price: i64);
+reads!(protocol::response::books::epoch::Delivery: contract_id: String, asset_id: String, partner_id: String, direction: String, energy: Sum, price: i64);
 implements!(protocol::response::books::epoch::Delivery: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(OpenAsset: asset_id: String, late: bool, error: Option<ErrorDetail>);
+reads!(OpenAsset: asset_id: String, late: bool, error: Option<ErrorDetail>);
 implements!(OpenAsset: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 items!(protocol::response::books::market: ClearingCertificate Curves FilledOrder LimitOrder MarketDescription MemberFill MemberOrders OpenEpoch OrderBook
     PriceLevel ProvedClearing Summary Terms);
-builds!(MarketDescription: id: String, members: usize, epoch_ms: u64, now: u64, clock: u64, epoch: u64, terms: Option<protocol::response::books::market::Terms>,
+reads!(MarketDescription: id: String, members: usize, epoch_ms: u64, now: u64, clock: u64, epoch: u64, terms: Option<protocol::response::books::market::Terms>,
     open: Vec<OpenEpoch>);
 implements!(MarketDescription: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(protocol::response::books::market::Terms: valid_from: u64, kind: String, price_rule: String, k: f64, gate: f64, horizon: u64, max_energy: i64,
-    min_price: i64, max_price: i64, imbalance_buy: i64, imbalance_sell: i64);
+reads!(protocol::response::books::market::Terms: valid_from: u64, kind: String, price_rule: String, k: f64, gate: f64, horizon: u64, max_energy: i64, min_price:
+    i64, max_price: i64, imbalance_buy: i64, imbalance_sell: i64);
 implements!(protocol::response::books::market::Terms: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(OpenEpoch: epoch: u64, gate_at: u64);
+reads!(OpenEpoch: epoch: u64, gate_at: u64);
 implements!(OpenEpoch: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(MemberOrders: market: String, asset: String, epoch: u64, state: String, gate_at: Option<u64>, revision: u64, orders: Vec<LimitOrder>);
+reads!(MemberOrders: market: String, asset: String, epoch: u64, state: String, gate_at: Option<u64>, revision: u64, orders: Vec<LimitOrder>);
 implements!(MemberOrders: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(LimitOrder: side: String, energy: i64, price: i64);
+reads!(LimitOrder: side: String, energy: i64, price: i64);
 implements!(LimitOrder: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(OrderBook: market: String, epoch: u64, state: String, gate_at: Option<u64>, price: Option<i64>, volume: i64, complete: bool, orders: Vec<FilledOrder>,
+reads!(OrderBook: market: String, epoch: u64, state: String, gate_at: Option<u64>, price: Option<i64>, volume: i64, complete: bool, orders: Vec<FilledOrder>,
     next: Option<usize>, curves: Option<Curves>);
 implements!(OrderBook: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(FilledOrder: asset: String, order: LimitOrder, filled: i64, payment: i64);
+reads!(FilledOrder: asset: String, order: LimitOrder, filled: i64, payment: i64);
 implements!(FilledOrder: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(Curves: demand: Vec<PriceLevel>, supply: Vec<PriceLevel>);
+reads!(Curves: demand: Vec<PriceLevel>, supply: Vec<PriceLevel>);
 implements!(Curves: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(PriceLevel: price: i64, energy: i64);
+reads!(PriceLevel: price: i64, energy: i64);
 implements!(PriceLevel: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(protocol::response::books::market::Summary: market: String, epoch: u64, price: Option<i64>, volume: i64, surplus: i64, members: u32, gate_at: u64,
+reads!(protocol::response::books::market::Summary: market: String, epoch: u64, price: Option<i64>, volume: i64, surplus: i64, members: u32, gate_at: u64,
     cleared_at: u64, block: u64, certified: bool);
 implements!(protocol::response::books::market::Summary: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(ProvedClearing: summary: protocol::response::books::market::Summary, proof: ClearingCertificate);
+reads!(ProvedClearing: summary: protocol::response::books::market::Summary, proof: ClearingCertificate);
 implements!(ProvedClearing: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(ClearingCertificate: proof: ClearingProof, generation: Option<GenerationProof>);
+reads!(ClearingCertificate: proof: ClearingProof, generation: Option<GenerationProof>);
 implements!(ClearingCertificate: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(MemberFill: epoch: u64, price: Option<i64>, revision: u64, bought: i64, sold: i64, payment: i64, certified: bool, sealed: bool, backed: Option<i64>,
+reads!(MemberFill: epoch: u64, price: Option<i64>, revision: u64, bought: i64, sold: i64, payment: i64, certified: bool, sealed: bool, backed: Option<i64>,
     imbalance: Option<i64>, imbalance_payment: Option<i64>, missing_meters: Vec<String>);
 implements!(MemberFill: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 items!(protocol::response::books::metering: CounterReading DemoReading Ignored Tariffs);
-builds!(CounterReading: meter: String, time: u64, reading: i64, virtual_0: Sum, virtual_1: i64, virtual_2: i64, consumption: i64, co2eq: i64, processed: bool,
+reads!(CounterReading: meter: String, time: u64, reading: i64, virtual_0: Sum, virtual_1: i64, virtual_2: i64, consumption: i64, co2eq: i64, processed: bool,
     index: Option<u64>, reason: Option<Ignored>);
 implements!(CounterReading: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 variants!(Ignored: Repeated {} NotNewer {} Lower {});
 implements!(Ignored: Clone, Copy, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(DemoReading: meter_id: String, time: u64, epoch: u64, consumption: i64, reading: i64, processed: bool);
+reads!(DemoReading: meter_id: String, time: u64, epoch: u64, consumption: i64, reading: i64, processed: bool);
 implements!(DemoReading: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(Tariffs: virtual_1: Option<Sum>, virtual_2: Option<Sum>, co2eq: Sum);
+reads!(Tariffs: virtual_1: Option<Sum>, virtual_2: Option<Sum>, co2eq: Sum);
 implements!(Tariffs: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 items!(protocol::response::books::proof: DecodedSeal SealProof);
-builds!(SealProof: proof: Proof, generation: Option<GenerationProof>);
+reads!(SealProof: proof: Proof, generation: Option<GenerationProof>);
 implements!(SealProof: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(DecodedSeal: claims: serde_json::Value, verified: bool, node: Option<NodeId>);
+reads!(DecodedSeal: claims: serde_json::Value, verified: bool, node: Option<NodeId>);
 implements!(DecodedSeal: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 items!(protocol::response::books::run: BillingRun Checked Completeness Day Epochs MemberInvoice MeterDays Obstacle Polled Proofs RunProgress);
-builds!(RunProgress: epochs: u64, of: u64);
+reads!(RunProgress: epochs: u64, of: u64);
 implements!(RunProgress: Clone, Copy, Debug, Default, DeserializeOwned, Send, Serialize, Sync);
-builds!(Checked: completeness: protocol::response::books::run::Completeness);
+reads!(Checked: completeness: protocol::response::books::run::Completeness);
 implements!(Checked: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(BillingRun: number: u32, recorded: bool, entry: u64, root: Option<Hex>, completeness: protocol::response::books::run::Completeness, invoices:
+reads!(BillingRun: number: u32, recorded: bool, entry: u64, root: Option<Hex>, completeness: protocol::response::books::run::Completeness, invoices:
     Vec<Invoice>, account: billing::Account, record: Option<String>, obstacle: Option<Obstacle>);
 implements!(BillingRun: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(Obstacle: code: String, message: String);
+reads!(Obstacle: code: String, message: String);
 implements!(Obstacle: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(MemberInvoice: recorded: bool, invoice: Invoice, proof: Option<billing::Proof>);
+reads!(MemberInvoice: recorded: bool, invoice: Invoice, proof: Option<billing::Proof>);
 implements!(MemberInvoice: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(protocol::response::books::run::Proofs: total: usize, root: Hex, proofs: Vec<billing::Proof>);
+reads!(protocol::response::books::run::Proofs: total: usize, root: Hex, proofs: Vec<billing::Proof>);
 implements!(protocol::response::books::run::Proofs: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(protocol::response::books::run::Completeness: complete: bool, missing: Vec<MeterDays>, estimated: Vec<MeterDays>, wrong_direction: Vec<MeterDays>,
+reads!(protocol::response::books::run::Completeness: complete: bool, missing: Vec<MeterDays>, estimated: Vec<MeterDays>, wrong_direction: Vec<MeterDays>,
     unassigned: Vec<MeterDays>, no_feed_in: Vec<String>, unsealed: Vec<protocol::response::books::run::Epochs>, prices: Vec<String>);
 implements!(protocol::response::books::run::Completeness: Clone, Debug, Default, DeserializeOwned, Send, Serialize, Sync);
-builds!(MeterDays: meter: String, member: String, direction: Option<String>, days: Vec<protocol::response::books::run::Day>);
+reads!(MeterDays: meter: String, member: String, direction: Option<String>, days: Vec<protocol::response::books::run::Day>);
 implements!(MeterDays: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 calls!(MeterDays: new(&str, &str, &BTreeMap<_, u32>) -> MeterDays);
-builds!(protocol::response::books::run::Day: day: String, epochs: u32);
+reads!(protocol::response::books::run::Day: day: String, epochs: u32);
 implements!(protocol::response::books::run::Day: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(protocol::response::books::run::Epochs: first: u64, last: u64);
+reads!(protocol::response::books::run::Epochs: first: u64, last: u64);
 implements!(protocol::response::books::run::Epochs: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 items!(protocol::response::books::seal: AnySeal EpochResult EpochSealed Held SealName);
-builds!(SealName: asset: protocol::response::Text, digest: Hex, epoch: u64, version: u32);
+reads!(SealName: asset: protocol::response::Text, digest: Hex, epoch: u64, version: u32);
 implements!(SealName: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(protocol::response::books::seal::Held: asset_id: String, code: String);
+reads!(protocol::response::books::seal::Held: asset_id: String, code: String);
 implements!(protocol::response::books::seal::Held: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 variants!(AnySeal: Full {0: Box<protocol::response::books::balance::Sealed>} Brief {0: SealName});
 implements!(AnySeal: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(EpochResult: epoch: u64, index: u64, seals: usize, held: Vec<protocol::response::books::seal::Held>);
+reads!(EpochResult: epoch: u64, index: u64, seals: usize, held: Vec<protocol::response::books::seal::Held>);
 implements!(EpochResult: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 items!(protocol::response::books::statement: Booking Journal);
-builds!(Booking: asset_id: Option<protocol::response::Text>, back: bool, co2eq: i64, contract_id: Option<protocol::response::Text>, energy: i64, epoch: u64,
+reads!(Booking: asset_id: Option<protocol::response::Text>, back: bool, co2eq: i64, contract_id: Option<protocol::response::Text>, energy: i64, epoch: u64,
     from: protocol::response::Text, id: StatementId, is_upstream: Option<bool>, kind: protocol::response::Text, label: protocol::response::Text, meter:
     Option<protocol::response::Text>, sealed: Option<bool>, time: Option<u64>, to: protocol::response::Text, value: Option<i64>);
 implements!(Booking: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(protocol::response::books::statement::Journal: statements: Vec<Booking>, version: Option<u32>, watermark: u64);
+reads!(protocol::response::books::statement::Journal: statements: Vec<Booking>, version: Option<u32>, watermark: u64);
 implements!(protocol::response::books::statement::Journal: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 items!(protocol::response::books::write: Accepted AcceptedContracts AcceptedItems AcceptedOrders Approved AutosealResult Missing Pending Roster Rules SealId Set
     SetMany Settled Written);
-builds!(Written: index: u64, valid_from: Option<u64>);
+reads!(Written: index: u64, valid_from: Option<u64>);
 implements!(Written: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(Approved: index: u64, approvals: u32);
+reads!(Approved: index: u64, approvals: u32);
 implements!(Approved: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(protocol::response::books::write::Pending: index: u64, pending: Hex, missing: protocol::response::books::write::Missing, valid_from: Option<u64>);
+reads!(protocol::response::books::write::Pending: index: u64, pending: Hex, missing: protocol::response::books::write::Missing, valid_from: Option<u64>);
 implements!(protocol::response::books::write::Pending: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(protocol::response::books::write::Missing: parties: Vec<String>, admins: u32);
+reads!(protocol::response::books::write::Missing: parties: Vec<String>, admins: u32);
 implements!(protocol::response::books::write::Missing: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(protocol::response::books::write::Rules: index: u64, rules: u32);
+reads!(protocol::response::books::write::Rules: index: u64, rules: u32);
 implements!(protocol::response::books::write::Rules: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(Roster: index: u64, roster: Hex);
+reads!(Roster: index: u64, roster: Hex);
 implements!(Roster: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(Settled: index: u64, statement: Option<Booking>, autoseal: Option<AutosealResult>);
+reads!(Settled: index: u64, statement: Option<Booking>, autoseal: Option<AutosealResult>);
 implements!(Settled: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(Accepted: index: u64, accepted: u32, autoseals: Vec<AutosealResult>, note: Option<String>);
+reads!(Accepted: index: u64, accepted: u32, autoseals: Vec<AutosealResult>, note: Option<String>);
 implements!(Accepted: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(AcceptedItems: index: u64, accepted: u32);
+reads!(AcceptedItems: index: u64, accepted: u32);
 implements!(AcceptedItems: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(AcceptedOrders: index: u64, accepted: u32, note: Option<String>);
+reads!(AcceptedOrders: index: u64, accepted: u32, note: Option<String>);
 implements!(AcceptedOrders: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(AcceptedContracts: index: u64, accepted: u32, contract_ids: Vec<String>);
+reads!(AcceptedContracts: index: u64, accepted: u32, contract_ids: Vec<String>);
 implements!(AcceptedContracts: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(AutosealResult: settlement: u32, seal: Option<SealId>, error: Option<ErrorDetail>);
+reads!(AutosealResult: settlement: u32, seal: Option<SealId>, error: Option<ErrorDetail>);
 implements!(AutosealResult: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(protocol::response::books::write::Set: index: u64, statements: Vec<Booking>);
+reads!(protocol::response::books::write::Set: index: u64, statements: Vec<Booking>);
 implements!(protocol::response::books::write::Set: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(SetMany: index: u64, accepted: usize, booked: u32, corrected: usize, unchanged: usize, late: u32);
+reads!(SetMany: index: u64, accepted: usize, booked: u32, corrected: usize, unchanged: usize, late: u32);
 implements!(SetMany: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(SealId: asset: String, epoch: u64, version: u32);
+reads!(SealId: asset: String, epoch: u64, version: u32);
 implements!(SealId: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 items!(protocol::response::node: access cluster events keys pending status);
 items!(protocol::response::node::access: KeyLimits Limits ListedGrant ListedKey Policy Rights Settings Usage);
-builds!(protocol::response::node::access::Settings: epoch_duration: String, root: String, cluster: Hex, jwt_algorithm: String, jwt_type: String);
+reads!(protocol::response::node::access::Settings: epoch_duration: String, root: String, cluster: Hex, jwt_algorithm: String, jwt_type: String);
 implements!(protocol::response::node::access::Settings: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(Rights: joint: bool, admins: Vec<String>, threshold: usize, gateways: Vec<String>, grants: Vec<ListedGrant>, policy: Option<Policy>, next:
+reads!(Rights: joint: bool, admins: Vec<String>, threshold: usize, gateways: Vec<String>, grants: Vec<ListedGrant>, policy: Option<Policy>, next:
     Option<usize>);
 implements!(Rights: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(ListedGrant: key: String, role: String, scope: String);
+reads!(ListedGrant: key: String, role: String, scope: String);
 implements!(ListedGrant: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(Policy: auto: bool, grace_epochs: u64, correction_epochs: u64);
+reads!(Policy: auto: bool, grace_epochs: u64, correction_epochs: u64);
 implements!(Policy: Clone, Copy, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(KeyLimits: in_force: bool, defaults: protocol::response::node::access::Limits, keys: Vec<ListedKey>, next: Option<usize>);
+reads!(KeyLimits: in_force: bool, defaults: protocol::response::node::access::Limits, keys: Vec<ListedKey>, next: Option<usize>);
 implements!(KeyLimits: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(ListedKey: key: String, limits: protocol::response::node::access::Limits, usage: protocol::response::node::access::Usage);
+reads!(ListedKey: key: String, limits: protocol::response::node::access::Limits, usage: protocol::response::node::access::Usage);
 implements!(ListedKey: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(protocol::response::node::access::Usage: memory_bytes: u64, unsealed_bytes: u64, oldest_unsealed_epoch: Option<u64>, outcome_bytes: u64);
+reads!(protocol::response::node::access::Usage: memory_bytes: u64, unsealed_bytes: u64, oldest_unsealed_epoch: Option<u64>, outcome_bytes: u64);
 implements!(protocol::response::node::access::Usage: Clone, Copy, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
 items!(protocol::response::node::cluster: Agreed CertifiedEpoch Genesis GenesisNode Node Nodes Obeyed Readiness Unlinked);
-builds!(protocol::response::node::cluster::Genesis: format: String, cluster: Hex, salt: String, created: u64, epoch_ms: u64, development: bool, nodes:
+reads!(protocol::response::node::cluster::Genesis: format: String, cluster: Hex, salt: String, created: u64, epoch_ms: u64, development: bool, nodes:
     Vec<GenesisNode>, admins: Vec<KeyId>, gateways: Vec<KeyId>);
 implements!(protocol::response::node::cluster::Genesis: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(GenesisNode: id: NodeId, x: String, kid: String);
+reads!(GenesisNode: id: NodeId, x: String, kid: String);
 implements!(GenesisNode: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(Obeyed: leader: Option<NodeId>, snapshot: Option<Option<u64>>);
+reads!(Obeyed: leader: Option<NodeId>, snapshot: Option<Option<u64>>);
 implements!(Obeyed: Clone, Copy, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(Agreed: block: u64, nodes: Vec<NodeId>, differ: Vec<NodeId>);
+reads!(Agreed: block: u64, nodes: Vec<NodeId>, differ: Vec<NodeId>);
 implements!(Agreed: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
 calls!(Agreed: includes(&Agreed, NodeId) -> bool);
-builds!(protocol::response::node::cluster::Unlinked: voters: BTreeSet<Vec<Voter>>, admins: BTreeSet<PublicKey>);
+reads!(protocol::response::node::cluster::Unlinked: voters: BTreeSet<Vec<Voter>>, admins: BTreeSet<PublicKey>);
 implements!(protocol::response::node::cluster::Unlinked: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(CertifiedEpoch: node: NodeId, epoch: Option<u64>, error: Option<String>);
+reads!(CertifiedEpoch: node: NodeId, epoch: Option<u64>, error: Option<String>);
 implements!(CertifiedEpoch: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(Readiness: ready: bool, missing: Vec<String>);
+reads!(Readiness: ready: bool, missing: Vec<String>);
 implements!(Readiness: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
 items!(protocol::response::node::events: Alarm Certificate Cleared Epochs Leader Position Seal);
-builds!(Leader: leader: Option<NodeId>, term: u64);
+reads!(Leader: leader: Option<NodeId>, term: u64);
 implements!(Leader: Clone, Copy, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(protocol::response::node::events::Alarm: message: String);
+reads!(protocol::response::node::events::Alarm: message: String);
 implements!(protocol::response::node::events::Alarm: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(protocol::response::node::events::Position: applied: u64);
+reads!(protocol::response::node::events::Position: applied: u64);
 implements!(protocol::response::node::events::Position: Clone, Copy, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(protocol::response::node::events::Epochs: first: u64, last: u64);
+reads!(protocol::response::node::events::Epochs: first: u64, last: u64);
 implements!(protocol::response::node::events::Epochs: Clone, Copy, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(protocol::response::node::events::Seal: asset_id: String, block: u64, digest: Hex, epoch: u64, in: i64, out: i64, version: u32);
+reads!(protocol::response::node::events::Seal: asset_id: String, block: u64, digest: Hex, epoch: u64, r#in: i64, out: i64, version: u32);
 implements!(protocol::response::node::events::Seal: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(protocol::response::node::events::Certificate: block: u64);
+reads!(protocol::response::node::events::Certificate: block: u64);
 implements!(protocol::response::node::events::Certificate: Clone, Copy, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(protocol::response::node::events::Cleared: block: u64, epoch: u64, market_id: String, price: Option<i64>, volume: i64);
+reads!(protocol::response::node::events::Cleared: block: u64, epoch: u64, market_id: String, price: Option<i64>, volume: i64);
 implements!(protocol::response::node::events::Cleared: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
 items!(protocol::response::node::keys: Jwk JwtOptions KeyId Keys NodeKey VoterKey);
-builds!(KeyId: x: String, kid: String);
+reads!(KeyId: x: String, kid: String);
 implements!(KeyId: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(Jwk: kty: String, crv: String, alg: String, x: String, kid: String);
+reads!(Jwk: kty: String, crv: String, alg: String, x: String, kid: String);
 implements!(Jwk: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(Keys: keys: Vec<VoterKey>);
+reads!(Keys: keys: Vec<VoterKey>);
 implements!(Keys: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(VoterKey: jwk: Jwk, use: String, node: NodeId);
+reads!(VoterKey: jwk: Jwk, r#use: String, node: NodeId);
 implements!(VoterKey: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(protocol::response::node::keys::NodeKey: public_key: String, jwk: Jwk, jwt_options: JwtOptions);
+reads!(protocol::response::node::keys::NodeKey: public_key: String, jwk: Jwk, jwt_options: JwtOptions);
 implements!(protocol::response::node::keys::NodeKey: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(JwtOptions: algorithms: Vec<String>, typ: String, issuer: String, subject: String, audience: Hex);
+reads!(JwtOptions: algorithms: Vec<String>, typ: String, issuer: String, subject: String, audience: Hex);
 implements!(JwtOptions: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
 items!(protocol::response::node::pending: Flows PendingValues Waiting WaitingAction WaitingSeal);
-builds!(Waiting: actions: Vec<WaitingAction>, proposals: Vec<protocol::response::books::contract::Contract>, approvals: Vec<WaitingSeal>, next: Option<usize>);
+reads!(Waiting: actions: Vec<WaitingAction>, proposals: Vec<protocol::response::books::contract::Contract>, approvals: Vec<WaitingSeal>, next: Option<usize>);
 implements!(Waiting: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(WaitingAction: digest: Hex, action: Option<String>, summary: String, epochs: Vec<u64>, signers: Vec<String>, missing:
+reads!(WaitingAction: digest: Hex, action: Option<String>, summary: String, epochs: Vec<u64>, signers: Vec<String>, missing:
     protocol::response::books::write::Missing, expires: u64, withheld: bool, values: Option<Vec<PendingValues>>, deferred_until: Option<u64>, about:
     Option<String>);
 implements!(WaitingAction: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
-builds!(WaitingSeal: asset_id: String, epoch: u64);
+reads!(WaitingSeal: asset_id: String, epoch: u64);
 implements!(WaitingSeal: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(PendingValues: meter_id: String, first: u64, last: u64, count: u64, old: protocol::response::node::pending::Flows, new:
+reads!(PendingValues: meter_id: String, first: u64, last: u64, count: u64, old: protocol::response::node::pending::Flows, new:
     protocol::response::node::pending::Flows, declared: bool);
 implements!(PendingValues: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(protocol::response::node::pending::Flows: drawn: u64, fed_in: u64);
+reads!(protocol::response::node::pending::Flows: drawn: u64, fed_in: u64);
 implements!(protocol::response::node::pending::Flows: Clone, Copy, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
 items!(protocol::response::node::status: Actors Checkpoints Generation Host KeyStatus Member PresentedKey RulesStatus SealSettings Status TimeStatus
     TimingSettings);
-builds!(protocol::response::node::status::Status: cluster: Hex, generation: Option<Generation>, notices: Vec<String>, node: NodeId, leader: Option<NodeId>,
+reads!(protocol::response::node::status::Status: cluster: Hex, generation: Option<Generation>, notices: Vec<String>, node: NodeId, leader: Option<NodeId>,
     majority: Option<bool>, term: u64, applied: u64, committed: u64, voters: Vec<NodeId>, learners: Vec<NodeId>, state: Hex, alarms: Vec<String>, missing:
     Option<Vec<String>>, newest_block: Option<protocol::response::books::audit::Block>, rules: Option<RulesStatus>, removed: bool, key: Option<KeyStatus>,
     members: Option<Vec<protocol::response::node::status::Member>>, changing: bool, former_members: Vec<NodeId>, seal: Option<SealSettings>, time:
@@ -2525,27 +2525,27 @@ builds!(protocol::response::node::status::Status: cluster: Hex, generation: Opti
 implements!(protocol::response::node::status::Status: Clone, Debug, DeserializeOwned, Send, Serialize, Sync);
 calls!(protocol::response::node::status::Status: is_ready(&protocol::response::node::status::Status) -> bool, leads(&protocol::response::node::status::Status) -> bool, member(&protocol::response::node::status::Status, NodeId) ->
     Option<&protocol::response::node::status::Member>, rules_in_force(&protocol::response::node::status::Status) -> u32);
-builds!(Generation: number: u32, id: Hex);
+reads!(Generation: number: u32, id: Hex);
 implements!(Generation: Clone, Copy, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(RulesStatus: in_force: u32, newest: u32, unknown_to: Vec<NodeId>);
+reads!(RulesStatus: in_force: u32, newest: u32, unknown_to: Vec<NodeId>);
 implements!(RulesStatus: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(KeyStatus: x: String, revoked: bool);
+reads!(KeyStatus: x: String, revoked: bool);
 implements!(KeyStatus: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(PresentedKey: node: NodeId, key: String);
+reads!(PresentedKey: node: NodeId, key: String);
 implements!(PresentedKey: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(protocol::response::node::status::Member: node: NodeId, key: String, peer: Option<String>, unreachable: Option<String>, round_trip_ms: Option<u64>);
+reads!(protocol::response::node::status::Member: node: NodeId, key: String, peer: Option<String>, unreachable: Option<String>, round_trip_ms: Option<u64>);
 implements!(protocol::response::node::status::Member: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(SealSettings: auto: bool, grace_epochs: u64);
+reads!(SealSettings: auto: bool, grace_epochs: u64);
 implements!(SealSettings: Clone, Copy, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(TimeStatus: lag_ms: Option<i64>, skew_ms: Option<i64>, jump_blocked_by: Vec<NodeId>);
+reads!(TimeStatus: lag_ms: Option<i64>, skew_ms: Option<i64>, jump_blocked_by: Vec<NodeId>);
 implements!(TimeStatus: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(TimingSettings: heartbeat_ms: u64, election_min_ms: u64, election_max_ms: u64);
+reads!(TimingSettings: heartbeat_ms: u64, election_min_ms: u64, election_max_ms: u64);
 implements!(TimingSettings: Clone, Copy, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(Host: disk_free_bytes: Option<u64>, memory_free_bytes: Option<u64>, low_on: Option<String>, certificate_expires: Option<u64>, dropped_log_lines: u64);
+reads!(Host: disk_free_bytes: Option<u64>, memory_free_bytes: Option<u64>, low_on: Option<String>, certificate_expires: Option<u64>, dropped_log_lines: u64);
 implements!(Host: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(protocol::response::node::status::Actors: seals: u64, clearings: u64, lag: u64, matched: bool, mismatch_at: Option<u64>);
+reads!(protocol::response::node::status::Actors: seals: u64, clearings: u64, lag: u64, matched: bool, mismatch_at: Option<u64>);
 implements!(protocol::response::node::status::Actors: Clone, Copy, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-builds!(Checkpoints: required: bool, certified: Option<u64>, digest_us: u64, problem: Option<String>, refused: u64);
+reads!(Checkpoints: required: bool, certified: Option<u64>, digest_us: u64, problem: Option<String>, refused: u64);
 implements!(Checkpoints: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
 items!(protocol::schema: ADMINS ANY ASSETS AUDITORS BALANCED BILL_FORMAT COUNT DATED DELIVERY DIGEST DIRECTION ENERGY ENVELOPE EPOCH EPOCHS FLAG FLOW FRACTION
     GATE ID INVOICE_FORMAT KEY LIMIT MARKET_KIND MERIT_ORDER METERS METER_DIRECTION MILLISECONDS ORDERS PERIOD_EDGE PRICE_RULE PRIORITY PROPOSED QUERY ROLE RULE
@@ -2572,7 +2572,7 @@ implements!(protocol::spec::Unit: Clone, Copy, Debug, Eq, PartialEq, Send, Sync)
 items!(protocol::stream: Frame FrameError PATH PROTOCOL StreamRequest StreamResponse take);
 calls!(protocol::stream: take(&mut _, usize) -> Result<Option<protocol::stream::Frame>, FrameError>);
 constants!(protocol::stream: PROTOCOL: &str, PATH: &str);
-builds!(protocol::stream::Frame: kind: u8, number: u64, content: Bytes);
+reads!(protocol::stream::Frame: kind: u8, number: u64, content: Bytes);
 implements!(protocol::stream::Frame: Clone, Debug, Eq, PartialEq, Send, Sync);
 variants!(FrameError: TooShort {0: usize} TooLong {bytes: usize, limit: usize});
 implements!(FrameError: Clone, Debug, Display, Eq, PartialEq, Send, Sync, std::error::Error);
