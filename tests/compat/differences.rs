@@ -20,7 +20,8 @@ pub(crate) struct Difference {
 pub(crate) fn between(step: &Step, today: &Answer) -> Vec<Difference> {
     let mut found = Vec::new();
     if step.answer.head == today.head {
-        compare("body", &step.answer.body, &today.body, &mut found);
+        let [was, is] = [&step.answer.body, &today.body].map(with_sorted_documents);
+        compare("body", &was, &is, &mut found);
     } else {
         found.push(("answer".to_owned(), step.answer.head.clone(), today.head.clone()));
     }
@@ -31,6 +32,15 @@ pub(crate) fn between(step: &Step, today: &Answer) -> Vec<Difference> {
         is,
     };
     found.into_iter().map(named).collect()
+}
+
+/// `community apply` records documents concurrently, so only the versions of one document have a fixed order.
+fn with_sorted_documents(body: &Value) -> Value {
+    let mut body = body.clone();
+    if let Some(Value::Array(documents)) = body.get_mut("documents") {
+        documents.sort_by(|a, b| a["name"].as_str().cmp(&b["name"].as_str()));
+    }
+    body
 }
 
 /// Fails unless `current` has all that was recorded. It may have more fields.
