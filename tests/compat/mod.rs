@@ -48,7 +48,8 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::common::{Cluster, Plan};
+use crate::common::cluster::SOON;
+use crate::common::{Cluster, Plan, eventually};
 use differences::Differences;
 use recording::Recording;
 
@@ -98,6 +99,9 @@ fn node_for_clients() -> Cluster {
         .options("[archive]\nafter_epochs = 100_000_000\n")
         .start();
     cluster.wait_until_rules_are_known();
+    eventually("the host is measured", SOON, || {
+        cluster.status(1)?["host"]["disk_free_bytes"].as_u64()
+    });
     cluster
 }
 
