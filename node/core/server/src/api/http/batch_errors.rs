@@ -71,10 +71,10 @@ fn bad_row(ledger: &Ledger, action: &Action, refusal: &Refusal) -> Option<BadRow
         (is_refused(field) && ledger::model::settlement::beyond(figure))
             .then(|| (row, field, figure.to_string(), expected))
     };
-    // The cluster's rules were checked before the submission, so this refusal means that the epoch was sealed under older ones.
+    // An epoch is at fault only if its own rules give this refusal. A total with `flow` may be refused for the cluster's rules instead.
     let older = |row, epoch: Epoch| {
         let expected = "an epoch not sealed under older rules, which don't support totals; use balancing.addSettlement for this one";
-        let is_older = matches!(refusal, Refusal::RulesTooOld { .. }) && ledger.check_totals(epoch).is_err();
+        let is_older = ledger.check_totals(epoch).is_err_and(|older| older == *refusal);
         is_older.then(|| (row, "epoch", epoch.to_string(), expected.to_owned()))
     };
     let root = |row| {

@@ -34,6 +34,10 @@ fn features_of_newer_rules_are_refused_with_the_adoption_command() {
                 .is_some_and(|text| text.contains("gridseal rules adopt 2"))
         );
     }
+    let marked = json!([{ "meterId": "m", "epoch": 1, "drawn": 5, "label": "x", "flow": "drawn" }]);
+    let got = client.post("balancing.setSettlements", &marked);
+    is_error(&got, 409, "rules_too_old", None);
+    assert_eq!(got.body["error"]["needed"], 5);
     assert_eq!(
         client.solo.ledger.read().applied(),
         applied,
