@@ -1,7 +1,5 @@
 //! A node that is behind the retained log catches up from a snapshot and ends with the same chain.
 
-use std::time::Duration;
-
 use crate::common::cluster::SOON;
 use crate::common::{Cluster, Plan, eventually};
 use serde_json::{Value, json};
@@ -46,18 +44,11 @@ fn a_node_that_was_away_for_long_comes_by_snapshot() {
         &json!({"assetId": "meter 5", "epoch": 5}),
     );
     assert_eq!(proof["seal"]["energy_in"], 5, "{proof}");
-    // The others may have certified a block before its signature is there; it needs none then.
-    let mut last = 80;
-    eventually("it signs what is new", Duration::from_secs(30), || {
-        last += 1;
-        settle_and_seal(&cluster, &[away], last..=last);
-        let chain = cluster.blocks(away)?;
-        chain
-            .iter()
-            .skip(80)
-            .any(|block| block["signatures"] == 3)
-            .then_some(())
-    });
+    // The leader drops signatures beyond the quorum. With another node down, a certificate needs this node's.
+    cluster.kill9(rest[0]);
+    settle_and_seal(&cluster, &[away], 81..=81);
+    cluster.certified(&[away, rest[1]], 81);
+    cluster.restart(rest[0]);
     cluster.certified(&[1, 2, 3], 81);
 }
 

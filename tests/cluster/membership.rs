@@ -1,7 +1,5 @@
 //! Membership commands: a node joins, is promoted, moves and leaves; mistakes are refused or shown by `status`.
 
-use std::time::Duration;
-
 use crate::common::cluster::SOON;
 use crate::common::{Cluster, Plan, eventually, gridseal};
 use serde_json::{Value, json};
@@ -82,14 +80,14 @@ fn a_node_joins_gets_a_vote_and_signs_and_an_old_one_leaves() {
 
     member(&cluster, &["promote", "--id", "4"]);
     assert_eq!(members(&cluster), (json!([1, 2, 3, 4]), json!([])));
-    // Three of four may have certified a block before the fourth signature is there; it needs none then.
-    let mut last = 1_000;
-    eventually("all four sign", Duration::from_secs(30), || {
-        last += 1;
-        epoch(&cluster, &[4], last);
-        let chain = cluster.blocks(4)?;
-        chain.iter().any(|block| block["signatures"] == 4).then_some(())
-    });
+    // All four sign. The leader drops signatures beyond the quorum, so one node is down in each round.
+    for (down, signers) in [(1, [2, 3, 4]), (2, [1, 3, 4])] {
+        cluster.kill9(down);
+        epoch(&cluster, &[4], 1_000 + down);
+        let newest = cluster.certified(&signers, 2).pop().expect("a block");
+        assert_eq!(newest["signatures"], 3, "{newest}");
+        cluster.restart(down);
+    }
 
     member(&cluster, &["remove", "--id", "1"]);
     assert_eq!(members(&cluster), (json!([2, 3, 4]), json!([])));
