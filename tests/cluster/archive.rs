@@ -130,7 +130,11 @@ fn all_nodes_have_the_same_groups_after_a_correction_a_crash_and_a_snapshot_tran
     write(&cluster, "balancing.sealEpoch", &json!({"epoch": 12}), "correct");
     cluster.certified(&[1, 2, 3], 26);
     archived(&cluster, &[1, 2, 3], 16);
-    let expected = on_disk(&cluster, 1);
+    // While the ledger is locked, the metric repeats its value from before the correction.
+    let expected = eventually("node 1 has written the correction's files", SOON, || {
+        let found = on_disk(&cluster, 1);
+        (found.iter().filter(|name| name.contains("-late-")).count() >= 2).then_some(found)
+    });
     let added: Vec<&String> = expected.iter().filter(|name| !groups.contains(name)).collect();
     assert_eq!((expected.len(), added.len()), (6, 2), "{expected:?}");
     assert!(

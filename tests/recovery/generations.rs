@@ -30,6 +30,14 @@ fn a_backup_under_load_has_all_that_was_acknowledged_and_what_follows_is_abandon
     let mut cluster = Plan::nodes(3).options(BUSY).start();
     let all = cluster.ids();
     let kept: Vec<Value> = (1..=12).map(|epoch| seal(&cluster, &all, epoch, 7)).collect();
+    // A backup has only the archive files that its snapshot refers to, and the archiver runs at low priority.
+    for &node in &all {
+        eventually("the first epoch is archived", SOON, || {
+            let listed = cluster.try_call(node, "balancing.epochs", &json!({"before": 2, "limit": 1}))?;
+            (listed.body[0]["archived"] == true).then_some(())
+        });
+    }
+    cluster.drop_log(&all);
     let (booked, limit) = (AtomicU64::new(0), AtomicU64::new(u64::MAX));
     let (acknowledged, path) = std::thread::scope(|scope| {
         scope.spawn(|| {
