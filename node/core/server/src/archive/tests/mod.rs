@@ -553,14 +553,29 @@ async fn entries_wait_until_the_archiver_has_freed_enough_memory() {
     assert!(archive.room().is_none());
 }
 
-#[tokio::test]
-async fn entries_do_not_wait_for_an_archiver_that_has_failed() {
+#[test]
+fn entries_do_not_wait_for_an_archiver_that_has_failed() {
     let directory = tempfile::tempdir().expect("a directory");
     // The directory `archive` is missing, so the archiver's first write fails.
     let (_ready_at, ready) = watch::channel(Some(0));
     let (archive, _feed) = archive_of(story().ledger, directory.path());
     archive.applied(&mut archive.ledger.write(), true);
-    tokio::join!(archive.run(ready), wait_for_room(&archive));
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_time()
+        .max_blocking_threads(1)
+        .build()
+        .expect("a runtime");
+    // Occupy the only thread for disk operations, so that the write can't fail before an entry waits.
+    let (release, released) = std::sync::mpsc::channel::<()>();
+    let _occupied = runtime.spawn_blocking(move || released.recv());
+    runtime.block_on(async {
+        let mut archiver = std::pin::pin!(archive.run(ready));
+        assert!(futures::poll!(&mut archiver).is_pending());
+        let room = archive.room().expect("there is no room");
+        drop(release);
+        let (_error, room) = tokio::join!(archiver, tokio::time::timeout(SOON, room));
+        room.expect("there is room in the end");
+    });
     assert!(FULL.is_full(archive.ledger.read().memory_usage()));
     archive.applied(&mut archive.ledger.write(), true);
     assert!(archive.room().is_none());
