@@ -223,6 +223,10 @@ async fn snapshots_are_taken_and_log_is_purged_by_count_and_by_size() {
         let mut last = 0;
         for n in 0..60 {
             last = group.propose(&format!("{n}{}", "y".repeat(1000))).await;
+            // The second snapshot can be triggered only after the first is written.
+            if n == 30 {
+                wait(group.replica(1), |status| status.snapshot.is_some()).await;
+            }
         }
         let status = wait(group.replica(1), |status| status.purged >= Some(20)).await;
         assert!(status.snapshot >= status.purged);
@@ -307,8 +311,9 @@ async fn leadership_is_transferred_to_the_named_voter() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_transfer_without_a_target_picks_the_most_up_to_date_voter() {
-    // Election timeouts are longer than the test, so only the transfer can change the leader.
-    let mut group = Group::start(1..=3, |config| {
+    // Election timeouts are longer than the test, so only the transfer can change the leader. A failed election among
+    // three founders would never be repeated.
+    let mut group = Group::grow_to_three(|config| {
         config.timing.election_min = 10 * PATIENCE;
         config.timing.election_max = 20 * PATIENCE;
     })
@@ -450,17 +455,8 @@ async fn wait_for_disk_refusal(asking: &Replica, asked: u64) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_follower_that_lost_its_disk_is_refused_by_another_follower() {
     // Add the followers later, so that only the greeting pins their disks. Founders would already do so in the first election.
-    let mut group = Group::start([1], |_| {}).await;
-    let (leader, lost, other) = (group.leader().await, 2, 3);
-    for joining in [lost, other] {
-        group.spawn(joining, "127.0.0.1:0").await;
-        let addr = PeerAddr(group.nodes[&joining].addr.clone());
-        let added = group.replica(leader).add_learner(joining, addr).await;
-        added.expect("a leader");
-    }
-    let voters = [leader, lost, other].into();
-    let promoted = group.replica(leader).change_voters(voters).await;
-    group.settle(promoted.expect("a leader")).await;
+    let mut group = Group::grow_to_three(|_| {}).await;
+    let (leader, lost, other) = (1, 2, 3);
     // Wait until the follower has a pin file for each of its two peers.
     let known = group.path(other).join("peers");
     let met = async {

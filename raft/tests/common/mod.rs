@@ -97,7 +97,7 @@ pub struct Group {
 pub const CLUSTER: [u8; 32] = [7; 32];
 
 impl Group {
-    /// Starts and initializes a group of voters.
+    /// Starts and initializes a group of voters, and waits until they agree on a leader.
     pub async fn start(
         ids: impl IntoIterator<Item = u64>,
         tune: impl Fn(&mut Config) + Send + 'static,
@@ -119,6 +119,22 @@ impl Group {
                 .await
                 .expect("all are members");
         }
+        // All founders are candidates, so the first winner may be deposed at once and lose its proposals.
+        group.leader().await;
+        group
+    }
+
+    /// Starts node 1 alone, and then adds nodes 2 and 3 as voters, so that no election is contested.
+    pub async fn grow_to_three(tune: impl Fn(&mut Config) + Send + 'static) -> Group {
+        let mut group = Group::start([1], tune).await;
+        for joining in [2, 3] {
+            group.spawn(joining, "127.0.0.1:0").await;
+            let addr = PeerAddr(group.nodes[&joining].addr.clone());
+            let added = group.replica(1).add_learner(joining, addr).await;
+            added.expect("a leader");
+        }
+        let promoted = group.replica(1).change_voters([1, 2, 3].into()).await;
+        group.settle(promoted.expect("a leader")).await;
         group
     }
 
