@@ -51,6 +51,7 @@ async fn the_certified_only_file_makes_a_node_under_old_rules_refuse_an_uncertif
             within("a purge", replica.purge(index.expect("an index")))
                 .await
                 .expect("purged");
+            reached("the purge", || replica.status().purged >= index).await;
         }
         stop([honest]).await;
 

@@ -23,6 +23,17 @@ use crate::gateway::{Backend as _, RequestError, sign_envelope};
 use crate::runtime::admin_command::{AdminCommand, AdminError, AdminTask};
 use crate::start::Node;
 
+/// Waits until the node's readiness probe succeeds.
+async fn wait_for_readyz(node: &Node) {
+    let edge = edge(node);
+    within("readiness", async {
+        while asked(&edge, "/readyz").await.0 != 200 {
+            tokio::time::sleep(std::time::Duration::from_millis(5)).await;
+        }
+    })
+    .await;
+}
+
 #[tokio::test]
 async fn three_nodes_certify_what_their_actors_recomputed() {
     on_local_set(async {
@@ -66,6 +77,7 @@ async fn health_status_and_metrics_respond_while_the_ledger_is_locked() {
         for action in story(7) {
             act(&nodes[0], action).await;
         }
+        wait_for_readyz(&nodes[0]).await;
         let edge = edge(&nodes[0]);
         let before = asked(&edge, "/metrics").await.1;
         let ledger = nodes[0].gateway().ledger();
@@ -106,6 +118,12 @@ async fn a_node_without_a_majority_reports_that_and_names_no_leader() {
                 nodes.push(three.start(id, None).await);
             }
             act(&nodes[0], upsert("pv", None, None)).await;
+            // Any node may be the one that is left to serve the asset.
+            for node in &nodes {
+                within("a barrier", node.gateway().barrier())
+                    .await
+                    .expect("a leader");
+            }
             let is_left = |node: &Node| {
                 let status = node.gateway().status();
                 (status.leader == Some(status.node)) == leads
@@ -157,12 +175,7 @@ async fn a_node_without_a_majority_reports_that_and_names_no_leader() {
             reached("a majority", || !is_alone()).await;
             reached("a leader", || left.gateway().status().leader.is_some()).await;
             // Readiness follows a moment later, once the node has heard from that leader and caught up.
-            within("readiness", async {
-                while asked(&edge(&left), "/readyz").await.0 != 200 {
-                    tokio::time::sleep(std::time::Duration::from_millis(5)).await;
-                }
-            })
-            .await;
+            wait_for_readyz(&left).await;
             stop([left, back]).await;
         }
     })
@@ -516,10 +529,7 @@ async fn a_node_whose_signer_panics_becomes_unready_and_gives_up_leadership() {
             three.start(2, None).await,
             three.start(3, None).await,
         ];
-        within("a start", nodes[0].gateway().wait_ready())
-            .await
-            .expect("the node runs");
-        assert_eq!(asked(&edge(&nodes[0]), "/readyz").await.0, 200);
+        wait_for_readyz(&nodes[0]).await;
         for action in story(7) {
             act(&nodes[1], action).await;
         }
