@@ -160,6 +160,8 @@ def text_stays_text(page: Page, url: str) -> None:
     """Names are shown as they are."""
     settle(url, EVIL, LESSON + 3, 5)
     page.goto(f"{url}/#/epoch/{LESSON + 3}")
+    # The overview has such a table too, and stays until the epoch has loaded.
+    expect(page.locator("#trade")).to_have_count(0)
     page.get_by_text("As a table").click()
     page.get_by_role("link", name=EVIL).first.click()
     expect(page.get_by_role("heading", level=1)).to_have_text(EVIL)
