@@ -169,6 +169,13 @@ def text_stays_text(page: Page, url: str) -> None:
     assert page.locator("img[src=x]").count() == 0
 
 
+def refresh_during_navigation(page: Page, url: str) -> None:
+    """The error of a new address replaces the old view, even if a refresh starts while it loads."""
+    page.evaluate("addEventListener('hashchange', () => dispatchEvent(new Event('acted')), {once: true})")
+    page.goto(f"{url}/#/market/none")
+    expect(page.get_by_role("heading", level=1)).to_have_text("Nothing to show")
+
+
 def pictures(page: Page, url: str, folder: Path) -> None:
     """Saves every view."""
     views = {"overview": "", "epoch": f"epoch/{LESSON}", "asset": f"asset/seller1/{LESSON}", "find": "find/1"}
@@ -211,6 +218,7 @@ def main(url: str, genesis: str, folder: str | None = None) -> None:
             cut(page, url)
             phone(page, url)
             text_stays_text(page, url)
+            refresh_during_navigation(page, url)
             keyboard(page, url)
             elsewhere(page, other)
         browser.close()

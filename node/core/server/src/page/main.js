@@ -54,8 +54,12 @@ function fill(parts) {
 
 let turn = 0
 let drawn
-/** Draws the view of the address; `again` if it may have changed, and then only if it has. */
-async function show(again) {
+let navigating = false
+/** Draws the view of the address. A refresh draws it only if it has changed. */
+async function show(isRefresh) {
+  // A refresh discards a navigation that is still loading, so it must take that navigation's place.
+  navigating ||= !isRefresh
+  const again = !navigating
   const mine = ++turn
   const hash = location.hash
   let page
@@ -71,6 +75,7 @@ async function show(again) {
     page = needsToken(error) ? signIn(error) : { title: 'Nothing to show', data: error.message, draw: () => [h('h1', {}, 'Nothing to show'), h('p', {}, error.message), h('p', {}, h('a', { href: '#/' }, 'Back to the overview'))] }
   }
   if (mine !== turn) return
+  navigating = false
   const data = JSON.stringify([hash, page.data])
   if (again && data === drawn) return
   if (again && isInGesture()) return soon()
