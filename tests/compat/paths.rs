@@ -1,8 +1,8 @@
-//! Programs that use the libraries of an earlier build still compile. The lists are made by `paths.py`.
+//! Programs that use the libraries of an earlier build still compile. `paths.py` adds each release to the list.
 //!
 //! Checked are paths, literals of structs and variants, the types of fields and constants, signatures, implemented traits, and the methods
 //! that a trait requires. Not checked are the members of generic types, the signatures of generic functions, most third-party types
-//! (`_` in the lists), and the crates of the simulator and the local cluster. The list of fd003fb has only names.
+//! (`_` in the list), and the crates of the simulator and the local cluster. Of the oldest release, only names were recorded.
 
 #![allow(
     unused,
@@ -111,22 +111,15 @@ macro_rules! awaits {
     };
 }
 
-#[rustfmt::skip]
-#[path = "0.5.0/paths.rs"]
-mod v0_5_0;
+/// A program's own type implements the trait with just these methods.
+macro_rules! implementable {
+    ($implementation:item) => {
+        const _: () = {
+            struct Own<T>(T);
+            $implementation
+        };
+    };
+}
 
 #[rustfmt::skip]
-#[path = "0.4.0/paths.rs"]
-mod v0_4_0;
-
-#[rustfmt::skip]
-#[path = "864cff4/paths.rs"]
-mod v0_3_0;
-
-#[rustfmt::skip]
-#[path = "68c8688/paths.rs"]
-mod v0_2_0;
-
-#[rustfmt::skip]
-#[path = "fd003fb/paths.rs"]
-mod fd003fb;
+mod released;
