@@ -10,10 +10,14 @@
 //! - `community.tar.gz`: a node with two billing runs, their invoices, and the community file. Made by `community.sh`.
 //! - `market.tar.gz`: a node with settled, cleared and open books, limits, suspended members and a certified snapshot; its backup and bills. Made by `market.sh`.
 //! - `forward.tar.gz`: a forwarder's configuration and undelivered backlog, and its node with marked totals and empty blocks. Made by `forward.sh`.
+//! - `unfinished.tar.gz`: two nodes with contracts that protected orders deferred and with half-booked readings, and a forwarder that awaits consent,
+//!   with its metrics. Made by `unfinished.sh`.
+//! - `simulator.tar.gz`: a scenario whose program calls `/sim/site` and `/sim/exchange`, and the responses. Made by `simulator.sh`.
 //! - `backing.tar.gz`: a node and bills with imbalance that only rules 4 charge. Made once, by `backing.sh`.
 //! - `client.txt`: a recorded client. [`recording`] describes the format.
 //! - `differences.txt`: intended differences from the recorded responses, with reasons.
-//! - `paths.rs`: the public Rust items of its libraries, which must still compile. Made by `paths.py`.
+//!
+//! `paths/released.rs` lists the public Rust items of all these builds, which must still compile. `paths.py` adds to it.
 //!
 //! Before changing the stored format, extend [`generate`] to cover what no fixture has yet, and add a fixture of the current format:
 //!
@@ -41,7 +45,9 @@ mod paths;
 mod recording;
 mod send;
 mod shape;
+mod simulator;
 mod stored;
+mod unfinished;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -106,6 +112,7 @@ fn node_for_clients() -> Cluster {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's memory figures")]
 fn recorded_clients_get_the_answers_they_know() {
     for file in fixtures("client.txt") {
         let recording = Recording::read(&file);

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# record.sh NAME: records this checkout's data, documents, client and public Rust items as the fixture NAME.
+# record.sh NAME: records this checkout's data, documents and clients as the fixture NAME, and adds its public Rust items to the list.
 set -euo pipefail
 [ $# = 1 ] || { echo "usage: $0 NAME" >&2 && exit 2; }
 cd "$(dirname "$0")/../.."
@@ -7,10 +7,9 @@ fixture=tests/compat/$1
 mkdir -p "$fixture"
 
 RUSTC_BOOTSTRAP=1 RUSTDOCFLAGS="-Z unstable-options --output-format json" cargo doc --workspace --lib --no-deps
-python3 tests/compat/paths.py target/doc >"$fixture/paths.rs"
+python3 -B tests/compat/paths.py target/doc
 KEEP=$1 cargo test --workspace --test tests compat::keep_ -- --ignored
-for script in parties community market forward; do
+for script in parties community market forward unfinished simulator; do
     "tests/compat/$script.sh" "${GRIDSEAL_BINARY:-target/debug/gridseal}" "$fixture"
 done
 [ ! -e "$fixture/client.txt" ] || touch "$fixture/differences.txt"
-grep -qF "\"$1/paths.rs\"" tests/compat/paths.rs || echo "Now add $1/paths.rs as a module to tests/compat/paths.rs."

@@ -20,7 +20,7 @@ use crate::common::parties::{Parties, Party};
 use crate::common::{binary, eventually};
 
 /// A process that is killed with -9 when it is dropped.
-struct Process(Child);
+pub(crate) struct Process(pub(crate) Child);
 
 impl Drop for Process {
     fn drop(&mut self) {
