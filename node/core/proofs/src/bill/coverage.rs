@@ -34,21 +34,19 @@ pub(super) enum Remark {
 }
 
 impl Remark {
-    pub(super) fn words(self) -> &'static str {
+    /// Whether an epoch with this remark keeps a bill from being final.
+    pub(super) fn prevents_finality(self) -> bool {
         match self {
-            Remark::Empty => "not covered: no statements and no seal",
-            Remark::Unsealed => "not covered: not sealed yet",
-            Remark::Uncertified => "not covered: the seal is not certified yet",
-            Remark::Late => "partly covered: late statements await a correction",
-            Remark::UncertifiedCorrection => "partly covered: a correction is not certified yet",
-            Remark::TermsUnbound => "the contracts' terms are not bound by a quorum",
-            Remark::Corrected => "changed since the earlier bill",
-            Remark::AwaitsReseal => "outdated: changed terms or others' values await a reseal",
-            Remark::Held => "held: the asset can't be sealed",
-            Remark::PartnerHeld => "held: a contract's partner can't be sealed",
-            Remark::Unchecked => "unknown: not checked for changed terms yet",
-            Remark::Estimated => "estimated: a meter's value was not measured",
-            Remark::Unbacked => "provisional: fills count as imbalance until meter values are sealed",
+            Remark::Empty | Remark::TermsUnbound | Remark::Corrected | Remark::Estimated => false,
+            Remark::Unsealed
+            | Remark::Uncertified
+            | Remark::Late
+            | Remark::UncertifiedCorrection
+            | Remark::AwaitsReseal
+            | Remark::Held
+            | Remark::PartnerHeld
+            | Remark::Unchecked
+            | Remark::Unbacked => true,
         }
     }
 
@@ -56,11 +54,42 @@ impl Remark {
         matches!(self, Remark::Uncertified | Remark::UncertifiedCorrection)
     }
 
-    /// Why the epoch keeps a bill from being final, if it does.
-    pub(super) fn why_not_final(self) -> Option<&'static str> {
+    /// The remark as a bill shows it.
+    pub(super) fn words(self) -> String {
+        match self.status() {
+            Some(status) => format!("{status}: {}", self.reason()),
+            None => self.reason().to_owned(),
+        }
+    }
+
+    fn status(self) -> Option<&'static str> {
         match self {
-            Remark::Empty | Remark::TermsUnbound | Remark::Corrected | Remark::Estimated => None,
-            _ => self.words().split_once(": ").map(|(_, why)| why),
+            Remark::Empty | Remark::Unsealed | Remark::Uncertified => Some("not covered"),
+            Remark::Late | Remark::UncertifiedCorrection => Some("partly covered"),
+            Remark::TermsUnbound | Remark::Corrected => None,
+            Remark::AwaitsReseal => Some("outdated"),
+            Remark::Held | Remark::PartnerHeld => Some("held"),
+            Remark::Unchecked => Some("unknown"),
+            Remark::Estimated => Some("estimated"),
+            Remark::Unbacked => Some("provisional"),
+        }
+    }
+
+    pub(super) fn reason(self) -> &'static str {
+        match self {
+            Remark::Empty => "no statements and no seal",
+            Remark::Unsealed => "not sealed yet",
+            Remark::Uncertified => "the seal is not certified yet",
+            Remark::Late => "late statements await a correction",
+            Remark::UncertifiedCorrection => "a correction is not certified yet",
+            Remark::TermsUnbound => "the contracts' terms are not bound by a quorum",
+            Remark::Corrected => "changed since the earlier bill",
+            Remark::AwaitsReseal => "changed terms or others' values await a reseal",
+            Remark::Held => "the asset can't be sealed",
+            Remark::PartnerHeld => "a contract's partner can't be sealed",
+            Remark::Unchecked => "not checked for changed terms yet",
+            Remark::Estimated => "a meter's value was not measured",
+            Remark::Unbacked => "fills count as imbalance until meter values are sealed",
         }
     }
 }
@@ -182,4 +211,46 @@ pub(super) fn corrected(earlier: &Proof, current: &Proof, clock: &Clock) -> Resu
         }
     }
     Ok(spans(changed.into_iter(), clock))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Remark::*;
+
+    /// `gridseal verify` renders a stored bill again and compares it, so these words are part of its format.
+    #[test]
+    fn each_remark_keeps_its_words_and_its_effect_on_finality() {
+        let harmless = [
+            (Empty, "not covered: no statements and no seal"),
+            (TermsUnbound, "the contracts' terms are not bound by a quorum"),
+            (Corrected, "changed since the earlier bill"),
+            (Estimated, "estimated: a meter's value was not measured"),
+        ];
+        let unfinished = [
+            (Unsealed, "not covered: not sealed yet"),
+            (Uncertified, "not covered: the seal is not certified yet"),
+            (Late, "partly covered: late statements await a correction"),
+            (
+                UncertifiedCorrection,
+                "partly covered: a correction is not certified yet",
+            ),
+            (
+                AwaitsReseal,
+                "outdated: changed terms or others' values await a reseal",
+            ),
+            (Held, "held: the asset can't be sealed"),
+            (PartnerHeld, "held: a contract's partner can't be sealed"),
+            (Unchecked, "unknown: not checked for changed terms yet"),
+            (
+                Unbacked,
+                "provisional: fills count as imbalance until meter values are sealed",
+            ),
+        ];
+        for (remarks, prevents_finality) in [(&harmless[..], false), (&unfinished[..], true)] {
+            for (remark, words) in remarks {
+                assert_eq!(remark.words(), *words);
+                assert_eq!(remark.prevents_finality(), prevents_finality, "{remark:?}");
+            }
+        }
+    }
 }

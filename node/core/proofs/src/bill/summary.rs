@@ -251,9 +251,9 @@ impl Bill {
     pub fn why_not_final(&self) -> Option<String> {
         let reason = |(remark, count): (Remark, u64)| {
             let plural = if count == 1 { "" } else { "s" };
-            Some(format!("{} ({count} epoch{plural})", remark.why_not_final()?))
+            format!("{} ({count} epoch{plural})", remark.reason())
         };
-        let mut reasons: Vec<String> = self.unfinished().into_iter().filter_map(reason).collect();
+        let mut reasons: Vec<String> = self.unfinished().into_iter().map(reason).collect();
         if reasons.is_empty() {
             return None;
         }
@@ -300,7 +300,7 @@ impl Bill {
             .flat_map(|corrections| &corrections.changes.remarks);
         let mut counts = BTreeMap::new();
         for span in self.period.remarks.iter().chain(corrected) {
-            if span.remark.why_not_final().is_some() {
+            if span.remark.prevents_finality() {
                 *counts.entry(span.remark).or_default() += span.last - span.first + 1;
             }
         }

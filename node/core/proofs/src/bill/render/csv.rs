@@ -182,7 +182,7 @@ fn part(part: &Part, add: &mut dyn FnMut(Row<'_>)) {
         ..dated
     });
     for span in &part.remarks {
-        let (id, note) = (&epochs(span.first, span.last), span.remark.words());
+        let (id, note) = (&epochs(span.first, span.last), &span.remark.words());
         add(Row {
             kind: "epochs",
             from: &span.from,

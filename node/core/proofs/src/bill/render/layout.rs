@@ -167,7 +167,7 @@ fn part(part: &Part, blocks: &mut Vec<Block>) {
                 &span.from,
                 &span.to,
                 &epochs(span.first, span.last),
-                span.remark.words(),
+                &span.remark.words(),
             ])
         });
         blocks.push(table(&["from", "to", "epochs", "remark"], 4, rows.collect()));
