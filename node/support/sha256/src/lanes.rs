@@ -7,6 +7,12 @@ use crate::INITIAL;
 /// The number of messages that are hashed at once.
 pub const LANES: usize = 8;
 
+#[cfg(test)]
+thread_local! {
+    /// All paths give the same digests, so only this count shows that a test has reached AVX2.
+    pub(crate) static AVX2_RUNS: std::cell::Cell<usize> = const { std::cell::Cell::new(0) };
+}
+
 /// One word of each message.
 type Words = [u32; LANES];
 
@@ -69,6 +75,8 @@ pub(crate) fn digest(messages: &[&[u8]]) -> [[u8; 32]; LANES] {
 #[cfg(target_arch = "x86_64")]
 #[target_feature(enable = "avx2")]
 fn digest_with_avx2(messages: &[&[u8]]) -> [[u8; 32]; LANES] {
+    #[cfg(test)]
+    AVX2_RUNS.set(AVX2_RUNS.get() + 1);
     digest_portably(messages)
 }
 

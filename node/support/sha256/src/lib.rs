@@ -101,8 +101,7 @@ pub fn digest_many<'a>(messages: &'a [&[u8]]) -> impl Iterator<Item = [u8; 32]> 
     messages.chunks(LANES).flat_map(|messages| {
         let blocks = || messages.iter().map(|message| lanes::block_count(message));
         let fills_half = 2 * blocks().sum::<usize>() >= LANES * blocks().max().unwrap_or(0);
-        // Debug builds don't vectorize the lanes.
-        let digests = match fills_half && prefers_batches() && !cfg!(debug_assertions) {
+        let digests = match fills_half && uses_lanes() {
             true => lanes::digest(messages),
             false => {
                 std::array::from_fn(|lane| messages.get(lane).map_or([0; 32], |message| digest(message)))
@@ -110,6 +109,12 @@ pub fn digest_many<'a>(messages: &'a [&[u8]]) -> impl Iterator<Item = [u8; 32]> 
         };
         digests.into_iter().take(messages.len())
     })
+}
+
+/// Debug builds don't vectorize the lanes. This crate's tests use them anyway, and whichever library the processor prefers.
+#[inline]
+fn uses_lanes() -> bool {
+    cfg!(test) || (prefers_batches() && !cfg!(debug_assertions))
 }
 
 /// SHA-256's initial hash value.
@@ -167,11 +172,22 @@ mod tests {
                 .collect();
             let expected: Vec<[u8; 32]> = messages.iter().map(Sha256::digest).collect();
             assert_eq!(Vec::from_iter(digest_many(&messages)), expected);
-            // This covers the lanes on processors that don't prefer them.
+            // This covers the runs that are too short or too uneven for the lanes.
             for (messages, expected) in messages.chunks(LANES).zip(expected.chunks(LANES)) {
                 assert_eq!(&lanes::digest(messages)[..messages.len()], expected);
             }
         }
+    }
+
+    #[test]
+    fn full_runs_are_hashed_with_avx2_if_the_processor_has_it() {
+        let messages = [&b"abc"[..]; 2 * LANES + 1];
+        let expected: [u8; 32] = sha2::Sha256::digest(b"abc").into();
+        let before = lanes::AVX2_RUNS.get();
+        assert_eq!(Vec::from_iter(digest_many(&messages)), [expected; 2 * LANES + 1]);
+        // The last message is hashed alone.
+        let runs = if lanes::is_vectorized() { 2 } else { 0 };
+        assert_eq!(lanes::AVX2_RUNS.get() - before, runs);
     }
 
     /// A processor uses only one library, but the nodes of a cluster may have different processors.
