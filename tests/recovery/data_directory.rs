@@ -1,7 +1,7 @@
 //! Nodes and commands leave other people's files and the directory's owner as they are.
 
 use std::fs;
-use std::os::unix::fs::chown;
+use std::os::unix::fs::{PermissionsExt as _, chown};
 use std::process::Command;
 
 use super::*;
@@ -57,42 +57,51 @@ fn a_node_deletes_its_own_leftovers_and_nothing_else() {
     }
 }
 
+/// Only root can write for another user. Anybody else owns the directory, and must get neither a change of owner nor a notice of one.
 #[test]
-fn what_root_writes_belongs_to_the_directorys_owner() {
-    if !rustix::process::geteuid().is_root() {
-        return eprintln!("skipped: only root can change a file's owner");
-    }
+fn what_commands_write_belongs_to_the_directorys_owner() {
+    let user = rustix::process::geteuid();
+    let owner = if user.is_root() { 7001 } else { user.as_raw() };
     let mut cluster = Plan::nodes(1).prepare();
     let data = cluster.data();
     let others = || {
         let found = Command::new("find")
-            .args(["-L", &data, "!", "-uid", "7001"])
-            .output();
-        String::from_utf8_lossy(&found.expect("find runs").stdout).replace(&data, "")
+            .args(["-L", &data, "!", "-user", &owner.to_string()])
+            .output()
+            .expect("find runs");
+        assert!(found.status.success(), "{found:?}");
+        String::from_utf8_lossy(&found.stdout).replace(&data, "")
     };
     remove(&cluster, "data");
     for name in ["data", "volume"] {
         fs::create_dir(cluster.path(name)).expect("a directory");
-        chown(cluster.path(name), Some(7001), Some(7001)).expect("root may");
+        chown(cluster.path(name), Some(owner), None).expect("its owner");
     }
     cluster.init_keys();
     assert_eq!(others(), "");
 
     std::os::unix::fs::symlink(cluster.path("volume"), cluster.path("data/node-1/disk")).expect("a link");
-    chown(cluster.path("data/admin.key"), Some(0), Some(0)).expect("root may");
+    chown(cluster.path("data/admin.key"), Some(user.as_raw()), None).expect("its owner");
     cluster.restart(1);
     seal(&cluster, &[1], 1, 7);
     assert!(cluster.terminate(1).success());
     for [action, id] in [["renew", "1"], ["new", "2"]] {
         assert_eq!(gridseal(&["keys", action, "--id", id, "--data", &data]).0, 0);
     }
-    assert_says(run(&cluster, &["recover", "--yes"]), 0, &["user 7001"]);
-    assert_eq!(others(), "/admin.key\n");
+    let (code, report) = run(&cluster, &["recover", "--yes"]);
+    let has_notice = report.contains(&format!("belong to user {owner}"));
+    assert!(code == 0 && has_notice == user.is_root(), "{report}");
+    assert_eq!(others(), if user.is_root() { "/admin.key\n" } else { "" });
 
-    chown(cluster.path("data/peers.key"), Some(0), Some(0)).expect("root may");
-    assert_says(
-        run(&cluster, &["recover", "--yes"]),
-        0,
-        &["peers.key belongs to root"],
-    );
+    // A file that the owner can't read: root is warned, and the owner's node names it.
+    let key = cluster.path("data/peers.key");
+    if user.is_root() {
+        chown(key, Some(0), None).expect("root may");
+        let recovery = run(&cluster, &["recover", "--yes"]);
+        assert_says(recovery, 0, &["peers.key belongs to root"]);
+    } else {
+        fs::set_permissions(key, fs::Permissions::from_mode(0o000)).expect("its mode");
+        cluster.spawn(1);
+        assert_stops(&mut cluster, 1, "peers.key");
+    }
 }
