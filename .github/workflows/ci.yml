@@ -1,5 +1,6 @@
 # The gate and the release stages, as on any machine, and a check of the dependencies' licences and advisories.
-# If all pass for a tag `vVERSION`, the tarballs and wheels for x86-64 and 64-bit ARM are attached to that tag's release.
+# If all Linux jobs pass for a tag `vVERSION`, the tarballs and wheels for x86-64 and 64-bit ARM are attached to that tag's release.
+# The image is pinned because its successor confines Mosquitto's configuration files, which the tests write to temporary folders.
 name: ci
 on:
   push:
@@ -8,14 +9,14 @@ permissions:
   contents: read
 jobs:
   run:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
       - run: rustup toolchain install 1.95 --profile minimal --component rustfmt,clippy && rustup default 1.95
       - run: .ci/run
   release:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 120
     strategy:
       fail-fast: false
@@ -48,8 +49,25 @@ jobs:
           path: target/package/gridseal-*
           if-no-files-found: error
           retention-days: 7
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - run: cargo install --locked --path .
+      - name: Run the demonstration and verify its proof
+        working-directory: ${{ runner.temp }}
+        run: |
+          gridseal up --once
+          gridseal verify data/proof.json --genesis data/genesis.json
+      - name: Run a scenario
+        working-directory: ${{ runner.temp }}
+        run: |
+          gridseal-sim --example isolated-leader
+          gridseal-sim scenario isolated-leader.toml
   deny:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v4
       - uses: EmbarkStudios/cargo-deny-action@v2
@@ -58,7 +76,7 @@ jobs:
   publish:
     if: github.event_name == 'push' && startsWith(github.ref, 'refs/tags/v')
     needs: [run, release, arm, deny]
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     permissions:
       contents: write
     env:

@@ -4,7 +4,6 @@ use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
-use rustix::fs::{CWD, FileType, Mode};
 use serde_json::{Value, json};
 
 const ONE_NODE: &str = "title = \"test\"\nnodes = 1\nclients = 0\nduration = \"3s\"\n";
@@ -143,9 +142,9 @@ fn no_process_outlives_its_program_or_the_simulator() {
     for (rest, kills_simulator) in [("read _ <go; exit 1", false), ("wait", true)] {
         let folder = tempfile::tempdir().expect("a temporary directory");
         let path = |name| folder.path().join(name);
-        for name in ["alive", "go"] {
-            rustix::fs::mknodat(CWD, path(name), FileType::Fifo, Mode::RWXU, 0).expect("a named pipe");
-        }
+        // macOS lacks `mknodat`, with which rustix would make these.
+        let made = Command::new("mkfifo").args(["alive", "go"].map(path)).status();
+        assert!(made.expect("mkfifo runs").success());
         let script = format!("(echo \"$GRIDSEAL_DATA\"; exec sleep 600) >alive & {rest}");
         std::fs::write(path("test.toml"), format!("{ONE_NODE}{}", program(&script, ""))).expect("a file");
         let mut simulator = sim(folder.path());

@@ -1,5 +1,6 @@
 //! The commands of `gridseal`.
 
+#[cfg(target_os = "linux")]
 mod bench;
 mod bill;
 mod billing_checks;

@@ -14,6 +14,7 @@ fn epoch(cluster: &Cluster, nodes: &[u64], epoch: u64) {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's /dev/full")]
 fn exactly_the_falsified_node_falls_out_and_two_go_on_certifying() {
     // That it can't write its log either must not keep it from raising the alarm.
     let cluster = Plan::nodes(3)

@@ -57,42 +57,50 @@ fn external_every_example_runs_and_prints_what_the_page_shows() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
 fn the_three_uses_of_the_readme_work_beside_the_demonstration() {
     Shell::new(&Plan::nodes(3).prepare()).run_beside_up(&Page::read("README.md"));
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
 fn the_cluster_tutorial_ends_with_a_verified_bill() {
     Shell::new(&Plan::nodes(3).prepare()).run_beside_up(&Page::read("docs/cluster/getting-started.md"));
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
 fn a_meters_messages_become_a_verified_bill() {
     Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/cluster/forwarding.md"));
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
 fn the_fault_tutorial_runs_on_the_simulator_and_a_real_cluster() {
     Shell::new(&Plan::nodes(3).prepare()).run_beside_up(&Page::read("docs/faults/getting-started.md"));
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
 fn the_drill_of_backup_and_recovery_runs() {
     Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/cluster/backup.md"));
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
 fn three_parties_get_from_nothing_to_a_verified_bill() {
     // Only its free ports and its folder are used.
     Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/cluster/parties.md"));
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
 fn three_parties_trade_and_verify_their_bills() {
     Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/cluster/market.md"));
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
 fn the_example_community_gets_from_its_study_to_verified_invoices() {
     Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/community/getting-started.md"));
 }

@@ -152,6 +152,7 @@ fn a_wrong_file_is_explained() {
 }
 
 #[tokio::test(start_paused = true)]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's /dev/full")]
 async fn the_folder_has_one_user_and_recovers_from_a_full_disk() {
     let (folder, config) = (tempfile::tempdir().unwrap(), config(METER).unwrap());
     let open = || {
