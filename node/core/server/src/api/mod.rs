@@ -5,8 +5,8 @@
 //!                                                                 └─ barrier ─ read the ledger ──────────── ApiResponse
 //! ```
 //!
-//! `routes` has the handlers, `wire` the response bodies that they share, and `http` the plumbing. `openapi` generates the document
-//! from the route table. Where reads are private, `guard` checks each route's scope and `reader` says what a key may see. The API reaches the node only through [`backend`].
+//! `routes` has the handlers, `wire` the response bodies that they share, and `http` the plumbing. `openapi` serves the document
+//! that a test generates from the route table. Where reads are private, `guard` checks each route's scope and `reader` says what a key may see. The API reaches the node only through [`backend`].
 //!
 //! Invariants: every response carries the ledger's time (`GridSeal-Now`, and `now` in errors); a write returns after it was applied
 //! on this node, or with an error that says whether it may still take effect; a read sees every write acknowledged before it, unless
@@ -15,6 +15,7 @@
 //! Deliberately absent: sockets, clocks and randomness (this code runs unchanged in the simulator); knowledge of Raft; EAF's
 //! `contract.process`, which counted energy on a contract by hand. Here only sealing does that.
 
+#[cfg(test)]
 mod error_codes;
 mod guard;
 mod http;

@@ -6,7 +6,7 @@
 use axum::http::Method;
 use futures::future::BoxFuture;
 use protocol::spec::{Call, Spec};
-use schemars::{JsonSchema, Schema, SchemaGenerator};
+use schemars::JsonSchema;
 
 use super::error::ApiError;
 use super::request::ApiRequest;
@@ -23,11 +23,17 @@ pub(crate) struct Route {
     pub(crate) scope: ReadScope,
     pub(crate) body: Body,
     /// The summary in the OpenAPI document.
+    #[cfg(test)]
     pub(crate) about: &'static str,
     pub(crate) params: &'static [Param],
     /// The schema of a successful response.
-    pub(crate) response: fn(&mut SchemaGenerator) -> Schema,
+    #[cfg(test)]
+    pub(crate) response: fn(&mut schemars::SchemaGenerator) -> schemars::Schema,
     /// Error codes that it may return besides those of every route.
+    #[cfg_attr(
+        not(test),
+        expect(dead_code, reason = "a test writes them into the OpenAPI document")
+    )]
     pub(crate) refusals: &'static [&'static str],
     pub(crate) handler: Handler,
 }
@@ -39,7 +45,9 @@ impl Route {
     pub(crate) const fn new<R: Call<Response: JsonSchema>>(handler: Handler) -> Route {
         Route {
             handler,
-            ..Route::from_spec(R::SPEC).response::<R::Response>()
+            #[cfg(test)]
+            response: schemars::SchemaGenerator::subschema_for::<R::Response>,
+            ..Route::from_spec(R::SPEC)
         }
     }
 
@@ -54,18 +62,13 @@ impl Route {
             access: spec.access,
             scope: ReadScope::Closed,
             body: spec.body,
+            #[cfg(test)]
             about: spec.about,
             params: spec.params,
-            response: SchemaGenerator::subschema_for::<()>,
+            #[cfg(test)]
+            response: schemars::SchemaGenerator::subschema_for::<()>,
             refusals: &[],
             handler: |_| Box::pin(async { Ok(ApiResponse::json(())) }),
-        }
-    }
-
-    pub(crate) const fn response<T: JsonSchema>(self) -> Route {
-        Route {
-            response: SchemaGenerator::subschema_for::<T>,
-            ..self
         }
     }
 
@@ -98,6 +101,7 @@ impl Route {
         }
     }
 
+    #[cfg(test)]
     pub(crate) fn declares(&self, name: &str) -> bool {
         self.params.iter().any(|param| param.name == name)
     }

@@ -1,39 +1,50 @@
-//! The OpenAPI document, generated from the route table and the response types.
-//!
-//! It is checked in as `openapi.json`, so that an API change shows in a diff. A test fails when that file is out of date, and
-//! `UPDATE=1 cargo test -p gridseal-server openapi` rewrites it. Other tests validate every action's response against its schema.
+//! Generates `openapi.json` from the route table and the response types.
 
 use std::collections::BTreeMap;
-use std::sync::LazyLock;
 
-use axum::extract::State;
-use axum::http::header::CONTENT_TYPE;
-use axum::http::{HeaderValue, Method};
-use axum::response::{IntoResponse, Response};
+use axum::http::Method;
+use protocol::Call as _;
 use protocol::input::PACKED;
+use protocol::request::envelope::Submit;
+use protocol::response::books::balance::Sealed;
+use protocol::response::books::contract::{Contract, WrittenContract};
+use protocol::response::books::metering::CounterReading;
+use protocol::response::books::seal::EpochSealed;
+use protocol::response::books::write::{
+    Accepted, AcceptedContracts, Approved, Pending, Roster, Rules, Set, SetMany, Settled, Written,
+};
 use schemars::generate::SchemaSettings;
 use schemars::transform::{RecursiveTransform, Transform as _};
-use schemars::{Schema, SchemaGenerator};
+use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde_json::{Map, Value, json};
 
 use crate::api::error_codes::ERROR_CODES;
+use crate::api::http::Route;
 use crate::api::http::error::ErrorBody;
-use crate::api::http::response::NOW;
 use crate::api::http::spec::{Access, Body, ReadScope};
-use crate::api::http::{AppState, Route};
 use crate::api::routes::{self, events};
 
-/// Serves `/api/openapi.json`.
-pub(crate) async fn serve(State(state): State<AppState>) -> Response {
-    let headers = [
-        (CONTENT_TYPE, HeaderValue::from_static("application/json")),
-        (NOW, HeaderValue::from(state.now().get())),
-    ];
-    (headers, DOCUMENT.as_str()).into_response()
+// The schema of an envelope's response, which is that of the action in it. `Accepted` also covers `AcceptedItems` and `AcceptedOrders`.
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "schema only")]
+#[schemars(untagged)]
+enum AnyWritten {
+    Roster(Roster),
+    Written(Written),
+    Approved(Approved),
+    Contract(WrittenContract),
+    MeritOrder(Vec<Contract>),
+    Settled(Settled),
+    Accepted(Accepted),
+    AcceptedContracts(AcceptedContracts),
+    Sealed(Box<Sealed>),
+    EpochSealed(EpochSealed),
+    Set(Set),
+    SetMany(SetMany),
+    Reading(CounterReading),
+    Rules(Rules),
+    Pending(Pending),
 }
-
-/// The document as text, generated once.
-static DOCUMENT: LazyLock<String> = LazyLock::new(|| lines(&document(), 0) + "\n");
 
 /// Formats the document with one line per parameter, response and schema field, to keep diffs readable.
 fn lines(value: &Value, depth: usize) -> String {
@@ -245,7 +256,10 @@ fn responses(route: &Route, schemas: &mut SchemaGenerator, named: &mut Map<Strin
     if route.declares("offset") {
         headers["GridSeal-Next"] = json!({ "$ref": "#/components/headers/GridSeal-Next" });
     }
-    let mut success = (route.response)(schemas);
+    let mut success = match route.name {
+        Submit::NAME => schemas.subschema_for::<AnyWritten>(),
+        _ => (route.response)(schemas),
+    };
     RecursiveTransform(normalize).transform(&mut success);
     let content = json!({ "application/json": { "schema": success } });
     let mut responses =
@@ -330,12 +344,13 @@ mod tests {
     #[test]
     fn the_checked_in_document_is_up_to_date() {
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/src/api/openapi.json");
+        let generated = lines(&document(), 0) + "\n";
         if std::env::var_os("UPDATE").is_some() {
-            std::fs::write(path, DOCUMENT.as_str()).expect("writable");
+            std::fs::write(path, &generated).expect("writable");
         }
         let there = std::fs::read_to_string(path).expect("checked in");
         assert!(
-            there == *DOCUMENT,
+            there == generated,
             "openapi.json is out of date; run: UPDATE=1 cargo test -p gridseal-server openapi"
         );
     }

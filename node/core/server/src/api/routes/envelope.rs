@@ -39,8 +39,7 @@ pub(crate) const ROUTES: &[Route] =
                 "over_budget",
                 "budget_busy",
                 "foreign_id",
-            ])
-            .response::<outcome::AnyWritten>(),
+            ]),
     ];
 
 const EXPECTED: &str =

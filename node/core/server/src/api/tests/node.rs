@@ -373,6 +373,7 @@ fn the_web_page_and_the_openapi_document_are_served() {
             .is_some_and(|page| page.contains("/api/openapi.json"))
     );
     let document = client.get("/api/openapi.json").body;
+    assert!(document == crate::api::openapi::document());
     assert_eq!(document["openapi"], "3.1.0");
     assert!(document["paths"]["/api/balancing/seal"]["get"].is_object());
 }

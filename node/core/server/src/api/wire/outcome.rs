@@ -8,15 +8,13 @@ use ledger::model::reading::Reading;
 use ledger::model::seal::SealRef;
 use ledger::{Action, Digest, Epoch, Ledger, Outcome, Settlement, Statement, StatementId, Timestamp, Wh};
 use parking_lot::RwLockReadGuard;
-use protocol::response::books::balance::Sealed;
-use protocol::response::books::contract::{Contract, WrittenContract};
+use protocol::response::books::contract::WrittenContract;
 use protocol::response::books::metering::{CounterReading, Ignored};
-use protocol::response::books::seal::{EpochSealed, Held, SealName};
+use protocol::response::books::seal::{Held, SealName};
 use protocol::response::books::write::{
-    Accepted, AcceptedContracts, AcceptedItems, Approved, AutosealResult, Pending, Roster, Rules, SealId,
-    Set, SetMany, Settled, Written,
+    Accepted, AcceptedItems, Approved, AutosealResult, Pending, Roster, Rules, SealId, Set, SetMany, Settled,
+    Written,
 };
-use schemars::JsonSchema;
 use serde_json::json;
 
 use super::records::{self, Hex};
@@ -26,28 +24,6 @@ use crate::api::http::json_writer::JsonWriter;
 use crate::api::http::request::ToAction;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, request};
 use crate::backend::{Backend, Receipt, RequestError};
-
-// The schema of an envelope's response, which is that of the action in it. `Accepted` also covers `AcceptedItems` and `AcceptedOrders`.
-#[derive(JsonSchema)]
-#[expect(dead_code, reason = "schema only")]
-#[schemars(untagged)]
-pub(crate) enum AnyWritten {
-    Roster(Roster),
-    Written(Written),
-    Approved(Approved),
-    Contract(WrittenContract),
-    MeritOrder(Vec<Contract>),
-    Settled(Settled),
-    Accepted(Accepted),
-    AcceptedContracts(AcceptedContracts),
-    Sealed(Box<Sealed>),
-    EpochSealed(EpochSealed),
-    Set(Set),
-    SetMany(SetMany),
-    Reading(CounterReading),
-    Rules(Rules),
-    Pending(Pending),
-}
 
 /// Which settlements were submitted; their outcome doesn't record it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -321,7 +297,7 @@ pub(crate) enum Detail {
     Brief,
 }
 
-/// Streams an [`EpochSealed`].
+/// Streams an [`EpochSealed`](protocol::response::books::seal::EpochSealed).
 pub(crate) async fn epoch_sealed(
     request: &ApiRequest,
     receipt: Receipt,
