@@ -180,7 +180,7 @@ async fn fetch(client: &Client, request: balancing::Bill) -> Result<Proof, Failu
         return Err(Failure::Usage(refusal.message));
     }
     // A malformed proof is a failed verification, and gets that exit code.
-    serde_json::from_value(response.ok(&request.action)?)
+    Proof::parse(&response.ok(&request.action)?.to_string())
         .map_err(|error| Failure::Refused(format!("the node returned no proof of a bill: {error}")))
 }
 

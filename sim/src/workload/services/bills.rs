@@ -4,7 +4,6 @@ use std::ops::RangeInclusive;
 
 use checkers::history::services::IssuedBill;
 use ledger::Digest;
-use serde::Deserialize as _;
 use serde_json::{Value, json};
 use server::bill::{Bill, Proof};
 
@@ -65,7 +64,7 @@ impl Client {
 
 /// Computes the bill of a proof, trusting only the cluster's id.
 pub(super) fn verify(proof: &Value, cluster: Digest) -> Result<Value, String> {
-    let proof = Proof::deserialize(proof).map_err(|error| error.to_string())?;
+    let proof = Proof::parse(&proof.to_string()).map_err(|error| error.to_string())?;
     if proof.genesis.cluster() != cluster {
         return Err("its genesis is that of another cluster".to_owned());
     }
