@@ -8,6 +8,7 @@ use clap::Args;
 use protocol::request;
 use protocol::response::node::cluster::Agreed;
 use serde_json::json;
+use sorting::CollectMap as _;
 
 use super::Failure;
 use super::support::client;
@@ -116,7 +117,7 @@ async fn newest_blocks(client: &Client) -> Result<BTreeMap<u64, u64>, Failure> {
         .into_iter()
         .flatten()
         .map(|status| (status.node, status.newest_block.map_or(0, |block| block.index)));
-    Ok(blocks.collect())
+    Ok(blocks.collect_map())
 }
 
 /// Whether the comparison in `agreed` covers this node and this block.

@@ -9,6 +9,7 @@ use checkers::Violation;
 use checkers::history::History;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
+use sorting::CollectMap as _;
 
 use super::plan::FaultClass;
 use crate::env::clock::Time;
@@ -100,7 +101,7 @@ impl Report {
             .missing
             .iter()
             .map(|(class, why)| (class.to_string(), why))
-            .collect();
+            .collect_map();
         json!({
             "seed": self.seed,
             "ok": self.violations.is_empty(),

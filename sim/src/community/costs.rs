@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use sorting::CollectMap as _;
 use study::{Bills, MemberBill, Replay, Seals};
 
 use super::Scenario;
@@ -225,7 +226,7 @@ impl Billed {
             fault_free,
             first,
             corrected,
-            missed: replay.epochs().zip(auctions.iter().map(missed)).collect(),
+            missed: replay.epochs().zip(auctions.iter().map(missed)).collect_map(),
             market: Some((totals, auctions)),
         })
     }

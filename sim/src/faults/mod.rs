@@ -14,6 +14,8 @@ pub mod timeline;
 use std::collections::BTreeSet;
 use std::fmt;
 
+use sorting::SharedSort as _;
+
 pub(crate) use self::leader::LEADER;
 pub use self::line::LineProperty;
 pub(crate) use self::line::scaled;
@@ -640,7 +642,7 @@ impl Plan {
     /// Sorts the steps and appends those that heal all partitions and restore all nodes at the end. Idempotent.
     pub fn finish(&mut self, nodes: u64) {
         let end_ms = self.quiet_from_ms;
-        self.steps.sort_by_key(|(at, _)| *at);
+        self.steps.shared_sort_by_key(|(at, _)| *at);
         let mut recovery = vec![Fault::Heal];
         for node in (1..=nodes).chain(self.joiners()) {
             recovery.extend([
@@ -668,7 +670,7 @@ impl Plan {
                 self.steps.push(step);
             }
         }
-        self.steps.sort_by_key(|(at, _)| *at);
+        self.steps.shared_sort_by_key(|(at, _)| *at);
     }
 }
 

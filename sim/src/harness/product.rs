@@ -18,6 +18,7 @@ use parquet::file::reader::{FileReader as _, SerializedFileReader};
 use parquet::record::Field;
 use serde_json::{Value, json};
 use sha256::Sha256;
+use sorting::{CollectMap as _, SharedSort as _};
 
 /// The ledger that every node runs.
 pub(crate) struct Product(pub(crate) Ledger);
@@ -176,7 +177,7 @@ impl Subject for Product {
             let fields = row
                 .get_column_iter()
                 .map(|(name, field)| (name.clone(), value(field)));
-            Ok(fields.collect())
+            Ok(Value::Object(fields.collect_map()))
         })
         .collect()
     }
@@ -190,7 +191,7 @@ impl Subject for Product {
                 .filter(|(_, summary)| summary.block == index);
             records.extend(newest.filter_map(|(epoch, _)| self.0.clearing(id, *epoch)));
         }
-        records.sort_by_key(|record| record.leaf);
+        records.shared_sort_by_key(|record| record.leaf);
         Vec::from_iter(
             records
                 .iter()

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use sorting::{CollectMap as _, SharedSort as _};
 
 use crate::case::{Case, Expect};
 use crate::faults::Fault;
@@ -407,7 +408,7 @@ impl Shrinker<'_> {
                     case.corrupt = byzantine
                         .filter(|(node, _)| *node <= nodes)
                         .take(tolerated_faulty)
-                        .collect();
+                        .collect_map();
                 })
             {
                 return;
@@ -429,7 +430,7 @@ impl Shrinker<'_> {
             for unit in [1_000, 100] {
                 let round = |case: &mut Case| {
                     case.steps[i].0 = case.steps[i].0 / unit * unit;
-                    case.steps.sort_by_key(|(at, _)| *at);
+                    case.steps.shared_sort_by_key(|(at, _)| *at);
                 };
                 if self.try_edit("rounder times", round) {
                     break;

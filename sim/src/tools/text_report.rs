@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use server::byzantine::{ByzantineConfig, Misbehaviour};
+use sorting::SharedSort as _;
 
 use super::findings::{self, Detail, seconds};
 use crate::case::Case;
@@ -169,7 +170,7 @@ fn timeline_lines(case: &Case, report: &Report) -> Vec<Line> {
         who: "!".to_owned(),
         what: format!("{} is violated", violation.checker),
     }));
-    lines.sort_by_key(|line| line.at_ms);
+    lines.shared_sort_by_key(|line| line.at_ms);
     lines.dedup();
     lines
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use serde_json::{Value, json};
+use sorting::CollectMap as _;
 
 use super::community::Community;
 use super::{EPOCH_EVERY_MS, FIRST_EPOCH, Options};
@@ -483,8 +484,8 @@ fn without_volatile_fields(body: &Value) -> Value {
             let kept = fields
                 .iter()
                 .filter(|(name, _)| !matches!(name.as_str(), "seal" | "now"));
-            kept.map(|(name, value)| (name.clone(), without_volatile_fields(value)))
-                .collect()
+            let kept = kept.map(|(name, value)| (name.clone(), without_volatile_fields(value)));
+            Value::Object(kept.collect_map())
         }
         Value::Array(items) => items.iter().map(without_volatile_fields).collect(),
         other => other.clone(),

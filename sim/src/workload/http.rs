@@ -20,6 +20,7 @@ use raft::Network;
 use serde_json::Value;
 use server::client::stream::StreamClient;
 use sha256::Sha256;
+use sorting::CollectMap as _;
 
 use crate::env::host::ip;
 use crate::support::history_file;
@@ -199,7 +200,7 @@ impl Http {
             Some((name.to_owned(), value.parse().ok()?))
         };
         let text = String::from_utf8_lossy(&answer.bytes);
-        Ok(text.lines().filter_map(parse_metric).collect())
+        Ok(text.lines().filter_map(parse_metric).collect_map())
     }
 
     async fn get(&mut self, node: u64, path: &str, deadline: Duration) -> Result<Response, NoResponse> {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
+use sorting::CollectMap as _;
 
 use crate::base::energy::{Flow, Unit};
 use crate::base::number::DecimalMark;
@@ -60,7 +61,8 @@ pub(crate) fn is_ignored(entry: &toml::Value) -> bool {
 fn entries<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
     input: D,
 ) -> Result<BTreeMap<String, T>, D::Error> {
-    let entry = |(name, value): (String, toml::Value)| {
+    let mut entries = BTreeMap::new();
+    for (name, value) in BTreeMap::<String, toml::Value>::deserialize(input)? {
         if value.as_str() == Some(OPEN) {
             return Err(D::Error::custom(format!(
                 "{name:?} is still {OPEN:?}: replace that with its direction or \"ignore\""
@@ -69,9 +71,9 @@ fn entries<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
         let value = if is_ignored(&value) { IGNORE.into() } else { value };
         let value = T::deserialize(value)
             .map_err(|error| D::Error::custom(format!("{name:?}: {}", error.message())))?;
-        Ok((name, value))
-    };
-    BTreeMap::deserialize(input)?.into_iter().map(entry).collect()
+        entries.insert(name, value);
+    }
+    Ok(entries)
 }
 
 /// The direction of a register.
@@ -226,7 +228,7 @@ impl Options {
             peak_kw: self.peak_kw.or(other.peak_kw),
             first_day: self.first_day.or(other.first_day),
             columns: self.columns,
-            registers: other.registers.into_iter().chain(self.registers).collect(),
+            registers: other.registers.into_iter().chain(self.registers).collect_map(),
         }
     }
 }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use billing::Proof;
 use ledger::Genesis;
+use sorting::SharedSort as _;
 
 use crate::cli::support::local_nodes::at;
 use crate::cli::{Failure, text};
@@ -58,7 +59,7 @@ pub(super) fn check(
             continue;
         }
         let invalid = |why: &dyn std::fmt::Display| refused(file, format!("the proof is invalid: {why}"));
-        let mut proof: Proof = serde_json::from_str(&text).map_err(|why| invalid(&why))?;
+        let mut proof: Proof = serde_json::from_slice(text.as_bytes()).map_err(|why| invalid(&why))?;
         proof.verify(genesis).map_err(|why| invalid(&why))?;
         if is_strict && proof.invoice.is_incomplete {
             return Err(refused(
@@ -116,7 +117,7 @@ fn check_table(table: &str, verified: &Verified) -> Result<(), &'static str> {
     let mut invoices = invoices
         .collect::<Option<Vec<_>>>()
         .ok_or("a table is verified with the proofs and pages of all invoices of its run, and no others")?;
-    invoices.sort_by(|(one, _), (other, _)| one.member.cmp(&other.member));
+    invoices.shared_sort_by(|(one, _), (other, _)| one.member.cmp(&other.member));
     let tables = [
         invoice::csv(&invoices, false),
         invoice::lines_csv(&invoices, false),

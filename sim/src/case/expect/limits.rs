@@ -2,6 +2,7 @@
 
 use checkers::coverage;
 use checkers::wording::counted;
+use sorting::SharedSort as _;
 
 use super::evaluate::is_write;
 use crate::case::Case;
@@ -143,7 +144,7 @@ pub(super) fn unknown_counter(report: &Report, counter: &str) -> Verdict {
             .take_while(|(a, b)| a == b)
             .count()
     };
-    known.sort_by_key(|name| std::cmp::Reverse(shared(name)));
+    known.shared_sort_by_key(|name| std::cmp::Reverse(shared(name)));
     Verdict::NotChecked(format!("no such counter; the report has {}", known.join(", ")))
 }
 

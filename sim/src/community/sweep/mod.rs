@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use clap::Args;
 use server::outln;
+use sorting::SharedSort as _;
 
 pub(crate) use self::grid::Grid;
 use self::grid::Point;
@@ -149,7 +150,7 @@ fn execute(args: &SweepArgs, points: &[Point], seeds: &[u64], cache: &Path) -> i
     let lengths = BTreeSet::from_iter(points.iter().map(|point| point.settings.fault_length)).len();
     let mut queue = Vec::from_iter((0..points.len()).flat_map(|n| seeds.iter().map(move |seed| (n, *seed))));
     // In this order, a run rarely waits for a fault-free run that another is still computing.
-    queue.sort_by_key(|(n, _)| n % lengths);
+    queue.shared_sort_by_key(|(n, _)| n % lengths);
     let jobs = usize::try_from(args.jobs).unwrap_or(1);
     let mut runs = child::each(queue.iter().enumerate(), jobs, |(started, &(n, seed))| {
         eprintln!(
@@ -161,7 +162,7 @@ fn execute(args: &SweepArgs, points: &[Point], seeds: &[u64], cache: &Path) -> i
         let shared = (lengths > 1).then(|| cache.join(format!("{}-{seed}.json", n / lengths)));
         Ok(((n, seed), run_once(args, &points[n], seed, shared)?))
     })?;
-    runs.sort_by_key(|(key, _)| *key);
+    runs.shared_sort_by_key(|(key, _)| *key);
     Ok(runs.into_iter().map(|(_, run)| run).collect())
 }
 

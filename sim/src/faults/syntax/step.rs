@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde::Deserialize;
+use sorting::SharedSort as _;
 
 use super::Arguments::{
     ClockJump, Crash, CrashAtFile, Direction, File, Line, NoFields, Node, Nodes, Pair, Pause, Side, SlowDisk,
@@ -149,7 +150,7 @@ pub fn steps(timed: &[TimedFault]) -> Vec<(u64, Fault)> {
         .map(|timed| (timed.at_ms, timed.fault.clone()))
         .chain(last.map(|(_, until, undone)| (*until, undone.clone())))
         .collect();
-    steps.sort_by_key(|(at, _)| *at);
+    steps.shared_sort_by_key(|(at, _)| *at);
     steps
 }
 

@@ -25,6 +25,7 @@ use checkers::wording;
 use server::archive::ArchiveStatus;
 use server::backend::NodeStatus;
 use server::gateway::{Backend as _, Gateway};
+use sorting::CollectMap as _;
 
 use crate::env::clock::EPOCH_MS;
 use crate::env::host::Host;
@@ -519,7 +520,7 @@ impl Observer {
             Some((host.id(), applied.unwrap_or(0)))
         });
         let (missed, violation) = self.incompatible.look(
-            &applied.collect(),
+            &applied.collect_map(),
             self.watch.written_to().unwrap_or(0),
             self.watch.committed_to().unwrap_or(0),
         );
@@ -551,7 +552,7 @@ impl Observer {
                 .filter(|(_, status)| members.contains(&status.node));
             members
                 .map(|(gateway, status)| (status.node, view(gateway, status)))
-                .collect()
+                .collect_map()
         });
         self.watch.look_at_all(now, complete.as_ref());
         if !quiet || converged {
@@ -578,7 +579,7 @@ impl Observer {
     ) {
         let now = world.now_ms();
         let clock = |host: &Host| (host.id(), host.clock().now_ms().saturating_sub(self.origin_ms));
-        let clocks: BTreeMap<u64, u64> = world.nodes().iter().map(clock).collect();
+        let clocks: BTreeMap<u64, u64> = world.nodes().iter().map(clock).collect_map();
         let views = statuses.iter().map(|(_, status)| &status.configs[..]);
         self.ceiling.look(now, &clocks, views);
         let violation = self.ceiling.too_fast(node, ledger_ms);

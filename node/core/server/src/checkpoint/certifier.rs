@@ -15,6 +15,7 @@ use ledger::checkpoint::{Certificate, Context, RULES};
 use ledger::{Digest, Ledger, NodeId, PublicKey, Signature};
 use parking_lot::Mutex;
 use raft::{AttachmentGuard, Attachments, Position, Priority, Replica, Role};
+use sorting::CollectMap as _;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -333,7 +334,7 @@ impl Task<'_> {
             } else {
                 let agreeing = signatures.iter().filter(|(_, (signed, _))| *signed == digest);
                 let agreeing = agreeing.map(|(key, (_, signature))| (*key, *signature));
-                return Some(Certificate::new(digest, agreeing.collect(), endorsements));
+                return Some(Certificate::new(digest, agreeing.collect_map(), endorsements));
             };
             if (voters_changed || self.is_superseded()) && began.elapsed() >= self.replica.timing().read {
                 return None;
@@ -391,7 +392,7 @@ fn valid(context: &Context, offered: &Signatures, wanted: impl Fn(&PublicKey) ->
         .filter_map(|key| Some((key, *offered.get(&key)?)));
     offered
         .filter(|(key, (digest, signature))| key.verify(&context.message(*digest).0, signature))
-        .collect()
+        .collect_map()
 }
 
 /// The pause before the next attempt, which grows with the time since the first.

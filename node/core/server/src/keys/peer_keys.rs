@@ -2,6 +2,7 @@
 
 use ledger::Ledger;
 use raft::{KeyRegistry, PeerTls};
+use sorting::CollectMap as _;
 
 /// Follows the node keys entry by entry, so a revoked key is refused from the entry that revokes it.
 #[derive(Default)]
@@ -27,7 +28,7 @@ impl PeerKeys {
         let count = keys.len() + revoked.len() + removed.len();
         if std::mem::replace(&mut self.published, count) != count {
             tls.set_registry(KeyRegistry {
-                keys: keys.iter().map(|(node, key)| (*node, key.0)).collect(),
+                keys: keys.iter().map(|(node, key)| (*node, key.0)).collect_map(),
                 revoked: revoked.iter().map(|key| key.0).collect(),
                 removed: removed.clone(),
             });

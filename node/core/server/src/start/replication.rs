@@ -7,6 +7,7 @@ use std::time::Duration;
 use ledger::log::block::Header;
 use ledger::{Genesis, NodeId};
 use raft::{PeerAddr, Replica, StartOptions};
+use sorting::CollectMap as _;
 use tokio::sync::mpsc;
 
 use super::setup::Setup;
@@ -123,7 +124,7 @@ async fn start_replica(
         .nodes
         .iter()
         .map(|node| (node.id, node.peer.clone()))
-        .collect();
+        .collect_map();
     let options = StartOptions {
         quarantine: setup.copy.and_then(|state| state.quarantine(&seams.disk)),
         tls: setup.tls.clone(),
@@ -200,7 +201,7 @@ fn founders(cluster: &Cluster, genesis: &Genesis) -> BTreeMap<u64, PeerAddr> {
     let founders = cluster.nodes.iter().filter(|member| ids.contains(&member.id));
     founders
         .map(|member| (member.id, PeerAddr(member.peer.clone())))
-        .collect()
+        .collect_map()
 }
 
 fn raft_config(

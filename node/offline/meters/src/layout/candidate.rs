@@ -242,14 +242,8 @@ impl<'a> Candidate<'a> {
             .zip(&self.times)
             .zip(&self.sample.rows);
         let numbers = numbers.filter(|(_, row)| is_wanted(row));
-        let mut numbers: Vec<(i64, f64)> = numbers
-            .filter_map(|((number, time), _)| time.zip(number))
-            .collect();
-        numbers.sort_by_key(|(time, _)| *time);
-        numbers.dedup_by_key(|(time, _)| *time);
-        let mut trend = Trend::default();
-        numbers.into_iter().for_each(|(_, number)| trend.add(number));
-        trend
+        let numbers = numbers.filter_map(|((number, time), _)| time.zip(number));
+        Trend::over_time(numbers.collect())
     }
 
     /// Whether a column is zero at night and highest around noon.

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use sorting::CollectMap as _;
+
 use super::candidate::Candidate;
 use super::{
     Descriptors, Notes, Series, Title, companion, duplicate, house, patterns, row_types, series, strict,
@@ -130,7 +132,7 @@ fn ask_for_flow(table: &Candidate<'_>, descriptors: &Descriptors, doubt: (usize,
         .map(str::to_owned)
         .collect();
     if names.iter().any(|name| Heading::read(name).flow().is_some()) {
-        let advice = suggest::registers(&names.iter().map(|name| (name.clone(), None)).collect());
+        let advice = suggest::registers(&names.iter().map(|name| (name.clone(), None)).collect_map());
         return ask(table, Point::Registers(names), doubt, advice);
     }
     ask(

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use sorting::SharedSort as _;
+
 use super::Notes;
 use super::candidate::Candidate;
 use super::containment::{Containment, Relation};
@@ -72,7 +74,7 @@ pub(super) fn choose(
         choice.series.append(&mut chosen);
         choice.pair = if pair.is_empty() { choice.pair } else { pair };
     }
-    choice.series.sort_by_key(|one| one.column);
+    choice.series.shared_sort_by_key(|one| one.column);
     choice
 }
 

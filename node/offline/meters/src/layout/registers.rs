@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use sorting::CollectMap as _;
+
 use super::{Descriptors, clean};
 use crate::base::energy::{Flow, Unit};
 use crate::heading::Heading;
@@ -103,7 +105,7 @@ impl Registers {
         let texts: BTreeMap<_, _> = texts
             .into_iter()
             .map(|text| (text.clone(), Heading::read(text)))
-            .collect();
+            .collect_map();
         let has = |flow| {
             texts
                 .values()

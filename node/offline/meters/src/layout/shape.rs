@@ -12,6 +12,15 @@ pub(crate) struct Trend {
 }
 
 impl Trend {
+    /// The trend of numbers in the order of their times. Of several with the same time, the first counts.
+    pub(crate) fn over_time(mut numbers: Vec<(i64, f64)>) -> Self {
+        numbers.sort_by_key(|(time, _)| *time);
+        numbers.dedup_by_key(|(time, _)| *time);
+        let mut trend = Self::default();
+        numbers.into_iter().for_each(|(_, number)| trend.add(number));
+        trend
+    }
+
     #[inline]
     pub(crate) fn add(&mut self, number: f64) {
         if self.count == 0 {

@@ -4,6 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use sorting::CollectMap as _;
+
 use super::candidate::Candidate;
 use super::series::Series;
 use crate::base::energy::Flow;
@@ -77,7 +79,8 @@ impl Template {
 
     /// The option, with an open choice for each column in `open` that is not settled.
     pub(super) fn option(self, open: &[usize]) -> String {
-        let mut roles: BTreeMap<usize, String> = open.iter().map(|column| (*column, quoted(OPEN))).collect();
+        let mut roles: BTreeMap<usize, String> =
+            open.iter().map(|column| (*column, quoted(OPEN))).collect_map();
         roles.extend(self.roles);
         let mut names = BTreeSet::new();
         roles.retain(|column, _| names.insert(&self.names[*column]));

@@ -4,6 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use sorting::SharedSort as _;
+
 use crate::base::decision::{Assumption, Point, Reason};
 use crate::base::energy::{EPOCH_SECONDS, Energy, Flow, epoch_of};
 use crate::base::error::Error;
@@ -500,7 +502,7 @@ impl<'a, 'b> Booking<'a, 'b> {
         self.check()?;
         self.settle(0, report);
         self.check()?;
-        report.problems.sort_by_key(|problem| problem.line);
+        report.problems.shared_sort_by_key(|problem| problem.line);
         // Sources of the same table and rank add up.
         let kind = |entry: &usize| {
             (

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use meters::Clock;
+use sorting::CollectMap as _;
 
 use crate::Error;
 use crate::input::community::Community;
@@ -124,5 +125,5 @@ fn read(
     Ok(members
         .into_iter()
         .map(|(member, own)| (name(member).clone(), own))
-        .collect())
+        .collect_map())
 }

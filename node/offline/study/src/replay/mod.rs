@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use market::auction::Order;
 use serde_json::Value;
+use sorting::SharedSort as _;
 
 use crate::certify::layout::{self, Layout};
 use crate::input::community::market::Bids;
@@ -110,7 +111,7 @@ impl Replay {
             .into_iter()
             .zip(group.agreements())
             .collect();
-        by_age.sort_by_key(|(age, _)| *age);
+        by_age.shared_sort_by_key(|(age, _)| *age);
         let agreements = by_age.into_iter().map(|(_, contract)| contract);
         let quarters = study.values.epochs().zip(&outcome.quarters);
         let quarters = quarters.filter(|(epoch, _)| epochs.contains(epoch));

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use billing::Invoice;
+use sorting::CollectMap as _;
 use study::operation::{Operation, Party};
 
 use server::bill::invoice::Letterhead;
@@ -51,7 +52,7 @@ impl<'a> Letterheads<'a> {
         Self {
             common,
             issuer: &operation.issuer,
-            members: ids.zip(&operation.members).collect(),
+            members: ids.zip(&operation.members).collect_map(),
         }
     }
 
@@ -76,7 +77,7 @@ impl<'a> Letterheads<'a> {
             .filter_map(|line| line.partner.as_deref());
         letterhead.partners = partners
             .filter_map(|id| Some((id.to_owned(), self.members.get(id)?.name.clone())))
-            .collect();
+            .collect_map();
         letterhead
     }
 }

@@ -15,6 +15,7 @@ use ledger::{ContractId, ROOT, Refusal, Timestamp};
 use protocol::input::{InputError, query};
 pub(crate) use protocol::{ErrorBody, ErrorDetail};
 use serde_json::{Map, Value, json};
+use sorting::CollectMap as _;
 
 use crate::backend::{ChangeRefusal, RequestError};
 use crate::base::stream_protocol::PROTOCOL;
@@ -290,7 +291,7 @@ impl ApiError {
             }
             ApiError::Refused { refusal, .. } => refusal_data(refusal),
             ApiError::RefusedRow { row, refused } => {
-                return refused.data().into_iter().chain(row.data()).collect();
+                return refused.data().into_iter().chain(row.data()).collect_map();
             }
             ApiError::Request(RequestError::ChangeRefused(why)) => match why {
                 ChangeRefusal::NoMajorityLeft { voters, silent } => {

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use ledger::PublicKey;
 use ledger::crypto::jws::base64url_decode;
 use serde::Deserialize;
+use sorting::SharedSort as _;
 use toml::Spanned;
 
 use super::timing::{Network, TimingTable};
@@ -343,7 +344,7 @@ impl Located<'_> {
                 message,
             });
         }
-        members.sort_by_key(|member| member.id);
+        members.shared_sort_by_key(|member| member.id);
         Ok(members)
     }
 }

@@ -9,6 +9,7 @@ use std::time::Duration;
 use ledger::model::record::Record;
 use ledger::{Action, Envelope, NodeId};
 use parking_lot::Mutex;
+use sorting::CollectMap as _;
 use tokio::time::Instant;
 
 use crate::backend::{Backend as _, RequestError};
@@ -39,7 +40,7 @@ impl Shortages {
         nodes
             .iter()
             .map(|(node, (resource, _))| (*node, *resource))
-            .collect()
+            .collect_map()
     }
 }
 

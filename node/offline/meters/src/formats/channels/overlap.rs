@@ -3,6 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use sorting::SharedSort as _;
+
 use super::{Channel, Channels, Direction, HOUR, Reading};
 use crate::base::decision::Reason;
 
@@ -92,7 +94,7 @@ pub(super) fn once_each(
             preference: channel.preference,
         }
     };
-    channels.sort_by_key(rank);
+    channels.shared_sort_by_key(rank);
     for one in &mut channels {
         let rank = rank(one);
         let (channel, readings) = one;

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use sorting::{CollectMap as _, SharedSort as _};
+
 use crate::base::decision::{Assumption, Point, Reason, Strict};
 use crate::base::energy::{Flow, Unit};
 use crate::base::error::Error;
@@ -64,12 +66,12 @@ pub(super) fn review(
             continue;
         }
         let mut members: Vec<(&RowType, bool)> = sum.values().copied().collect();
-        members.sort_by_key(|(_, is_strict)| !is_strict);
+        members.shared_sort_by_key(|(_, is_strict)| !is_strict);
         let rows: Vec<&RowType> = members.iter().map(|(row, _)| *row).collect();
         if number < MOST_COMPARED
             && let Some(finding) = relations::contradiction(&curves(&rows), FEWEST_ROWS, true)
         {
-            let advice = suggest::registers(&rows.iter().map(|row| (row.name(), None)).collect());
+            let advice = suggest::registers(&rows.iter().map(|row| (row.name(), None)).collect_map());
             let point = Point::Registers(rows.iter().map(|row| row.name()).collect());
             return Err(Error::ask(point, format!("line {line}: {finding}"), advice));
         }

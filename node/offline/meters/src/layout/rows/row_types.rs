@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use sorting::CollectMap as _;
+
 use super::row_sums;
 use crate::base::decision::{Assumption, Point};
 use crate::base::energy::{Flow, Unit};
@@ -255,7 +257,7 @@ fn ask_about_totals(
             total.meter,
             table.name(meter)
         ),
-        suggest::registers(&types.iter().map(|row| (row.meter.clone(), None)).collect()),
+        suggest::registers(&types.iter().map(|row| (row.meter.clone(), None)).collect_map()),
     ))
 }
 

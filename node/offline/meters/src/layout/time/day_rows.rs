@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use sorting::CollectMap as _;
+
 use crate::base::text::words;
 use crate::base::timestamp::ParsedTime;
 use crate::heading::Heading;
@@ -38,7 +40,7 @@ fn by_clock(names: &[String]) -> Option<Times> {
             is_span |= written.is_span;
             Some((column, written.seconds?))
         })
-        .collect();
+        .collect_map();
     if columns.len() < FEWEST {
         return None;
     }
@@ -131,7 +133,7 @@ fn counted(numbers: Vec<(usize, i64)>) -> Option<Times> {
         .into_iter()
         .map(|(column, number)| (column, (number - first) * step));
     is_count.then(|| Times {
-        columns: columns.collect(),
+        columns: columns.collect_map(),
         step,
         is_counted,
         rival: None,
