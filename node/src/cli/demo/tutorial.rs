@@ -8,7 +8,7 @@ use protocol::request::contract;
 use protocol::response::books::statement::Booking;
 
 use super::super::Failure;
-use server::client::Client;
+use server::client::{ApiRequest, Client};
 
 /// The lesson's epoch.
 pub(super) const EPOCH: u64 = 1337;
@@ -45,9 +45,12 @@ pub(super) async fn run(client: &Client) -> Result<Vec<String>, Failure> {
     }
     for asset in ["production1", "seller1"] {
         if !client.fetch(0, &IsSealed::new(asset, EPOCH)).await? {
-            client
-                .write(0, &Seal::new(asset, EPOCH), format!("demo-lesson-seal-{asset}"))
-                .await?;
+            let seal = ApiRequest::of(&Seal::new(asset, EPOCH)).with_key(format!("demo-lesson-seal-{asset}"));
+            let answer = client.call(0, &seal).await?;
+            // Automatic sealing may have come first.
+            if answer.code() != "already_sealed" {
+                answer.ok(&seal.action)?;
+            }
         }
     }
     Ok(statements(client, "seller1").await?.iter().map(line).collect())
