@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use common::{CLUSTER, Echo, Group, Journal, PATIENCE, wait};
+use common::{CLUSTER, Echo, Group, Journal, PATIENCE, PAUSE, elect_quickly, wait};
 use futures::future::join_all;
 use raft::{
     CallError, Config, FileDisk, NoService, PeerAddr, ProposeError, ReadError, Replica, Role, StartError,
@@ -104,7 +104,7 @@ async fn a_stopped_leader_is_replaced_and_catches_up_after_its_restart() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn acknowledged_entries_survive_a_restart_of_all_nodes() {
-    let mut group = Group::start(1..=3, |_| {}).await;
+    let mut group = Group::start(1..=3, elect_quickly).await;
     let mut last = 0;
     for n in 0..20 {
         last = group.propose(&format!("p{n}")).await;
@@ -212,6 +212,7 @@ async fn snapshots_are_taken_and_log_is_purged_by_count_and_by_size() {
         (20, 0, 1_000, 5_000),
     ] {
         let mut group = Group::start([1], move |config| {
+            elect_quickly(config);
             config.snapshots.every_entries = every_entries;
             config.snapshots.every_bytes = every_bytes;
             config.snapshots.keep_entries = keep_entries;
@@ -248,7 +249,7 @@ async fn snapshots_are_taken_and_log_is_purged_by_count_and_by_size() {
 async fn a_member_can_be_added_and_promoted_and_another_removed() {
     let mut group = Group::start(1..=3, |_| {}).await;
     group.propose("first").await;
-    group.spawn(4, "127.0.0.1:0").await;
+    group.spawn_new(4).await;
     let leader = group.leader_among(BTreeSet::from([1, 2, 3])).await;
     let addr = PeerAddr(group.nodes[&4].addr.clone());
     group
@@ -443,7 +444,7 @@ async fn wait_for_disk_refusal(asking: &Replica, asked: u64) {
             match asking.call(asked, Bytes::new(), PATIENCE).await {
                 Err(CallError::Unreachable { message, .. }) if message.contains("lost its disk") => return,
                 Err(CallError::Unreachable { .. } | CallError::UnknownPeer(_)) => {
-                    tokio::task::yield_now().await;
+                    tokio::time::sleep(PAUSE).await;
                 }
                 other => panic!("{other:?}"),
             }
@@ -461,7 +462,7 @@ async fn a_follower_that_lost_its_disk_is_refused_by_another_follower() {
     let known = group.path(other).join("peers");
     let met = async {
         while std::fs::read_dir(&known).map_or(0, Iterator::count) < 2 {
-            tokio::time::sleep(Duration::from_millis(5)).await;
+            tokio::time::sleep(PAUSE).await;
         }
     };
     tokio::time::timeout(PATIENCE, met).await.expect("followers meet");
@@ -507,7 +508,7 @@ async fn a_node_that_lost_its_disk_is_refused_until_it_rejoins_under_a_new_id() 
 
     group.stop(lost).await;
     group.replica(leader).remove(lost).await.expect("a leader");
-    group.spawn(4, "127.0.0.1:0").await;
+    group.spawn_new(4).await;
     let addr = PeerAddr(group.nodes[&4].addr.clone());
     group
         .replica(leader)

@@ -1,4 +1,4 @@
-//! A group of replicas in one process, with real files and real sockets on ephemeral ports.
+//! A group of replicas in one process, with real files and real sockets.
 #![allow(unreachable_pub, dead_code, reason = "each test file uses its part")]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use local_cluster::free_address;
 use parking_lot::Mutex;
 use raft::{
     BoxFuture, Capture, Committed, Config, FileDisk, Payload, PeerAddr, Replica, RestoreError, Role, Service,
@@ -13,7 +14,9 @@ use raft::{
 };
 
 /// The timeout for every wait in a test.
-pub const PATIENCE: Duration = Duration::from_secs(20);
+pub const PATIENCE: Duration = Duration::from_secs(60);
+/// The pause between two attempts.
+pub const PAUSE: Duration = Duration::from_millis(5);
 
 /// A state machine that records every payload with its index.
 #[derive(Clone, Default)]
@@ -96,6 +99,13 @@ pub struct Group {
 
 pub const CLUSTER: [u8; 32] = [7; 32];
 
+/// Restores the default election timeouts, for tests that wait for them to expire.
+pub fn elect_quickly(config: &mut Config) {
+    let default = raft::Timing::default();
+    config.timing.election_min = default.election_min;
+    config.timing.election_max = default.election_max;
+}
+
 impl Group {
     /// Starts and initializes a group of voters, and waits until they agree on a leader.
     pub async fn start(
@@ -110,7 +120,7 @@ impl Group {
             seed: 1000,
         };
         for id in ids {
-            group.spawn(id, "127.0.0.1:0").await;
+            group.spawn_new(id).await;
         }
         let members = group.members();
         for node in group.nodes.values() {
@@ -128,7 +138,7 @@ impl Group {
     pub async fn grow_to_three(tune: impl Fn(&mut Config) + Send + 'static) -> Group {
         let mut group = Group::start([1], tune).await;
         for joining in [2, 3] {
-            group.spawn(joining, "127.0.0.1:0").await;
+            group.spawn_new(joining).await;
             let addr = PeerAddr(group.nodes[&joining].addr.clone());
             let added = group.replica(1).add_learner(joining, addr).await;
             added.expect("a leader");
@@ -152,8 +162,19 @@ impl Group {
     pub fn config(&self, id: u64, listen: &str) -> Config {
         let mut config = Config::new(id, CLUSTER, listen, self.seed);
         config.log.segment_bytes = 256 << 10;
+        // The tests keep using the leader that they have found, so a stall on a busy machine must not depose it.
+        config.timing.election_min = Duration::from_secs(4);
+        config.timing.election_max = Duration::from_secs(5);
+        config.timing.connect = Duration::from_secs(10);
+        config.timing.read = Duration::from_secs(10);
+        config.timing.propose = PATIENCE;
         (self.tune)(&mut config);
         config
+    }
+
+    /// Starts a new node, on a port that no other test takes while the node is down.
+    pub async fn spawn_new(&mut self, id: u64) {
+        self.spawn(id, &free_address().expect("a free port")).await;
     }
 
     /// Starts a node on its directory.
@@ -207,7 +228,7 @@ impl Group {
                 .leader
                 .expect("waited for");
                 if !ids.contains(&leader) {
-                    tokio::task::yield_now().await;
+                    tokio::time::sleep(PAUSE).await;
                     continue;
                 }
                 let mut agreed = self.replica(leader).status().role == Role::Leader;
@@ -217,7 +238,7 @@ impl Group {
                 if agreed && self.replica(leader).read_barrier().await.is_ok() {
                     return leader;
                 }
-                tokio::task::yield_now().await;
+                tokio::time::sleep(PAUSE).await;
             }
         };
         tokio::time::timeout(PATIENCE, looking)
@@ -225,7 +246,22 @@ impl Group {
             .expect("a leader is elected")
     }
 
-    /// Proposes a payload on the current leader, retrying until it is acknowledged.
+    /// The index of a payload, if the current leader has committed it.
+    async fn committed(&self, payload: &str) -> Option<u64> {
+        let leader = &self.nodes[&self.leader().await];
+        let barrier = leader.replica.read_barrier().await.expect("it leads");
+        leader
+            .replica
+            .wait_applied(barrier, PATIENCE)
+            .await
+            .expect("it applies");
+        let journal = leader.journal.0.lock();
+        journal
+            .iter()
+            .find_map(|(index, known)| (known == payload).then_some(*index))
+    }
+
+    /// Proposes a new payload on the current leader, retrying until it is committed, once.
     pub async fn propose(&self, payload: &str) -> u64 {
         let proposing = async {
             loop {
@@ -236,7 +272,13 @@ impl Group {
                         .await
                     {
                         Ok(indexes) => return indexes[0],
-                        Err(raft::ProposeError::NotLeader { .. }) => tokio::task::yield_now().await,
+                        Err(raft::ProposeError::NotLeader { .. }) => tokio::time::sleep(PAUSE).await,
+                        // The leader was deposed. Its successor has the payload or never will.
+                        Err(raft::ProposeError::Unknown(_)) => {
+                            if let Some(index) = self.committed(payload).await {
+                                return index;
+                            }
+                        }
                         Err(other) => panic!("{other}"),
                     }
                 }

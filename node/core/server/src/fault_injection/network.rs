@@ -148,7 +148,10 @@ mod tests {
     use super::super::{FaultKind, FaultState};
     use super::*;
 
-    const SOON: Duration = Duration::from_millis(50);
+    /// How long to wait for an operation that should complete, or for one that should be held.
+    fn limit(completes: bool) -> Duration {
+        Duration::from_millis(if completes { 60_000 } else { 50 })
+    }
 
     fn suffers(harm: FaultKind) -> FaultState {
         FaultState {
@@ -194,10 +197,10 @@ mod tests {
         ] {
             breaking.send_replace(broken.clone());
             other.write_all(&[1]).await.expect("sent");
-            let heard = timeout(SOON, node.read_exact(&mut byte)).await.is_ok();
-            let said = timeout(SOON, node.write_all(&[2])).await.is_ok();
+            let heard = timeout(limit(hears), node.read_exact(&mut byte)).await.is_ok();
+            let said = timeout(limit(says), node.write_all(&[2])).await.is_ok();
             assert_eq!((heard, said), (hears, says), "{broken:?}");
-            let dials = timeout(SOON, network.dial(&addr)).await.is_ok();
+            let dials = timeout(limit(hears && says), network.dial(&addr)).await.is_ok();
             assert_eq!(dials, hears && says, "{broken:?}");
             breaking.send_replace(FaultState::default());
             if !heard {
@@ -230,7 +233,7 @@ mod tests {
         breaking.send_replace(suffers(FaultKind::Cut));
         other.write_all(&[1]).await.expect("sent");
         let mut byte = [0];
-        assert!(timeout(SOON, node.read_exact(&mut byte)).await.is_err());
+        assert!(timeout(limit(false), node.read_exact(&mut byte)).await.is_err());
         breaking.send_replace(FaultState::default());
         node.read_exact(&mut byte).await.expect("it arrives");
     }

@@ -28,7 +28,7 @@ async fn two_of(three: &Three) -> (Node, Node, Envelope) {
 #[tokio::test]
 async fn the_leader_checks_a_removal_that_an_older_build_forwards() {
     on_local_set(async {
-        let three = Three::new("");
+        let three = Three::with_steady_leader();
         let (leader, follower, removal) = two_of(&three).await;
         // Encode the request as older releases do: version 1, `Propose`, one envelope, no attestations.
         let supervisor = (0u8, vec![Bytes::from(removal.to_bytes())], Vec::<Bytes>::new());
@@ -51,7 +51,7 @@ async fn the_leader_checks_a_removal_that_an_older_build_forwards() {
 #[tokio::test]
 async fn a_logged_removal_is_deferred_while_it_would_leave_no_live_majority() {
     on_local_set(async {
-        let three = Three::new("");
+        let three = Three::with_steady_leader();
         let (leader, follower, removal) = two_of(&three).await;
         let entry = Entry {
             at: Timestamp::ZERO,
@@ -78,7 +78,7 @@ async fn a_logged_removal_is_deferred_while_it_would_leave_no_live_majority() {
 #[tokio::test]
 async fn simultaneous_unsafe_removals_at_leader_and_follower_are_both_refused_with_the_reason() {
     on_local_set(async {
-        let three = Three::new("");
+        let three = Three::with_steady_leader();
         let (leader, follower, _) = two_of(&three).await;
         let id = |node: &Node| node.gateway().status().node;
         let remove = |via: &Node, node| {

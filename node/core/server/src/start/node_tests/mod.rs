@@ -331,7 +331,7 @@ async fn no_more_requests_wait_than_the_cluster_file_allows() {
 #[tokio::test]
 async fn a_leadership_transfer_to_a_stopped_node_is_not_reported_as_done() {
     on_local_set(async {
-        let three = Three::new("");
+        let three = Three::with_steady_leader();
         let mut nodes = vec![three.start(1, None).await, three.start(2, None).await];
         let first = nodes[0].gateway().clone();
         within("a start", first.wait_ready())

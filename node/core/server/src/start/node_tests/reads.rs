@@ -62,7 +62,7 @@ async fn assert_waits(node: &Node) {
 #[tokio::test]
 async fn a_read_may_miss_a_committed_entry_only_until_any_member_has_applied_it() {
     on_local_set(async {
-        let three = Three::new("");
+        let three = Three::with_steady_leader();
         let nodes = stalled(&three).await;
         for node in &nodes {
             let (status, body) = asked(&edge(node), NEW_ASSET).await;
@@ -78,7 +78,7 @@ async fn a_read_may_miss_a_committed_entry_only_until_any_member_has_applied_it(
 #[tokio::test]
 async fn a_read_waits_if_a_member_that_may_have_applied_the_entry_is_down() {
     on_local_set(async {
-        let three = Three::new("");
+        let three = Three::with_steady_leader();
         let mut nodes = stalled(&three).await;
         resume(&nodes[2]).await;
         stop(nodes.pop()).await;

@@ -132,6 +132,11 @@ impl Three {
         }
     }
 
+    /// For tests that keep using the leader that they have found: a stall on a busy machine doesn't depose it.
+    pub(super) fn with_steady_leader() -> Self {
+        Three::new("[timing]\nelection_min_ms = 4000\nelection_max_ms = 5000\n")
+    }
+
     /// Sets the clocks of these nodes forward by `ms` milliseconds, or back.
     pub(super) fn shift_clocks(&self, ids: &[u64], ms: i64) {
         for id in ids {
