@@ -14,3 +14,5 @@ mod layers;
 mod parties;
 mod recovery;
 mod source;
+#[cfg(target_os = "linux")]
+mod timing;

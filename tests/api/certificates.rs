@@ -1,6 +1,9 @@
 //! Certificates pass the offline verifier and a third-party JOSE library; altered ones are refused.
 
-use crate::common::{Cluster, Plan, gridseal};
+use std::time::Duration;
+
+use crate::common::cluster::SOON;
+use crate::common::{Cluster, Plan, Stopwatch, eventually, gridseal};
 use jwt_compact::alg::Ed25519;
 use jwt_compact::{AlgorithmExt as _, UntrustedToken};
 use serde_json::{Value, json};
@@ -26,8 +29,17 @@ fn proved() -> (Cluster, Value, String) {
         &json!({"meterId": "pv", "epoch": 1, "consumption": 100, "label": "l"}),
     );
     cluster.ok(2, "balancing.sealEpoch", &json!({"epoch": 1}));
-    // At once: it waits for the signatures.
-    let proof = cluster.ok(3, "balancing.proof", &json!({"assetId": "house", "epoch": 1}));
+    // At once: it waits for the signatures, for five seconds.
+    let proof = eventually("a certificate", SOON, || {
+        let asked = Stopwatch::start();
+        let proof = cluster.ok(3, "balancing.proof", &json!({"assetId": "house", "epoch": 1}));
+        let is_certified = proof["certificate"]["signatures"][1].is_object();
+        assert!(
+            is_certified || asked.elapsed() >= Duration::from_secs(5),
+            "{proof}"
+        );
+        is_certified.then_some(proof)
+    });
     let (code, keys, error) = gridseal(&["keys", "show", "--jwks", "--data", &cluster.data()]);
     assert_eq!(code, 0, "{error}");
     let file = cluster.path("keys.json");
@@ -270,11 +282,11 @@ fn a_foreign_jose_library_accepts_each_signature_and_no_altered_one() {
     assert_eq!(accepted, signatures.len());
 
     // The compact JWT of EAF's seal field, too, and its claims are the seal's.
-    let balance = cluster.ok(1, "balancing.balance", &json!({"assetId": "house", "epoch": 1}));
-    let token = balance["seal"]
-        .as_str()
-        .unwrap_or_else(|| panic!("a signed seal has a token: {balance}"));
-    let token = UntrustedToken::new(token).expect("a compact token");
+    let (token, balance) = eventually("node 1 has signed the seal", SOON, || {
+        let balance = cluster.ok(1, "balancing.balance", &json!({"assetId": "house", "epoch": 1}));
+        Some((balance["seal"].as_str()?.to_owned(), balance))
+    });
+    let token = UntrustedToken::new(&token).expect("a compact token");
     let kid = token.header().key_id.clone().expect("a kid");
     let jwk = keys["keys"]
         .as_array()

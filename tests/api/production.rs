@@ -32,7 +32,7 @@ fn submit(cluster: &Cluster, id: u64, key: &SigningKey, nonce: u8, action: Actio
         content_type: "application/octet-stream",
         ..Request::post(&cluster.api(id), "envelope.submit", &Value::Null)
     };
-    request.send().expect("an answer")
+    request.outcome()
 }
 
 fn settlement(consumption: i64) -> Action {

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use crate::common::{Cluster, Plan, Stopwatch, gridseal};
+use crate::common::cluster::SOON;
+use crate::common::{Cluster, Plan, Stopwatch, eventually, gridseal};
 use serde_json::{Value, json};
 
 fn parse(text: &str) -> Value {
@@ -92,11 +93,15 @@ fn status_shows_every_node_and_says_who_is_silent() {
     );
     cluster.ok(1, "balancing.sealEpoch", &json!({"epoch": 1}));
     cluster.certified(&[1, 2, 3], 1);
-    let (code, table, error) = cluster.cli(&["status"]);
-    assert_eq!(code, 0, "{table}{error}");
+    // Notes may report elections.
+    let table = eventually("no election is under way", SOON, || {
+        let table = cluster.status_shows(0, &[]);
+        let lines = table.lines().filter(|line| !line.starts_with("Note:"));
+        let table = Vec::from_iter(lines).join("\n");
+        (!table.contains("isn't ready") && !table.contains("no leader")).then_some(table)
+    });
     // The last line shows the time.
-    let lines = table.lines().filter(|line| !line.starts_with("Note:"));
-    assert_eq!(lines.count(), 5, "{table}");
+    assert_eq!(table.lines().count(), 5, "{table}");
     assert_eq!(
         table.matches("leader").count(),
         2,

@@ -30,7 +30,7 @@ fn work(place: &UpDirectory, node: usize, epoch: u64) {
         ("balancing.addSettlement", reading),
         ("balancing.sealEpoch", json!({"epoch": epoch})),
     ] {
-        ask(place, node, action, &body).expect("an answer").ok();
+        Request::post(&place.api(node), action, &body).outcome().ok();
     }
 }
 
@@ -148,19 +148,16 @@ fn a_lost_response_is_booked_once_and_a_delay_shows_in_the_status() {
     let value = json!({"meterId": "roof", "epoch": 1, "consumption": 500, "label": "sun"});
     let write = Request::post(&place.api(1), "balancing.addSettlement", &value).key("once");
     let booked = || {
-        let journal = ask(
-            &place,
-            1,
+        let journal = Request::post(
+            &place.api(1),
             "balancing.journal",
             &json!({"assetId": "roof", "epoch": 1}),
         );
-        journal.expect("reads work").ok()["statements"]
-            .as_array()
-            .map(Vec::len)
+        journal.outcome().ok()["statements"].as_array().map(Vec::len)
     };
     assert!(write.send().is_none());
     assert_eq!(booked(), Some(1));
-    write.send().expect("the retry is answered").ok();
+    write.outcome().ok();
     assert_eq!(booked(), Some(1));
 
     let (_, said, error) = breaks(&place, &["delay", "3", "1", "--ms", "70"]);
@@ -195,7 +192,9 @@ fn only_a_development_cluster_relays_calls_and_only_those_of_its_own_trade_panel
     let code = |request: Request| request.send().expect("an answer").status;
     let (place, _up) = begin();
     work(&place, 2, 1);
-    assert_eq!(code(relay(&place, 2, "contract.list")), 200);
+    eventually("node 2 answers in time", SOON, || {
+        (code(relay(&place, 2, "contract.list")) == 200).then_some(())
+    });
     assert_eq!(code(relay(&place, 4, "contract.list")), 422);
     assert_eq!(code(relay(&place, 2, "asset.get")), 422);
     let foreign = relay(&place, 2, "contract.list").header("sec-fetch-site", "cross-site");

@@ -1,16 +1,14 @@
 //! `gridseal up --live` and `/api/live`: resuming, faults, the size limit and refusals. Also `gridseal up --market`.
 
-use std::time::Duration;
-
 use serde_json::{Value, json};
 
 use super::up::{UpDirectory, UpProcess};
+use crate::common::cluster::SOON;
 use crate::common::http::Request;
 use crate::common::{Response, eventually};
 
 /// The first epoch after a demonstration of four.
 const FIRST: u64 = 1_627_964;
-const PATIENCE: Duration = Duration::from_secs(90);
 
 fn start(place: &UpDirectory, more: &[&str]) -> UpProcess {
     let mut up = place.start(&[&["--demo-epochs", "4"], more].concat());
@@ -19,8 +17,7 @@ fn start(place: &UpDirectory, more: &[&str]) -> UpProcess {
 }
 
 fn call(place: &UpDirectory, node: usize, action: &str, body: &Value) -> Value {
-    let answer = Request::post(&place.api(node), action, body).send();
-    answer.expect("an answer").ok()
+    Request::post(&place.api(node), action, body).outcome().ok()
 }
 
 fn post(place: &UpDirectory, path: &str, body: &Value) -> Response {
@@ -41,7 +38,7 @@ fn harm(place: &UpDirectory, harm: &str, node: u64) {
 }
 
 fn until(place: &UpDirectory, what: &str, holds: impl Fn(&Value) -> bool) -> Value {
-    eventually(what, PATIENCE, || {
+    eventually(what, SOON, || {
         let status = Request::get(&place.api(1), "/api/live").send()?.body;
         holds(&status).then_some(status)
     })
@@ -96,7 +93,7 @@ fn it_resumes_beside_automatic_sealing_and_stops_at_its_limit() {
     );
     let sealed = call(&place, 1, "balancing.epoch", &json!({"epoch": 1_900_000}));
     assert_eq!(sealed["seals"], 1);
-    drop(up);
+    place.kill(up);
 
     // With --once it is an error if the demonstration's totals don't fit the contracts' any more.
     let (code, out, error) = place.up(&["--demo-epochs", "4", "--live", "--live-epochs", "4", "--once"]);
@@ -127,7 +124,7 @@ fn it_follows_the_majority_and_waits_without_one() {
     assert_eq!(post(&place, "/api/live", &json!({"on": "yes"})).status, 422);
     assert_eq!(switch(&place, true).ok()["state"], "trading");
 
-    let leader = eventually("there is a leader", PATIENCE, || {
+    let leader = eventually("there is a leader", SOON, || {
         call(&place, 1, "cluster.status", &json!({}))["leader"].as_u64()
     });
     harm(&place, "cut", leader);
@@ -177,7 +174,7 @@ fn a_cluster_with_its_own_data_is_refused_and_left_alone() {
     let up = start(&place, &["--no-demo"]);
     assert_refused(&place, "continues the demonstration");
     call(&place, 1, "asset.upsert", &json!({"assetId": "roof"}));
-    drop(up);
+    place.kill(up);
 
     let (code, out, error) = place.up(&["--demo-epochs", "4", "--live"]);
     assert!(
@@ -200,7 +197,9 @@ fn the_market_demonstration_settles_an_interrupted_run_and_leaves_an_agents_orde
     std::fs::write(place.path("cluster.toml"), text.replace("900000", "2000")).expect("written");
     let arguments = ["--market", "--agent", "House_07"];
     // When a clearing is printed, its epoch hasn't been metered yet.
-    place.start(&arguments).until("19 members ordered");
+    let mut interrupted = place.start(&arguments);
+    interrupted.until("19 members ordered");
+    place.kill(interrupted);
     let mut up = place.start(&[&arguments[..], &["--live-epochs", "1"]].concat());
     up.until("has stopped trading at its limit");
 

@@ -1,7 +1,7 @@
 //! The commands of `gridseal`.
 
 #[cfg(target_os = "linux")]
-mod bench;
+pub mod bench;
 mod bill;
 mod billing_checks;
 mod commands;

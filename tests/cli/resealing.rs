@@ -106,11 +106,7 @@ fn a_held_firm_contract_is_visible_and_is_sealed_once_it_can_be() {
     audit_factory(&cluster, 1);
     buy_firm(&cluster);
     await_held(4);
-    assert_says(
-        cluster.cli(&["status"]),
-        0,
-        &["1 asset is held", "\"factory\": approval_missing"],
-    );
+    cluster.status_shows(0, &["1 asset is held", "\"factory\": approval_missing"]);
     assert_says(
         on_day(&cluster, &["bill", "wind"]),
         0,

@@ -1,20 +1,26 @@
 //! `gridseal up`: the demonstration, a second start, and a crash in the middle.
 
+use std::fs::File;
 use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::time::Duration;
 
+use crate::common::cluster::SOON;
 use crate::common::http::Request;
+use crate::common::quiet::Counted;
 use crate::common::{eventually, gridseal};
-use local_cluster::{NodeAddresses, cluster_file};
+use local_cluster::{NodeAddresses, cluster_file, read_log};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
+
+/// The standard error of the last `up` that was left running.
+const ERRORS: &str = "up.errors";
 
 /// A directory with a cluster file of three nodes on free ports.
 pub struct UpDirectory {
     dir: tempfile::TempDir,
     apis: [String; 3],
+    _counted: Counted,
 }
 
 impl UpDirectory {
@@ -38,7 +44,11 @@ impl UpDirectory {
         let text = cluster_file(900_000, development, &nodes);
         let apis = nodes.map(|node| node.api);
         std::fs::write(dir.path().join("cluster.toml"), text).expect("the cluster file");
-        Self { dir, apis }
+        Self {
+            dir,
+            apis,
+            _counted: Counted::begin(),
+        }
     }
 
     pub fn path(&self, name: &str) -> PathBuf {
@@ -61,7 +71,7 @@ impl UpDirectory {
 
     /// Starts `up` and leaves it running.
     pub fn start(&self, more: &[&str]) -> UpProcess {
-        self.start_with(more, Stdio::null())
+        self.start_with(more, File::create(self.path(ERRORS)).expect("a file").into())
     }
 
     fn start_with(&self, more: &[&str], stderr: Stdio) -> UpProcess {
@@ -75,10 +85,26 @@ impl UpDirectory {
         UpProcess(child)
     }
 
+    /// Kills `up` with -9, and waits until its nodes have ended by themselves.
+    pub fn kill(&self, up: UpProcess) {
+        drop(up);
+        eventually("the nodes end with their parent", SOON, || {
+            self.nobody_answers().then_some(())
+        });
+    }
+
     fn nobody_answers(&self) -> bool {
         self.apis
             .iter()
             .all(|api| std::net::TcpStream::connect(api).is_err())
+    }
+}
+
+impl Drop for UpDirectory {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            eprintln!("--- up, standard error\n{}", read_log(&self.path(ERRORS)));
+        }
     }
 }
 
@@ -167,12 +193,7 @@ fn demonstrated_books() -> Vec<serde_json::Value> {
     let place = UpDirectory::new();
     let mut running = place.start(&["--demo-epochs", "32"]);
     running.until("Ctrl-C stops the nodes");
-    let ask = |action: &str, body| {
-        Request::post(&place.api(1), action, &body)
-            .send()
-            .expect("an answer")
-            .ok()
-    };
+    let ask = |action: &str, body| Request::post(&place.api(1), action, &body).outcome().ok();
     let contracts = ask("contract.list", json!({"limit": 1000}));
     let week = contracts.as_array().expect("contracts");
     assert!(week.len() > 50, "{contracts}");
@@ -211,15 +232,11 @@ fn killed_in_the_middle_it_takes_its_nodes_along_and_goes_on_later_without_booki
     let mut running = place.start(&["--demo-epochs", "48"]);
     running.until("The community week");
     let api = place.api(1);
-    eventually("something of the week is sealed", Duration::from_secs(60), || {
+    eventually("something of the week is sealed", SOON, || {
         let blocks = Request::post(&api, "cluster.blocks", &json!({})).send()?;
         blocks.body.as_array().filter(|blocks| blocks.len() > 5).map(drop)
     });
-    running.signal(Signal::KILL);
-    eventually("the nodes end with their parent", Duration::from_secs(30), || {
-        place.nobody_answers().then_some(())
-    });
-    drop(running);
+    place.kill(running);
 
     // The figures are compared with the data meter by meter: a value booked twice would not fit.
     let (code, out, error) = place.up(&["--once", "--demo-epochs", "48"]);
@@ -240,8 +257,7 @@ fn an_interrupted_set_up_of_the_street_is_completed() {
     // The group is among the first assets that the demonstration creates.
     let group = json!({"assetId": "LV3.101", "balancerule": {"from": "grid", "to": "grid"}});
     Request::post(&place.api(1), "asset.upsert", &group)
-        .send()
-        .expect("an answer")
+        .outcome()
         .ok();
     running.signal(Signal::INT);
     running.0.wait().expect("a child");
@@ -259,12 +275,7 @@ fn a_trade_of_a_house_of_the_street_leaves_the_demonstration_intact() {
     let place = UpDirectory::new();
     let mut running = place.start(&["--demo-epochs", "2"]);
     running.until("Ctrl-C stops the nodes");
-    let ask = |action: &str, body| {
-        Request::post(&place.api(1), action, &body)
-            .send()
-            .expect("an answer")
-            .ok()
-    };
+    let ask = |action: &str, body| Request::post(&place.api(1), action, &body).outcome().ok();
     let (house, epoch) = ("LV3.101_House_60", 1_700_000);
     ask(
         "contract.add",
@@ -334,7 +345,7 @@ fn a_node_that_refuses_its_disk_does_not_take_the_others_along() {
         .find(|line| line.contains("The others go on without it"));
     assert!(given_up.is_some_and(|line| line.contains("node 2 keeps stopping")));
     let api = place.api(1);
-    eventually("the others serve", Duration::from_secs(60), || {
+    eventually("the others serve", SOON, || {
         let asked = Request::post(&api, "asset.upsert", &json!({ "assetId": "a" }));
         asked.send().filter(|answer| answer.status == 200).map(drop)
     });
@@ -343,7 +354,7 @@ fn a_node_that_refuses_its_disk_does_not_take_the_others_along() {
     std::fs::remove_dir_all(log(2)).expect("the damaged log");
     std::fs::rename(aside(2), log(2)).expect("its log");
     let second = Request::get(&place.apis[1], "/readyz");
-    eventually("the second is ready again", Duration::from_secs(120), || {
+    eventually("the second is ready again", SOON, || {
         second.send().filter(|answer| answer.status == 200).map(drop)
     });
     assert!(running.0.try_wait().expect("a child").is_none());
@@ -365,7 +376,7 @@ fn the_last_node_that_works_is_left_alone() {
         .filter(|line| line.contains("keeps stopping"));
     assert_eq!(said.take(2).count(), 2);
     let first = Request::get(&place.apis[0], "/healthz");
-    eventually("the first answers", Duration::from_secs(60), || {
+    eventually("the first answers", SOON, || {
         first.send().filter(|answer| answer.status == 200).map(drop)
     });
     assert!(running.0.try_wait().expect("a child").is_none());
@@ -420,9 +431,7 @@ fn ctrl_c_stops_every_node_and_a_second_cluster_is_refused() {
     assert!(code == 2 && error.contains("API of node 1"), "{code} {error}");
 
     running.signal(Signal::INT);
-    let status = eventually("it ends", Duration::from_secs(30), || {
-        running.0.try_wait().expect("a child")
-    });
+    let status = eventually("it ends", SOON, || running.0.try_wait().expect("a child"));
     assert!(status.success(), "{status}");
     assert!(place.nobody_answers());
     let logs: Vec<String> = (1..=3)

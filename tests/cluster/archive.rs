@@ -1,15 +1,14 @@
 //! Archived epochs can still be read, proved and corrected, survive kill -9, and are transferred to a node that joins.
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
+use crate::common::cluster::SOON;
 use crate::common::http::Request;
 use crate::common::{Cluster, Plan, eventually, gridseal};
 use serde_json::{Value, json};
 
 const OPTIONS: &str = "[log]\nsnapshot_after_entries = 40\nkeep_entries = 5\nsegment_bytes = 65536\n\
                        [archive]\nafter_epochs = 2\nkeep_seals = 8\nmost_seals = 12\n";
-const SOON: Duration = Duration::from_secs(60);
 
 fn write(cluster: &Cluster, action: &str, body: &Value, key: &str) -> Value {
     cluster.persist(&[1, 2, 3], action, body, key).ok()
@@ -400,7 +399,7 @@ fn archived_epochs_are_read_proved_corrected_restarted_and_handed_on() {
         std::fs::remove_file(file).expect("the file");
     }
     cluster.restart(4);
-    let refused = cluster.try_call(4, "balancing.journal", &of).expect("an answer");
+    let refused = cluster.call(4, "balancing.journal", &of);
     assert_eq!(refused.status, 503, "{}", refused.body);
     assert_eq!(
         refused.body["error"]["code"], "archive_damaged",

@@ -1,7 +1,6 @@
 //! A node with a corrupted ledger detects it, raises an alarm and drops out; the others keep certifying.
 
-use std::time::Duration;
-
+use crate::common::cluster::SOON;
 use crate::common::http::Request;
 use crate::common::{Cluster, Plan, eventually};
 use serde_json::json;
@@ -27,17 +26,13 @@ fn exactly_the_falsified_node_falls_out_and_two_go_on_certifying() {
     }
     let chain = cluster.certified(&honest, 30);
 
-    let alarms = eventually(
-        "the falsified node raises an alarm",
-        Duration::from_secs(30),
-        || {
-            let status = cluster.status(CORRUPTED)?;
-            status["alarms"]
-                .as_array()
-                .filter(|alarms| !alarms.is_empty())
-                .cloned()
-        },
-    );
+    let alarms = eventually("the falsified node raises an alarm", SOON, || {
+        let status = cluster.status(CORRUPTED)?;
+        status["alarms"]
+            .as_array()
+            .filter(|alarms| !alarms.is_empty())
+            .cloned()
+    });
     assert!(!alarms.is_empty());
     for id in honest {
         assert_eq!(
@@ -60,7 +55,9 @@ fn exactly_the_falsified_node_falls_out_and_two_go_on_certifying() {
         .to_string();
     assert!(metrics.contains("alarm"), "{metrics}");
     assert!(metrics.contains("gridseal_actor_mismatch 1"), "{metrics}");
-    let (code, table, error) = cluster.cli(&["status"]);
+    let (code, table, error) = eventually("all nodes answer `status` in time", SOON, || {
+        Some(cluster.cli(&["status"])).filter(|(_, table, _)| !table.contains("no answer"))
+    });
     assert_eq!(code, 1, "{table}{error}");
     assert!(error.contains("alarm"), "{error}");
     assert_eq!(table.matches("MISMATCH at").count(), 1, "{table}");

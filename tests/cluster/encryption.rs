@@ -8,11 +8,11 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use server::client::stream::StreamClient;
 
-use super::membership::{add_voter, epoch, make_key, member};
+use super::membership::{add_voter, epoch, lead, make_key, member};
 use crate::common::cluster::SOON;
 use crate::common::http::Request;
 use crate::common::parties::Parties;
-use crate::common::{Cluster, Plan, eventually, gridseal};
+use crate::common::{Cluster, Plan, StopOnDrop, eventually, gridseal};
 
 fn peers(mode: &str) -> String {
     format!("[tls]\npeers = \"{mode}\"\n")
@@ -36,24 +36,6 @@ fn wait_for_log(cluster: &Cluster, id: u64, line: &str) {
     });
 }
 
-/// On a busy machine a transfer of leadership can time out.
-#[track_caller]
-fn lead(cluster: &Cluster, id: &str) {
-    eventually(&format!("node {id} leads"), SOON, || {
-        let (code, ..) = cluster.cli(&["member", "--data", &cluster.data(), "lead", "--id", id]);
-        (code == 0).then_some(())
-    });
-}
-
-/// Stops the writer, also if the test fails.
-struct Stop<'a>(&'a AtomicBool);
-
-impl Drop for Stop<'_> {
-    fn drop(&mut self) {
-        self.0.store(true, Ordering::Relaxed);
-    }
-}
-
 #[test]
 fn a_cluster_turns_tls_on_node_by_node_under_writes() {
     let mut cluster = Plan::nodes(3).start();
@@ -74,7 +56,7 @@ fn a_cluster_turns_tls_on_node_by_node_under_writes() {
         booked
     };
     let booked = std::thread::scope(|scope| {
-        let (writer, stop) = (scope.spawn(write), Stop(&stopped));
+        let (writer, stop) = (scope.spawn(write), StopOnDrop(&stopped));
         let mut epochs = 1..;
         for mode in ["preferred", "required"] {
             cluster.set_options(&peers(mode));

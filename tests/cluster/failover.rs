@@ -5,8 +5,9 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
+use crate::common::cluster::SOON;
 use crate::common::http::Request;
-use crate::common::{Cluster, Plan, eventually};
+use crate::common::{Cluster, Plan, StopOnDrop, eventually};
 use serde_json::{Value, json};
 
 const METER: &str = "meter";
@@ -54,12 +55,8 @@ impl Load {
                 let (load, apis) = (&load, &apis);
                 scope.spawn(move || load.client(client, apis));
             }
-            // Also when the disturbance panics, the clients must end.
-            let outcome = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| disturb(cluster, &load)));
-            load.stop.store(true, Ordering::Relaxed);
-            if let Err(panic) = outcome {
-                std::panic::resume_unwind(panic);
-            }
+            let _stop = StopOnDrop(&load.stop);
+            disturb(cluster, &load);
         });
         load.last.into_inner().expect("no client panicked")
     }
@@ -68,18 +65,18 @@ impl Load {
         let mut turn = usize::try_from(client).expect("few clients");
         for number in 1.. {
             let body = settlement(client, number);
-            let acknowledged = std::iter::from_fn(|| {
+            let acknowledged = eventually("a write is answered", SOON, || {
+                if self.stop.load(Ordering::Relaxed) {
+                    return Some(None);
+                }
                 turn += 1;
-                Some(
-                    Request::post(&apis[turn % apis.len()], "balancing.addSettlement", &body)
-                        .key(format!("load-{client}-{number}"))
-                        .within(Duration::from_secs(3))
-                        .send(),
-                )
-            })
-            .take_while(|_| !self.stop.load(Ordering::Relaxed))
-            .flatten()
-            .find(|answer| !matches!(answer.status, 429 | 503 | 504));
+                Request::post(&apis[turn % apis.len()], "balancing.addSettlement", &body)
+                    .key(format!("load-{client}-{number}"))
+                    .within(Duration::from_secs(3))
+                    .send()
+                    .filter(|answer| !matches!(answer.status, 429 | 503 | 504))
+                    .map(Some)
+            });
             let Some(answer) = acknowledged else { return };
             assert!(answer.is_ok(), "{} {}", answer.status, answer.body);
             self.acknowledged.fetch_add(1, Ordering::Relaxed);
@@ -93,11 +90,9 @@ impl Load {
     /// Waits for so many more acknowledged writes.
     fn wait_for(&self, more: u64) {
         let target = self.acknowledged.load(Ordering::Relaxed) + more;
-        eventually(
-            &format!("{more} more writes are acknowledged"),
-            crate::common::cluster::SOON,
-            || (self.acknowledged.load(Ordering::Relaxed) >= target).then_some(()),
-        );
+        eventually(&format!("{more} more writes are acknowledged"), SOON, || {
+            (self.acknowledged.load(Ordering::Relaxed) >= target).then_some(())
+        });
     }
 }
 
@@ -145,7 +140,7 @@ fn the_leader_is_killed_under_load_and_nothing_is_lost_or_doubled() {
 
 #[test]
 fn a_leader_whose_process_is_gone_is_not_waited_for() {
-    // For want of heartbeats nobody would stand for election within 10 s.
+    // For want of heartbeats nobody would stand for election within 30 s: the lease of 20 s, and 10 s more.
     let mut cluster = Plan::nodes(3)
         .options("[timing]\nelection_min_ms = 10000\nelection_max_ms = 20000\n")
         .start();
@@ -155,7 +150,7 @@ fn a_leader_whose_process_is_gone_is_not_waited_for() {
             let leader = cluster.leader(&cluster.ids());
             cluster.kill9(leader);
             let others: Vec<u64> = cluster.ids().into_iter().filter(|&id| id != leader).collect();
-            eventually("another leads", Duration::from_secs(30), || {
+            eventually("another leads", Duration::from_secs(29), || {
                 let status = cluster.status(others[0])?;
                 status["leader"].as_u64().filter(|leader| others.contains(leader))
             });
@@ -194,8 +189,7 @@ fn a_retry_on_another_node_gets_the_first_outcome() {
     let ask = |cluster: &Cluster, node: u64, body: &Value| {
         Request::post(&cluster.api(node), "balancing.addSettlement", body)
             .key("the same key")
-            .send()
-            .expect("an answer")
+            .outcome()
     };
     let first = ask(&cluster, 1, &body).ok();
     for node in [2, 3, 1] {
@@ -238,9 +232,9 @@ fn a_graceful_shutdown_hands_leadership_over_before_it_ends() {
         cluster.terminate(leader).success(),
         "a graceful end is exit code 0"
     );
-    // No election could have come by itself within 20 s: leadership was handed over.
+    // No election could have come by itself within 50 s: leadership was handed over.
     let others: Vec<u64> = cluster.ids().into_iter().filter(|&id| id != leader).collect();
-    let next = eventually("another leads", Duration::from_secs(10), || {
+    let next = eventually("another leads", Duration::from_secs(40), || {
         let status = cluster.status(others[0])?;
         status["leader"].as_u64().filter(|leader| others.contains(leader))
     });

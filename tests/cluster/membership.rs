@@ -21,18 +21,13 @@ fn refused(cluster: &Cluster, expected: i32, arguments: &[&str]) -> String {
     error
 }
 
-/// Waits until `status` ends with this code and prints all these parts.
+/// On a busy machine a transfer of leadership can time out.
 #[track_caller]
-pub(super) fn status_shows(cluster: &Cluster, expected: i32, parts: &[&str]) -> String {
-    eventually(
-        &format!("status ends with {expected} and shows {parts:?}"),
-        SOON,
-        || {
-            let (code, out, error) = cluster.cli(&["status"]);
-            println!("{code} {out}{error}");
-            (code == expected && parts.iter().all(|part| out.contains(part))).then_some(out)
-        },
-    )
+pub(super) fn lead(cluster: &Cluster, id: &str) {
+    eventually(&format!("node {id} leads"), SOON, || {
+        let (code, ..) = cluster.cli(&["member", "--data", &cluster.data(), "lead", "--id", id]);
+        (code == 0).then_some(())
+    });
 }
 
 /// `keys new` or `keys renew`: the public key.
@@ -211,33 +206,25 @@ fn a_mistyped_id_costs_no_node_its_key_and_status_shows_a_key_that_is_not_regist
     assert!(error.contains("host:port"), "{error}");
     epoch(&cluster, &[1, 2], 1);
     cluster.certified(&[1, 2], 1);
-    status_shows(&cluster, 0, &["The ledger's time is", "Clock skew: node 1"]);
+    cluster.status_shows(0, &["The ledger's time is", "Clock skew: node 1"]);
 
     // Restarted before the new key is registered.
     let key = make_key(&cluster, "renew", "2");
     cluster.kill9(2);
     cluster.restart(2);
-    status_shows(&cluster, 1, &[&format!("gridseal member key --id 2 --key {key}")]);
+    cluster.status_shows(1, &[&format!("gridseal member key --id 2 --key {key}")]);
     member(&cluster, &["key", "--id", "2", "--key", &key]);
-    status_shows(&cluster, 0, &[]);
+    cluster.status_shows(0, &[]);
     // Registered, and not restarted.
     member(
         &cluster,
         &["key", "--id", "2", "--key", &make_key(&cluster, "renew", "2")],
     );
-    status_shows(
-        &cluster,
-        1,
-        &["Node 2 signs with a key", "revoked; restart the node"],
-    );
+    cluster.status_shows(1, &["Node 2 signs with a key", "revoked; restart the node"]);
     cluster.kill9(2);
     cluster.set_options("[seal]\nauto = true\n");
     cluster.restart(2);
-    status_shows(
-        &cluster,
-        1,
-        &["Node 2 has [seal] auto = true", "node 1 has auto = false"],
-    );
+    cluster.status_shows(1, &["Node 2 has [seal] auto = true", "node 1 has auto = false"]);
 }
 
 #[test]
@@ -245,8 +232,8 @@ fn a_voter_that_joined_later_moves_and_leads() {
     let mut cluster = Plan::nodes(2).start();
     add_voter(&mut cluster, 3);
     let leads_from_there = |cluster: &Cluster, at| {
-        status_shows(cluster, 0, &[]);
-        member(cluster, &["lead", "--id", "3"]);
+        cluster.status_shows(0, &[]);
+        lead(cluster, "3");
         epoch(cluster, &[1], at);
     };
     // By the log, while the others run.
@@ -254,11 +241,7 @@ fn a_voter_that_joined_later_moves_and_leads() {
     let peer = cluster.relocate(3);
     cluster.spawn(3);
     epoch(&cluster, &[1, 2], 1);
-    status_shows(
-        &cluster,
-        3,
-        &["Node 3 is stuck at entry", "gridseal member address --id 3"],
-    );
+    cluster.status_shows(3, &["Node 3 is stuck at entry", "gridseal member address --id 3"]);
     member(&cluster, &["address", "--id", "3", "--peer", &peer]);
     leads_from_there(&cluster, 2);
     // By the cluster file, as a founder does.
@@ -275,13 +258,15 @@ fn removed_nodes_say_so_and_leave_the_cluster_file() {
     // One founder is down during its removal, the other is not.
     cluster.kill9(2);
     member(&cluster, &["remove", "--id", "2"]);
-    status_shows(&cluster, 3, &["Node 2 was removed"]);
+    cluster.status_shows(3, &["Node 2 was removed"]);
     cluster.spawn(2);
     let says_so = |cluster: &Cluster, id| {
         eventually("it knows", SOON, || {
             (cluster.status(id)?["removed"] == true).then_some(())
         });
-        let answer = cluster.call(id, "asset.upsert", &json!({"assetId": "a"}));
+        let answer = cluster
+            .try_call(id, "asset.upsert", &json!({"assetId": "a"}))
+            .expect("an answer");
         assert!(
             answer.status == 503 && answer.body.to_string().contains("was removed"),
             "{}",
@@ -294,13 +279,13 @@ fn removed_nodes_say_so_and_leave_the_cluster_file() {
     says_so(&cluster, 2);
     member(&cluster, &["remove", "--id", "1"]);
     says_so(&cluster, 1);
-    status_shows(&cluster, 3, &["Node 1 was removed", "delete its [[node]]"]);
+    cluster.status_shows(3, &["Node 1 was removed", "delete its [[node]]"]);
     cluster.unlist(1);
     cluster.unlist(2);
     cluster.kill9(3);
     cluster.restart(3);
     epoch(&cluster, &[3], 1);
-    status_shows(&cluster, 0, &[]);
+    cluster.status_shows(0, &[]);
 }
 
 #[test]

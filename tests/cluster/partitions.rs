@@ -1,5 +1,6 @@
 //! Network partitions: the majority continues; the minority accepts no writes and serves no stale reads.
 
+use crate::common::cluster::SOON;
 use crate::common::http::Request;
 use crate::common::{Cluster, Plan, Response, eventually};
 use serde_json::{Value, json};
@@ -37,7 +38,7 @@ fn a_leader_that_is_cut_off_answers_neither_writes_nor_reads_and_the_rest_goes_o
     let alone = cluster.leader(&[1, 2, 3]);
     let rest = others(&cluster, alone);
     // The local read below needs this node to have applied the write.
-    eventually("the leader has the write", crate::common::cluster::SOON, || {
+    eventually("the leader has the write", SOON, || {
         read(&cluster, alone).filter(Response::is_ok)
     });
     cluster.cut_off(&[alone]);
@@ -57,7 +58,9 @@ fn a_leader_that_is_cut_off_answers_neither_writes_nor_reads_and_the_rest_goes_o
         );
         assert!(!stale.code().is_empty(), "{}", stale.body);
     }
-    let refused = cluster.call(alone, "balancing.addSettlement", &settlement(1, 30));
+    let refused = cluster
+        .try_call(alone, "balancing.addSettlement", &settlement(1, 30))
+        .expect("it answers");
     assert!(
         matches!(refused.status, 503 | 504),
         "{} {}",
@@ -76,11 +79,9 @@ fn a_leader_that_is_cut_off_answers_neither_writes_nor_reads_and_the_rest_goes_o
     assert_eq!(energies(&local), [10], "{}", local.body);
 
     cluster.heal();
-    let healed = eventually(
-        "the node that was cut off is current again",
-        crate::common::cluster::SOON,
-        || read(&cluster, alone).filter(Response::is_ok),
-    );
+    let healed = eventually("the node that was cut off is current again", SOON, || {
+        read(&cluster, alone).filter(Response::is_ok)
+    });
     // 30 was answered 503 or 504: in the second case it may have been booked.
     let found = energies(&healed);
     assert!(found.starts_with(&[10, 20]) && found.len() <= 3, "{found:?}");
@@ -106,7 +107,7 @@ fn a_stopped_process_is_overtaken_and_never_shows_old_news_when_it_wakes() {
         cluster.resume(sleeper);
         // It still thinks that it leads. Whatever it answers now must include what was acknowledged above.
         let expected: Vec<u64> = (1..=round).collect();
-        let answered = eventually("the sleeper answers", crate::common::cluster::SOON, || {
+        let answered = eventually("the sleeper answers", SOON, || {
             let answer = read(&cluster, sleeper)?;
             if answer.is_ok() {
                 return Some(answer);
@@ -146,7 +147,11 @@ fn a_read_after_a_write_sees_it_on_every_node() {
         let writer = 1 + number % 3;
         cluster.ok(writer, "balancing.addSettlement", &settlement(1, number));
         let reader = 1 + (number + 1) % 3;
-        let answer = read(&cluster, reader).expect("an answer");
+        let answer = cluster.call(
+            reader,
+            "balancing.journal",
+            &json!({"assetId": "meter", "epoch": 1}),
+        );
         assert_eq!(
             energies(&answer),
             (1..=number).collect::<Vec<_>>(),

@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use crate::common::cluster::SOON;
 use crate::common::http::Request;
-use crate::common::{Cluster, Plan};
+use crate::common::{Cluster, Plan, Response, StopOnDrop, eventually};
 
 /// A roof that sells to a flat, both below a house.
 fn build(cluster: &Cluster) {
@@ -50,23 +51,18 @@ fn has_no_alarm(cluster: &Cluster) {
 
 /// Says again and again what the flat drew, each time a little more; the last total that was acknowledged.
 fn load(apis: &[String], stop: &AtomicBool, last: &AtomicI64) {
-    for (turn, drawn) in (1i64..).enumerate() {
+    let mut nodes = apis.iter().cycle();
+    for drawn in (1i64..).take_while(|_| !stop.load(Ordering::Relaxed)) {
         let total = json!({"meterId": "flat", "epoch": 5, "drawn": drawn, "label": "day"});
-        // Whoever doesn't answer is passed over; a total that comes twice counts once.
-        let sent = |place: usize| {
-            let api = &apis[(turn + place) % apis.len()];
-            let request = Request::post(api, "balancing.setSettlement", &total);
-            request.within(Duration::from_secs(2)).send()
-        };
-        while !stop.load(Ordering::Relaxed) {
-            if (0..apis.len()).filter_map(sent).any(|answer| answer.is_ok()) {
-                last.store(drawn, Ordering::Relaxed);
-                break;
-            }
-        }
-        if stop.load(Ordering::Relaxed) {
-            return;
-        }
+        // Whoever doesn't answer is passed over. The key keeps an abandoned attempt from overwriting a later total.
+        eventually("a total is acknowledged", SOON, || {
+            let request = Request::post(nodes.next()?, "balancing.setSettlement", &total);
+            let request = request
+                .key(format!("total {drawn}"))
+                .within(Duration::from_secs(5));
+            request.send().filter(Response::is_ok)
+        });
+        last.store(drawn, Ordering::Relaxed);
     }
 }
 
@@ -106,16 +102,16 @@ fn a_cluster_goes_on_under_newer_rules_with_what_it_has() {
     let apis: Vec<String> = cluster.ids().iter().map(|id| cluster.api(*id)).collect();
     let (stop, last) = (AtomicBool::new(false), AtomicI64::new(0));
     std::thread::scope(|scope| {
+        let _stop = StopOnDrop(&stop);
         scope.spawn(|| load(&apis, &stop, &last));
         for id in cluster.ids() {
             let before = last.load(Ordering::Relaxed);
             assert!(cluster.terminate(id).success(), "node {id}");
             cluster.restart(id);
-            crate::common::eventually("the load goes on", Duration::from_secs(60), || {
+            eventually("the load goes on", SOON, || {
                 (last.load(Ordering::Relaxed) > before).then_some(())
             });
         }
-        stop.store(true, Ordering::Relaxed);
     });
     seal(&cluster, 5);
     let journal = cluster.ok(1, "balancing.journal", &json!({"assetId": "flat", "epoch": 5}));
@@ -133,12 +129,7 @@ fn a_cluster_goes_on_under_newer_rules_with_what_it_has() {
             }
         })
         .sum();
-    // One more may have been under way.
-    let last = last.load(Ordering::Relaxed);
-    assert!(
-        (last..=last + 1).contains(&drawn),
-        "{last} was acknowledged last: {journal}"
-    );
+    assert_eq!(drawn, last.load(Ordering::Relaxed), "{journal}");
     cluster.certified(&cluster.ids(), 5);
     has_no_alarm(&cluster);
 }
@@ -154,13 +145,12 @@ fn an_admin_adopts_rules_from_the_command_line() {
         "{error}"
     );
     // Each node says first what it knows.
-    let said = crate::common::eventually("all nodes know the newest rules", Duration::from_secs(60), || {
+    let said = eventually("all nodes know the newest rules", SOON, || {
         let (_, said, _) = cluster.cli(&["rules", "show"]);
         said.contains("gridseal rules adopt 5").then_some(said)
     });
     assert!(said.starts_with("Rules 1 are in force."), "{said}");
-    let (_, status, _) = cluster.cli(&["status"]);
-    assert!(status.contains("gridseal rules adopt 5"), "{status}");
+    cluster.status_shows(0, &["gridseal rules adopt 5"]);
     let (code, said, error) = cluster.cli(&["rules", "adopt", "5", "--data", &data]);
     assert_eq!((code, said.as_str()), (0, "Rules 5 are in force.\n"), "{error}");
     let unsigned: Value = cluster.call(1, "cluster.adoptRules", &json!({"rules": 5})).body;

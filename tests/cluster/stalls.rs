@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::json;
 
-use super::membership::{add_voter, epoch, member, status_shows};
+use super::membership::{add_voter, epoch, member};
 use crate::common::cluster::SOON;
 use crate::common::http::Request;
 use crate::common::{Cluster, Plan, eventually, gridseal};
@@ -38,11 +38,11 @@ fn lose_two_nodes(cluster: &mut Cluster) {
 fn the_remaining_voters_certify_the_last_blocks_once_they_are_endorsed() {
     let mut cluster = Plan::nodes(5).start();
     lose_two_nodes(&mut cluster);
-    status_shows(&cluster, 1, &["the new voters lack an endorsement"]);
+    cluster.status_shows(1, &["the new voters lack an endorsement"]);
     assert_eq!(cluster.blocks(1).expect("a response").len(), 1);
     member(&cluster, &["endorse"]);
     assert_eq!(cluster.certified(&[1, 2, 3], 2)[1]["count"], 0);
-    status_shows(&cluster, 0, &[]);
+    cluster.status_shows(0, &[]);
 
     // A certified snapshot with the empty block passes its check.
     cluster.drop_log(&[1]);
@@ -67,8 +67,7 @@ fn a_replacement_catches_up_if_rules_4_were_adopted_over_uncertified_blocks() {
     cluster.adopt_rules(4);
     add_learner(&mut cluster, 6);
     cluster.spawn(6);
-    let out = status_shows(
-        &cluster,
+    let out = cluster.status_shows(
         1,
         &[
             "Node 6 is stuck at entry 0",
@@ -97,7 +96,7 @@ fn a_new_node_that_would_seal_does_not_start_without_the_gateway_key() {
     assert!(cluster.log(2).contains("gateway.key is missing"));
     fs::rename(&elsewhere, &key).expect("the key");
     cluster.restart(2);
-    status_shows(&cluster, 0, &[]);
+    cluster.status_shows(0, &[]);
 }
 
 #[test]
@@ -113,7 +112,11 @@ fn a_lost_gateway_key_and_the_overdue_epoch_are_reported_until_a_policy_is_set()
         assert_eq!(code, 0, "{out}{error}");
     };
     call("balancing.setSettlement meterId=roof epoch=7 drawn=5 label=grid");
-    assert!(!status_shows(&cluster, 1, &["Node 1 has no valid gateway key"]).contains("overdue"));
+    assert!(
+        !cluster
+            .status_shows(1, &["Node 1 has no valid gateway key"])
+            .contains("overdue")
+    );
     eventually("the metric shows it", SOON, || {
         let metrics = Request::get(&cluster.api(1), "/metrics").send()?.body;
         metrics
@@ -121,10 +124,10 @@ fn a_lost_gateway_key_and_the_overdue_epoch_are_reported_until_a_policy_is_set()
             .contains("\ngridseal_seal_overdue 1")
             .then_some(())
     });
-    status_shows(&cluster, 1, &["epoch 7 is overdue"]);
+    cluster.status_shows(1, &["epoch 7 is overdue"]);
 
     call("access.setSealPolicy auto=true grace_epochs=1 correction_epochs=100");
-    status_shows(&cluster, 0, &[]);
+    cluster.status_shows(0, &[]);
     assert_eq!(
         cluster.ok(1, "balancing.isSealed", &json!({"assetId": "roof", "epoch": 7})),
         true
@@ -139,7 +142,7 @@ fn status_names_the_key_to_pin_after_all_founders_have_left() {
     cluster.unlist(1);
     add_learner(&mut cluster, 3);
     cluster.spawn(3);
-    let out = status_shows(&cluster, 3, &["Node 3 lacks a pinned key", &pin]);
+    let out = cluster.status_shows(3, &["Node 3 lacks a pinned key", &pin]);
     assert!(!out.contains("firewall") && !out.contains("network"), "{out}");
 
     let file = fs::read_to_string(cluster.file()).expect("the cluster file");
@@ -150,5 +153,5 @@ fn status_names_the_key_to_pin_after_all_founders_have_left() {
     .expect("the cluster file");
     cluster.kill9(3);
     cluster.restart(3);
-    status_shows(&cluster, 0, &[]);
+    cluster.status_shows(0, &[]);
 }

@@ -1,8 +1,11 @@
-//! A blocking HTTP client without retries. Returns `None` if the node doesn't respond.
+//! A blocking HTTP client, for single attempts and for calls that are retried.
 
 use std::time::Duration;
 
+use gridseal::keys::identity::os_entropy;
 use serde_json::Value;
+
+use super::wait::{SOON, eventually};
 
 /// A node's response.
 #[derive(Debug, Clone)]
@@ -20,6 +23,14 @@ impl Response {
     /// The refusal's code, or "".
     pub fn code(&self) -> &str {
         self.body["error"]["code"].as_str().unwrap_or_default()
+    }
+
+    /// Whether the node asks for a retry because of an election or its load.
+    fn is_transient(&self) -> bool {
+        matches!(
+            self.code(),
+            "no_leader" | "outcome_unknown" | "member_version_unknown" | "busy" | "archive_busy"
+        )
     }
 
     pub fn header(&self, name: &str) -> Option<&str> {
@@ -96,7 +107,24 @@ impl Request {
         }
     }
 
-    /// Sends it on a connection of its own; `None` if no answer came.
+    /// Sends it until the node has an outcome, be it a refusal. All attempts have one idempotency key, so a write is booked once.
+    /// The node must answer each of them.
+    #[track_caller]
+    pub fn outcome(&self) -> Response {
+        let key = self.key.clone().unwrap_or_else(random_key);
+        let request = self.clone().key(key).within(SOON);
+        let what = format!("{} {}", self.method, self.url);
+        eventually(&format!("{what} has an outcome"), SOON, || {
+            let response = request.send().unwrap_or_else(|| panic!("no response to {what}"));
+            if response.is_transient() {
+                println!("retrying {what}: {}", response.body);
+                return None;
+            }
+            Some(response)
+        })
+    }
+
+    /// Sends it once, on a connection of its own; `None` if no answer came.
     pub fn send(&self) -> Option<Response> {
         let agent: ureq::Agent = ureq::Agent::config_builder()
             .http_status_as_error(false)
@@ -144,4 +172,11 @@ impl Request {
             headers,
         })
     }
+}
+
+/// A counter would repeat the keys that the data of a fixture remembers.
+fn random_key() -> String {
+    let mut key = [0; 16];
+    os_entropy(&mut key).expect("random bits");
+    hex::encode(key)
 }

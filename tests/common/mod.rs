@@ -2,15 +2,20 @@
 //!
 //! The tests use only the command line, the files it writes, and HTTP. They wait for conditions, never for a fixed time.
 //! Every process they start is killed when they end, also on failure.
+//!
+//! Several tests share each core, so a node may stall and lose its leadership at any time. Calls are therefore
+//! [retried](http::Request::outcome), and whatever depends on a timeout in the product is asked for until it holds.
 
+mod calls;
 pub mod cluster;
 pub mod http;
 pub mod parties;
+pub mod quiet;
 pub mod wait;
 
 pub use cluster::{Cluster, Plan};
 pub use http::Response;
-pub use wait::{Stopwatch, eventually};
+pub use wait::{StopOnDrop, Stopwatch, eventually};
 
 /// The binary that is tested: the one built with the tests, or the one that GRIDSEAL_BINARY names, to see how another
 /// build behaves.

@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 
 use super::cluster::SOON;
 use super::http::{Request, Response};
+use super::quiet::Counted;
 use super::{binary, eventually};
 
 /// The parties in the order of their nodes, 1 to 3.
@@ -25,6 +26,7 @@ pub struct Party {
     pub id: u64,
     pub api: String,
     process: Option<NodeProcess>,
+    _counted: Counted,
 }
 
 impl Party {
@@ -36,6 +38,7 @@ impl Party {
             id,
             api,
             process: None,
+            _counted: Counted::begin(),
         }
     }
 
@@ -132,8 +135,7 @@ impl Party {
     /// Reads from its node with this key's token.
     pub fn read(&self, key: &SigningKey, action: &str, parameters: &Value) -> Response {
         self.with_token(key, Request::post(&self.api, action, parameters))
-            .send()
-            .expect("a response")
+            .outcome()
     }
 
     /// Signs an action and submits it to its node.
@@ -152,10 +154,7 @@ impl Party {
             content_type: "application/octet-stream",
             ..Request::post(&self.api, "envelope.submit", &Value::Null)
         };
-        let request = self.with_token(key, request);
-        eventually("an outcome", SOON, || {
-            request.send().filter(|response| response.status < 500)
-        })
+        self.with_token(key, request).outcome()
     }
 }
 

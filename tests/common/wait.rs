@@ -1,6 +1,11 @@
 //! Polling for conditions. The only place in the tests that reads a clock.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
+
+/// How long anything may take that should happen soon. It is generous, because several tests share each core, and a node's archiver
+/// gets only a tenth of its share.
+pub const SOON: Duration = Duration::from_secs(180);
 
 /// Time since it was started.
 pub struct Stopwatch(std::time::Instant);
@@ -33,5 +38,14 @@ pub fn eventually<T>(what: &str, within: Duration, mut ask: impl FnMut() -> Opti
             "timed out after {within:?} waiting until: {what}"
         );
         std::thread::sleep(Duration::from_millis(20));
+    }
+}
+
+/// Sets the flag that stops a thread of the test, also if the test fails.
+pub struct StopOnDrop<'a>(pub &'a AtomicBool);
+
+impl Drop for StopOnDrop<'_> {
+    fn drop(&mut self) {
+        self.0.store(true, Ordering::Relaxed);
     }
 }

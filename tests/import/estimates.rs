@@ -1,10 +1,9 @@
 //! Estimates and revisions.
 
-use std::time::Duration;
-
 use serde_json::{Value, json};
 
 use super::{FIRST, Node, table, write};
+use crate::common::cluster::SOON;
 use crate::common::{eventually, gridseal};
 
 /// An MSCONS message that was issued on a day of March 2025, with two equal values from [`FIRST`] on.
@@ -88,7 +87,7 @@ fn an_estimate_is_billed_as_one_and_replaces_no_measured_value_unless_asked() {
     for (step, (options, file, counts, kwh, is_estimated)) in steps.into_iter().enumerate() {
         let (found, notes) = node.import(&[&["--seal"], options].concat(), &[&file]);
         assert_eq!(found, counts, "step {step}: {notes}");
-        let period = eventually("a final bill", Duration::from_secs(60), || {
+        let period = eventually("a final bill", SOON, || {
             let answer = node.0.ok(
                 1,
                 "balancing.bill",

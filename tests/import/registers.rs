@@ -7,6 +7,7 @@ use std::process::Command;
 use serde_json::json;
 
 use super::{FIRST, Node, table, write};
+use crate::common::cluster::SOON;
 
 const REPLACE: [&str; 4] = ["--meter", "m", "--replace-label", "virtual_2"];
 const REPLACE_DRAWN: [&str; 4] = ["--meter", "m", "--replace-label", "drawn"];
@@ -63,7 +64,7 @@ impl Node {
         for epoch in FIRST..FIRST + 6 {
             self.0.ok(1, "balancing.sealEpoch", &json!({"epoch": epoch}));
         }
-        let bill = crate::common::eventually("a final bill", std::time::Duration::from_secs(30), || {
+        let bill = crate::common::eventually("a final bill", SOON, || {
             let response = self.0.ok(
                 1,
                 "balancing.bill",

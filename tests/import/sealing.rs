@@ -1,10 +1,9 @@
 //! `import --seal`.
 
-use std::time::Duration;
-
 use serde_json::{Value, json};
 
 use super::{FIRST, Node};
+use crate::common::cluster::SOON;
 use crate::common::{Plan, eventually};
 
 /// A file in which `seller` feeds in and `buyer` draws so many kWh in each of 200 quarter-hours from [`FIRST`] on.
@@ -51,7 +50,7 @@ impl Node {
 
     fn await_archived(&self, quarter: u64) {
         let ask = json!({"before": FIRST + quarter + 1, "limit": 1});
-        eventually("an archived epoch", Duration::from_secs(60), || {
+        eventually("an archived epoch", SOON, || {
             (self.0.ok(1, "balancing.epochs", &ask)[0]["archived"] == true).then_some(())
         });
     }

@@ -46,6 +46,8 @@ fn book_and_await_proof(party: &Party, key: &SigningKey, epoch: u64, meters: usi
             "balancing.proof",
             &json!({"assetId": "coop/0", "epoch": epoch}),
         );
-        proof.is_ok().then_some(proof.body)
+        proof.body["certificate"]["signatures"][1]
+            .is_object()
+            .then_some(proof.body)
     })
 }

@@ -167,13 +167,14 @@ fn external_the_page_shows_a_book_only_to_readers_of_its_market() {
 fn nodes_ask_each_other_with_their_own_tokens() {
     let parties = Parties::start("");
     let coop = &parties.all[0];
-    let nodes = coop
-        .read(&coop.admin(), "cluster.certifiedEpochs", &json!({}))
-        .ok();
-    assert_eq!(
-        nodes,
-        json!([1, 2, 3].map(|node| json!({"node": node, "epoch": null})))
-    );
+    let expected = json!([1, 2, 3].map(|node| json!({"node": node, "epoch": null})));
+    eventually("all nodes answer in time", SOON, || {
+        let nodes = coop
+            .read(&coop.admin(), "cluster.certifiedEpochs", &json!({}))
+            .ok();
+        println!("{nodes}");
+        (nodes == expected).then_some(())
+    });
 }
 
 /// With this many meters and epochs, an import that may read everything looks its values up in their upstreams' journals.

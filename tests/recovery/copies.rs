@@ -37,8 +37,7 @@ fn a_restored_copy_is_noticed_by_nodes_listeners_and_verifiers() {
             .all(|node| cluster.log(*node).contains("which starts a new generation"))
             .then_some(())
     });
-    let (code, out, _) = cluster.cli(&["status"]);
-    assert_says((code, out), 0, &["node 3 was started from a copy", "recover"]);
+    cluster.status_shows(0, &["node 3 was started from a copy", "recover"]);
     assert_says(verify(&cluster, &[&kept, &second], &[]), 0, &["all 2 seals"]);
     let words = [
         "CONTRADICTION: line 2 and line 3",
