@@ -48,6 +48,23 @@ fn six_decimals_and_zeros_are_read_exactly() {
 }
 
 #[test]
+fn the_communitys_zone_is_a_guess_for_prices_that_even_no_guess_allows() {
+    let file = HOURLY.replace('Z', "");
+    let notes = |layout: &str| {
+        let text = format!(
+            "no_guess = true\n{}[[series]]\nname = 'spot'\npath = 'p.csv'\ncolumn = 'price'\nunit = 'EUR/MWh'\n{layout}",
+            community(&["Ann"], SPOT)
+        );
+        let values = meters(&[("Ann", &[(1_000, 0); 8])]);
+        let (study, _) = folder::study(&text, &[("m.csv", &values), ("p.csv", &file)]).expect("it runs");
+        study.values.notes.concat()
+    };
+    let guess = "warning: assumed that times are those of UTC, the community's time zone";
+    assert!(notes("").contains(guess));
+    assert!(!notes("layout = { time_zone = 'UTC' }").contains(guess));
+}
+
+#[test]
 fn local_times_with_a_clock_change_and_decimal_commas_are_read() {
     let text = community(&["Ann"], SPOT).replace("UTC", "Europe/Berlin")
         + "[[series]]\nname = 'spot'\npath = 'p.csv'\ncolumn = 'Preis [ct/kWh]'\nunit = 'ct/kWh'\nlayout = { stamp = 'start' }";

@@ -210,14 +210,16 @@ pub(super) fn zone(
         (None, None) => {}
     }
     let of_words = || Heading::read(&table.names.join(" ")).zone();
+    // A community states the zone of its meters. Prices are often published in Central European Time for other zones too.
+    let of_community = Reason::Stated.only_if(!table.is_series);
     match (of_meter, &table.options.usual_zone) {
-        (Some(zone), usual) => assume(zone, Reason::Stated.only_if(usual.as_deref() == Some(zone))),
+        (Some(zone), usual) => assume(zone, of_community.only_if(usual.as_deref() == Some(zone))),
         (None, Some(zone)) => {
             if is_local {
                 let what = format!("times are those of {zone}, the community's time zone");
                 notes.decide(
                     Assumption::inferred(Key::Zone, what, "--time-zone")
-                        .because(Reason::Stated)
+                        .because(of_community)
                         .strict(Strict::Passes),
                 );
             }
