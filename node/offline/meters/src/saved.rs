@@ -13,6 +13,9 @@ use crate::options::{Column, OPEN, Options, Values, is_ignored};
 /// The `heading_offset` of a draft: the headings move to the last columns, unless the times already stand under their own.
 pub(crate) const OPEN_OFFSET: u16 = u16::MAX;
 
+/// The key in a column's entry that says which way its negative numbers flowed.
+pub(crate) const NEGATIVE: &str = "negative";
+
 /// How to read files: the user's options, and the tables that `--save-layout` has recorded.
 #[derive(Clone, Debug, Default)]
 pub struct Layout {
@@ -30,6 +33,8 @@ pub struct Layout {
     pub(crate) heading_offset: Option<u16>,
     /// The drawn columns whose negative numbers are drawn.
     pub(crate) inverted: BTreeSet<String>,
+    /// Which way the negative numbers flowed, by the key in `columns`.
+    pub(crate) negative: BTreeMap<String, Flow>,
     /// Whether the file is read only to find its open points for a draft.
     pub(crate) is_drafting: bool,
     /// Whether a draft has made up a unit, so that any number may be a power.
@@ -37,6 +42,8 @@ pub struct Layout {
     pub(crate) tables: Vec<SavedTable>,
     /// Assumptions that no option expresses, and that the user has seen.
     pub(crate) accepted: BTreeSet<String>,
+    /// Such assumptions that the user has answered with `false`.
+    pub(crate) denied: BTreeSet<String>,
     /// Whether reports describe their tables for [`Self::record`].
     pub(crate) is_recording: bool,
     /// For a series of prices or the like: the Unix seconds that are needed.
@@ -104,6 +111,22 @@ fn first_open(table: &toml::Table) -> Option<String> {
     })
 }
 
+/// Removes [`NEGATIVE`] from the entries of `columns`, because the fields of [`Values`] are fixed.
+fn take_negative(layout: &mut toml::Table) -> Result<BTreeMap<String, Flow>, toml::de::Error> {
+    let mut flows = BTreeMap::new();
+    let columns = layout.get_mut("columns").and_then(toml::Value::as_table_mut);
+    for (name, entry) in columns.into_iter().flatten() {
+        if !is_ignored(entry)
+            && let Some(flow) = entry.as_table_mut().and_then(|entry| entry.remove(NEGATIVE))
+        {
+            let wrong =
+                |_| toml::de::Error::custom(format!(r#"{name:?}: `{NEGATIVE}` is "drawn" or "fed-in""#));
+            flows.insert(name.clone(), flow.try_into().map_err(wrong)?);
+        }
+    }
+    Ok(flows)
+}
+
 impl From<Options> for Layout {
     fn from(options: Options) -> Self {
         Self {
@@ -122,22 +145,25 @@ impl Layout {
                 "{path} is still {OPEN:?}: replace that with your answer"
             )));
         }
-        let keys = rest.len();
+        let (keys, negative) = (rest.len(), take_negative(&mut rest)?);
         rest.retain(|key, _| !FurtherKeys::NAMES.contains(&key));
-        if rest.len() == keys {
+        if rest.len() == keys && negative.is_empty() {
             // Parsing the text gives errors with their lines.
             return Options::from_toml(text).map(Self::from);
         }
         let further: FurtherKeys = toml::from_str(text)?;
         let tables = further.table;
-        let accepted = match further.accepted {
-            None => BTreeSet::new(),
-            Some(Accepted::List(all)) => all,
-            Some(Accepted::Answers(all)) => all
-                .into_iter()
-                .filter_map(|(what, is_right)| is_right.then_some(what))
-                .collect(),
-        };
+        let (mut accepted, mut denied) = (BTreeSet::new(), BTreeSet::new());
+        match further.accepted {
+            None => {}
+            Some(Accepted::List(all)) => accepted = all,
+            Some(Accepted::Answers(all)) => {
+                for (what, is_right) in all {
+                    let list = if is_right { &mut accepted } else { &mut denied };
+                    list.insert(what);
+                }
+            }
+        }
         for table in &tables {
             let mut names = table.read.columns.keys().chain(table.fallbacks.values());
             if let Some(name) = names.find(|name| !table.headings.contains(name)) {
@@ -150,6 +176,8 @@ impl Layout {
             options: rest.try_into()?,
             tables,
             accepted,
+            denied,
+            negative,
             no_guess: further.no_guess,
             time_format: further.time_format,
             hold: further.hold,
@@ -184,6 +212,25 @@ impl Layout {
     /// Whether it has saved tables.
     pub fn is_saved(&self) -> bool {
         !self.tables.is_empty()
+    }
+
+    /// Which way the negative numbers under a heading flowed, if its entry in `columns` says so.
+    pub(crate) fn negative_flow(&self, heading: &str) -> Option<Flow> {
+        self.negative.first_key_value()?;
+        let key = match self.options.columns.contains_key(heading) {
+            true => heading,
+            false => self.options.pattern(heading)?,
+        };
+        self.negative.get(key).copied()
+    }
+
+    /// Whether the options or a saved table give the direction of the column under a heading.
+    pub(crate) fn states_flow(&self, heading: &str) -> bool {
+        let saved = self.tables.iter().map(|table| &table.read);
+        saved.chain([&self.options]).any(|options| {
+            options.flow.is_some()
+                || matches!(options.column(heading), Some(Column::Values(values)) if values.flow.is_some())
+        })
     }
 
     pub(crate) fn is_strict(&self) -> bool {

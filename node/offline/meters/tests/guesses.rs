@@ -2,7 +2,9 @@
 
 use meters::{Draft, Layout, Reason};
 
-use crate::support::{JUNE, Read, clock, path, question, read, read_by, read_or_draft, save, try_read};
+use crate::support::{
+    JUNE, Read, answer, clock, path, question, read, read_by, read_or_draft, save, try_read,
+};
 
 const BERLIN: &str = "time_zone = 'Europe/Berlin'\n";
 /// The sums of `load` and `sun` over two days.
@@ -34,39 +36,13 @@ fn table<const N: usize>(heading: &str, cells: impl Fn(usize) -> [i64; N]) -> Ve
     })
 }
 
-/// Answers a draft truthfully. `truth` gives directions and other answers by name; all other columns are ignored.
-fn complete(draft: &str, truth: &[(&str, &str)]) -> String {
-    let usual = [
-        ("time_zone", "'Europe/Berlin'"),
-        ("stamp", "'start'"),
-        ("dates", "'day-first'"),
-    ];
-    let answer = |line: &str| {
-        let name = line.split(" = ").next().unwrap_or_default();
-        let name = name.split('"').nth(1).unwrap_or(name);
-        let own = truth
-            .iter()
-            .chain(&usual)
-            .find(|(known, _)| *known == name)
-            .map(|(_, answer)| *answer);
-        let line = match name {
-            "unit" => line.to_owned(),
-            _ => line.replace("unit = \"?\"", "unit = 'Wh'"),
-        };
-        line.replace("counter = \"?\"", "counter = false")
-            .replace("\"?\"", own.unwrap_or("'ignore'"))
-            + "\n"
-    };
-    draft.lines().map(answer).collect()
-}
-
 /// The file must be a question, whose completed draft leaves nothing to guess.
 #[track_caller]
 fn after_one_edit(file: &[u8], layout: &str, truth: &[(&str, &str)]) -> Read {
     let draft = read_or_draft("a.csv", file, layout)
         .map(|read| read.summary.notes())
         .expect_err("a question");
-    let layout = complete(&draft, truth);
+    let layout = answer(&draft, truth);
     let read = read_or_draft("a.csv", file, &layout).unwrap_or_else(|second| panic!("{layout}\n{second}"));
     assert_eq!(
         (read.summary.guesses().next(), read.summary.bad_rows),
@@ -283,7 +259,7 @@ fn a_guess_is_a_warning_with_its_energy_or_is_refused() {
             .message()
             .contains("is still")
     );
-    let answered = Layout::from_toml(&complete(&open, &truth)).expect("a layout");
+    let answered = Layout::from_toml(&answer(&open, &truth)).expect("a layout");
     assert_eq!(
         read_by("a.csv", &file, &answered).expect(&open).totals(),
         (USED + USED / 4, MADE)

@@ -2,16 +2,20 @@
 
 mod accounted;
 mod assumed;
+mod batteries;
 mod cases;
 mod companions;
 mod days;
+mod drafts;
 mod every_column;
+mod first_rows;
 mod formats;
 mod fuzz;
 mod guesses;
 mod houses;
 mod layouts;
 mod once;
+mod one_edit;
 mod portals;
 mod property;
 mod rounding;

@@ -95,6 +95,35 @@ pub(crate) fn read_or_draft(name: &str, bytes: &[u8], layout: &str) -> Result<Re
     }
 }
 
+/// Answers a draft. `truth` gives answers by their key, and directions by the name of a column, with or without its unit. All other
+/// columns are ignored.
+pub(crate) fn answer(draft: &str, truth: &[(&str, &str)]) -> String {
+    let usual = [
+        ("time_zone", "'Europe/Berlin'"),
+        ("stamp", "'start'"),
+        ("dates", "'day-first'"),
+        ("unit", "'Wh'"),
+        ("counter", "false"),
+    ];
+    let find = |name: &str| {
+        let mut all = truth.iter().chain(&usual);
+        all.find(|(known, _)| *known == name).map(|(_, answer)| *answer)
+    };
+    let complete = |line: &str| {
+        let name = line.split(" = ").next().unwrap_or_default();
+        let name = name.split('"').nth(1).unwrap_or(name);
+        let own = find(name).or_else(|| find(name.split_once(" (")?.0));
+        let mut line = line.to_owned();
+        for key in ["unit", "counter", "negative"] {
+            if let Some(answer) = find(key) {
+                line = line.replace(&format!("{key} = \"?\""), &format!("{key} = {answer}"));
+            }
+        }
+        line.replace("\"?\"", own.unwrap_or("'ignore'")) + "\n"
+    };
+    draft.lines().map(complete).collect()
+}
+
 /// The question about a file, and the options that it names.
 #[track_caller]
 pub(crate) fn question(name: &str, bytes: &[u8], layout: &str) -> (String, String) {

@@ -27,7 +27,7 @@ pub(super) struct Layout {
     #[arg(long, value_name = "MARK", value_parser = ["comma", "point"])]
     decimal: Option<String>,
     /// The unit of the values.
-    #[arg(long, value_name = "UNIT", value_parser = ["Wh", "kWh", "MWh", "W", "kW", "MW"])]
+    #[arg(long, value_name = "UNIT", value_parser = ["Wh", "kWh", "MWh", "Ws", "W", "kW", "MW"])]
     unit: Option<String>,
     /// The direction of the energy.
     #[arg(long, value_name = "WAY", value_parser = ["drawn", "fed-in"])]

@@ -62,7 +62,7 @@ impl Key {
             ),
             Self::Unit => (
                 "unit",
-                r#""kWh", "Wh", "kW" or "W""#,
+                r#""kWh", "Wh", "Ws", "kW" or "W""#,
                 Some("--unit kWh, Wh, W or kW"),
             ),
             Self::Peak => (
@@ -103,7 +103,7 @@ impl Key {
             ),
             Self::Hold => (
                 "hold",
-                "true if each power holds until the next row, else false",
+                "true for a power that holds until the next row, false if each value lasts one step",
                 None,
             ),
             Self::HeadingOffset => (
@@ -123,6 +123,8 @@ pub(crate) enum Point {
     Columns(Vec<String>),
     /// The same for these types of row.
     Registers(Vec<String>),
+    /// Which way the negative numbers under this heading flowed.
+    Sign(String),
     /// What the texts under this heading identify.
     Role(String),
     /// Which flags under this heading mark estimates.
@@ -145,7 +147,7 @@ impl Point {
     pub(crate) fn key(&self) -> &'static str {
         match self {
             Self::Key(key) => key.syntax().0,
-            Self::Columns(_) | Self::Role(_) | Self::Flags(_) => "columns",
+            Self::Columns(_) | Self::Sign(_) | Self::Role(_) | Self::Flags(_) => "columns",
             Self::Registers(_) => "registers",
             Self::Other => "accepted",
         }
@@ -181,6 +183,8 @@ pub struct Assumption {
     pub watt_hours: Option<i64>,
     pub(crate) point: Point,
     pub(crate) strict: Strict,
+    /// Whether even `no_guess` lets this guess pass, because the layout has all but stated it.
+    pub(crate) only_warns: bool,
 }
 
 impl Assumption {
@@ -197,6 +201,7 @@ impl Assumption {
             watt_hours: None,
             point: point.into(),
             strict: Strict::NeedsKnownLayout,
+            only_warns: false,
         }
     }
 
@@ -229,6 +234,14 @@ impl Assumption {
     /// Whether it is that times are in the options' `usual_zone`. Strict reading accepts that.
     pub fn is_usual_zone(&self) -> bool {
         self.point == Key::Zone.into() && self.strict == Strict::Passes
+    }
+
+    /// Why the reader stops if the layout answers it with `false`.
+    pub(crate) fn denial(&self) -> String {
+        format!(
+            "the layout denies that {}, but doesn't say what is right instead",
+            self.what
+        )
     }
 
     /// What was decided, with the energy at stake.

@@ -54,6 +54,12 @@ impl Energy {
         to_f64(self.0) / WATT_HOUR as f64
     }
 
+    /// The watt-hours to which a file has rounded these amounts.
+    pub(crate) fn last_digit(amounts: impl Iterator<Item = Self> + Clone) -> f64 {
+        let divides_all = |digit: &i64| amounts.clone().all(|one| one.0 % Self::watt_hours(*digit).0 == 0);
+        [1_000, 100, 10].into_iter().find(divides_all).unwrap_or(1) as f64
+    }
+
     fn part(self, of: i64, total: i64) -> Self {
         if of == total {
             return self;
@@ -72,6 +78,7 @@ impl Unit {
     #[inline]
     pub(crate) fn energy(self, number: Decimal, seconds: i64) -> Option<Energy> {
         let unit = match self {
+            Self::Ws => WATT_SECOND,
             Self::Wh => WATT_HOUR,
             Self::KWh => 1_000 * WATT_HOUR,
             Self::MWh => 1_000_000 * WATT_HOUR,
@@ -95,7 +102,7 @@ impl Unit {
             Self::MWh => &DIGITS,
             Self::KWh => &DIGITS[3..],
             Self::Wh => &DIGITS[6..],
-            Self::W | Self::KW | Self::MW => &[],
+            Self::Ws | Self::W | Self::KW | Self::MW => &[],
         };
         match digits.get(usize::from(scale)) {
             Some(digit) => Some(Energy(i128::from(mantissa) * i128::from(*digit))),
@@ -188,7 +195,7 @@ mod tests {
 
     #[test]
     fn accepted_numbers_have_the_same_energy_at_every_scale() {
-        for unit in [Unit::Wh, Unit::KWh, Unit::MWh, Unit::KW] {
+        for unit in [Unit::Ws, Unit::Wh, Unit::KWh, Unit::MWh, Unit::KW] {
             for scale in 0..=18 {
                 for mantissa in [0, 7, -9_999_999] {
                     let number = Simple::Some { mantissa, scale };

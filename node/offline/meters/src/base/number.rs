@@ -1,7 +1,7 @@
 //! Parses decimal numbers: `0,172`, `1.234,5`, `1 234.50`, `1,2E-05`.
 
 use crate::base::fast_path;
-use crate::base::unit::{Unit, unit};
+use crate::base::unit::{Unit, unit, watt_seconds};
 
 /// The powers of ten that fit in 64 bits. All are exact as `f64` too.
 const POWERS_OF_TEN: [i64; 19] = {
@@ -139,7 +139,7 @@ pub(crate) fn split_unit(cell: &str) -> (&str, Option<Unit>) {
     let cell = cell.trim().trim_start_matches('=').trim_matches(['"', '\'']);
     let number = cell.trim_end_matches(|c: char| c.is_ascii_alphabetic());
     let suffix = Some(&cell[number.len()..]).filter(|suffix| (1..=3).contains(&suffix.len()));
-    match suffix.and_then(|suffix| unit(&suffix.to_ascii_lowercase())) {
+    match suffix.and_then(|suffix| unit(&suffix.to_ascii_lowercase()).or_else(|| watt_seconds(suffix))) {
         Some(unit) => (number.trim_end(), Some(unit)),
         None => (cell, None),
     }

@@ -1,7 +1,8 @@
 //! Collects all open points of a file in one draft layout.
 //!
 //! Reading stops at the first question. So the draft notes each question, makes up an answer, and reads again until nothing new
-//! comes up. The made-up answers are never shown, and no value that is read with them is used.
+//! comes up. Some points depend on the answers, so it then does the same for the other things that open numbers may be. The made-up
+//! answers are never shown, and no value that is read with them is used.
 
 mod text;
 
@@ -10,7 +11,7 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-use crate::base::decision::{Key, Point};
+use crate::base::decision::{Assumption, Key, Point};
 use crate::base::energy::{Flow, Unit};
 use crate::base::error::Error;
 use crate::base::number::DecimalMark;
@@ -22,14 +23,34 @@ use crate::output::outline::Outline;
 use crate::output::report::Report;
 use crate::saved::{Layout, OPEN_OFFSET};
 
-/// How often a file is read at most. Each reading but the last finds a new point.
+/// How often a file is read at most for each kind of [`Numbers`]. Each reading but the last finds a new point.
 const MOST_READINGS: usize = 20;
+
+/// What the made-up answers say of numbers whose unit or form is open.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Numbers {
+    Amounts,
+    /// Counter readings, in the largest usual unit, in which a leap is the most likely to be doubted.
+    Readings,
+    Power,
+}
+
+impl Numbers {
+    fn unit(self) -> Unit {
+        match self {
+            Self::Amounts => Unit::Wh,
+            Self::Readings => Unit::KWh,
+            Self::Power => Unit::W,
+        }
+    }
+}
 
 /// The user's layout, and what it leaves open about some files. The maps give the finding behind each point.
 pub struct Draft {
     given: Layout,
     /// The same with the made-up answers.
     trial: Layout,
+    numbers: Numbers,
     keys: BTreeMap<Key, String>,
     roles: BTreeMap<String, String>,
     flags: BTreeMap<String, String>,
@@ -40,6 +61,10 @@ pub struct Draft {
     /// The columns that may be energy. A layout reads only those that it lists, so the draft has all of them if any is open.
     columns: Vec<Outline>,
     open_columns: BTreeSet<String>,
+    /// The columns whose negative numbers may be drawn.
+    signs: BTreeSet<String>,
+    /// The columns that measure something else, in the file's order.
+    measurements: Vec<String>,
     /// What was found about columns and registers.
     findings: BTreeSet<String>,
     guesses: BTreeSet<String>,
@@ -54,6 +79,7 @@ impl Draft {
                 is_drafting: true,
                 ..given.clone()
             },
+            numbers: Numbers::Amounts,
             keys: BTreeMap::new(),
             roles: BTreeMap::new(),
             flags: BTreeMap::new(),
@@ -61,6 +87,8 @@ impl Draft {
             registers: BTreeMap::new(),
             columns: Vec::new(),
             open_columns: BTreeSet::new(),
+            signs: BTreeSet::new(),
+            measurements: Vec::new(),
             findings: BTreeSet::new(),
             guesses: BTreeSet::new(),
         }
@@ -83,13 +111,39 @@ impl Draft {
             + self.confirmations.len()
             + self.registers.len()
             + self.open_columns.len()
+            + self.signs.len()
     }
 
     /// Adds the open points of a file, as far as it can be read.
     pub fn examine<R: Read>(&mut self, name: &str, open: impl Fn() -> io::Result<R>) {
-        for _ in 0..MOST_READINGS {
-            if !open().is_ok_and(|mut input| self.read(name, &mut input)) {
-                break;
+        for numbers in [Numbers::Amounts, Numbers::Readings, Numbers::Power] {
+            if !self.may_be(numbers) {
+                continue;
+            }
+            self.numbers = numbers;
+            self.make_up_answers();
+            for _ in 0..MOST_READINGS {
+                if !open().is_ok_and(|mut input| self.read(name, &mut input)) {
+                    break;
+                }
+            }
+        }
+    }
+
+    /// Whether true answers to the points so far could say so.
+    fn may_be(&self, numbers: Numbers) -> bool {
+        let has_open_unit = self.trial.has_open_unit;
+        let is_open = |one: &Outline| {
+            has_open_unit
+                || self.keys.contains_key(&Key::Counter)
+                || !one.has_form && self.open_columns.contains(&one.name)
+        };
+        match numbers {
+            Numbers::Amounts => true,
+            Numbers::Readings => self.columns.iter().any(|one| one.may_be_counter && is_open(one)),
+            Numbers::Power => {
+                has_open_unit
+                    && (self.columns.is_empty() || self.columns.iter().any(|one| !one.total.is_counter))
             }
         }
     }
@@ -98,8 +152,14 @@ impl Draft {
     fn read(&mut self, name: &str, input: &mut dyn Read) -> bool {
         let (before, mut report) = (self.open_points(), Report::default());
         let result = file::read_into(name, input, &self.trial, &mut |_| (), &mut report);
-        self.add_columns(std::mem::take(&mut report.outlines));
-        if let Err(Error::Question(question)) = result {
+        // The other kinds of numbers add only points about time and counters. All else would be about a file that doesn't exist.
+        let is_first = self.numbers == Numbers::Amounts;
+        if is_first {
+            self.add_columns(std::mem::take(&mut report.outlines));
+        }
+        if let Err(Error::Question(question)) = result
+            && (is_first || matches!(question.point, Point::Key(_)))
+        {
             let point = question.point.clone();
             // Without a line of its own, a question keeps its advice.
             let finding = match point {
@@ -109,20 +169,12 @@ impl Draft {
             self.open(&point, finding);
         }
         for guess in report.guesses() {
-            self.guesses.insert(guess.what.clone());
-            match &guess.point {
-                Point::Other => {
-                    _ = self
-                        .confirmations
-                        .insert(guess.what.clone(), guess.option.clone())
-                }
-                point => self.open(point, format!("it is a guess that {}", guess.what)),
+            if is_first || matches!(guess.point, Point::Key(_) | Point::Other) {
+                self.add_guess(guess);
             }
         }
-        if !self.open_columns.is_empty() {
-            self.list_columns();
-        }
-        if !self.trial.has_open_unit {
+        self.make_up_answers();
+        if is_first && !self.trial.has_open_unit {
             for (name, energy) in &mut self.registers {
                 *energy = report.energy_of.get(name).copied().or(*energy);
             }
@@ -130,11 +182,56 @@ impl Draft {
         self.open_points() > before
     }
 
+    fn add_guess(&mut self, guess: &Assumption) {
+        if self.given.denied.contains(&guess.what) {
+            self.findings
+                .insert(format!("{}: use {}", guess.denial(), guess.option));
+            return;
+        }
+        // A direction that was only made up excuses no guess.
+        let is_made_up = match &guess.point {
+            Point::Sign(name) => !self.given.states_flow(name) || self.open_columns.contains(name),
+            _ => self.keys.contains_key(&Key::Flow) || !self.registers.is_empty(),
+        };
+        if guess.only_warns && !is_made_up {
+            return;
+        }
+        self.guesses.insert(guess.what.clone());
+        match &guess.point {
+            Point::Other => {
+                _ = self
+                    .confirmations
+                    .insert(guess.what.clone(), guess.option.clone())
+            }
+            point => self.open(point, format!("it is a guess that {}", guess.what)),
+        }
+    }
+
+    /// Whether a column is open, so that the draft lists all.
+    fn lists_columns(&self) -> bool {
+        !(self.open_columns.is_empty() && self.signs.is_empty())
+    }
+
+    fn make_up_answers(&mut self) {
+        for key in self.keys.keys() {
+            make_up(*key, self.numbers, &mut self.trial);
+        }
+        if self.lists_columns() {
+            self.list_columns();
+        }
+    }
+
     fn add_columns(&mut self, found: Vec<Outline>) {
-        let (options, is_listing) = (&self.given.options, !self.open_columns.is_empty());
+        let (options, is_listing) = (&self.given.options, self.lists_columns());
         let mut seen = BTreeSet::new();
         for mut new in found {
             if options.lists_values() && options.column(&new.name).is_none() {
+                continue;
+            }
+            if new.is_measurement {
+                if !self.measurements.contains(&new.name) {
+                    self.measurements.push(new.name);
+                }
                 continue;
             }
             if self.trial.has_open_unit {
@@ -146,7 +243,7 @@ impl Draft {
             match self.columns.iter_mut().find(|known| known.name == new.name) {
                 None => self.columns.push(new),
                 Some(known) if !is_first => {
-                    known.total.sum += new.total.sum;
+                    known.total.merge(&new.total);
                     known.is_taken = known.is_taken.zip(new.is_taken).map(|(one, other)| one || other);
                 }
                 Some(known) if is_listing => known.total = new.total,
@@ -160,7 +257,7 @@ impl Draft {
         match point {
             Point::Key(key) => {
                 self.keys.entry(*key).or_insert(finding);
-                return make_up(*key, &mut self.trial);
+                return;
             }
             Point::Role(name) => {
                 options.columns.insert(name.clone(), Column::Role(Role::Meter));
@@ -195,6 +292,10 @@ impl Draft {
                     }
                 }
             }
+            Point::Sign(name) => {
+                self.signs.insert(name.clone());
+                return;
+            }
             Point::Other => {}
         }
         self.findings.insert(finding);
@@ -221,13 +322,14 @@ impl Draft {
             }
             let entry = if self.open_columns.contains(&one.name) {
                 self.trial.has_open_unit |= !one.has_unit;
+                let is_counter = self.numbers == Numbers::Readings && one.may_be_counter;
                 // As meters of their own, the open columns are all read and not compared.
                 Column::Values(Values {
                     meter: Some(one.name.clone()),
                     label: Some(one.name.clone()),
                     flow: Some(Flow::Drawn),
-                    unit: one.entry.unit.or((!one.has_unit).then_some(Unit::Wh)),
-                    counter: one.entry.counter.or((!one.has_form).then_some(false)),
+                    unit: one.entry.unit.or((!one.has_unit).then_some(self.numbers.unit())),
+                    counter: one.entry.counter.or((!one.has_form).then_some(is_counter)),
                 })
             } else {
                 settled(one)
@@ -246,20 +348,20 @@ fn settled(column: &Outline) -> Column {
 }
 
 /// Gives a key the value that brings up the most further points.
-fn make_up(key: Key, trial: &mut Layout) {
+fn make_up(key: Key, numbers: Numbers, trial: &mut Layout) {
     let options = &mut trial.options;
     match key {
         Key::Flow => options.flow = Some(Flow::Drawn),
-        Key::Unit => (options.unit, trial.has_open_unit) = (Some(Unit::Wh), true),
+        Key::Unit => (options.unit, trial.has_open_unit) = (Some(numbers.unit()), true),
         Key::Peak => options.peak_kw = Some("1".to_owned()),
-        Key::Counter => options.counter = Some(false),
+        Key::Counter => options.counter = Some(numbers == Numbers::Readings),
         Key::Decimal => options.decimal = Some(DecimalMark::Point),
         Key::Zone => options.time_zone = Some("UTC".to_owned()),
         Key::Dates => options.dates = Some(DateOrder::DayFirst),
         Key::FirstDay => options.first_day = Some("2001-01-01".to_owned()),
         Key::Stamp => options.stamp = Some(IntervalLabel::Start),
         Key::Step => options.step_minutes = Some(15),
-        Key::Hold => trial.hold = Some(true),
+        Key::Hold => trial.hold = Some(false),
         Key::HeadingOffset => trial.heading_offset = Some(OPEN_OFFSET),
     }
 }

@@ -10,12 +10,15 @@ use crate::base::error::{Error, Question};
 use crate::options::{Column, OPEN};
 use crate::output::outline::Outline;
 use crate::output::saved_layout::{comment, head, quoted_key};
-use crate::saved::Layout;
+use crate::saved::{Layout, NEGATIVE};
 
 /// Limit on each list of comments.
 const MOST_FINDINGS: usize = 10;
+/// Limit on the names of the columns that measure something else.
+const MOST_MEASUREMENTS: usize = 300;
 const SUMS: &str = r#"# A direction is "drawn", "fed-in" or "ignore". A meter's values add up, so ignore whatever another line contains."#;
-const COLUMNS: &str = r#"# For a separate meter, add meter = "NAME". A unit is "kWh", "Wh", "kW" or "W"; `counter` is true or false."#;
+const COLUMNS: &str = r#"# For a separate meter, add meter = "NAME". A unit is "kWh", "Wh", "Ws", "kW" or "W"; `counter` is true or false."#;
+const SIGNS: &str = r#"# A column with `negative` is nearly always below 0. Say whether these numbers were "drawn" or "fed-in"."#;
 
 impl Draft {
     /// The first question about a file, with this draft as the advice. Flags are advised only if they answer every point.
@@ -60,9 +63,8 @@ impl Draft {
         }
         stated.extend(
             layout
-                .accepted
-                .iter()
-                .map(|what| (path("accepted", what), true.into())),
+                .answers()
+                .map(|(what, is_right)| (path("accepted", what), is_right.into())),
         );
         points.iter().for_each(|(path, ..)| _ = stated.remove(path));
         let mut lines: Vec<String> = stated
@@ -81,9 +83,10 @@ impl Draft {
         if !(self.open_columns.is_empty() && self.registers.is_empty()) {
             lines.push(SUMS.to_owned());
         }
-        if !self.open_columns.is_empty() {
-            lines.push(COLUMNS.to_owned());
-        } else if !points.is_empty() {
+        lines.extend((!self.open_columns.is_empty()).then(|| COLUMNS.to_owned()));
+        lines.extend((!self.signs.is_empty()).then(|| SIGNS.to_owned()));
+        lines.extend(self.measurements().filter(|_| !points.is_empty()));
+        if !self.lists_columns() && !points.is_empty() {
             let total = |one: &Outline| comment(&format!("{}: {}", one.name, one.total.describe()));
             lines.extend(self.columns.iter().take(MOST_FINDINGS).map(total));
         }
@@ -96,9 +99,25 @@ impl Draft {
         lines
     }
 
+    /// The comment that names the columns that measure something else.
+    fn measurements(&self) -> Option<String> {
+        let (named, others) = self
+            .measurements
+            .split_at(self.measurements.len().min(MOST_MEASUREMENTS));
+        named.first()?;
+        let more = match others.len() {
+            0 => String::new(),
+            count => format!(" and {count} more"),
+        };
+        Some(comment(&format!(
+            "Ignored, since they measure something else: {}{more}",
+            named.join(", ")
+        )))
+    }
+
     /// The path, the value and a remark for each line that the draft adds.
     fn points(&self) -> Vec<(String, Value, String)> {
-        let lists_columns = !self.open_columns.is_empty();
+        let lists_columns = self.lists_columns();
         let mut points = Vec::new();
         for one in self.columns.iter().filter(|_| lists_columns) {
             points.push((path("columns", &one.name), self.entry(one), one.total.describe()));
@@ -146,17 +165,26 @@ impl Draft {
     }
 
     fn entry(&self, column: &Outline) -> Value {
-        if !self.open_columns.contains(&column.name) {
+        let (is_open, has_open_sign) = (
+            self.open_columns.contains(&column.name),
+            self.signs.contains(&column.name),
+        );
+        if !is_open && column.is_taken == Some(false) {
             return Value::try_from(settled(column)).expect("layouts have only TOML's types");
         }
         let mut entry = Table::try_from(&column.entry).expect("layouts have only TOML's types");
+        if let Some(flow) = self.given.negative_flow(&column.name) {
+            let flow = Value::try_from(flow).expect("layouts have only TOML's types");
+            entry.insert(NEGATIVE.to_owned(), flow);
+        }
         for (key, is_open) in [
-            (Key::Flow, true),
-            (Key::Unit, !column.has_unit),
-            (Key::Counter, !column.has_form),
+            (Key::Flow.syntax().0, is_open),
+            (Key::Unit.syntax().0, is_open && !column.has_unit),
+            (Key::Counter.syntax().0, is_open && !column.has_form),
+            (NEGATIVE, has_open_sign),
         ] {
             if is_open {
-                entry.insert(key.syntax().0.to_owned(), OPEN.into());
+                entry.insert(key.to_owned(), OPEN.into());
             }
         }
         entry.into()
@@ -167,7 +195,7 @@ impl Draft {
         let mut layout = layout.clone();
         let is_open = |key| self.keys.contains_key(&key);
         layout.accepted.retain(|what| !self.guesses.contains(what));
-        layout.options.flow.take_if(|_| !self.open_columns.is_empty());
+        layout.options.flow.take_if(|_| self.lists_columns());
         for table in &mut layout.tables {
             let read = &mut table.read;
             read.time_zone.take_if(|_| is_open(Key::Zone));

@@ -8,6 +8,7 @@ pub(crate) mod records;
 
 use std::io::Read;
 
+use crate::base::decision::{Assumption, Point, Reason};
 use crate::base::error::Error;
 use crate::base::limits;
 use crate::formats::channels::Channels;
@@ -26,9 +27,24 @@ pub(crate) fn read(
 ) -> Result<Report, Error> {
     let mut report = Report::default();
     read_into(name, input, layout, sink, &mut report)?;
-    if let Some(guess) = report.guesses().next().filter(|_| layout.no_guess) {
+    let is_denied = |one: &&Assumption| one.reason != Reason::Stated && layout.denied.contains(&one.what);
+    if let Some(denied) = report.assumed.iter().find(is_denied) {
+        // No draft follows, since it would only repeat the question.
+        let (question, flag) = (denied.denial(), denied.option.clone());
+        return Err(match flag.starts_with("--") {
+            true => Error::Ask { question, flag },
+            false => Error::Unreadable(format!("{question}: use {flag}")),
+        });
+    }
+    if let Some(guess) = report
+        .guesses()
+        .find(|guess| layout.no_guess && !guess.only_warns)
+    {
         let finding = format!("it would be a guess that {}", guess.with_stake());
-        let advice = format!("--layout FILE with `{}`", guess.point.key());
+        let advice = match guess.point {
+            Point::Sign(_) => guess.option.clone(),
+            _ => format!("--layout FILE with `{}`", guess.point.key()),
+        };
         return Err(Error::ask(guess.point.clone(), finding, advice));
     }
     Ok(report)

@@ -3,7 +3,7 @@
 use super::Heading;
 use super::exclusions::is_about_storage;
 use super::quantity::{self, Quantity};
-use super::vocabulary::{AMOUNT, COUNTER, ENERGY, POWER};
+use super::vocabulary::{AMOUNT, COUNTER, ENERGY, IDENTIFIER, POWER};
 
 /// Words whose direction depends on who speaks: a utility delivers what a producer receives.
 const RELATIVE: &[&str] = &["delivered", "received", "lieferung"];
@@ -26,6 +26,18 @@ fn is_general(word: &str) -> bool {
 }
 
 impl Heading {
+    /// Whether it names an inverter's number or state, and not what that produced: `Inverter No.`
+    pub(super) fn describes_inverter(&self) -> bool {
+        const INVERTER: &[&str] = &["inverter", "wechselrichter", "onduleur", "inversor", "omvormer"];
+        const PROPERTY: &[&str] = &[
+            "sn", "address", "adresse", "type", "typ", "state", "mode", "error", "fault",
+        ];
+        let is_property =
+            |word: &String| IDENTIFIER.contains(&word.as_str()) || PROPERTY.contains(&word.as_str());
+        matches!(&self.words[..], [first, rest @ ..]
+            if !rest.is_empty() && INVERTER.contains(&first.as_str()) && rest.iter().all(is_property))
+    }
+
     /// Whether the direction that it names is a guess: `Delivered`, `Solar consumption`, `Solar pump`.
     pub(crate) fn has_doubtful_flow(&self) -> bool {
         let Some(flow) = self.flow() else { return false };

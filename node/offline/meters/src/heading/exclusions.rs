@@ -221,21 +221,6 @@ pub(super) fn is_about_storage(word: &str) -> bool {
         || MEASUREMENTS.contains(&word)
 }
 
-/// Whether a text has the unit of another measurement in brackets. Other short texts may be names: `Garage (EV)`, `Flat (A)`.
-pub(super) fn has_measurement_unit(text: &str, words: &[String]) -> bool {
-    const UNITS: &[&str] = &[
-        "%", "V", "mV", "kV", "mA", "Ah", "VA", "var", "s", "min", "h", "dBm", "hPa", "m/s",
-    ];
-    let is_current = has(
-        words,
-        &["current", "strom", "stroom", "courant", "l1", "l2", "l3"],
-    );
-    text.split(['(', '['])
-        .skip(1)
-        .filter_map(|part| part.split([')', ']']).next())
-        .any(|unit| UNITS.contains(&unit) || unit.starts_with('\u{b0}') || unit == "A" && is_current)
-}
-
 /// Whether a text has a unit of volume.
 pub(crate) fn is_volume(text: &str) -> bool {
     let text = text.to_lowercase();

@@ -3,7 +3,7 @@
 use crate::base::energy::{Flow, Unit};
 use crate::base::text::words;
 use crate::base::timestamp::IntervalLabel;
-use crate::base::unit::unit;
+use crate::base::unit::{WATT_SECONDS, unit, watt_seconds};
 use crate::base::zone;
 use crate::heading::exclusions::Exclusion;
 use crate::heading::obis::Obis;
@@ -13,6 +13,7 @@ use crate::heading::rank::{Form, Measure};
 mod certainty;
 pub(crate) mod exclusions;
 pub(crate) mod flag;
+pub(crate) mod measurement;
 pub(crate) mod obis;
 pub(crate) mod quantity;
 pub(crate) mod rank;
@@ -42,7 +43,18 @@ fn spoken(text: &str) -> Vec<String> {
             }
         }
     }
-    quantity::joined(words(&plain))
+    let mut said = quantity::joined(words(&plain));
+    // `Ws` may also be a wind speed, so it must stand in brackets, alone, or after a word for energy.
+    if let Some(stem) = text.trim_end_matches([' ', ')', ']']).strip_suffix("Ws")
+        && let Some((last, others)) = said.split_last_mut().filter(|(last, _)| *last == "ws")
+        && (stem.is_empty()
+            || stem.ends_with(['(', '['])
+            || Quantity::of(others).is_some()
+            || others.iter().any(|word| ENERGY.contains(&word.as_str())))
+    {
+        WATT_SECONDS.clone_into(last);
+    }
+    said
 }
 
 /// Which way energy flowed, by the name of a file or a sheet, or a title. They are called `export` whatever is in them.
@@ -88,11 +100,14 @@ impl Heading {
             .filter(|part| is_number(part))
             .collect();
         let meter = numbers.iter().copied().max_by_key(|part| part.len());
+        let (said, obis) = (spoken(text), Obis::of(text));
+        let has_watt_seconds = said.len() > 1 && said.last().is_some_and(|word| word == WATT_SECONDS);
         let mut label = String::new();
         for part in text.split([' ', '_', '(', ')', '[', ']']) {
             let is_unit = words(part)
                 .first()
-                .is_some_and(|word| unit(word).is_some() || word == "in");
+                .is_some_and(|word| unit(word).is_some() || word == "in")
+                || has_watt_seconds && watt_seconds(part).is_some();
             // `+A/40123456` is called `+A`.
             let part = match numbers.iter().find_map(|number| part.split_once(*number)) {
                 Some((before, _)) => before.trim_end_matches(['/', '-', ':']),
@@ -106,7 +121,6 @@ impl Heading {
             }
             label.push_str(part);
         }
-        let (said, obis) = (spoken(text), Obis::of(text));
         let has_unit = said.iter().any(|word| unit(word).is_some());
         let is_short = |part: &str| {
             let inside = part.split([')', ']']).next().unwrap_or_default();
@@ -119,7 +133,7 @@ impl Heading {
         Self {
             foreign: exclusions::reason(text, &said, has_unit).or(other_code),
             has_other_unit: !has_unit && text.split(['(', '[']).skip(1).any(is_short),
-            is_measurement: !has_unit && exclusions::has_measurement_unit(text, &said),
+            is_measurement: !has_unit && measurement::is_in_brackets(text, &said),
             obis_form: obis::form(text),
             words: said,
             obis,
@@ -127,6 +141,21 @@ impl Heading {
             meter: meter.map(str::to_owned),
             label,
         }
+    }
+
+    /// Reads the headings of a table, each in the light of the others.
+    pub(crate) fn of_table(names: &[String]) -> Vec<Self> {
+        let read = |name: &String| match name.as_str() {
+            // As a whole heading, it is more likely a wind speed than a unit.
+            "Ws" => Self {
+                words: words(name),
+                ..Self::read(name)
+            },
+            _ => Self::read(name),
+        };
+        let mut headings: Vec<Self> = names.iter().map(read).collect();
+        measurement::exclude(names, &mut headings);
+        headings
     }
 
     fn has(&self, set: &[&str]) -> bool {
@@ -142,6 +171,7 @@ impl Heading {
         match self.obis {
             Some(Obis::Energy(quantity, _)) => Some(quantity),
             Some(Obis::Other) => None,
+            None if self.describes_inverter() => None,
             None => Quantity::of(&self.words),
         }
     }
@@ -287,7 +317,7 @@ impl Heading {
 
     /// Whether its numbers identify a row, a device or a part of the calendar.
     pub(crate) fn is_identifier(&self) -> bool {
-        self.has(IDENTIFIER) || self.is_calendar()
+        self.has(IDENTIFIER) || self.is_calendar() || self.describes_inverter()
     }
 
     pub(crate) fn is_calendar(&self) -> bool {

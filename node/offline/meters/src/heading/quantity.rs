@@ -199,6 +199,7 @@ const PHRASES: &[(&str, &str, &str)] = &[
     ("kilowatt", "hours", "kwh"),
     ("kilowatt", "hour", "kwh"),
     ("watt", "hours", "wh"),
+    ("watt", "seconds", "wattseconds"),
     ("k", "wh", "kwh"),
     ("k", "w", "kw"),
     ("kw", "h", "kwh"),

@@ -60,7 +60,7 @@ impl<'a> Candidate<'a> {
         };
         Self {
             line,
-            headings: names.iter().map(|name| Heading::read(name)).collect(),
+            headings: Heading::of_table(&names),
             roles: names.iter().map(role).collect(),
             width: cells.len(),
             names,

@@ -7,11 +7,16 @@ use super::counter::Counters;
 use super::suggest::Template;
 use super::{Notes, Series, suggest};
 use crate::base::decision::Point;
+use crate::base::energy::Flow;
 use crate::base::error::Error;
 use crate::base::number::{Decimal, DecimalMark, split_unit};
 use crate::base::unit::Unit;
 use crate::heading::Heading;
+use crate::heading::quantity::Quantity;
 use crate::heading::rank::Form;
+use crate::layout::shape::Trend;
+use crate::output::balance::Balance;
+use crate::output::report::Report;
 
 /// The share by which two measurements of the same energy may differ.
 pub(super) const TOLERANCE: f64 = 0.02;
@@ -35,6 +40,8 @@ pub(super) enum Relation {
     Subtotal(usize),
     /// They keep up with it over hours. Momentary values allow no closer comparison.
     Roughly,
+    /// They are a house's consumption and production, whose difference is that of the omitted import and export.
+    Balance,
 }
 
 /// A column in a check.
@@ -42,6 +49,7 @@ pub(super) enum Relation {
 pub(crate) struct Term {
     pub(crate) column: usize,
     pub(super) form: Form,
+    pub(super) is_fed_in: bool,
     mark: Option<DecimalMark>,
     scale: f64,
     /// The value of its last digit, before scaling.
@@ -76,7 +84,7 @@ pub(crate) struct Containment {
     pub(super) counter_slack: f64,
     /// Whether the taken columns may be empty where the omitted ones have energy.
     pub(super) allows_gaps: bool,
-    /// Whether the omitted counter is updated less often than the amounts.
+    /// Whether the omitted counter is updated less often than the amounts, or the terms of a balance at different moments.
     pub(super) lags: bool,
 }
 
@@ -108,6 +116,7 @@ impl Containment {
             } else {
                 Form::Profile
             },
+            is_fed_in: one.quantity.map(Quantity::flow) == Some(Flow::FedIn),
             mark: table.proved_mark(one.column),
             scale: scale(one).unwrap_or(usual),
             digit: table.resolution(one.column),
@@ -162,7 +171,9 @@ impl Containment {
                 (term.form, has_counter) = (Form::Counter, true);
             }
         }
-        if !self.spans_rows() && has_counter {
+        if self.relation == Relation::Balance {
+            self.adapt_balance(table, has_counter, step);
+        } else if !self.spans_rows() && has_counter {
             let mut is_exact = step >= 900;
             for term in &mut self.omitted {
                 let trend = table.trend(term.column, |_| true);
@@ -182,6 +193,29 @@ impl Containment {
         } else if !self.spans_rows() && self.is_power() && step < 900 {
             self.relation = Relation::Roughly;
         }
+    }
+
+    /// The grid's columns may be counters whether or not the house's are.
+    fn adapt_balance(&mut self, table: &Candidate<'_>, has_counter: bool, step: i64) {
+        let trends = self.omitted.iter().map(|term| table.trend(term.column, |_| true));
+        let trends: Vec<Trend> = trends.collect();
+        let is_counter = |(term, trend): (&Term, &Trend)| {
+            table.headings[term.column].is_counter()
+                || trend.rises > 0 && trend.starts_above(20.0)
+                || trend.rises >= 48
+        };
+        if !trends.iter().any(Trend::is_erratic)
+            && (has_counter || self.omitted.iter().zip(&trends).any(is_counter))
+        {
+            for term in self.omitted.iter_mut().filter(|term| term.form != Form::Power) {
+                term.form = Form::Counter;
+            }
+        }
+        let has = |is_counter: bool| {
+            self.terms()
+                .any(|term| (term.form == Form::Counter) == is_counter)
+        };
+        self.lags = step < 900 || has(true) && has(false);
     }
 
     /// Sets the slack of a check that spans rows, in watt-hours.
@@ -298,6 +332,24 @@ impl Checks {
     pub(crate) fn columns(&self) -> impl Iterator<Item = usize> {
         let all = self.in_row.iter().chain(&self.across_rows);
         all.flat_map(Containment::terms).map(|term| term.column)
+    }
+
+    /// Asks which pair of a house's columns to take, unless the two agree.
+    pub(crate) fn review_balance(
+        &self,
+        check: &Containment,
+        balance: &Balance,
+        report: &mut Report,
+    ) -> Result<(), Error> {
+        if balance.holds() {
+            return Ok(());
+        }
+        let names = [&check.taken, &check.omitted]
+            .map(|terms| terms.iter().map(|term| self.names[term.column].clone()).collect());
+        let open: Vec<usize> = check.terms().map(|term| term.column).collect();
+        let mut answer = self.answer.clone();
+        answer.unsettle(&open);
+        balance.ask(names, Point::Columns, answer.option(&open), report)
     }
 
     /// The question about a line that contradicts a check. Its answer is a layout with an open choice for the columns in doubt.

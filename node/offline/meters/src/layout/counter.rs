@@ -8,6 +8,7 @@ use super::registers::{Registers, RowMeaning, RowType};
 use super::series::Series;
 use super::{Notes, TimeColumns, clean, suggest};
 use crate::base::decision::{Assumption, Key, Point, Reason};
+use crate::base::energy::Unit;
 use crate::base::error::Error;
 use crate::base::timestamp::IntervalLabel;
 use crate::heading::Heading;
@@ -337,7 +338,7 @@ impl Evidence<'_, '_> {
                         && trend.starts_above(100.0)
                 };
                 let is_kwh = |one: &&Sequence<'_>| {
-                    one.series.unit != Some(crate::base::energy::Unit::Wh) && !one.series.is_power()
+                    !matches!(one.series.unit, Some(Unit::Wh | Unit::Ws)) && !one.series.is_power()
                 };
                 let large = group.iter().filter(is_kwh).find(|one| is_large(&one.trend));
                 match find(&|trend| trend.rises >= needed || trend.count >= 3 && is_high(trend)).or(large) {

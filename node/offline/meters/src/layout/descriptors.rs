@@ -13,6 +13,8 @@ pub(crate) struct Descriptors {
     pub(crate) register: Option<usize>,
     /// The length of each row's interval.
     pub(crate) step: Option<usize>,
+    /// Whether a bare 60 in that column is seconds, and not minutes.
+    pub(crate) step_is_seconds: bool,
     /// Further columns that say what a row measures: `Type` with `Electricity` and `Gas`.
     pub(crate) kinds: Vec<usize>,
     pub(super) units: Vec<usize>,
@@ -52,6 +54,7 @@ impl Descriptors {
             register: named(Role::Register, Heading::is_register).first().copied(),
             kinds: Vec::new(),
             step: None,
+            step_is_seconds: false,
             day_flags: BTreeMap::new(),
             units: named(Role::Unit, Heading::is_unit),
             qualities: named(Role::Quality, Heading::is_quality),

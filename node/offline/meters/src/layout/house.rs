@@ -168,7 +168,31 @@ fn consistent(
             format!("overlaps {pair}"),
         );
     }
+    if pair == HOUSE && has(Imported) && has(Exported) {
+        let grid = [Imported, Exported]
+            .map(|quantity| whole(table, all, quantity))
+            .concat();
+        let check = Containment::new(table, &grid, Relation::Balance, &Vec::from_iter(&chosen));
+        notes.checks.push(check);
+    }
     (Some(chosen), pair)
+}
+
+/// The columns that most likely add up to a quantity that is not taken: its total, or else the first with its tariffs.
+fn whole<'a>(table: &Candidate<'_>, all: &'a [Series], quantity: Quantity) -> Vec<&'a Series> {
+    let heading = |one: &Series| &table.headings[one.column];
+    let mut same: Vec<&Series> = all.iter().filter(|one| one.quantity == Some(quantity)).collect();
+    same.shared_sort_by_key(|one| (!heading(one).is_total(), heading(one).is_part()));
+    let Some(first) = same.first().copied() else {
+        return same;
+    };
+    same.retain(|one| {
+        one.column == first.column
+            || heading(first).is_part()
+                && !heading(first).is_total()
+                && !heading(one).cuts_across(heading(first))
+    });
+    same
 }
 
 /// Of columns with the same quantity those that add up to it: its total, or its tariffs. `None` if the file does not show which.

@@ -8,7 +8,7 @@ use super::candidate::Candidate;
 use super::{Notes, TimeCell, TimeColumns, locale, periods};
 use crate::base::decision::{Assumption, Key, Point, Reason};
 use crate::base::error::Error;
-use crate::base::step::{STEPS, stated_step};
+use crate::base::step::{STEPS, step_in};
 use crate::base::timestamp::{DateOrder, IntervalLabel, Moment, ParsedTime};
 use crate::options::{Column, Role};
 
@@ -351,8 +351,25 @@ pub(crate) fn number_of_hour(cell: &str) -> Option<i64> {
     cell.trim().split(':').next()?.parse().ok()
 }
 
-/// The column that states how long each row's value lasts.
-pub(super) fn step_column(table: &Candidate<'_>) -> Option<usize> {
+/// Whether the numbers in a column of steps are seconds: one is above 60, or the rows are as many seconds apart as they say.
+fn counts_seconds(table: &Candidate<'_>, column: usize) -> bool {
+    let number = |cell: &str| cell.trim().parse::<i64>().ok();
+    let mut times = BTreeMap::<i64, BTreeSet<i64>>::new();
+    for (row, time) in table.sample.rows.iter().zip(&table.times) {
+        if let Some(number) = row.get(column).and_then(|cell| number(cell)) {
+            times.entry(number).or_default().extend(*time);
+        }
+    }
+    times.iter().any(|(number, times)| {
+        let distances = times.iter().zip(times.iter().skip(1)).map(|(a, b)| b - a);
+        *number > 60
+            || usual(&count(distances))
+                .is_some_and(|usual| usual.abs_diff(*number) <= number.unsigned_abs() / 10)
+    })
+}
+
+/// The column that states how long each row's value lasts, and whether its bare numbers are seconds.
+pub(super) fn step_column(table: &Candidate<'_>) -> (Option<usize>, bool) {
     const WORDS: &[&str] = &[
         "pas",
         "step",
@@ -365,22 +382,29 @@ pub(super) fn step_column(table: &Candidate<'_>) -> Option<usize> {
         "auflosung",
         "length",
     ];
-    let mut found = (0..table.names.len()).filter(|column| {
-        let heading = &table.headings[*column];
+    let mut found = (0..table.names.len()).filter_map(|column| {
+        let heading = &table.headings[column];
         let is_named = WORDS.iter().any(|word| heading.is(word)) && !heading.may_be_energy();
-        let is_step = |cell: &str| (is_named || cell.trim().starts_with("PT")) && stated_step(cell).is_some();
-        // A bare 60 is read as minutes.
+        let is_seconds = is_named && counts_seconds(table, column);
+        let is_step =
+            |cell: &str| (is_named || cell.trim().starts_with("PT")) && step_in(cell, is_seconds).is_some();
+        // Otherwise a bare 60 is read as minutes.
         let is_misleading = |cell: &str| {
-            cell.trim().len() <= 2
+            !is_seconds
+                && cell.trim().len() <= 2
                 && ["s", "sec", "seconds", "sekunden"]
                     .iter()
                     .any(|word| heading.is(word))
         };
-        let mut cells = table.cells(*column).peekable();
-        table.role(*column).is_none()
+        let mut cells = table.cells(column).peekable();
+        let has_steps = table.role(column).is_none()
             && cells.peek().is_some()
-            && cells.all(|cell| is_step(cell) && !is_misleading(cell))
+            && cells.all(|cell| is_step(cell) && !is_misleading(cell));
+        has_steps.then_some((column, is_seconds))
     });
     // Several belong to different columns of values.
-    found.next().filter(|_| found.next().is_none())
+    match (found.next(), found.next()) {
+        (Some((column, is_seconds)), None) => (Some(column), is_seconds),
+        _ => (None, false),
+    }
 }

@@ -38,7 +38,7 @@ use jiff::tz::TimeZone;
 use crate::base::decision::{Assumption, Key, Point, Reason, Strict};
 use crate::base::error::Error;
 use crate::base::number::{Decimal, DecimalMark};
-pub(crate) use crate::base::step::{STEPS, stated_step};
+pub(crate) use crate::base::step::{STEPS, stated_step, step_in};
 use crate::base::timestamp::{DateOrder, IntervalLabel, LocalTime, ParsedTime};
 use crate::input::csv::Row;
 use crate::output::outline::Outline;
@@ -323,7 +323,7 @@ impl Layout {
         let mut descriptors = Descriptors::find(&table, &when.columns());
         quality::find(&table, &when, &mut descriptors);
         if matches!(when, TimeColumns::One(..)) {
-            descriptors.step = interval::step_column(&table);
+            (descriptors.step, descriptors.step_is_seconds) = interval::step_column(&table);
         }
         table.sample.fill(Fill::new(&when, &descriptors, likely_order));
         let is_daily = stamps.step >= SHORTEST_DAY;
@@ -478,6 +478,9 @@ impl Layout {
                 Some(of) => notes.counted_in(table, spare.column, of),
                 None => series.push(spare),
             }
+        }
+        if !table.is_series {
+            reasons::signs::review(table, (&when, &series), (&descriptors, &registers), &mut notes);
         }
         if !is_day && !table.is_series {
             reasons::review_columns(

@@ -11,10 +11,10 @@ use crate::base::energy::{Flow, Unit};
 use crate::base::error::Error;
 use crate::base::number::{DecimalMark, is_number, split_unit};
 use crate::base::timestamp::ParsedTime;
-use crate::heading::Heading;
 use crate::heading::exclusions::Exclusion;
 use crate::heading::quantity::Quantity;
 use crate::heading::rank::Rank;
+use crate::heading::{Heading, measurement};
 use crate::options::{Column, Values};
 
 /// A column of values.
@@ -99,6 +99,7 @@ impl Series {
                 .or(title.unit),
             flow: flow.or(options.flow),
             is_flow_stated: options.flow.is_some(),
+            positive_is_fed_in: stated_sign(table, column),
             unit_column: descriptors.units.first().copied(),
             quality_column: descriptors.qualities.first().copied(),
             ..Self::default()
@@ -217,7 +218,8 @@ pub(super) fn series(
 
 /// Whether a column that is skipped by default may have energy that the meter counted.
 pub(super) fn may_count(heading: &Heading) -> bool {
-    heading.is_battery() && heading.is_at_grid() || heading.is_derived() && heading.may_be_heater()
+    heading.is_battery() && heading.is_at_grid() && !heading.is_measurement
+        || heading.is_derived() && heading.may_be_heater()
 }
 
 /// All columns that a layout might list as values, whichever it does list.
@@ -240,6 +242,26 @@ pub(super) fn possible(
         .filter(is_possible)
         .map(|column| describe(table, *column, (descriptors, numbers), title))
         .collect()
+}
+
+/// Whether a row of units, a column of units or its own cells have a column in volts, amperes or the like.
+pub(super) fn has_measurement_unit(
+    table: &Candidate<'_>,
+    column: usize,
+    numbers: &[usize],
+    descriptors: &Descriptors,
+    title: &Title,
+) -> bool {
+    let are_all = |column: usize, is: fn(&str) -> bool| {
+        table.cells(column).next().is_some() && table.cells(column).all(is)
+    };
+    let ends_in_unit = |cell: &str| {
+        measurement::is_unit(cell.trim_start_matches(|c: char| c.is_ascii_digit() || " +-.,".contains(c)))
+    };
+    let own_unit = describing(&descriptors.units, column, numbers).filter(|_| descriptors.units.len() > 1);
+    title.is_measurement(column) && table.headings[column].unit().is_none()
+        || own_unit.is_some_and(|unit| are_all(unit, measurement::is_unit))
+        || are_all(column, ends_in_unit)
 }
 
 /// Why a column of numbers is certainly no metered electricity.
@@ -274,7 +296,9 @@ fn other(
         {
             Some(Exclusion::Price.text())
         }
-        () if has_foreign_unit => Some("its unit is not one of active energy"),
+        () if has_foreign_unit || has_measurement_unit(table, column, numbers, descriptors, title) => {
+            Some("its unit is not one of active energy")
+        }
         () if is_plain && numbers.len() > 1 && is_row_number() => Some("row number"),
         () if is_plain
             && heading.is_identifier()
@@ -356,15 +380,18 @@ fn describe(
         is_flow_stated: said.flow.is_some() || flow.is_some() && flow == table.options.flow,
         is_listed: table.listed(column).is_some(),
         is_flow_saved: table.is_only_saved(column) && table.options.flow.is_none(),
-        positive_is_fed_in: table
-            .given
-            .inverted
-            .contains(&table.names[column])
-            .then_some(true),
+        positive_is_fed_in: stated_sign(table, column),
         unit_column,
         quality_column: describing(&descriptors.qualities, column, numbers),
         ..Series::default()
     }
+}
+
+/// Whether a column's positive numbers are fed in, if the layout says what its signs mean.
+fn stated_sign(table: &Candidate<'_>, column: usize) -> Option<bool> {
+    let name = &table.names[column];
+    let negative = table.given.negative_flow(name).map(|flow| flow == Flow::Drawn);
+    negative.or(table.given.inverted.contains(name).then_some(true))
 }
 
 /// A column is drawn if its counterpart is fed in: `Electricity 1` beside `Electricity 1 Returned`, `Lieferung` beside `Einspeisung`.
@@ -435,9 +462,10 @@ pub(super) fn name_meters(table: &Candidate<'_>, series: &mut [Series]) {
 /// A fed-in column with numbers of both signs is a balance: its sign says which way the energy flowed.
 pub(super) fn find_signs(table: &Candidate<'_>, series: &mut [Series], notes: &mut Notes) {
     for one in series.iter_mut().filter(|one| one.flow == Some(Flow::FedIn)) {
-        if !table
-            .cells(one.column)
-            .any(|cell| cell.trim_start().starts_with(['-', '\u{2212}']))
+        if table.given.negative_flow(&table.names[one.column]).is_some()
+            || !table
+                .cells(one.column)
+                .any(|cell| cell.trim_start().starts_with(['-', '\u{2212}']))
         {
             continue;
         }

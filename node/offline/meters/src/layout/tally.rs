@@ -1,9 +1,10 @@
-//! Checks a [`Containment`] that spans rows: of a counter, of power, or of subtotals.
+//! Checks a [`Containment`] that spans rows: of a counter, of power, of subtotals, or of a house's balance.
 //!
 //! Nothing is compared across missing rows, which the summary reports as gaps.
 
 use super::containment::{Containment, Relation, TOLERANCE, Term};
 use crate::heading::rank::Form;
+use crate::output::balance::{Balance, Slack};
 
 /// Momentary power may exceed the mean by this factor for any length of time.
 const MOMENTARY_EXCESS: f64 = 1.5;
@@ -72,6 +73,7 @@ pub(crate) struct Tally {
     /// The taken less the omitted energy, by alignment.
     balances: [f64; 2],
     excess: Excess,
+    pub(crate) house: Balance,
     /// The first line that contradicts each alignment.
     refuted: [Option<u64>; 2],
 }
@@ -100,10 +102,13 @@ impl Tally {
             (self.window, self.balances, self.excess.sum) = Default::default();
         }
         let seconds = match check.relation {
-            Relation::Roughly => distance.min(step.abs()).max(1) * step.signum(),
+            Relation::Roughly | Relation::Balance => distance.min(step.abs()).max(1) * step.signum(),
             _ => step,
         };
         let hours = seconds as f64 / 3_600.0;
+        if check.relation == Relation::Balance {
+            return self.add_balance(check, hours, &number);
+        }
         let (own, theirs) = self.readings.split_at_mut(check.omitted.len());
         let omitted = Side::read(&check.omitted, own, hours, &number);
         let taken = Side::read(&check.taken, theirs, hours, &number);
@@ -163,6 +168,52 @@ impl Tally {
             first: Some((energy, amount)),
             ..Window::default()
         };
+    }
+
+    /// Adds a row to the house's balance, if it has all that this needs.
+    #[inline(never)]
+    fn add_balance(&mut self, check: &Containment, hours: f64, number: &dyn Fn(&Term) -> Option<f64>) {
+        let (own, theirs) = self.readings.split_at_mut(check.omitted.len());
+        // The drawn terms come first.
+        let pair = |terms: &[Term], readings: &mut [f64]| {
+            let drawn = terms.partition_point(|term| !term.is_fed_in);
+            let (first, second) = readings.split_at_mut(drawn);
+            [
+                Side::read(&terms[..drawn], first, hours, number),
+                Side::read(&terms[drawn..], second, hours, number),
+            ]
+        };
+        let (grid, house) = (pair(&check.omitted, own), pair(&check.taken, theirs));
+        if grid.iter().chain(&house).any(|side| side.lacks_reading) {
+            // The next reading of that counter would cover more rows than the others'.
+            return self.readings.fill(0.0);
+        }
+        let [Some(used), Some(made)] = house.map(|side| side.energy) else {
+            return;
+        };
+        // Some portals leave the direction empty in which nothing flowed.
+        let [imported, exported] = grid.map(|side| side.energy.unwrap_or(0.0));
+        let is_unknown = imported + exported == 0.0 && grid.iter().any(|side| side.energy.is_none());
+        if is_unknown || grid.iter().chain(&house).any(|side| side.has_restarted) {
+            return;
+        }
+        // A negative production is an inverter's standby consumption, unless the file writes all of it that way.
+        let production = check.taken.iter().filter(|term| term.is_fed_in);
+        let is_standby = production.filter_map(number).sum::<f64>() < 0.0 && imported - exported > used;
+        let slack = Slack {
+            rounding: check.slack,
+            counters: check.counter_slack,
+            lag: if check.lags {
+                (0.25 / hours.abs()).min(1.0)
+            } else {
+                0.0
+            },
+        };
+        self.house.add(
+            [used, if is_standby { -made } else { made }],
+            [imported, exported],
+            slack,
+        );
     }
 
     /// Compares the last rows, and returns the line by which the table has contradicted the check, if it has.

@@ -10,11 +10,11 @@ use crate::base::energy::{Flow, Unit};
 use crate::base::number::{DecimalMark, is_filled, is_number};
 use crate::base::text::words;
 use crate::base::timestamp::{DateOrder, ParsedTime};
-use crate::base::unit::unit;
+use crate::base::unit::{unit, watt_seconds};
 use crate::base::zone;
 use crate::heading::exclusions::Exclusion;
 use crate::heading::obis::Obis;
-use crate::heading::{Heading, flow_of_title};
+use crate::heading::{Heading, flow_of_title, measurement};
 use crate::input::csv::Row;
 
 /// What the rows above a table said.
@@ -52,6 +52,8 @@ struct Above {
     meter: Option<String>,
     flow: Option<Flow>,
     unit: Option<Unit>,
+    /// Its unit is that of another measurement.
+    is_measurement: bool,
     /// A row of meters has `TOTAL` here.
     is_total: bool,
 }
@@ -105,6 +107,12 @@ impl Title {
 
     pub(super) fn unit_above(&self, column: usize) -> Option<Unit> {
         self.columns.get(&column)?.unit
+    }
+
+    pub(super) fn is_measurement(&self, column: usize) -> bool {
+        self.columns
+            .get(&column)
+            .is_some_and(|above| above.is_measurement)
     }
 
     pub(super) fn is_total(&self, column: usize) -> bool {
@@ -217,7 +225,7 @@ impl Title {
         }
         if is_meter {
             (self.meter, self.is_house) = (Some(cell), false);
-        } else if let Some(unit) = words.first().and_then(|word| unit(word)) {
+        } else if let Some(unit) = words.first().and_then(|word| unit(word)).or(watt_seconds(&cell)) {
             self.unit = Some(unit);
         } else if is_alone {
             // `Strom - Wirkenergie (kWh)`, but not `Roof of 9.9 kW`.
@@ -251,8 +259,9 @@ impl Title {
             .map(|(_, cell)| Heading::read(cell).unit())
             .collect();
         if heading.is_unit() && units.iter().any(Option::is_some) {
-            for ((column, _), unit) in others.iter().zip(units) {
-                self.columns.entry(*column).or_default().unit = unit;
+            for ((column, cell), unit) in others.iter().zip(units) {
+                let above = self.columns.entry(*column).or_default();
+                (above.unit, above.is_measurement) = (unit, measurement::is_unit(cell));
             }
             return true;
         }

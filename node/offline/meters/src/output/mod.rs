@@ -1,6 +1,7 @@
 //! Collects, rounds and reports the values of a file.
 
 pub(crate) mod advances;
+pub(crate) mod balance;
 pub(crate) mod collector;
 pub(crate) mod coverage;
 pub(crate) mod grid;

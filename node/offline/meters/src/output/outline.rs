@@ -14,12 +14,16 @@ pub(crate) struct Outline {
     pub(crate) has_unit: bool,
     /// Whether it is certain that its numbers are, or aren't, a counter's readings.
     pub(crate) has_form: bool,
+    /// Whether they may be.
+    pub(crate) may_be_counter: bool,
+    /// Whether it measures something else, so that a draft only names it.
+    pub(crate) is_measurement: bool,
     /// `None` if a question came before that was decided.
     pub(crate) is_taken: Option<bool>,
     pub(crate) total: Total,
 }
 
-/// Adds up a column's numbers without their signs.
+/// Adds up a column's numbers.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Total {
     pub(crate) column: usize,
@@ -31,7 +35,8 @@ pub(crate) struct Total {
     /// Whether the table goes on beyond the rows that were added.
     pub(crate) is_partial: bool,
     pub(crate) count: u64,
-    pub(crate) sum: f64,
+    /// The sums of the positive and of the negative numbers, both without a sign.
+    pub(crate) sums: [f64; 2],
     pub(crate) range: Option<(f64, f64)>,
 }
 
@@ -39,30 +44,65 @@ impl Total {
     pub(crate) fn add(&mut self, cell: &str) {
         let (text, _) = split_unit(cell);
         if let Some(number) = Decimal::parse(text, self.mark.unwrap_or_else(|| DecimalMark::in_cell(text))) {
-            let number = number.lossy().abs();
-            let (least, most) = self.range.unwrap_or((number, number));
-            self.range = Some((least.min(number), most.max(number)));
+            let number = number.lossy();
+            self.widen((number, number));
             self.count += 1;
-            self.sum += number;
+            self.sums[usize::from(number < 0.0)] += number.abs();
         }
     }
 
-    pub(crate) fn watt_hours(&self) -> Option<f64> {
-        let (unit, (least, most)) = (self.unit?, self.range.unwrap_or_default());
-        let amount = match (unit.is_power(), self.is_counter) {
-            (true, _) => self.sum * self.step? as f64 / 3_600.0,
-            (false, true) => most - least,
-            (false, false) => self.sum,
+    /// Adds the same column of another table.
+    pub(crate) fn merge(&mut self, other: &Self) {
+        // The range of two tables' counters may be no energy.
+        if let Some(range) = other.range.filter(|_| !self.is_counter) {
+            self.widen(range);
+        }
+        self.sums = [0, 1].map(|side| self.sums[side] + other.sums[side]);
+    }
+
+    fn widen(&mut self, (low, high): (f64, f64)) {
+        let (least, most) = self.range.unwrap_or((low, high));
+        self.range = Some((least.min(low), most.max(high)));
+    }
+
+    /// The watt-hours that a sum of its numbers stands for.
+    fn energy(&self, sum: f64) -> Option<f64> {
+        let unit = self.unit?;
+        let hours = if unit.is_power() {
+            self.step? as f64 / 3_600.0
+        } else {
+            1.0
         };
-        Some(amount * unit.scale())
+        Some(sum * hours * unit.scale())
+    }
+
+    /// In both directions together.
+    pub(crate) fn watt_hours(&self) -> Option<f64> {
+        let (least, most) = self.range.unwrap_or_default();
+        self.energy(if self.is_counter {
+            most - least
+        } else {
+            self.sums[0] + self.sums[1]
+        })
     }
 
     pub(crate) fn describe(&self) -> String {
-        let (least, most) = self.range.unwrap_or_default();
-        let figure = match self.watt_hours() {
-            Some(energy) if self.is_counter => format!("{} as a counter", kilowatt_hours(energy)),
-            Some(energy) => kilowatt_hours(energy),
-            None => format!("numbers from {least} to {most} that add up to {:.3}", self.sum),
+        let ((least, most), [positive, negative]) = (self.range.unwrap_or_default(), self.sums);
+        let range = format!("numbers from {least} to {most}");
+        let figure = match (self.watt_hours(), self.energy(negative)) {
+            (Some(energy), _) if self.is_counter && least < 0.0 => {
+                format!("{} as a counter, in {range}", kilowatt_hours(energy))
+            }
+            (Some(energy), _) if self.is_counter => format!("{} as a counter", kilowatt_hours(energy)),
+            (Some(energy), Some(below)) if least < 0.0 => {
+                let [above, below] = [energy - below, -below].map(kilowatt_hours);
+                match most > 0.0 {
+                    true => format!("{above} and {below}, in {range}"),
+                    false => format!("{below}, in {range}"),
+                }
+            }
+            (Some(energy), _) => kilowatt_hours(energy),
+            (None, _) => format!("{range} that add up to {:.3}", positive - negative),
         };
         match self.is_partial {
             true => format!("{figure} in the first {} rows", self.count),

@@ -152,6 +152,7 @@ impl Report {
             .watt_hours
             .zip(new.watt_hours)
             .map(|(a, b)| a.saturating_add(b));
+        known.only_warns &= new.only_warns;
         known.point.extend(new.point);
     }
 
@@ -184,6 +185,7 @@ impl Report {
                         .into_iter()
                         .filter_map(energy_of)
                         .reduce(|a, b| a + b),
+                    Point::Sign(name) => energy_of(name),
                     _ => Some(self.energy),
                 };
                 one.watt_hours = one.watt_hours.or(energy.map(|energy| energy.round() as i64));

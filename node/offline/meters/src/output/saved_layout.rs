@@ -5,7 +5,7 @@ use toml::{Table, Value};
 
 use crate::options::Options;
 use crate::output::report::Report;
-use crate::saved::{Layout, SavedTable};
+use crate::saved::{Layout, NEGATIVE, SavedTable};
 
 impl Layout {
     /// The first line of a saved layout.
@@ -39,14 +39,19 @@ impl Layout {
 
     /// Accepts the assumptions that remain when a file is read by the saved tables.
     pub fn accept(&mut self, report: &Report) {
+        let made = report.assumed.iter().map(|one| one.what.clone());
         self.accepted
-            .extend(report.assumed.iter().map(|one| one.what.clone()));
+            .extend(made.filter(|what| !self.denied.contains(what)));
     }
 
     /// The layout as a file, with `comments` at its top.
     pub fn to_toml(&self, comments: &[String]) -> String {
         let mut lines = head(comments);
-        if !self.accepted.is_empty() {
+        if !self.denied.is_empty() {
+            lines.push(String::new());
+            let line = |(what, is_right)| format!("accepted.{} = {is_right}", quoted_key(what));
+            lines.extend(self.answers().map(line));
+        } else if !self.accepted.is_empty() {
             lines.push("\naccepted = [".to_owned());
             lines.extend(
                 self.accepted
@@ -58,6 +63,12 @@ impl Layout {
         section("", &self.keys(), &mut lines);
         lines.extend(self.table_lines());
         lines.join("\n") + "\n"
+    }
+
+    /// The guesses that it answers, and whether they are right.
+    pub(crate) fn answers(&self) -> impl Iterator<Item = (&str, bool)> {
+        let accepted = self.accepted.iter().map(|what| (what.as_str(), true));
+        accepted.chain(self.denied.iter().map(|what| (what.as_str(), false)))
     }
 
     /// All that it states, except `accepted` and its saved tables.
@@ -76,6 +87,12 @@ impl Layout {
             ),
         ];
         let mut keys = Table::try_from(&self.options).expect("layouts have only TOML's types");
+        for (name, flow) in &self.negative {
+            if let Some(Value::Table(entry)) = keys.get_mut("columns").and_then(|all| all.get_mut(name)) {
+                let flow = Value::try_from(flow).expect("layouts have only TOML's types");
+                entry.insert(NEGATIVE.to_owned(), flow);
+            }
+        }
         keys.extend(
             further
                 .into_iter()

@@ -10,11 +10,13 @@ use crate::base::decision::{Assumption, Point, Reason};
 use crate::base::energy::{EPOCH_SECONDS, Energy, Flow, epoch_of};
 use crate::base::error::Error;
 use crate::base::limits;
+use crate::heading::Heading;
 use crate::heading::rank::{Form, Rank};
 use crate::layout::{Excess, SHORTEST_DAY};
 use crate::output::collector::{Collector, Conflict};
 use crate::output::coverage::Epochs;
 use crate::output::report::Report;
+use crate::table::houses::{Dropped, Houses};
 
 /// Readings that are held back at most, at 64 bytes each.
 const MOST_HELD: usize = 200_000;
@@ -91,6 +93,8 @@ struct Entry {
     yielded_to: Option<usize>,
     /// `None` if its dropped values are not compared over hours, or no longer.
     excess: Option<Excess>,
+    /// Its number in [`Houses`], if it is an import or export that may yield to a house's consumption or production.
+    house: Option<usize>,
 }
 
 /// Passes the values of a file's tables to the collector.
@@ -105,6 +109,8 @@ pub(crate) struct Booking<'a, 'b> {
     /// The sources by group, label, name and rank.
     numbers: BTreeMap<(usize, String, String, Rank), usize>,
     held: Vec<(usize, Amount)>,
+    /// `None` under a saved layout, which keeps the pair that it was saved with.
+    houses: Option<Houses>,
     has_intervals: bool,
     /// Quarter-hours from readings longer than an hour.
     spread: u64,
@@ -115,7 +121,7 @@ pub(crate) struct Booking<'a, 'b> {
 }
 
 impl<'a, 'b> Booking<'a, 'b> {
-    pub(crate) fn new(into: &'a mut Collector<'b>) -> Self {
+    pub(crate) fn new(into: &'a mut Collector<'b>, is_saved: bool) -> Self {
         Self {
             into,
             entries: Vec::new(),
@@ -124,6 +130,7 @@ impl<'a, 'b> Booking<'a, 'b> {
             best: Vec::new(),
             numbers: BTreeMap::new(),
             held: Vec::new(),
+            houses: (!is_saved).then(Houses::default),
             has_intervals: false,
             spread: 0,
             error: None,
@@ -149,7 +156,10 @@ impl<'a, 'b> Booking<'a, 'b> {
         self.groups[group].push(self.entries.len());
         self.into.declare(&source.meter, &source.label, source.flow);
         self.has_intervals |= !source.rank.is_daily;
+        let is_at_grid = source.rank.is_other_pair && !Heading::read(&source.name).is_netted();
+        let houses = self.houses.as_mut().filter(|_| is_at_grid);
         self.entries.push(Entry {
+            house: houses.map(|houses| houses.number(&source.meter)),
             series: self.into.series(&source.meter, &source.label),
             excess: (!source.is_explained).then(Excess::default),
             source,
@@ -251,7 +261,7 @@ impl<'a, 'b> Booking<'a, 'b> {
             let level = (self.entries[*source].source.rank, amount.coarseness());
             levels.entry(level).or_default().push(at);
         }
-        let mut kept = Vec::new();
+        let (mut kept, mut dropped) = (Vec::new(), Vec::new());
         for (level, readings) in levels.values().enumerate() {
             // Each level stops before the better ones do, so that it sees all that they cover.
             let end = held.len() - keep * (level + 1) / levels.len();
@@ -269,6 +279,7 @@ impl<'a, 'b> Booking<'a, 'b> {
                     self.skip_sum(*source, amount, report);
                 } else if let Some(better) = self.better(*source, amount) {
                     self.entries[*source].yielded_to = Some(better);
+                    dropped.extend(self.dropped_at_grid(*source, amount));
                     if !self.is_part_of(*source, better) {
                         self.check_excess(*source, better, amount, report);
                     } else if amount.energy != Energy(0) {
@@ -286,12 +297,42 @@ impl<'a, 'b> Booking<'a, 'b> {
             }
             self.check_parts(parts);
         }
+        if let Some(houses) = &mut self.houses {
+            houses.add(dropped);
+        }
         kept.sort_unstable();
         for (to, from) in kept.iter().enumerate() {
             held[to] = held[*from];
         }
         held.truncate(kept.len());
         self.held = held;
+    }
+
+    fn dropped_at_grid(&mut self, source: usize, amount: &Amount) -> Option<Dropped> {
+        let entry = &self.entries[source];
+        Some(Dropped {
+            house: entry.house?,
+            span: amount.span,
+            flow: entry.source.flow,
+            rank: entry.source.rank,
+            source,
+            energy: amount.energy,
+            booked: self.booked_instead(source, amount)?,
+        })
+    }
+
+    /// Asks if a house's consumption and production were booked, although its import and export differ from them.
+    fn check_houses(&self, report: &mut Report) -> Result<(), Error> {
+        for (meter, balance) in self.houses.iter().flat_map(Houses::unbalanced) {
+            let names = [false, true].map(|is_at_grid| {
+                let sources = self.entries.iter().map(|entry| &entry.source);
+                let pair = sources.filter(|one| one.meter == meter && one.rank.is_other_pair == is_at_grid);
+                Vec::from_iter(pair.map(|one| one.register.clone()).collect::<BTreeSet<_>>())
+            });
+            let advice = "--layout FILE with `registers` that ignore the others".to_owned();
+            balance.ask(names, Point::Registers, advice, report)?;
+        }
+        Ok(())
     }
 
     /// Whether a row lasts a day or longer, and its meter has other values in that time.
@@ -348,13 +389,7 @@ impl<'a, 'b> Booking<'a, 'b> {
         let key = |(total, _, amount): &(usize, usize, &Amount)| (*total, amount.span);
         parts.sort_by_key(|part| (key(part), part.1));
         parts.dedup_by_key(|part| (key(part), part.1));
-        // The file rounds each value to this many watt-hours.
-        let divides_all = |digit: &i64| {
-            parts
-                .iter()
-                .all(|part| part.2.energy.0 % Energy::watt_hours(*digit).0 == 0)
-        };
-        let digit = [1_000, 100, 10].into_iter().find(divides_all).unwrap_or(1) as f64;
+        let digit = Energy::last_digit(parts.iter().map(|part| part.2.energy));
         for same in parts.chunk_by(|a, b| key(a) == key(b)) {
             let (total, part, amount) = same[0];
             let (total, part) = (&self.entries[total], &self.entries[part].source);
@@ -502,6 +537,7 @@ impl<'a, 'b> Booking<'a, 'b> {
         self.check()?;
         self.settle(0, report);
         self.check()?;
+        self.check_houses(report)?;
         report.problems.shared_sort_by_key(|problem| problem.line);
         // Sources of the same table and rank add up.
         let kind = |entry: &usize| {

@@ -7,7 +7,7 @@ use crate::base::error::Error;
 use crate::base::number::{is_filled, is_number};
 use crate::base::text::words;
 use crate::base::timestamp::ParsedTime;
-use crate::base::unit::unit;
+use crate::base::unit::{unit, watt_seconds};
 use crate::base::zone;
 use crate::heading::Heading;
 use crate::input::csv::Row;
@@ -15,7 +15,7 @@ use crate::layout::{Sample, Title, clean, has_day_columns, is_stamp, known};
 use crate::options::{Column, Options};
 use crate::saved::{Layout, OPEN_OFFSET};
 
-fn cell(row: &Row, column: usize) -> &str {
+pub(super) fn cell(row: &Row, column: usize) -> &str {
     row.cells
         .get(column)
         .map_or("", |cell| if is_filled(cell) { cell.trim() } else { "" })
@@ -35,7 +35,13 @@ pub(super) fn stamp_below(row: &Row, next: &Row) -> Option<usize> {
         .iter()
         .find(|column| !is_number(cell(next, **column)))
         .or(columns.first())?;
-    (!is_stamp(cell(row, *column))).then_some(*column)
+    (!is_stamp(cell(row, *column)) && !is_of_day_columns(next, *column)).then_some(*column)
+}
+
+/// Whether a row that seems to have a time in column `stamp` is the heading of a table with a column for each time of day.
+pub(super) fn is_of_day_columns(row: &Row, stamp: usize) -> bool {
+    ParsedTime::parse(cell(row, stamp), None).is_none_or(|time| time.date.is_none())
+        && has_day_columns(&row.cells)
 }
 
 /// Whether a row among values begins another table, and is no remark or sum.
@@ -249,7 +255,8 @@ impl Header<'_> {
 
     /// Whether the last row has only units and formats: `[dd.MM.yyyy HH:mm],[Wh],[Wh]`.
     fn is_of_units(&self, values: &[usize]) -> bool {
-        let has_unit = |cell: &str| matches!(&words(cell)[..], [word] if unit(word).is_some());
+        let has_unit =
+            |cell: &str| matches!(&words(cell)[..], [word] if unit(word).or(watt_seconds(cell)).is_some());
         let is_format = |cell: &str| {
             let mut letters = cell.chars().filter(|c| c.is_alphabetic()).peekable();
             cell.starts_with(['[', '('])

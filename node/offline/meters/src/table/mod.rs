@@ -3,8 +3,10 @@
 //! Each table is surveyed before its layout is decided. Numeric data that is not taken is listed in the report.
 
 pub(crate) mod booking;
+mod broken_times;
 mod day_columns;
 mod header;
+mod houses;
 mod lookahead;
 pub(crate) mod register;
 pub(crate) mod row;
@@ -111,7 +113,7 @@ pub(crate) fn read(
         has_known_layout: false,
         name,
         options,
-        booking: Booking::new(into),
+        booking: Booking::new(into, given.is_saved()),
         listed_before: report.skipped.len(),
         report,
         title: Title::of_file(name),
@@ -214,11 +216,14 @@ impl Reader<'_, '_, '_> {
         let (mut stamp, mut below) = (None, None);
         let is_near_top = self.tables.is_empty() && self.run < MOST_ABOVE;
         rows.scan(|next| {
-            below = (is_near_top && next.sheet.is_none()).then(|| next.clone());
+            below = next.sheet.is_none().then(|| next.clone());
             stamp = header::stamp_below(row, next).filter(|_| next.sheet.is_none());
             next.sheet.is_none() && next.is_empty()
         })?;
-        if let Some(below) = below.filter(|_| stamp.is_none())
+        if let Some(below) = &below {
+            stamp = broken_times::stamp_below(row, below, rows)?.or(stamp);
+        }
+        if let Some(below) = below.filter(|_| is_near_top && stamp.is_none())
             && self.begin_without_heading(row, &below, rows)?
         {
             return Ok(());
@@ -369,7 +374,8 @@ impl Reader<'_, '_, '_> {
         self.end_tables()?;
         self.list_long_strays();
         self.stamp = Some(stamp);
-        if heading.line < last.line && last.cells.iter().any(|cell| is_number(cell)) {
+        let lost = broken_times::with_values((&self.above, last), &heading, stamp, sample);
+        if lost.is_empty() && heading.line < last.line && last.cells.iter().any(|cell| is_number(cell)) {
             self.report
                 .skip(Reason::Known, format!("line {}", last.line), "no time");
         }
@@ -399,7 +405,10 @@ impl Reader<'_, '_, '_> {
             self.has_intervals |= !layout.is_daily;
             self.title.settle(&layout);
             self.found += 1;
-            let values = RowReader::new(layout, &heading, self.name, &title, self.options, self.found);
+            let mut values = RowReader::new(layout, &heading, self.name, &title, self.options, self.found);
+            for row in lost.iter().rev() {
+                values.pass(row.line, part(&row.cells, &columns), self.report);
+            }
             let saved = self
                 .given
                 .table(&heading.cells)

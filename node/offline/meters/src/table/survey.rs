@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::header::is_heading;
+use super::header::{is_heading, is_of_day_columns};
 use super::lookahead::Lookahead;
 use crate::base::error::Error;
 use crate::base::number::{DecimalMark, is_filled};
@@ -13,6 +13,8 @@ use crate::output::outline::Outline;
 /// Consecutive rows at the start, which show the step and the trend. A wide table has fewer.
 const HEAD_ROWS: usize = 1_000;
 const HEAD_CELLS: usize = 400_000;
+/// The first rows may still be a title, and the heading follow them.
+const TITLE_ROWS: usize = 24;
 /// Different texts that are collected per column.
 const TEXTS: usize = 32;
 /// Beyond this many cells only new kinds of cells are collected; beyond twice as many, nothing.
@@ -84,7 +86,12 @@ pub(super) fn survey(rows: &mut Lookahead<'_>, heading: &Row, stamp: usize) -> R
                 return true;
             } else if is_heading(row, stamp) {
                 return false;
+            } else if sample.rows.is_empty() {
+                // Its time is lost, and it is accounted for when it is read.
+                return true;
             }
+        } else if (1..TITLE_ROWS).contains(&sample.rows.len()) && is_of_day_columns(row, stamp) {
+            return false;
         }
         if columns.len() < row.cells.len() {
             columns.resize(row.cells.len(), Seen::default());
@@ -138,7 +145,7 @@ pub(super) fn add_up(
             Some(cell) => is_stamp(cell),
             None => row.cells.iter().any(|cell| is_stamp(cell) && cell.contains(':')),
         };
-        for Outline { total, .. } in outlines.iter_mut().filter(|_| has_time) {
+        for Outline { total, .. } in outlines.iter_mut().filter(|one| has_time && !one.is_measurement) {
             total.add(row.cells.get(first + total.column).map_or("", String::as_str));
         }
         has_time || row.cells == heading.cells || !is_heading(row, stamp)

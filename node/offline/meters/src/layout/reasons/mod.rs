@@ -2,6 +2,7 @@
 
 mod outline;
 pub(super) mod relations;
+pub(super) mod signs;
 pub(super) mod spacing;
 mod sums;
 

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::spacing::Spacing;
 use crate::base::number::split_unit;
 use crate::heading::Heading;
+use crate::heading::exclusions::Exclusion;
 use crate::layout::candidate::Candidate;
 use crate::layout::{Descriptors, Layout, RowType, Series, TimeColumns, Title, patterns, series};
 use crate::output::outline::{Outline, Total};
@@ -43,6 +44,12 @@ pub(in crate::layout) fn outlines(
     let step = Some(step).filter(|step| Spacing::of(table, descriptors, *step) == Spacing::Regular);
     let is_like_first =
         |row: &[String]| RowType::cells(descriptors, row).eq(RowType::cells(descriptors, first));
+    let has_unit = |one: &Series| {
+        one.unit.is_some()
+            || one.unit_column.is_some()
+            || table.cells(one.column).any(|cell| split_unit(cell).1.is_some())
+    };
+    let has_units = plain.iter().any(has_unit);
     let outline = |(one, plain): (&Series, &Series)| {
         let (column, heading) = (one.column, &table.headings[one.column]);
         let trend = table.trend(column, is_like_first);
@@ -52,9 +59,11 @@ pub(in crate::layout) fn outlines(
         entry.meter = entry
             .meter
             .or(meter.filter(|_| plain.meter.is_none() && table.options.meter.is_none()));
-        entry.flow = entry.flow.or(heading
-            .flow()
-            .filter(|flow| !heading.has_doubtful_flow() && one.flow == Some(*flow)));
+        // Where other columns have their units, one without may be a number or a state: `PV string`.
+        let is_clear = !heading.has_doubtful_flow() && (has_unit(one) || !has_units);
+        entry.flow = entry
+            .flow
+            .or(heading.flow().filter(|flow| is_clear && one.flow == Some(*flow)));
         let is_amount =
             one.is_power() || table.is_zero(column) || trend.is_erratic() && !trend.starts_above(20.0);
         let is_counter = !is_amount
@@ -65,9 +74,9 @@ pub(in crate::layout) fn outlines(
         Outline {
             name: table.names[column].clone(),
             meter: one.meter.clone(),
-            has_unit: one.unit.is_some()
-                || one.unit_column.is_some()
-                || table.cells(column).any(|cell| split_unit(cell).1.is_some()),
+            has_unit: has_unit(one),
+            may_be_counter: !is_amount,
+            is_measurement: false,
             has_form: entry.counter.or(table.options.counter).is_some() || is_amount != heading.is_counter(),
             is_taken: taken.as_ref().map(|taken| taken.contains(&column)),
             entry,
@@ -85,5 +94,24 @@ pub(in crate::layout) fn outlines(
             },
         }
     };
-    named.iter().zip(&plain).map(outline).collect()
+    let is_measurement = |column: &&usize| {
+        let heading = &table.headings[**column];
+        table.given.is_drafting
+            && table.role(**column).is_none()
+            && plain.binary_search_by_key(*column, |one| one.column).is_err()
+            && (heading.is_measurement
+                || matches!(heading.foreign, Some(Exclusion::NotEnergy | Exclusion::Reactive))
+                || series::has_measurement_unit(table, **column, &numeric, descriptors, title))
+    };
+    let measurements = numeric.iter().filter(is_measurement).map(|column| Outline {
+        name: table.name(*column),
+        is_measurement: true,
+        ..Outline::default()
+    });
+    named
+        .iter()
+        .zip(&plain)
+        .map(outline)
+        .chain(measurements)
+        .collect()
 }

@@ -100,11 +100,12 @@ pub(in crate::layout) fn review(
             format!("{lasts}, and many rows are missing"),
         )),
         Spacing::Unknown => notes.decide(Assumption::guess(Key::Step, lasts)),
-        Spacing::Irregular => notes.decide(Assumption::guess(
+        // `hold = false` states it.
+        Spacing::Irregular if table.given.hold.is_none() => notes.decide(Assumption::guess(
             Point::Other,
             format!("{lasts}, although the times are irregular"),
         )),
-        Spacing::Regular | Spacing::Sparse | Spacing::Scattered => {}
+        Spacing::Regular | Spacing::Sparse | Spacing::Scattered | Spacing::Irregular => {}
     }
     if step == 3_600
         && table.known.is_none()

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::relations::{self, Curve, MOST_PAIRED};
-use crate::base::decision::{Assumption, Point, Reason, Strict};
+use crate::base::decision::{Assumption, Reason};
 use crate::base::energy::Flow;
 use crate::base::error::Error;
 use crate::heading::Heading;
@@ -42,7 +42,6 @@ pub(in crate::layout) fn review_columns(
         {
             notes.guess_is_contained(table, one.column);
         }
-        review_signs(table, one, notes);
     }
     let taken: Vec<&Series> = series.iter().filter(|one| one.spare_for.is_none()).collect();
     if numeric.len() == 1 {
@@ -83,30 +82,6 @@ pub(in crate::layout) fn review_columns(
         .iter()
         .filter(|one| !review.is_stated(one))
         .try_for_each(|one| review.single(one))
-}
-
-/// Negative numbers in a drawn column are fed in, unless the file writes all consumption that way.
-fn review_signs(table: &Candidate<'_>, one: &Series, notes: &mut Notes) {
-    let mut nonzero = table
-        .cells(one.column)
-        .filter(|cell| cell.contains(|c| matches!(c, '1'..='9')))
-        .peekable();
-    if one.flow == Some(Flow::Drawn)
-        && one.positive_is_fed_in.is_none()
-        && nonzero.peek().is_some()
-        && nonzero.all(|cell| cell.trim_start().starts_with(['-', '\u{2212}']))
-    {
-        let name = table.name(one.column);
-        let option = format!("--layout FILE with inverted = [{}]", suggest::quoted(&name));
-        notes.decide(
-            Assumption::inferred(
-                Point::Other,
-                format!("{name} is fed in, since all its numbers are negative"),
-                option,
-            )
-            .strict(Strict::Passes),
-        );
-    }
 }
 
 impl Review<'_, '_> {

@@ -16,7 +16,7 @@ use crate::base::timestamp::{IntervalLabel, Moment, at};
 use crate::heading::Heading;
 use crate::heading::rank::Measure;
 use crate::input::csv::Row;
-use crate::layout::{Fill, Layout, Series, Tally, Term, TimeColumns, Title, stated_step};
+use crate::layout::{Fill, Layout, Series, Tally, Term, TimeColumns, Title, step_in};
 use crate::options::Options;
 use crate::output::report::Report;
 use crate::table::booking::Booking;
@@ -202,6 +202,7 @@ impl RowReader {
         };
         if report.series_period.is_none() {
             let mut guess = Assumption::guess(Point::Other, "rows without a time have no further energy");
+            "a file in which these rows have their times".clone_into(&mut guess.option);
             guess.watt_hours = self
                 .layout
                 .series
@@ -250,7 +251,7 @@ impl Cells {
             .map(|column| cell(cells, column))
             .filter(|text| is_present(text))
         {
-            Some(text) => stated_step(text)
+            Some(text) => step_in(text, layout.descriptors.step_is_seconds)
                 .ok_or_else(|| format!("{text:?} is not a step of an hour or less, like PT15M"))?,
             None => layout.step,
         };

@@ -6,7 +6,7 @@ use sorting::SharedSort as _;
 
 use super::direction::{self, Direction};
 use crate::base::decision::{Assumption, Key, Point, Reason, Strict};
-use crate::base::energy::Unit;
+use crate::base::energy::{Flow, Unit};
 use crate::base::error::Error;
 use crate::heading::Heading;
 use crate::heading::exclusions::Exclusion;
@@ -304,7 +304,10 @@ impl Places {
             register: Register::new(RegisterSettings {
                 source,
                 flow,
-                positive_is_fed_in: series.positive_is_fed_in,
+                // Where a column's consumption is inverted, its rows of feed-in may have either sign.
+                positive_is_fed_in: series
+                    .positive_is_fed_in
+                    .filter(|_| flow == Flow::Drawn || series.flow == Some(flow)),
                 is_counter,
             }),
             name: if own.is_some() {
@@ -333,6 +336,11 @@ impl Places {
         let refuted = tallies.filter_map(|(tally, check)| Some((tally.finish(check, layout.step)?, check)));
         if let Some((line, check)) = refuted.min_by_key(|(line, _)| *line) {
             return Err(layout.checks.question(check, line));
+        }
+        for kind in &self.kinds {
+            for (tally, check) in kind.tallies.iter().zip(&layout.checks.across_rows) {
+                layout.checks.review_balance(check, &tally.house, report)?;
+            }
         }
         let mut out = Output {
             layout,

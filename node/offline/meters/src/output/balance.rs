@@ -1,0 +1,74 @@
+//! Checks that a house's consumption less its production is what its meter counted. A battery makes the two differ.
+
+use crate::base::decision::{Assumption, Point, kilowatt_hours};
+use crate::base::error::Error;
+use crate::output::report::Report;
+
+/// The share of the consumption and production by which measurements may differ.
+const TOLERANCE: f64 = 0.02;
+/// Fewer rows than this prove nothing.
+const FEWEST_ROWS: u64 = 4;
+
+/// The watt-hours that rounding and timing explain.
+#[derive(Clone, Copy)]
+pub(crate) struct Slack {
+    /// In each row.
+    pub(crate) rounding: f64,
+    /// Once, because the rounding errors of counters don't add up.
+    pub(crate) counters: f64,
+    /// The share of a row by which one value may lag behind another.
+    pub(crate) lag: f64,
+}
+
+/// How far the rows of one meter are out of balance.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Balance {
+    rows: u64,
+    /// The consumption and production in all rows, and the largest value.
+    energy: f64,
+    peak: f64,
+    /// The difference that later rows may still make up for.
+    pending: f64,
+    /// The sum of the other differences, without their signs: a battery returns at night what it took by day.
+    unexplained: f64,
+}
+
+impl Balance {
+    /// Adds a row's watt-hours, each pair as drawn and fed in.
+    pub(crate) fn add(&mut self, house: [f64; 2], grid: [f64; 2], slack: Slack) {
+        let difference = (house[0] - house[1]) - (grid[0] - grid[1]);
+        self.rows += 1;
+        self.energy += house[0].abs() + house[1].abs();
+        self.peak = house.into_iter().chain(grid).fold(self.peak, f64::max);
+        self.pending += (difference.abs() - slack.rounding).max(0.0).copysign(difference);
+        let excess = (self.pending.abs() - slack.counters - slack.lag * self.peak).max(0.0);
+        self.pending -= excess.copysign(self.pending);
+        self.unexplained += excess;
+    }
+
+    pub(crate) fn holds(&self) -> bool {
+        self.unexplained <= self.energy * TOLERANCE
+    }
+
+    /// Asks which pair to take, for a balance that doesn't hold. `house` and `grid` are the names of the two pairs.
+    pub(crate) fn ask(
+        &self,
+        [house, grid]: [Vec<String>; 2],
+        point: fn(Vec<String>) -> Point,
+        advice: String,
+        report: &mut Report,
+    ) -> Result<(), Error> {
+        let [own, metered] = [&house, &grid].map(|names| names.join(" and "));
+        let point = point([house, grid].concat());
+        if self.rows < FEWEST_ROWS {
+            let what = format!("{own} are what the meter counted, although {metered} differ");
+            report.decide(Assumption::guess(point, what).risking(self.unexplained.round() as i64));
+            return Ok(());
+        }
+        let finding = format!(
+            "{own} don't balance with {metered} by {}, as in a house with a battery. To read what the meter counted, take only {metered}",
+            kilowatt_hours(self.unexplained)
+        );
+        Err(Error::ask(point, finding, advice))
+    }
+}

@@ -1,0 +1,208 @@
+//! A house's consumption and production are taken only if they balance with its import and export.
+
+use crate::support::{Read, answer, clock, read, read_or_draft, save, try_read};
+
+const SURE: &str = "time_zone = 'Europe/Berlin'\nno_guess = true\n";
+const NAMES: [&str; 4] = ["Consumption", "Production", "Grid import", "Grid export"];
+const AT_GRID: &[(&str, &str)] = &[("Grid import", "'drawn'"), ("Grid export", "'fed-in'")];
+
+/// Each quarter-hour's consumption, production, import and export in watt-hours. The battery is there from `since` on.
+fn house(quarters: usize, capacity: i64, since: usize) -> Vec<[i64; 4]> {
+    let mut stored = 0;
+    let row = |at: usize| {
+        let number = i64::try_from(at).expect("small");
+        let made = (24 - (number % 96 - 48).abs()).max(0) * (30 + number % 7);
+        let used = 95 + number * 41 % 170;
+        let room = if at < since { 0 } else { capacity - stored };
+        let charge = (made - used).clamp(-stored, room);
+        stored += charge;
+        [
+            used,
+            made,
+            (used + charge - made).max(0),
+            (made - used - charge).max(0),
+        ]
+    };
+    (0..quarters).map(row).collect()
+}
+
+fn sums(rows: &[[i64; 4]], first: usize) -> (i64, i64) {
+    let sum = |column: usize| rows.iter().map(|row| row[column]).sum();
+    (sum(first), sum(first + 1))
+}
+
+/// A table with a column for each quantity. `cell` gets the row's number and the column's.
+fn table(unit: &str, rows: usize, cell: impl Fn(usize, usize) -> String) -> Vec<u8> {
+    let heading = NAMES.map(|name| format!("{name} ({unit})")).join(";");
+    let line = |at| {
+        format!(
+            "{};{}\n",
+            clock(at),
+            [0, 1, 2, 3].map(|column| cell(at, column)).join(";")
+        )
+    };
+    format!("Start;{heading}\n{}", (0..rows).map(line).collect::<String>()).into_bytes()
+}
+
+/// The ways to write the same house, each with the layout that it needs.
+fn forms(rows: &[[i64; 4]]) -> Vec<(&'static str, Vec<u8>, &'static str)> {
+    let (count, own) = (rows.len(), |at: usize, column: usize| rows[at][column]);
+    let reading = |at: usize, column: usize| 5_000_000 + (0..at).map(|at| own(at, column)).sum::<i64>();
+    let typed =
+        (0..4 * count).map(|at| format!("{};{};{}\n", clock(at / 4), NAMES[at % 4], own(at / 4, at % 4)));
+    let unless_idle = |at, column| match own(at, column) {
+        0 if column > 1 && own(at, 5 - column) > 0 => String::new(),
+        energy => energy.to_string(),
+    };
+    let signed = |at, column: usize| (own(at, column) * [1, -1][column % 2]).to_string();
+    vec![
+        (
+            "amounts",
+            table("Wh", count, |at, column| own(at, column).to_string()),
+            "",
+        ),
+        (
+            "power",
+            table("W", count, |at, column| (4 * own(at, column)).to_string()),
+            "",
+        ),
+        ("negative feed-in", table("Wh", count, signed), ""),
+        ("empty for 0", table("Wh", count, unless_idle), ""),
+        (
+            "counters",
+            table("Wh", count + 1, |at, column| reading(at, column).to_string()),
+            "counter = true",
+        ),
+        (
+            "rows",
+            format!("Start;Type;Value (Wh)\n{}", typed.collect::<String>()).into_bytes(),
+            "",
+        ),
+    ]
+}
+
+#[track_caller]
+fn at_grid(file: &[u8], layout: &str) -> Read {
+    let draft = read_or_draft("a.csv", file, layout).map(|read| read.totals());
+    let draft = draft.expect_err("a question");
+    assert!(draft.contains("as in a house with a battery"), "{draft}");
+    read("a.csv", file, &answer(&draft, AT_GRID))
+}
+
+#[test]
+fn a_house_without_a_battery_keeps_its_consumption_and_production() {
+    let rows = house(192, 0, 0);
+    for (form, file, layout) in forms(&rows) {
+        assert_eq!(
+            read("a.csv", &file, &format!("{SURE}{layout}")).totals(),
+            sums(&rows, 0),
+            "{form}"
+        );
+    }
+}
+
+#[test]
+fn a_battery_is_a_question_whose_answer_gives_what_the_meter_counted() {
+    let rows = house(192, 4_500, 0);
+    for (form, file, layout) in forms(&rows) {
+        for base in [SURE, "time_zone = 'Europe/Berlin'\n"] {
+            assert_eq!(
+                at_grid(&file, &format!("{base}{layout}")).totals(),
+                sums(&rows, 2),
+                "{form}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_battery_is_found_beyond_the_sampled_rows() {
+    let rows = house(15 * 96, 4_500, 12 * 96);
+    let file = table("Wh", rows.len(), |at, column| rows[at][column].to_string());
+    assert_eq!(at_grid(&file, SURE).totals(), sums(&rows, 2));
+}
+
+#[test]
+fn rounding_losses_standby_and_gaps_are_no_battery() {
+    let rows = house(192, 0, 0);
+    let read_with = |unit: &str, cell: &dyn Fn(usize, usize, i64) -> String| {
+        let file = table(unit, rows.len(), |at, column| cell(at, column, rows[at][column]));
+        try_read("a.csv", &file, SURE).map(|read| read.summary.pair)
+    };
+    let rounded = |_, _, energy: i64| format!("{:.1}", energy as f64 / 1e3);
+    let losing = |percent: i64| {
+        move |_, column, energy: i64| (energy + energy * percent / 100 * i64::from(column == 1)).to_string()
+    };
+    let standby = |at: usize, column, energy: i64| match (rows[at][1], column) {
+        (0, 1) => "-30".to_owned(),
+        (0, 2) => (energy + 30).to_string(),
+        _ => energy.to_string(),
+    };
+    let gaps = |at: usize, column, energy: i64| match at / 24 == column {
+        true => String::new(),
+        false => energy.to_string(),
+    };
+    for pair in [
+        read_with("kWh", &rounded),
+        read_with("Wh", &losing(3)),
+        read_with("Wh", &gaps),
+    ] {
+        assert_eq!(
+            pair.expect("no battery"),
+            "the house's consumption and production"
+        );
+    }
+    let file = table("Wh", rows.len(), |at, column| {
+        standby(at, column, rows[at][column])
+    });
+    let (used, made) = sums(&rows, 0);
+    let nights = rows.iter().map(|row| 30 * i64::from(row[1] == 0)).sum::<i64>();
+    let read = try_read("a.csv", &file, "time_zone = 'UTC'").expect("no battery");
+    assert_eq!(read.totals(), (used + nights, made));
+    read_with("Wh", &losing(6)).expect_err("more than 2 % of the energy");
+}
+
+#[test]
+fn a_saved_layout_keeps_its_columns() {
+    let rows = house(192, 4_500, 0);
+    for ((form, before, layout), (_, after, _)) in forms(&house(192, 0, 0)).into_iter().zip(forms(&rows)) {
+        let saved = save("a.csv", &before, &format!("{SURE}{layout}")).expect("saved");
+        let read = try_read("a.csv", &after, &format!("no_guess = true\n{saved}")).expect(form);
+        assert_eq!(read.totals(), sums(&rows, 0), "{form}");
+    }
+}
+
+#[test]
+fn a_batterys_own_columns_are_left_out_or_listed_beside_the_house() {
+    let rows = house(192, 4_500, 0);
+    let line = |(at, [used, made, import, export]): (usize, &[i64; 4])| {
+        let charge = made - used + import - export;
+        format!(
+            "{};{used};{made};{import};{export};{};{}\n",
+            clock(at),
+            charge.max(0),
+            (-charge).max(0)
+        )
+    };
+    let lines: String = rows.iter().enumerate().map(line).collect();
+    let file = format!(
+        "Start;{};Battery charge;Battery discharge\n{lines}",
+        NAMES.join(";")
+    )
+    .into_bytes();
+    let metered = at_grid(&file, &format!("{SURE}unit = 'Wh'"));
+    assert_eq!(metered.totals(), sums(&rows, 2));
+    let columns = "unit = 'Wh'\n[columns]\nConsumption = { flow = 'drawn' }\nProduction = { flow = 'fed-in' }\n\
+        'Battery charge' = { flow = 'drawn' }\n'Battery discharge' = { flow = 'fed-in' }";
+    let net = |read: Read| {
+        let mut net = std::collections::BTreeMap::<u64, i64>::new();
+        read.values
+            .iter()
+            .for_each(|value| *net.entry(value.epoch).or_default() += value.drawn);
+        net
+    };
+    assert_eq!(
+        net(read("a.csv", &file, &format!("{SURE}{columns}"))),
+        net(metered)
+    );
+}
