@@ -220,9 +220,16 @@ fn the_last_survivor_keeps_every_acknowledged_write_and_gets_new_peers() {
     cluster
         .persist(&[4], "balancing.addSettlement", &value, "last")
         .ok();
-    let after = seal(&cluster, &nodes, 2, 2);
+    let mut after = seal(&cluster, &nodes, 2, 2);
     assert_eq!(after["seal"]["energy_in"], 42, "the last write counts, and once");
 
+    assert_says(
+        verify(&cluster, &[&before, &after], &[]),
+        0,
+        &["linked to your genesis"],
+    );
+    // Earlier releases send no links.
+    after.as_object_mut().expect("a proof").remove("links");
     assert_says(
         verify(&cluster, &[&before, &after], &[]),
         1,

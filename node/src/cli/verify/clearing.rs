@@ -5,7 +5,8 @@ use protocol::response::books::market::Summary;
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 
-use super::{InGeneration, TrustedKeys, broken, conflicts, verify_leaf};
+use super::conflicts;
+use super::trust::{Additions, TrustedKeys, broken, whose_keys};
 use crate::cli::{Failure, text};
 
 /// Selects the field `proof`. Parsing an untrusted file as `ProvedClearing` would buffer all its unknown fields, at many times their size.
@@ -32,8 +33,8 @@ pub(super) fn is_proof(json: &str) -> bool {
 /// What the response proves, in words.
 pub(super) fn check(json: &str, trusted: &TrustedKeys) -> Result<String, Failure> {
     let proof = parse::<Response<ClearingProof>>(json)?.proof;
-    let generation = parse::<Response<InGeneration>>(json)?.proof.generation;
-    let (verdict, lineage) = verify_leaf(&proof.header, generation, trusted, |keys| {
+    let additions = parse::<Response<Additions>>(json)?.proof;
+    let verified = trusted.verify((&proof.header, &proof.voters), additions, |keys| {
         verify_clearing(&proof, keys)
     })?;
     let clearing = &proof.clearing;
@@ -73,11 +74,12 @@ pub(super) fn check(json: &str, trusted: &TrustedKeys) -> Result<String, Failure
         lines.push(format!("{} {traded}.", fill.asset));
     }
     lines.push(format!(
-        "{} certified block {} of cluster {}, generation {}, with keys on your list.",
-        conflicts::nodes(&verdict.signers),
+        "{} certified block {} of cluster {}, generation {}, with {}.",
+        conflicts::nodes(&verified.verdict.signers),
         proved.block,
         proof.header.cluster,
-        lineage.number()
+        verified.lineage.number(),
+        whose_keys(verified.is_endorsed)
     ));
     lines.push("Not proved: what was delivered. A bill shows that.".to_owned());
     Ok(lines

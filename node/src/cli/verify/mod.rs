@@ -5,20 +5,19 @@ mod clearing;
 mod conflicts;
 mod invoice;
 pub(super) mod results;
+mod trust;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use ledger::log::block::Header;
-use ledger::log::generation::{GenerationProof, Lineage};
-use ledger::query::certificate::{self, Proof, Verdict, VerifyError};
+use ledger::query::certificate::{self, Proof};
 use ledger::query::consistency::History;
-use ledger::{ClusterId, PublicKey};
-use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::json;
 
+pub(super) use self::trust::TrustedKeys;
+use self::trust::{Verified, broken};
 use super::support::client;
 use super::support::input_limit::InputLimit;
 use super::{Failure, text};
@@ -30,9 +29,10 @@ use server::outln;
 /// A bill's proof needs only --genesis. The bill is recomputed from it and printed; any other files must be that bill as text, CSV or HTML.
 /// Likewise for a community's invoice: name its proof and its page, or the folder of a whole run.
 ///
-/// For seals, and for one response of market.clearing, trust comes from your own lists of node keys only: a JWK set (--keys, as `gridseal keys voters` prints it for someone you
-/// trust) or a genesis.json that you hold (--genesis). One of the lists must be that of the voters when the proof was signed, which
-/// `gridseal keys voters --proof FILE` prints after a change of members or keys. No node is contacted.
+/// For seals, and for one response of market.clearing, trust comes only from a genesis.json that you hold (--genesis), or from your own
+/// lists of node keys (--keys, as `gridseal keys voters` prints them for someone you trust). After a change of members or keys, a proof
+/// carries the endorsements that lead from the genesis to its voters. A list must instead be that of the voters when the proof was
+/// signed, which `gridseal keys voters --proof FILE` prints. No node is contacted.
 ///
 /// Several proofs are also checked against each other: two different seals of one asset, epoch and version are a contradiction, and a
 /// proof from after the cut of a recovery is abandoned.
@@ -102,9 +102,7 @@ impl Verify {
             let text = self.limit.read(file, 0)?;
             self.limit.check_untyped(file, &text)?;
             let keys = jwks::parse(&text);
-            trusted
-                .lists
-                .push(keys.map_err(|error| Failure::Usage(format!("{}: {error}", file.display())))?);
+            trusted.add_list(keys.map_err(|error| Failure::Usage(format!("{}: {error}", file.display())))?);
         }
         if let Some(folder) = folder {
             if let Some(files) = invoice::files_in(folder)? {
@@ -242,41 +240,6 @@ pub(super) fn read(file: &Path) -> Result<String, Failure> {
     InputLimit::DEFAULT.read(file, 0)
 }
 
-/// What a proof is verified against.
-#[derive(Default)]
-pub(super) struct TrustedKeys {
-    /// Lists of voters' keys. A proof must fit one of them.
-    lists: Vec<Vec<(u64, PublicKey)>>,
-    /// The cluster, if it is known: another one may have the same keys.
-    cluster: Option<ClusterId>,
-}
-
-impl TrustedKeys {
-    /// The keys that a proof names itself. They show that it is intact, not who signed it.
-    fn named_in(proof: &str) -> Result<Self, Failure> {
-        let proof = read_proof(proof)?;
-        let voters = proof.voters.0.iter();
-        let lists = voters.map(|list| {
-            list.iter()
-                .filter_map(|voter| Some((voter.node, voter.key?)))
-                .collect()
-        });
-        Ok(Self {
-            lists: lists.collect(),
-            cluster: None,
-        })
-    }
-
-    /// The node keys of a genesis, and its cluster.
-    pub(super) fn by_genesis(file: &Path) -> Result<Self, Failure> {
-        let genesis = identity::read_genesis(file)?;
-        Ok(TrustedKeys {
-            cluster: Some(genesis.cluster()),
-            lists: vec![genesis.nodes],
-        })
-    }
-}
-
 /// Parses a response of `balancing.proof`.
 ///
 /// # Errors
@@ -319,13 +282,15 @@ fn split(text: &str) -> Vec<(usize, &str)> {
 /// Those of [`check`], with the place of the first proof that fails; `Refused` if the proofs conflict.
 fn check_all(proofs: &[(String, &str)], trusted: &TrustedKeys) -> Result<String, Failure> {
     let (mut assets, mut epochs, mut history) = (BTreeSet::new(), BTreeSet::new(), History::default());
+    let mut any_endorsed = false;
     for (place, text) in proofs {
-        let (proof, verdict, lineage) = verify_one(text, trusted).map_err(|failure| match failure {
+        let (proof, verified) = verify_one(text, trusted).map_err(|failure| match failure {
             Failure::Refused(message) => Failure::Refused(format!("{place}: {message}")),
             Failure::Usage(message) => Failure::Usage(format!("{place}: {message}")),
             other => other,
         })?;
-        history.add(&proof, &verdict, &lineage);
+        history.add(&proof, &verified.verdict, &verified.lineage);
+        any_endorsed |= verified.is_endorsed;
         assets.insert(proof.seal.asset);
         epochs.insert(proof.seal.epoch);
     }
@@ -335,11 +300,12 @@ fn check_all(proofs: &[(String, &str)], trusted: &TrustedKeys) -> Result<String,
     }
     Ok(format!(
         "VALID: all {} seals are final, of {} assets in {} epochs.\n\
-         Proved: enough nodes with keys on your list computed exactly these seals from the same log. Not proved: that the meters told the truth.\n\
+         Proved: enough nodes with {} computed exactly these seals from the same log. Not proved: that the meters told the truth.\n\
          Only the given seals were checked. To check that none of a study's is missing, verify its folder of results.",
         proofs.len(),
         assets.len(),
-        epochs.len()
+        epochs.len(),
+        trust::whose_keys(any_endorsed)
     ))
 }
 
@@ -348,68 +314,22 @@ fn check_all(proofs: &[(String, &str)], trusted: &TrustedKeys) -> Result<String,
 /// # Errors
 /// `Refused`, saying which part fails.
 pub(super) fn check(proof: &str, trusted: &TrustedKeys) -> Result<String, Failure> {
-    verify_one(proof, trusted).map(|(proof, verdict, lineage)| words(&proof, &verdict, &lineage))
+    verify_one(proof, trusted).map(|(proof, verified)| words(&proof, &verified))
 }
 
-/// The additional field in the proofs of a recovered cluster. It is read in a second pass, because parsing an untrusted file as
-/// `SealProof` would buffer all its unknown fields, at many times their size.
-#[derive(Deserialize)]
-struct InGeneration {
-    generation: Option<GenerationProof>,
-}
-
-/// Verifies a proof against what is trusted, and returns it with its generation.
-fn verify_one(text: &str, trusted: &TrustedKeys) -> Result<(Proof, Verdict, Lineage), Failure> {
+/// Verifies a proof against what is trusted.
+fn verify_one(text: &str, trusted: &TrustedKeys) -> Result<(Proof, Verified), Failure> {
     let proof = read_proof(text)?;
-    let InGeneration { generation } = serde_json::from_str(text).map_err(|error| broken(&error))?;
-    let (verdict, lineage) = verify_leaf(&proof.header, generation, trusted, |keys| {
-        certificate::verify(&proof, keys)
-    })?;
-    Ok((proof, verdict, lineage))
-}
-
-fn broken(why: &dyn std::fmt::Display) -> Failure {
-    Failure::Refused(format!("the proof is invalid: {why}"))
-}
-
-/// Checks the cluster and generation of a proof's block, and that `verify` accepts one of the trusted lists.
-fn verify_leaf(
-    header: &Header,
-    generation: Option<GenerationProof>,
-    trusted: &TrustedKeys,
-    verify: impl Fn(&[(u64, PublicKey)]) -> Result<Verdict, VerifyError>,
-) -> Result<(Verdict, Lineage), Failure> {
-    let of = header.cluster;
-    if let Some(cluster) = trusted.cluster.filter(|cluster| *cluster != of) {
-        return Err(Failure::Refused(format!(
-            "the proof belongs to cluster {of}, but the genesis belongs to cluster {cluster}"
-        )));
-    }
-    let is_wrong_list = |result: &Result<_, _>| {
-        matches!(
-            result,
-            Err(VerifyError::Untrusted { .. } | VerifyError::Listed { .. })
-        )
-    };
-    let results = trusted.lists.iter().map(|keys| verify(keys));
-    let result = results.min_by_key(|result| (result.is_err(), is_wrong_list(result)));
-    let verdict = result
-        .ok_or_else(|| broken(&"no keys are trusted"))?
-        .map_err(|error| broken(&error))?;
-    let lineage = match generation {
-        Some(generation) if generation.opens(header) => generation.lineage,
-        Some(_) => {
-            return Err(broken(
-                &"its `generation` is not the one that the block's header commits to",
-            ));
-        }
-        None => Lineage::default(),
-    };
-    Ok((verdict, lineage))
+    let additions = serde_json::from_str(text).map_err(|error| broken(&error))?;
+    let verify = |keys: &[_]| certificate::verify(&proof, keys);
+    let verified = trusted.verify((&proof.header, &proof.voters), additions, verify)?;
+    Ok((proof, verified))
 }
 
 /// The verdict in words: what is proved, by whom, and what is not.
-fn words(proof: &Proof, verdict: &Verdict, lineage: &Lineage) -> String {
+fn words(proof: &Proof, verified: &Verified) -> String {
+    let (verdict, lineage) = (&verified.verdict, &verified.lineage);
+    let keys = trust::whose_keys(verified.is_endorsed);
     let seal = &proof.seal;
     let contracts = &seal.contracts;
     let served = contracts.iter().filter(|contract| contract.energy.get() > 0);
@@ -446,7 +366,7 @@ fn words(proof: &Proof, verdict: &Verdict, lineage: &Lineage) -> String {
         "VALID: version {} of the seal of {} for epoch {} is final.\n\
          It covers {statements}: {} Wh in, {} Wh out{served}.\n\
          Its digest {} is leaf {} of {} in block {} of cluster {}{generation}.\n\
-         {signers} signed {held} with keys on your list; {}.\n\
+         {signers} signed {held} with {keys}; {}.\n\
          Proved: these nodes computed exactly this seal from the same log. Not proved: that the meters told the truth.",
         seal.version,
         seal.asset,

@@ -11,7 +11,7 @@ use study::{InputsFound, Results, SealFigures, Seals};
 
 use super::super::Failure;
 use super::super::table::thousands;
-use super::{TrustedKeys, verify_one};
+use super::{TrustedKeys, read_proof, verify_one};
 
 /// The file in a folder of results that has the proofs, one a line.
 pub(in crate::cli) const CERTIFICATES: &str = "certificates.ndjson";
@@ -150,10 +150,12 @@ fn read_seals(
         }
         let verified = match trusted {
             Some(trusted) => verify_one(&line, trusted),
-            None => TrustedKeys::named_in(&line).and_then(|named| verify_one(&line, &named)),
+            None => {
+                read_proof(&line).and_then(|proof| verify_one(&line, &TrustedKeys::named_in(&proof.voters)))
+            }
         };
-        let (proof, verdict, lineage) = verified.map_err(|failure| invalid(&failure))?;
-        history.add(&proof, &verdict, &lineage);
+        let (proof, verified) = verified.map_err(|failure| invalid(&failure))?;
+        history.add(&proof, &verified.verdict, &verified.lineage);
         let seal = &proof.seal;
         if seal.cluster.to_string() != cluster {
             return Err(invalid(&format!(

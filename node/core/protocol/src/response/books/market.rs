@@ -172,13 +172,15 @@ pub struct ProvedClearing {
     pub proof: ClearingCertificate,
 }
 
-/// The proof of a clearing and, after a recovery, of its generation.
+/// The proof of a clearing, with the same additions as a seal's.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ClearingCertificate {
     #[serde(flatten)]
     pub proof: ClearingProof,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub generation: Option<GenerationProof>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub links: Option<super::proof::EncodedLinks>,
 }
 
 /// A member's result in one clearing.

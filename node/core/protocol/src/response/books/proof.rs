@@ -1,7 +1,10 @@
 //! A seal's proof and token. The private types describe the ledger's own types in the OpenAPI document.
 
 use ledger::NodeId;
+use ledger::base::canonical::Canonical;
+use ledger::crypto::jws::{base64url, base64url_decode};
 use ledger::log::generation::GenerationProof;
+use ledger::query::trust::Links;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -19,6 +22,43 @@ pub struct SealProof {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "GenerationSchema")]
     pub generation: Option<GenerationProof>,
+    /// After a change of members or keys: what links the voters to the genesis.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "EncodedLinks")]
+    pub links: Option<EncodedLinks>,
+}
+
+/// The endorsements and recoveries, as in a bill's proof: each is its canonical bytes in base64url.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+pub struct EncodedLinks {
+    endorsements: Vec<String>,
+    recoveries: Vec<String>,
+}
+
+impl EncodedLinks {
+    /// Encodes a ledger's links.
+    pub fn new(links: &Links) -> Self {
+        fn encode<T: Canonical>(link: &T) -> String {
+            base64url(&link.to_bytes())
+        }
+        Self {
+            endorsements: links.endorsements.iter().map(encode).collect(),
+            recoveries: links.recoveries.iter().map(encode).collect(),
+        }
+    }
+
+    /// The links, or `None` if one is malformed. Their signatures are not checked.
+    pub fn decode(&self) -> Option<Links> {
+        fn all<T: Canonical>(links: &[String]) -> Option<Vec<T>> {
+            let one = |link: &String| T::from_bytes(&base64url_decode(link)?).ok();
+            links.iter().map(one).collect()
+        }
+        Some(Links {
+            endorsements: all(&self.endorsements)?,
+            recoveries: all(&self.recoveries)?,
+        })
+    }
 }
 
 #[derive(JsonSchema)]

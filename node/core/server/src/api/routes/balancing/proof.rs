@@ -9,6 +9,7 @@ use crate::api::http::parse::whole;
 use crate::api::http::request::require_asset;
 use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
+use crate::api::wire::links;
 use crate::keys::jwt;
 
 pub(crate) const ROUTES: &[Route] = &[
@@ -43,7 +44,12 @@ async fn proof(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     match ledger.proof(&asset, epoch, version) {
         Some(proof) => {
             let generation = ledger.generation_proof(proof.header.index);
-            Ok(ApiResponse::json(SealProof { proof, generation }))
+            let links = links::for_voters(&ledger, &proof.voters);
+            Ok(ApiResponse::json(SealProof {
+                proof,
+                generation,
+                links,
+            }))
         }
         None => Err(ApiError::NotFound {
             code: "unknown_version",

@@ -127,10 +127,12 @@ async fn clearing(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     request.backend.certified(cleared.block).await;
     let ledger = request.ledger_at(epoch).await?;
     let proof = ledger.clearing_proof(&market, epoch, member.as_ref());
+    let proof = proof.ok_or_else(|| not_cleared(&ledger, &market, epoch))?;
     Ok(ApiResponse::json(ProvedClearing {
         summary: summary(&ledger, &market, epoch, cleared),
         proof: ClearingCertificate {
-            proof: proof.ok_or_else(|| not_cleared(&ledger, &market, epoch))?,
+            links: crate::api::wire::links::for_voters(&ledger, &proof.voters),
+            proof,
             generation: ledger.generation_proof(cleared.block),
         },
     }))
