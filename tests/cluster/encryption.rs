@@ -96,6 +96,8 @@ fn keys_are_replaced_and_nodes_join_and_leave_under_tls() {
     let key = make_key(&cluster, "renew", "1");
     member(&cluster, &["key", "--id", "1", "--key", &key]);
     epoch(&cluster, &[1, 2], 1);
+    // It also renews twice, and the first new key is never registered.
+    make_key(&cluster, "renew", "2");
     let key = make_key(&cluster, "renew", "2");
     cluster.terminate(2);
     cluster.restart(2);
@@ -151,10 +153,8 @@ fn a_jointly_founded_cluster_checks_node_keys_whatever_its_files_say() {
         code == 2 && error.contains("always requires TLS"),
         "{code} {error}"
     );
-    // After two renewals it holds the registered key no more.
-    for _ in 0..2 {
-        third.ok(&["keys", "renew", "--id", &id]);
-    }
+    third.ok(&["keys", "renew", "--id", &id]);
+    fs::remove_file(third.dir.join(format!("data/node-{id}/node.old"))).expect("the registered key");
     third.spawn();
     eventually("the others refuse the key", SOON, || {
         let logs = first.log() + &second.log();

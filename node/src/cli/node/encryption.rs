@@ -10,7 +10,7 @@ use tokio::sync::watch;
 use crate::cli::Failure;
 use server::base::config::{Cluster, HttpsFiles, Member, PeerTlsMode, Tls, split_scheme};
 use server::keys::https::HttpsIdentity;
-use server::keys::identity::{Identity, load_generation_keys, node_key_path, read_key};
+use server::keys::identity::{Identity, earlier_key_paths, load_generation_keys, node_key_path, read_key};
 use server::start::Encryption;
 
 /// How often the key files are read again.
@@ -80,11 +80,11 @@ fn check_scheme(member: &Member, serves_https: bool) -> Result<(), String> {
     }
 }
 
-/// The keys in `node.key` and `node.old`. `gridseal keys renew` changes both while the node runs.
+/// The key in `node.key` and the earlier ones, any of which may be the registered one. `gridseal keys renew` changes them while the node runs.
 fn watch_key_files(path: PathBuf) -> watch::Receiver<Vec<SigningKey>> {
     let read = move || -> Vec<SigningKey> {
-        let files = [path.clone(), path.with_extension("old")];
-        files.iter().filter_map(|file| read_key(file).ok()).collect()
+        let files = [path.clone()].into_iter().chain(earlier_key_paths(&path));
+        files.filter_map(|file| read_key(&file).ok()).collect()
     };
     let (keys, watched) = watch::channel(read());
     tokio::spawn(async move {

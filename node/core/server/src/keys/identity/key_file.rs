@@ -1,9 +1,10 @@
 //! Key files: one secret key each, readable only by the owner.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use ed25519_dalek::SigningKey;
 use gridseal_client::key_file::{self, KEY_MAGIC, KeyFileError};
@@ -33,7 +34,8 @@ pub fn ensure_key(path: &Path, fill: Fill<'_>) -> Result<SigningKey, IdentityErr
     Ok(key)
 }
 
-/// Replaces the key in `path` with a new one, and keeps the old key next to it as `….old`.
+/// Replaces the key in `path` with a new one, and keeps the old key next to it as `….old`. Only the ledger knows which key is
+/// registered, so an earlier `….old` is kept too, as `….old-1`, `….old-2` and so on.
 ///
 /// # Errors
 /// There is no key to replace, the file can't be read or written, or `fill` fails.
@@ -48,16 +50,45 @@ pub fn renew_key(path: &Path, fill: Fill<'_>) -> Result<SigningKey, IdentityErro
     let old = path.with_extension("old");
     let replace = || {
         if old.exists() {
-            fs::remove_file(&old)?;
+            let number = numbered_keys(path)?
+                .last_key_value()
+                .map_or(0, |(number, _)| *number);
+            fs::rename(
+                &old,
+                path.with_extension(format!("old-{}", u64::from(number) + 1)),
+            )?;
         }
         // Linking and then renaming keeps a key at `path` at all times. The new key is durable before it is registered.
         fs::hard_link(path, &old)?;
         fs::rename(&next, path)?;
-        // If the sync fails, restore the old key. Otherwise a retry would overwrite its backup with the unregistered one.
+        // If the sync fails, restore the old key, because the caller won't learn of the new one.
         sync_parent(path).inspect_err(|_| drop(fs::rename(&old, path)))
     };
     replace().map_err(|error| IdentityError::file(path, error))?;
     Ok(key)
+}
+
+/// The files in which [`renew_key`] has kept the earlier keys of `path`, newest first.
+#[doc(hidden)]
+#[must_use]
+pub fn earlier_key_paths(path: &Path) -> Vec<PathBuf> {
+    let old = Some(path.with_extension("old")).filter(|old| old.exists());
+    let numbered = numbered_keys(path).unwrap_or_default();
+    old.into_iter().chain(numbered.into_values().rev()).collect()
+}
+
+/// The files `….old-N` beside `path`, by their numbers.
+fn numbered_keys(path: &Path) -> io::Result<BTreeMap<u32, PathBuf>> {
+    let mut numbered = BTreeMap::new();
+    for entry in fs::read_dir(parent(path))? {
+        let file = path.with_file_name(entry?.file_name());
+        let ending = file.extension().and_then(|ending| ending.to_str());
+        let number = ending.and_then(|ending| ending.strip_prefix("old-")?.parse().ok());
+        if let Some(number) = number.filter(|_| file.file_stem() == path.file_stem()) {
+            numbered.insert(number, file);
+        }
+    }
+    Ok(numbered)
 }
 
 /// Reads a key file.
@@ -92,9 +123,13 @@ pub fn create_private_dir(path: &Path) -> io::Result<()> {
     synced.inspect_err(|_| drop(created.iter().try_for_each(fs::remove_dir)))
 }
 
-fn sync_parent(path: &Path) -> io::Result<()> {
+fn parent(path: &Path) -> &Path {
     let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
-    File::open(parent.unwrap_or(Path::new(".")))?.sync_all()
+    parent.unwrap_or(Path::new("."))
+}
+
+fn sync_parent(path: &Path) -> io::Result<()> {
+    File::open(parent(path))?.sync_all()
 }
 
 /// Creates `path` with `content` atomically and durably. Never replaces an existing file.

@@ -29,7 +29,9 @@ pub use proofs::keys::{key_x, parse_key_x, public, sign_envelope};
 
 pub use self::generation::{generation_path, load_generation_keys, load_lineage, write_generation};
 use self::key_file::write_new;
-pub use self::key_file::{Fill, create_private_dir, ensure_key, os_entropy, read_key, renew_key};
+pub use self::key_file::{
+    Fill, create_private_dir, earlier_key_paths, ensure_key, os_entropy, read_key, renew_key,
+};
 use crate::base::config::Cluster;
 
 /// A node's id and keys, and its cluster's genesis.
