@@ -50,6 +50,9 @@ pub(super) struct Up {
     /// Start the nodes without the demonstration.
     #[arg(long)]
     no_demo: bool,
+    /// Add the demonstration even to a ledger that has other data, where it is left out by default. This can't be undone.
+    #[arg(long, conflicts_with_all = ["no_demo", "market"])]
+    demo: bool,
     /// After the demonstration, keep trading the street's data: an epoch about every two seconds, up to 1 344 epochs. The web
     /// page has a switch for the same.
     #[arg(long)]
@@ -158,7 +161,7 @@ impl Up {
             self.live_epochs.min(live::LIMIT),
         );
         if self.live {
-            live.check_before_demo().await?;
+            live.check_before_demo(self.demo).await?;
         }
         let street = match self.market {
             true => Some(StreetMarket::open(&client, cluster).await?),
@@ -168,8 +171,8 @@ impl Up {
         if !self.no_demo && !self.market {
             let waiting = WaitNotice::new();
             let client = Client::new(ready.clone(), PATIENCE).with_progress(move |what| waiting.on(what));
-            match demo::run(&client, &self.place.data, self.demo_epochs).await {
-                Ok(()) => shown = true,
+            match demo::run(&client, &self.place.data, self.demo_epochs, self.demo).await {
+                Ok(has_run) => shown = has_run,
                 // Keep the cluster running: the demonstration may have failed only because users have added their own data.
                 Err(failure) if !self.once => errln!("The demonstration ended early: {failure}"),
                 Err(failure) => return Err(failure),

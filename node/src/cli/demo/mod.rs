@@ -8,6 +8,7 @@ mod history;
 pub(super) mod live;
 mod load;
 pub(super) mod market;
+mod own_data;
 mod proof;
 mod random;
 mod street;
@@ -21,12 +22,25 @@ use tokio::time::Instant;
 use super::Failure;
 use super::table::thousands;
 use server::client::Client;
-use server::outln;
+use server::{errln, outln};
 use street::Street;
 pub(super) use week::Week;
 
 /// Runs the demonstration, or what is missing of it, and prints what it shows. `epochs` limits the week.
-pub(super) async fn run(client: &Client, data: &Path, epochs: Option<usize>) -> Result<(), Failure> {
+/// Returns `false` if it was left out of a user's own ledger, which `is_forced` overrides.
+pub(super) async fn run(
+    client: &Client,
+    data: &Path,
+    epochs: Option<usize>,
+    is_forced: bool,
+) -> Result<bool, Failure> {
+    if !is_forced && let Some(example) = own_data::find(client, 0).await? {
+        errln!(
+            "The demonstration is left out, because this ledger has data of its own, such as {example}. To add it anyway, for good, \
+             pass --demo. To see it in a new ledger, pass --data DIR."
+        );
+        return Ok(false);
+    }
     outln!(
         "\nThe EAF tutorial's example: production1 → seller1 → bigbalancer, seller1 sells 200 Wh to buyer1, 500 Wh are metered."
     );
@@ -87,7 +101,7 @@ pub(super) async fn run(client: &Client, data: &Path, epochs: Option<usize>) -> 
         outln!("  {line}");
     }
     outln!("  It is in {}.", proved.file.display());
-    Ok(())
+    Ok(true)
 }
 
 async fn summary(client: &Client, week: &Week) -> Result<(), Failure> {

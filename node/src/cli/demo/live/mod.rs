@@ -46,9 +46,11 @@ impl<'a> Live<'a> {
         Self { client, switch, plan }
     }
 
-    /// Refuses `--live` before the demonstration books anything.
-    pub(in crate::cli) async fn check_before_demo(&self) -> Result<(), Failure> {
-        let checked = self.retry(async |trader| trader.check_before_demo().await).await;
+    /// Refuses `--live` before the demonstration books anything. `is_forced` accepts a ledger with other data.
+    pub(in crate::cli) async fn check_before_demo(&self, is_forced: bool) -> Result<(), Failure> {
+        let checked = self
+            .retry(async |trader| trader.check_before_demo(is_forced).await)
+            .await;
         checked.map_err(|why| Failure::Usage(self.refuse(&why)))
     }
 

@@ -6,13 +6,13 @@
 use std::time::{Duration, SystemTime};
 
 use protocol::Call;
-use protocol::request::{asset, balancing, cluster, contract};
+use protocol::request::{balancing, cluster, contract};
 use tokio::time::timeout;
 
 use super::super::super::Failure;
 use super::super::super::support::sealing::seal_epochs;
-use super::super::street::{self, GRID, GROUP};
-use super::super::{history, tutorial};
+use super::super::street::GRID;
+use super::super::{history, own_data};
 use super::plan::{self, LABEL, MOST_CONTRACTS, NO_DEMO, Plan};
 use server::client::Client;
 
@@ -43,29 +43,17 @@ impl Trader<'_> {
     }
 
     /// Refuses a cluster that the demonstration must not be run on for the sake of live trading.
-    pub(super) async fn check_before_demo(&self) -> Result<(), Failure> {
+    pub(super) async fn check_before_demo(&self, is_forced: bool) -> Result<(), Failure> {
         self.check_past().await?;
-        if self.has_street().await? {
+        if is_forced {
             return Ok(());
         }
-        let assets = self.read(&asset::Find::new().limit(1_000)).await?;
-        let ids = assets.iter().map(|asset| asset.id.as_str());
-        let mut own = ids.filter(|id| {
-            !(id.starts_with(GROUP)
-                || [GRID, ledger::ROOT.as_str()].contains(id)
-                || tutorial::ASSETS.contains(id))
-        });
-        // The demonstration creates the street before it books any of its values.
-        let epochs = self.read(&balancing::Epochs::new().limit(2)).await?;
-        let own_epoch = epochs.iter().find(|entry| entry.epoch != tutorial::EPOCH);
-        let example = match (own.next(), own_epoch) {
-            (Some(id), _) => format!("the asset {id:?}"),
-            (None, Some(entry)) => format!("values in epoch {}", entry.epoch),
-            (None, None) => return Ok(()),
-        };
-        Err(Failure::Refused(format!(
-            "this cluster has data of its own, such as {example}, and hasn't run the demonstration"
-        )))
+        match own_data::find(self.client, self.node).await? {
+            Some(example) => Err(Failure::Refused(format!(
+                "this cluster has data of its own, such as {example}, and hasn't run the demonstration, which --demo would add"
+            ))),
+            None => Ok(()),
+        }
     }
 
     async fn check_past(&self) -> Result<(), Failure> {
@@ -73,14 +61,9 @@ impl Trader<'_> {
         self.plan.check_past(epoch_ms, now_ms()).map_err(Failure::Refused)
     }
 
-    async fn has_street(&self) -> Result<bool, Failure> {
-        let group = self.client.find(self.node, &asset::Get::new(GROUP)).await?;
-        Ok(group.is_some_and(|group| street::is_set_up(&group)))
-    }
-
     /// The next epoch to trade, if the cluster is one for live trading.
     pub(super) async fn position(&self) -> Result<u64, Failure> {
-        if !self.has_street().await? {
+        if !own_data::has_street(self.client, self.node).await? {
             return Err(Failure::Refused(NO_DEMO.to_owned()));
         }
         self.check_past().await?;
