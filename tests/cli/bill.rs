@@ -24,7 +24,7 @@ pub(super) fn path(cluster: &Cluster, name: &str) -> String {
     cluster.path(name).display().to_string()
 }
 
-fn admin(cluster: &Cluster, arguments: &[&str]) -> Output {
+pub(super) fn admin(cluster: &Cluster, arguments: &[&str]) -> Output {
     cluster.cli(&[arguments, &["--data", &cluster.data()]].concat())
 }
 
@@ -85,7 +85,7 @@ fn trade(cluster: &Cluster, nodes: &[u64], epochs: &[u64], drawn: i64) {
     cluster.certified(nodes, 1);
 }
 
-fn renew_key(cluster: &mut Cluster, node: u64) {
+pub(super) fn renew_key(cluster: &mut Cluster, node: u64) {
     let id = node.to_string();
     let (_, jwk, _) = gridseal(&["keys", "renew", "--id", &id, "--data", &cluster.data(), "--json"]);
     let jwk: Value = serde_json::from_str(&jwk).expect("a JWK");

@@ -7,6 +7,8 @@ mod billing_checks;
 mod commands;
 mod community_changes;
 mod community_import;
+mod defaults;
+mod endorsed_proofs;
 mod fault_injection;
 mod first_steps;
 mod invoices;

@@ -36,7 +36,7 @@ fn simulate(command: &[&str]) -> (Value, Vec<String>) {
 #[test]
 fn signed_calls_fail_over_in_virtual_time_and_repeat_exactly() {
     let script = r#"
-        add() { "$0" call balancing.addSettlement meterId=roof epoch=7 consumption=5 label=grid --json --key "$GRIDSEAL_DATA/gateway.key"; }
+        add() { "$0" call balancing.addSettlement meterId=roof epoch=7 consumption=50 label=grid --json --key "$GRIDSEAL_DATA/gateway.key"; }
         "$0" call asset.find --node 127.0.0.1:1 && exit 1
         add && add && exit 7
     "#;

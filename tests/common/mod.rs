@@ -30,7 +30,13 @@ pub fn python() -> String {
 
 /// Runs the binary with these arguments and returns exit code, standard output and standard error.
 pub fn gridseal(arguments: &[&str]) -> (i32, String, String) {
+    gridseal_in(std::path::Path::new("."), arguments)
+}
+
+/// Like [`gridseal`], in another working directory.
+pub fn gridseal_in(directory: &std::path::Path, arguments: &[&str]) -> (i32, String, String) {
     let output = std::process::Command::new(binary())
+        .current_dir(directory)
         .args(arguments)
         .stdin(std::process::Stdio::null())
         .output()

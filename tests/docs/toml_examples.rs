@@ -73,7 +73,8 @@ fn every_toml_block_is_accepted() {
     for wrong in [
         "imbalance_by = '1 ct'",
         "[market]\nkind = 'dutch'",
-        "[[node]]\nid = 1",
+        "epoch_ms = 900_000\ndevelopment = false\n[[node]]\nid = 1",
+        "development = false\n[[node]]\nid = 1\napi = 'a:1'\npeer = 'a:2'",
     ] {
         assert!(read(wrong, folder.path()).is_err(), "{wrong} is accepted");
     }
@@ -98,6 +99,10 @@ fn write_files(folder: &Path) {
 fn read(text: &str, folder: &Path) -> Result<(), String> {
     let fragment: Table = toml::from_str(text).map_err(|error| error.to_string())?;
     if fragment.contains_key("node") {
+        // A reader who copies the file must not get a default that can't be changed later.
+        if !fragment.contains_key("epoch_ms") || !fragment.contains_key("development") {
+            return Err("a cluster file must state epoch_ms and development".to_owned());
+        }
         let parsed = Cluster::parse("cluster.toml", text).and(Tls::parse("cluster.toml", text));
         return parsed.map(drop).map_err(|error| error.to_string());
     }

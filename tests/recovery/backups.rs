@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 
 use super::*;
-use crate::common::Plan;
+use crate::common::{Plan, gridseal_in};
 
 fn backup(cluster: &Cluster, name: &str, more: &[&str]) -> (i32, String) {
     let path = cluster.path(name).display().to_string();
@@ -106,5 +106,61 @@ fn a_backup_needs_the_admin_key_of_its_time_and_the_commands_say_so() {
     fs::rename(&next, &admin).expect("the new key");
     assert_says(recover(), 2, &[&format!("needs the admin key {old}")]);
     fs::rename(&retired, &admin).expect("the old key");
+    assert_says(recover(), 0, &["Generation 1"]);
+}
+
+#[test]
+fn a_restore_on_a_new_machine_takes_the_backups_cluster_file_and_not_the_built_in_one() {
+    let mut cluster = Plan::nodes(3).start();
+    assert_says(backup(&cluster, "new/friday", &[]), 0, &[COMPLETE]);
+    kill_all(&mut cluster);
+    let new = cluster.path("new");
+    fs::create_dir(new.join("data")).expect("a directory");
+    copy(&cluster.path("data/admin.key"), &new.join("data"));
+    let recover = |more: &[&str]| {
+        let (code, out, error) = gridseal_in(&new, &[&["recover", "--from", "friday"], more].concat());
+        (code, out + &error)
+    };
+    let moved = format!("its node 1 is at {}", cluster.peer(1));
+    assert_says(
+        recover(&["--yes"]),
+        2,
+        &[&moved, "cp friday/cluster.toml cluster.toml"],
+    );
+    assert_eq!(fs::read_dir(new.join("data")).expect("a directory").count(), 1);
+
+    let saved = fs::read_to_string(new.join("friday/cluster.toml")).expect("the cluster file");
+    assert_eq!(saved, fs::read_to_string(cluster.file()).expect("the original"));
+    let (two, _) = saved.rsplit_once("[[node]]").expect("three nodes");
+    fs::write(new.join("cluster.toml"), two).expect("written");
+    assert_says(recover(&[]), 2, &["has other nodes or addresses", "revoked: 3"]);
+    fs::write(new.join("cluster.toml"), saved).expect("written");
+    assert_says(
+        recover(&["--yes"]),
+        0,
+        &[&format!("node 3 at {}", cluster.peer(3)), "Generation 1"],
+    );
+}
+
+#[test]
+fn a_backup_leaves_out_a_wrong_cluster_file_and_is_then_restored_like_an_old_one() {
+    let mut cluster = Plan::nodes(1).in_production().start();
+    let right = fs::read_to_string(cluster.file()).expect("the cluster file");
+    fs::write(cluster.file(), right.replace("900000", "60000")).expect("written");
+    assert_says(
+        backup(&cluster, "friday", &[]),
+        0,
+        &["gets no cluster file", "last 15 minutes"],
+    );
+    assert!(!cluster.path("friday/cluster.toml").exists());
+    kill_all(&mut cluster);
+
+    fs::remove_file(cluster.file()).expect("the cluster file");
+    let recover = || {
+        let (code, out, error) = gridseal_in(&cluster.path(""), &["recover", "--from", "friday", "--yes"]);
+        (code, out + &error)
+    };
+    assert_says(recover(), 2, &["development = false", "--cluster"]);
+    fs::write(cluster.file(), right).expect("written");
     assert_says(recover(), 0, &["Generation 1"]);
 }

@@ -64,7 +64,8 @@ impl Command {
         self.make().await.map_err(text::printable_failure)
     }
 
-    async fn make(self) -> Result<(), Failure> {
+    async fn make(mut self) -> Result<(), Failure> {
+        self.period.resolve_last(&self.connection, PATIENCE).await?;
         let earlier = self.since.as_deref().map(read_earlier).transpose()?;
         let client = self.connection.connect(PATIENCE).await?;
         let (proof, bill) = self.await_bill(&client, earlier.as_ref()).await?;

@@ -64,7 +64,16 @@ const GROUPS: [(&str, &[(&str, &str)]); 6] = [
             "Compute what a community shares, pays and saves, without a cluster",
         )],
     ),
-    ("Other commands", &[("help", "Show the help of a command")]),
+    (
+        "Other commands",
+        &[
+            (
+                "completions",
+                "Print a script with which a shell completes commands",
+            ),
+            ("help", "Show the help of a command"),
+        ],
+    ),
 ];
 
 /// The end of `--help`.
@@ -89,7 +98,7 @@ pub(super) fn grouped(command: clap::Command) -> clap::Command {
     for (heading, commands) in GROUPS {
         let _ = writeln!(template, "{header}{heading}:{header:#}");
         for (name, summary) in commands {
-            let _ = writeln!(template, "  {literal}{name:<9}{literal:#}  {summary}");
+            let _ = writeln!(template, "  {literal}{name:<11}{literal:#}  {summary}");
         }
         template.push('\n');
     }

@@ -11,6 +11,7 @@ mod r#break;
 mod call;
 mod children;
 mod community;
+mod completions;
 mod demo;
 mod endorse;
 mod fault_controller;
@@ -84,6 +85,7 @@ enum Command {
     Import(Box<import::Import>),
     Forward(forward::Forward),
     Community(Box<community::Community>),
+    Completions(completions::Completions),
 }
 
 /// The paths of the cluster file and the data directory.
@@ -273,6 +275,7 @@ fn dispatch(command: Command) -> LocalBoxFuture<'static, Result<(), Failure>> {
         Command::Import(command) => async move { command.run().await }.boxed_local(),
         Command::Forward(command) => async move { command.run().await }.boxed_local(),
         Command::Community(command) => async move { command.run().await }.boxed_local(),
+        Command::Completions(command) => async move { command.run() }.boxed_local(),
     }
 }
 

@@ -12,10 +12,9 @@ use protocol::response::node::status::{RulesStatus, Status};
 
 use super::Failure;
 use super::support::poll::Poll;
-use super::support::{admin, client, leader};
+use super::support::{admin, client, fixed_settings, leader};
 use server::base::config::Cluster;
-use server::base::seams::{Clock as _, SystemClock};
-use server::keys::identity::{self, IdentityError, os_entropy};
+use server::keys::identity::{self, IdentityError};
 use server::{errln, outln};
 
 /// How long the change may take.
@@ -62,8 +61,8 @@ impl FirstRules {
     /// # Errors
     /// As [`identity::init`].
     pub(super) fn init(&self, data: &Path, cluster: &Cluster) -> Result<Genesis, Failure> {
-        let (now, rules) = (SystemClock.now(), Some(self.number()));
-        identity::init_with_rules(data, cluster, now, rules, &mut os_entropy).map_err(|error| match error {
+        let shape = |genesis: Genesis| genesis.with_rules(self.number());
+        fixed_settings::found(data, cluster, shape).map_err(|error| match error {
             IdentityError::Disagreement { .. } => {
                 Failure::Usage(format!("{error}. {}", alternatives(data, cluster)))
             }

@@ -38,7 +38,8 @@ impl Command {
         self.seal().await.map_err(text::printable_failure)
     }
 
-    async fn seal(self) -> Result<(), Failure> {
+    async fn seal(mut self) -> Result<(), Failure> {
+        self.period.resolve_last(&self.connection, PATIENCE).await?;
         let client = self.connection.connect(PATIENCE).await?;
         let (epochs, key) = (self.ended_epochs(&client).await?, client::random_key()?);
         let progress = Progress::new("epochs", epochs.len() as u64);

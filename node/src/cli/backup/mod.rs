@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
-use ledger::NodeId;
+use ledger::{Genesis, NodeId};
 use protocol::response::node::status::Status;
 use raft::FileDisk;
 use raft::offline::{self, Image};
@@ -23,8 +23,9 @@ use super::support::disk_source::Manifest;
 use super::support::local_nodes::{self, at};
 use super::support::poll::Poll;
 use super::support::program_name::{as_called, quoted};
-use super::support::{client, cluster_file, disk_source};
+use super::support::{client, cluster_file, disk_source, fixed_settings};
 use super::{ClusterPaths, Failure};
+use server::base::config::{Cluster, SHIPPED};
 use server::base::seams::{Clock as _, SystemClock};
 use server::cluster::recovery;
 use server::keys::identity;
@@ -38,7 +39,7 @@ const PAUSE: Duration = Duration::from_millis(150);
 /// Write a consistent copy of a node's ledger into a new directory. Run it on the node's machine; the node can keep running.
 ///
 /// The backup has everything that the cluster had acknowledged when the command began; if that can't be confirmed, the command
-/// fails. It has no secret keys: keep copies of admin.key, gateway.key, peers.key and each node.key somewhere safe.
+/// fails. It includes the cluster file, but no secret keys: keep copies of admin.key, gateway.key, peers.key and each node.key somewhere safe.
 /// `gridseal recover --from DIR` restores it.
 #[derive(Debug, Args)]
 pub(super) struct Backup {
@@ -60,7 +61,7 @@ pub(super) struct Backup {
 
 impl Backup {
     pub(super) async fn run(self) -> Result<(), Failure> {
-        let (cluster, _) = cluster_file::find(self.place.cluster.as_deref())?;
+        let (cluster, file) = cluster_file::find(self.place.cluster.as_deref())?;
         let genesis = identity::load_genesis(&self.place.data)?;
         let lineage = identity::load_lineage(&self.place.data, &genesis)?;
         staging::check_target(&self.to)?;
@@ -73,6 +74,7 @@ impl Backup {
             self.accept_stale(&format!("{why}, so node {node} may lack acknowledged writes"))?;
         }
         let goal = goal.ok();
+        let cluster_text = cluster_text((&cluster, file.as_deref()), &genesis, goal.is_some())?;
 
         let staging = Staging::create(&self.to)?;
         let image = copy(&disk, &staging.path, goal).await?;
@@ -97,7 +99,8 @@ impl Backup {
             may_be_stale,
             created: SystemClock.now().get(),
         };
-        self.finish(staging, &manifest).map_err(at(&self.to))?;
+        self.finish(staging, &manifest, cluster_text)
+            .map_err(at(&self.to))?;
         if self.json {
             return client::print(&manifest, false);
         }
@@ -169,8 +172,13 @@ impl Backup {
         })
     }
 
-    /// Adds the genesis and the manifest, and moves the backup to its target.
-    fn finish(&self, staging: Staging<'_>, manifest: &Manifest) -> io::Result<()> {
+    /// Adds the genesis, the cluster file and the manifest, and moves the backup to its target.
+    fn finish(
+        &self,
+        staging: Staging<'_>,
+        manifest: &Manifest,
+        cluster_text: Option<Vec<u8>>,
+    ) -> io::Result<()> {
         let (genesis, manifest_path) = (
             identity::genesis_path(&staging.path),
             identity::backup_manifest_path(&staging.path),
@@ -180,8 +188,31 @@ impl Backup {
         for path in [&genesis, &manifest_path] {
             File::open(path)?.sync_all()?;
         }
+        if let Some(text) = cluster_text {
+            let path = disk_source::cluster_file_path(&staging.path);
+            fs::write(&path, text)?;
+            File::open(path)?.sync_all()?;
+        }
         staging.publish()
     }
+}
+
+/// The text of the cluster file, unless it may be another cluster's. `is_confirmed` means that its nodes, or all their disks, were found.
+fn cluster_text(
+    (cluster, file): (&Cluster, Option<&Path>),
+    genesis: &Genesis,
+    is_confirmed: bool,
+) -> Result<Option<Vec<u8>>, Failure> {
+    let doubt = match (fixed_settings::contradiction(cluster, genesis), file) {
+        (Some(why), _) => format!("{} doesn't describe this cluster: {why}", cluster.source),
+        (None, Some(file)) => return fs::read(file).map(Some).map_err(at(file)),
+        (None, None) if is_confirmed => return Ok(Some(SHIPPED.into())),
+        (None, None) => "there is no cluster.toml here, and nothing confirms the built-in one".to_owned(),
+    };
+    errln!(
+        "Warning: the backup gets no cluster file, because {doubt}. Name the right one with --cluster, or keep a copy of it."
+    );
+    Ok(None)
 }
 
 /// Copies the disk until the copy has all that was acknowledged, or the node has had its time to catch up.

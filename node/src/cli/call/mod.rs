@@ -1,6 +1,7 @@
 //! `gridseal call`: calls any API action from a shell.
 
 mod help;
+mod numbers;
 mod pipe;
 mod surprises;
 mod units;
@@ -11,23 +12,20 @@ use std::time::Duration;
 
 use clap::Args;
 use hyper::body::Bytes;
-use protocol::request::cluster;
 use protocol::response::books::metering::{CounterReading, Ignored};
 use protocol::response::books::write::Written;
-use protocol::response::node::cluster::Genesis;
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
 
 use super::support::admin::BACKUP_WARNING;
 use super::support::client::{Credentials, check_listening};
 pub(super) use super::support::client::{addresses, print, random_key};
+use super::support::epoch_clock::EpochClock;
 use super::support::program_name::as_called;
 use super::{Failure, text};
 use server::api;
 use server::base::output;
-use server::base::seams::{Clock as _, SystemClock};
-use server::client::{ApiRequest, ApiResponse, Client, simulated_nodes};
-use units::EpochClock;
+use server::client::{ApiRequest, ApiResponse, Client};
 
 /// The default number of seconds to keep retrying.
 const PATIENCE: u64 = 20;
@@ -39,7 +37,8 @@ const PATIENCE: u64 = 20;
 /// a file as the body (@- is standard input): JSON (.json), or NDJSON, one object per line (.ndjson, .jsonl).
 ///
 /// An energy may have a unit (1.5kWh), and so may a price (20ct). An epoch may be a time in it (2026-12-01T12:00+01:00), or `last` for
-/// the last one that has ended. `gridseal call ACTION --help` lists an action's parameters.
+/// the last one that has ended. A plain number is in watt-hours, or in millionths of the currency per kWh, and gets a warning if it looks
+/// like another unit. `gridseal call ACTION --help` lists an action's parameters.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples: gridseal call asset.upsert assetId=pv1 balancerule.to=house1
@@ -109,7 +108,7 @@ impl Call {
             if self.patience.is_none() {
                 check_listening(&nodes).await?;
             }
-            clock = Some(epoch_clock(&Client::new(nodes.clone(), patience)).await?);
+            clock = Some(EpochClock::fetch(&Client::new(nodes.clone(), patience)).await?);
         }
         let no_file = self
             .credentials
@@ -117,7 +116,9 @@ impl Call {
             .take_if(|key| self.idempotency_key.is_none() && !is_key_file(key));
         let no_file = no_file.map(|key| key.to_string_lossy().into_owned());
         let is_repeatable = (self.idempotency_key.is_some() || no_file.is_some()) && !api::reads(&action);
+        let mut explicit = Vec::new();
         for parameter in &mut self.parameters {
+            explicit.extend(units::name_if_explicit(&action, parameter));
             let converted = units::convert(&action, parameter, clock);
             let converted = converted.map_err(|why| Failure::Usage(format!("{parameter:?}: {why}")))?;
             if is_repeatable && units::is_last_epoch(&action, parameter) {
@@ -146,9 +147,10 @@ impl Call {
         };
         let answer = client.call(0, &ask).await?;
         print(&answer.body, self.json)?;
+        let surprises = surprises::of(&ask, &answer, &explicit, clock).await;
         notes(&ask.action, &answer)
             .iter()
-            .chain(&surprises::of(&ask, &answer))
+            .chain(&surprises)
             .for_each(|note| text::note(note));
         if let (Some(key), 401 | 403, None) = (no_file, answer.status, client.signer()) {
             text::note(&format!(
@@ -157,17 +159,6 @@ impl Call {
         }
         Ok(answer.ok(&ask.action).map(drop)?)
     }
-}
-
-async fn epoch_clock(client: &Client) -> Result<EpochClock, Failure> {
-    let response = client.call(0, &ApiRequest::of(&cluster::Genesis::new())).await?;
-    // An idle ledger's time lags, so it is used only in a simulation, where this machine's clock means nothing.
-    let simulated = response.now.filter(|_| simulated_nodes().is_some());
-    let genesis: Genesis = response.parse("cluster.genesis")?;
-    Ok(EpochClock {
-        epoch_ms: genesis.epoch_ms.max(1),
-        now: simulated.unwrap_or_else(|| SystemClock.now().get()),
-    })
 }
 
 /// What the user should know about a response, besides its body.

@@ -1,26 +1,44 @@
 //! Notes on a successful write that probably did something other than its author meant.
 
+use std::time::Duration;
+
 use protocol::request;
 use protocol::response::books::write::Written;
-use protocol::spec::{Access, Unit};
+use protocol::spec::Access;
 use serde_json::Value;
+use tokio::time::timeout;
 
-use server::client::{ApiRequest, ApiResponse};
+use super::numbers;
+use crate::cli::support::epoch_clock::EpochClock;
+use server::base::seams::{Clock as _, SystemClock};
+use server::client::{ApiRequest, ApiResponse, Client, simulated_nodes};
 
-pub(super) fn of(sent: &ApiRequest, answer: &ApiResponse) -> Vec<String> {
+/// How long the command waits for the epoch length, which it needs only for a warning.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+/// `explicit` names the parameters that were written with a unit. `clock` is given if it is known already.
+pub(super) async fn of(
+    sent: &ApiRequest,
+    answer: &ApiResponse,
+    explicit: &[&str],
+    clock: Option<EpochClock>,
+) -> Vec<String> {
     let spec = request::find(&sent.action).filter(|spec| spec.access == Access::Write);
-    let Some(spec) = spec.filter(|_| answer.is_ok() && answer.pending().is_none()) else {
+    let Some(spec) = spec.filter(|_| answer.is_ok()) else {
         return Vec::new();
     };
     let items = items(sent.body.as_deref().unwrap_or_default());
-    let energies = spec
-        .params
-        .iter()
-        .filter(|param| param.unit == Some(Unit::Energy));
-    let mut notes: Vec<String> = energies
-        .filter_map(|param| rounded_to_nothing(&items, param.name))
-        .collect();
-    if spec.name == "contract.add" && items.iter().all(|item| item["valid_from"].is_null()) {
+    let mut notes = numbers::other_units(spec, &items, explicit);
+    notes.extend(numbers::missing_price(spec, &items));
+    if let Some(latest) = numbers::latest_epoch(spec, &items) {
+        let clock = match clock {
+            None if may_be_ahead(latest.0) => fetch_clock(answer).await,
+            known => known,
+        };
+        notes.extend(clock.and_then(|clock| numbers::years_ahead(latest, clock)));
+    }
+    let has_no_start = spec.name == "contract.add" && items.iter().all(|item| item["valid_from"].is_null());
+    if has_no_start && answer.pending().is_none() {
         notes.extend(uncovered_epochs(answer));
     }
     notes
@@ -39,22 +57,18 @@ fn items(body: &[u8]) -> Vec<Value> {
     items.collect()
 }
 
-fn rounded_to_nothing(items: &[Value], name: &str) -> Option<String> {
-    let values = items.iter().filter_map(|item| match &item[name] {
-        Value::String(text) => text.trim().parse::<f64>().ok(),
-        value => value.as_f64(),
-    });
-    let lost: Vec<f64> = values.filter(|wh| *wh != 0.0 && wh.abs() < 0.5).collect();
-    let first = lost.first()?;
-    Some(match items.len() {
-        1 => format!(
-            "warning: {name}={first} was rounded to 0, because energy is counted in whole watt-hours. For kilowatt-hours, write {name}={first}kWh"
-        ),
-        all => format!(
-            "warning: in {} of {all} items, {name} was rounded to 0, because energy is counted in whole watt-hours. The first had {first}",
-            lost.len()
-        ),
-    })
+/// Whether an epoch would lie in the future if epochs had their greatest length, a day.
+fn may_be_ahead(epoch: u64) -> bool {
+    epoch.saturating_mul(86_400_000) > SystemClock.now().get()
+}
+
+/// Asks the node that has just answered. It costs little time if that fails, and a simulated program sends no request for it.
+async fn fetch_clock(answer: &ApiResponse) -> Option<EpochClock> {
+    if simulated_nodes().is_some() {
+        return None;
+    }
+    let client = Client::new([answer.node.clone()], PATIENCE);
+    timeout(PATIENCE, EpochClock::fetch(&client)).await.ok()?.ok()
 }
 
 fn uncovered_epochs(answer: &ApiResponse) -> Option<String> {

@@ -8,6 +8,8 @@ use protocol::input::epochs::{DayEdge, dated};
 use protocol::spec::{Param, Unit};
 use protocol::{request, schema};
 
+use crate::cli::support::epoch_clock::{EpochClock, LAST};
+
 /// The units in which a quantity may be written.
 struct Quantity {
     /// Each unit, with the power of ten that converts it to `base`.
@@ -71,28 +73,18 @@ pub(super) fn describe(unit: Unit) -> Option<(&'static str, String)> {
     }
 }
 
-/// The cluster's epoch length and the current time, in milliseconds.
-#[derive(Clone, Copy)]
-pub(super) struct EpochClock {
-    pub(super) epoch_ms: u64,
-    pub(super) now: u64,
-}
-
-impl EpochClock {
-    fn parse(self, text: &str) -> Result<u64, String> {
-        if text == "last" {
-            let last = (self.now / self.epoch_ms).checked_sub(1);
-            return last.ok_or_else(|| "no epoch has ended yet".to_owned());
-        }
-        // A date without a time would silently stand for only the day's first epoch.
-        if !text.contains(':') {
-            return Err(format!("expected {EPOCH}"));
-        }
-        let epoch = dated(self.epoch_ms.cast_signed(), DayEdge::First)(&Json::Text(text.to_owned()));
-        epoch
-            .map(ledger::Epoch::get)
-            .map_err(|_| format!("expected {EPOCH}"))
+fn parse_epoch(clock: EpochClock, text: &str) -> Result<u64, String> {
+    if text == LAST {
+        return clock.last().ok_or_else(|| "no epoch has ended yet".to_owned());
     }
+    // A date without a time would silently stand for only the day's first epoch.
+    if !text.contains(':') {
+        return Err(format!("expected {EPOCH}"));
+    }
+    let epoch = dated(clock.epoch_ms.cast_signed(), DayEdge::First)(&Json::Text(text.to_owned()));
+    epoch
+        .map(ledger::Epoch::get)
+        .map_err(|_| format!("expected {EPOCH}"))
 }
 
 /// The declaration and the value of a `key=value` that the node wouldn't understand as it is.
@@ -105,7 +97,7 @@ fn convertible<'a>(action: &str, parameter: &'a str) -> Option<(&'static Param, 
     let text = text.trim();
     let is_more_than_a_number = text.contains(|c: char| c.is_ascii_digit()) && text.parse::<f64>().is_err();
     let is_convertible = match param.unit? {
-        Unit::Epoch if text == "last" => true,
+        Unit::Epoch if text == LAST => true,
         // The node reads these dates itself, because a day may stand for its end, or be in the request's time zone.
         Unit::Epoch if [schema::DATED, schema::PERIOD_EDGE].contains(&param.schema) => false,
         Unit::Epoch if param.schema == schema::EPOCHS => text.contains(':'),
@@ -119,9 +111,14 @@ pub(super) fn needs_clock(action: &str, parameter: &str) -> bool {
     convertible(action, parameter).is_some_and(|(param, _)| param.unit == Some(Unit::Epoch))
 }
 
+/// The parameter's name, if its value is more than a plain number.
+pub(super) fn name_if_explicit(action: &str, parameter: &str) -> Option<&'static str> {
+    convertible(action, parameter).map(|(param, _)| param.name)
+}
+
 /// Whether this parameter is the epoch `last`, whose number changes with time.
 pub(super) fn is_last_epoch(action: &str, parameter: &str) -> bool {
-    convertible(action, parameter).is_some_and(|(_, text)| text == "last")
+    convertible(action, parameter).is_some_and(|(_, text)| text == LAST)
 }
 
 /// Returns the parameter with its value in the API's unit.
@@ -131,7 +128,7 @@ pub(super) fn convert(action: &str, parameter: &str, clock: Option<EpochClock>) 
     };
     let name = param.name;
     if let (Some(Unit::Epoch), Some(clock)) = (param.unit, clock) {
-        let epoch = clock.parse(text)?;
+        let epoch = parse_epoch(clock, text)?;
         return Ok(match param.schema == schema::EPOCHS {
             true => format!("{name}:=[{epoch}]"),
             false => format!("{name}={epoch}"),

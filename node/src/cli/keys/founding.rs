@@ -8,6 +8,7 @@ use clap::Args;
 use ledger::state::rules_version::NEWEST;
 use ledger::{Genesis, NodeId};
 
+use crate::cli::support::fixed_settings;
 use crate::cli::support::local_nodes::at;
 use crate::cli::support::program_name::as_called;
 use crate::cli::{ClusterPaths, Failure, table};
@@ -19,6 +20,8 @@ use server::{errln, outln};
 
 /// The maximum number of bytes read from a card's file. Valid cards are much shorter.
 const MOST_BYTES: u64 = 16 << 10;
+/// The default length of an epoch.
+const EPOCH_SECONDS: u64 = 900;
 
 #[derive(Debug, Args)]
 pub(super) struct MakeCard {
@@ -44,9 +47,9 @@ pub(super) struct MakeGenesis {
     /// Every party's card, including your own, in any order.
     #[arg(value_name = "CARD", required = true)]
     cards: Vec<PathBuf>,
-    /// The length of an epoch. All parties must give the same.
-    #[arg(long, value_name = "N", default_value_t = 15, value_parser = clap::value_parser!(u64).range(1..=1440))]
-    epoch_minutes: u64,
+    /// The length of an epoch, by default 15. All parties must give the same, and it can't be changed later.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1440))]
+    epoch_minutes: Option<u64>,
     /// The length of an epoch in seconds instead, to try out a market.
     #[arg(long, value_name = "N", conflicts_with = "epoch_minutes", value_parser = clap::value_parser!(u64).range(1..=86_400))]
     epoch_seconds: Option<u64>,
@@ -126,10 +129,10 @@ impl MakeGenesis {
             );
         }
         let founders = Founders::new(cards).map_err(Failure::Usage)?;
-        let (data, epoch_ms) = (
-            &self.place.data,
-            self.epoch_seconds.unwrap_or(self.epoch_minutes * 60) * 1000,
-        );
+        let seconds = self
+            .epoch_seconds
+            .or(self.epoch_minutes.map(|minutes| minutes * 60));
+        let (data, epoch_ms) = (&self.place.data, seconds.unwrap_or(EPOCH_SECONDS) * 1000);
         let genesis = founders.genesis(epoch_ms, rules).keeping_log(!self.no_log);
         let file = self.cluster_file();
         let text = founders.cluster_file(epoch_ms);
@@ -156,6 +159,12 @@ impl MakeGenesis {
 
         if let Some((id, path)) = &own {
             let numbered = identity::node_key_path(data, *id);
+            if numbered.exists() && identity::read_key(&numbered)? != identity::read_key(path)? {
+                return Err(at(&numbered)(format!(
+                    "holds another key than your card's, which is in {}; move away the one that you don't use",
+                    path.display()
+                )));
+            }
             identity::create_private_dir(&identity::node_dir(data, *id)).map_err(at(data))?;
             fs::rename(path, &numbered).map_err(at(path))?;
             fs::File::open(identity::node_dir(data, *id))
@@ -169,6 +178,15 @@ impl MakeGenesis {
         }
         if !founded {
             identity::write_genesis(data, &genesis)?;
+            errln!("{}", fixed_settings::notice(&genesis));
+            if seconds.is_none() {
+                errln!(
+                    "warning: that epoch length is the default. For another, every party deletes {} and {} before it starts its node, and \
+                     repeats this command with --epoch-minutes N.",
+                    identity::genesis_path(data).display(),
+                    file.display()
+                );
+            }
         }
         report(&founders, &genesis, own.map(|(id, _)| id));
         Ok(())

@@ -14,9 +14,9 @@ use protocol::request;
 use serde_json::json;
 
 use super::rules::FirstRules;
-use super::support::{client, cluster_file};
+use super::support::program_name::as_called;
+use super::support::{client, cluster_file, fixed_settings};
 use super::{ClusterPaths, Failure, table, verify};
-use server::base::seams::{Clock as _, SystemClock};
 use server::client::Client;
 use server::keys::identity::{self, key_x, os_entropy};
 use server::keys::jwks::{self, jwk};
@@ -24,6 +24,9 @@ use server::{errln, outln};
 
 /// How long the nodes may take to answer.
 const PATIENCE: Duration = Duration::from_secs(20);
+
+const NO_CLUSTER_FILE: &str = "warning: there is no cluster.toml here, so epoch_ms, development and the three local nodes are the defaults \
+    of `gridseal up`. For a cluster of your own, write that file, and found it in a new directory with --data DIR.";
 
 /// Create and show keys. Secret keys never leave their files (mode 0600).
 #[derive(Debug, Args)]
@@ -36,7 +39,7 @@ pub(super) struct Keys {
 enum Action {
     /// Create a new cluster's identity: keys of the founding nodes, the gateways and the admin, peers.key and genesis.json.
     ///
-    /// Overwrites nothing; `up` does this automatically. If nodes run on several machines, give each one genesis.json, peers.key,
+    /// It prints the settings that can't be changed later, and overwrites nothing; `up` does this automatically. If nodes run on several machines, give each one genesis.json, peers.key,
     /// its own node-<id>/ and, if it seals automatically or accepts unsigned development calls, gateway.key.
     /// One machine creates all keys, so parties that don't trust each other use `keys card` and `keys genesis` instead.
     Init(Init),
@@ -56,7 +59,8 @@ enum Action {
     /// Replace a node's key (run this on its machine) and print the new public key.
     ///
     /// Register that with `gridseal member key`, then
-    /// restart the node; until both are done its signatures don't count. The old key is kept as node.old.
+    /// restart the node; until both are done its signatures don't count. The old key is kept as node.old, and earlier
+    /// ones as node.old-1, node.old-2 and so on.
     Renew(New),
 }
 
@@ -158,8 +162,11 @@ impl Keys {
                 let shape = |genesis: ledger::Genesis| {
                     genesis.with_rules(init.rules.number()).keeping_log(init.keep_log)
                 };
-                let genesis =
-                    identity::init_shaped(&data, &cluster, SystemClock.now(), shape, &mut os_entropy)?;
+                let is_new = !identity::genesis_path(&data).exists();
+                let genesis = fixed_settings::found(&data, &cluster, shape)?;
+                if is_new && cluster.is_shipped() {
+                    errln!("{}", as_called(NO_CLUSTER_FILE));
+                }
                 if init.keep_log && !genesis.keeps_log() {
                     return Err(Failure::Usage(format!(
                         "--keep-log: {} exists, and its cluster was founded without keeping the log; create a new cluster with --data DIR",
@@ -175,10 +182,7 @@ impl Keys {
             Action::Card(card) => card.run(),
             Action::Genesis(genesis) => genesis.run(),
             Action::New(new) => new.run(),
-            Action::Renew(renew) => {
-                let path = identity::node_key_path(&renew.data, renew.id);
-                renew.print(&identity::renew_key(&path, &mut os_entropy)?)
-            }
+            Action::Renew(renew) => renew.renew(),
         }
     }
 }
@@ -223,6 +227,23 @@ impl NewKey {
 }
 
 impl New {
+    fn renew(&self) -> Result<(), Failure> {
+        let path = identity::node_key_path(&self.data, self.id);
+        let key = identity::renew_key(&path, &mut os_entropy)?;
+        self.print(&key)?;
+        let earlier = identity::earlier_key_paths(&path);
+        let earlier = Vec::from_iter(earlier.iter().map(|file| file.display().to_string()));
+        let steps = format!(
+            "Register it with `gridseal member key --id {} --key {}`, and restart the node. Once `gridseal status` shows no problem, \
+             delete the earlier keys: {}",
+            self.id,
+            key_x(&identity::public(&key)),
+            earlier.join(" ")
+        );
+        errln!("{}", as_called(&steps));
+        Ok(())
+    }
+
     fn print(&self, key: &SigningKey) -> Result<(), Failure> {
         let public = identity::public(key);
         if self.json {

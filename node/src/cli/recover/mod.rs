@@ -3,6 +3,7 @@
 //! Nothing is changed before the plan has been printed and confirmed, and no data is deleted: the old files move into a subdirectory of each
 //! disk, which may be a mount point.
 
+mod cluster_check;
 mod members;
 mod plan;
 mod request;
@@ -38,6 +39,8 @@ const DRAFT: &str = "partial-";
 /// Stop all nodes first, and run it where admin.key is. It prints what is kept and what may be lost, and asks before it changes
 /// anything. It then writes the ledger for one node, and generation.json, which the other machines need a copy of. Nodes with data
 /// of an earlier generation can't rejoin. Everything certified before the cut still verifies.
+///
+/// The cluster file decides which nodes stay, and at which addresses. On a new machine, first copy cluster.toml out of the backup.
 ///
 /// In a jointly founded cluster it writes recovery.json instead. Other admins add their signatures with --sign, and once a majority
 /// has signed, the first command is run again with --signed.
@@ -111,6 +114,7 @@ impl Recover {
             .map(|path| Request::read(path, &genesis))
             .transpose()?;
 
+        let other_nodes = cluster_check::against_files(&cluster, from, &genesis)?;
         let running = local_nodes::running(&cluster, &genesis).await?;
         // Test readiness, because a node that has just started names its last leader even without a majority.
         if let Some((node, _)) = running.iter().find(|(_, status)| status.is_ready()) {
@@ -138,6 +142,7 @@ impl Recover {
             );
             return Err(at(&identity::admin_key_path(data))(message));
         }
+        cluster_check::against_members(&cluster, from, source.ledger().members(), !self.nodes.is_empty())?;
         let mut members = members::plan(&self, &cluster, source.ledger())?;
         let first = members::first(self.id, survivor, &members)?;
 
@@ -149,6 +154,7 @@ impl Recover {
                 .map(|why| format!("{why}. Go on only if you trust its source.")),
         );
         warnings.extend(plan::sibling_warning(&current, &source.ledger().lineage()));
+        warnings.extend(other_nodes);
         outln!("{}", plan::describe(&path, &source, &members, &warnings));
         self.confirm(match access.threshold() > 1 && signed.is_none() {
             true => "Ask the other admins to sign this recovery?",

@@ -33,6 +33,11 @@ pub(in crate::cli) struct Manifest {
     pub(in crate::cli) created: u64,
 }
 
+/// Where a backup has its cluster file. Backups up to release 0.5.0 have none.
+pub(in crate::cli) fn cluster_file_path(backup: &Path) -> PathBuf {
+    backup.join("cluster.toml")
+}
+
 /// Orders disks from old to new: generation, term and index of the last entry, and the commit index.
 type Progress = (u32, Option<(u64, u64)>, Option<u64>);
 

@@ -1,0 +1,139 @@
+//! The settings that a genesis fixes for good: tells a cluster's founder of them, and compares them with a cluster file.
+
+use std::path::Path;
+
+use ledger::Genesis;
+
+use super::local_nodes;
+use server::base::config::Cluster;
+use server::base::seams::{Clock as _, SystemClock};
+use server::errln;
+use server::keys::identity::{self, IdentityError, os_entropy};
+
+/// Loads the genesis in `data`. If there is none, founds a cluster, and says on standard error what can't be changed later.
+pub(in crate::cli) fn found(
+    data: &Path,
+    cluster: &Cluster,
+    shape: impl FnOnce(Genesis) -> Genesis,
+) -> Result<Genesis, IdentityError> {
+    let is_new = !identity::genesis_path(data).exists();
+    if is_new
+        && local_nodes::disks(data)
+            .values()
+            .any(|disk| disk.join("log").exists())
+    {
+        let what = "has a node's ledger but no genesis.json; copy that file from another node or a backup, or found a new cluster \
+                    elsewhere with --data DIR";
+        return Err(IdentityError::File {
+            path: data.to_owned(),
+            what: what.to_owned(),
+        });
+    }
+    let had_keys = identity::admin_key_path(data).exists();
+    let genesis = identity::init_shaped(data, cluster, SystemClock.now(), shape, &mut os_entropy)?;
+    if !is_new {
+        return Ok(genesis);
+    }
+    errln!("{}", notice(&genesis));
+    // A `Cluster` doesn't tell stated values from defaults. The built-in file states both.
+    if !cluster.is_shipped()
+        && let Ok(text) = study::toml_file::read(&cluster.source)
+    {
+        for warning in defaults(&text, cluster) {
+            errln!("warning: {} {warning}", cluster.source);
+        }
+    }
+    if had_keys {
+        errln!(
+            "warning: {} had keys but no genesis.json, so this is a new cluster with those keys. If you meant to restore or join another \
+             one, copy the *.key files into a new directory, and go on there with --data DIR.",
+            data.display()
+        );
+    }
+    Ok(genesis)
+}
+
+/// What can't be changed about a cluster that was just founded.
+pub(in crate::cli) fn notice(genesis: &Genesis) -> String {
+    let kind = match genesis.development {
+        true => "development cluster, which accepts unsigned calls from anybody who can reach it",
+        false => "production cluster, which accepts only signed calls",
+    };
+    let log = match genesis.keeps_log() {
+        true => "keeps its whole log for audits",
+        false => "keeps no log for audits",
+    };
+    format!(
+        "These settings of the new cluster can't be changed later:\n  An epoch lasts {}.\n  It is a {kind}.\n  It {log}.",
+        duration(genesis.epoch_ms)
+    )
+}
+
+/// A warning for each fixed setting that the text of a cluster file leaves out.
+fn defaults(text: &str, cluster: &Cluster) -> Vec<String> {
+    let stated: toml::Table = toml::from_str(text).unwrap_or_default();
+    let epoch = format!("an epoch lasts {}", duration(cluster.epoch_ms));
+    let settings = [
+        (
+            "epoch_ms",
+            &*epoch,
+            "For quarter-hours, write `epoch_ms = 900_000`",
+        ),
+        (
+            "development",
+            "this is a production cluster",
+            "For unsigned calls, write `development = true`",
+        ),
+    ];
+    let missing = settings.iter().filter(|(key, ..)| !stated.contains_key(*key));
+    let warning = |(key, effect, other): &(&str, &str, &str)| {
+        format!(
+            "doesn't state {key}, so by default {effect}. {other} at its top, and found the cluster again in a new directory with --data DIR."
+        )
+    };
+    missing.map(warning).collect()
+}
+
+/// A length of time in the largest unit that divides it.
+fn duration(ms: u64) -> String {
+    let units = [(3_600_000, "hour"), (60_000, "minute"), (1_000, "second")];
+    let fitting = units.into_iter().find(|(length, _)| ms.is_multiple_of(*length));
+    let (length, unit) = fitting.unwrap_or((1, "millisecond"));
+    match ms / length {
+        1 => format!("1 {unit}"),
+        count => format!("{count} {unit}s"),
+    }
+}
+
+/// Why no node of this genesis would start with this cluster file, as a clause about the genesis's cluster.
+pub(in crate::cli) fn contradiction(cluster: &Cluster, genesis: &Genesis) -> Option<String> {
+    if cluster.epoch_ms != genesis.epoch_ms {
+        return Some(format!("its epochs last {}", duration(genesis.epoch_ms)));
+    }
+    if cluster.development != genesis.development {
+        return Some(format!("it has development = {}", genesis.development));
+    }
+    let founders = Vec::from_iter(genesis.nodes.iter().map(|(node, _)| *node));
+    let mut listed = cluster.nodes.iter();
+    let differ = listed.any(|node| node.genesis != founders.contains(&node.id));
+    differ.then(|| format!("its founding nodes are {founders:?}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_duration_is_exact() {
+        for (ms, words) in [
+            (20, "20 milliseconds"),
+            (1_500, "1500 milliseconds"),
+            (90_000, "90 seconds"),
+            (900_000, "15 minutes"),
+            (3_600_000, "1 hour"),
+            (86_400_000, "24 hours"),
+        ] {
+            assert_eq!(duration(ms), words);
+        }
+    }
+}

@@ -1,0 +1,238 @@
+//! No command falls back silently to a default that can't be undone, and what a new user expects to work does.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use serde_json::json;
+
+use super::bill::assert_says;
+use super::up::UpDirectory;
+use crate::common::http::Request;
+use crate::common::{Plan, gridseal, gridseal_in};
+
+/// Runs a command line that must succeed in this directory, and returns its standard error.
+#[track_caller]
+fn notes(directory: &Path, line: &str) -> String {
+    let (code, _, error) = gridseal_in(directory, &Vec::from_iter(line.split(' ')));
+    assert_eq!(code, 0, "{line}: {error}");
+    error
+}
+
+#[test]
+fn founding_names_what_is_fixed_and_warns_of_each_default() {
+    for (epoch, length) in [("", "lasts 1 hour"), ("epoch_ms = 900_000\n", "lasts 15 minutes")] {
+        for (development, kind) in [
+            ("# development = true\n", "a production cluster"),
+            ("development = false\n", "a production cluster"),
+            ("development = true\n", "a development cluster"),
+        ] {
+            let dir = tempfile::tempdir().expect("a directory");
+            let text = format!("{epoch}{development}[[node]]\nid = 1\napi = 'a:1'\npeer = 'a:2'\n");
+            fs::write(dir.path().join("cluster.toml"), text).expect("written");
+            let said = notes(dir.path(), "keys init");
+            assert!(
+                [length, kind, "keeps no log"]
+                    .iter()
+                    .all(|part| said.contains(part)),
+                "{said}"
+            );
+            let warned =
+                ["epoch_ms", "development"].map(|key| said.contains(&format!("doesn't state {key}")));
+            assert_eq!(warned, [epoch.is_empty(), development.starts_with('#')], "{said}");
+            assert_eq!(notes(dir.path(), "keys init"), "", "nothing is founded again");
+        }
+    }
+}
+
+#[test]
+fn founding_tells_of_a_missing_cluster_file_and_of_another_clusters_files() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let said = notes(dir.path(), "keys init --keep-log");
+    assert!(
+        said.contains("no cluster.toml") && said.contains("keeps its whole log"),
+        "{said}"
+    );
+    assert!(!said.contains("had keys"), "{said}");
+
+    let genesis = dir.path().join("data/genesis.json");
+    fs::remove_file(&genesis).expect("the genesis");
+    assert!(notes(dir.path(), "keys init").contains("had keys but no genesis.json"));
+    fs::remove_file(&genesis).expect("the genesis");
+    fs::create_dir_all(dir.path().join("data/node-2/disk/log")).expect("a directory");
+    assert_says(
+        gridseal_in(dir.path(), &["keys", "init"]),
+        2,
+        &["a node's ledger but no genesis.json"],
+    );
+    assert!(!genesis.exists());
+}
+
+#[test]
+fn a_joint_founding_names_what_is_fixed_and_overwrites_no_key() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let run = |line: &str| gridseal_in(dir.path(), &Vec::from_iter(line.split(' ')));
+    let (_, card, _) = run("keys card --name coop --api a:1 --peer a:2");
+    fs::write(dir.path().join("coop.card"), card).expect("written");
+    notes(dir.path(), "keys new --id 1");
+    let other = dir.path().join("data/node-1/node.key");
+    let before = fs::read(&other).expect("a key");
+    assert_says(run("keys genesis coop.card"), 2, &["holds another key"]);
+    assert_eq!(fs::read(&other).expect("a key"), before);
+
+    fs::remove_file(other).expect("a key");
+    let said = notes(dir.path(), "keys genesis coop.card");
+    let parts = [
+        "lasts 15 minutes",
+        "production",
+        "keeps its whole log",
+        "is the default",
+    ];
+    assert!(parts.iter().all(|part| said.contains(part)), "{said}");
+    let said = notes(
+        dir.path(),
+        "keys genesis coop.card --epoch-minutes 30 --no-log --data b --cluster b.toml",
+    );
+    assert!(
+        said.contains("30 minutes") && said.contains("no log") && !said.contains("warning"),
+        "{said}"
+    );
+}
+
+#[test]
+fn renewing_a_key_keeps_every_earlier_one() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let read = |name: &str| fs::read(dir.path().join("data/node-2").join(name)).expect(name);
+    notes(dir.path(), "keys new --id 2");
+    let (mut keys, mut said) = (Vec::new(), String::new());
+    for _ in 0..12 {
+        keys.push(read("node.key"));
+        said = notes(dir.path(), "keys renew --id 2");
+    }
+    let names = (1..12)
+        .map(|number| format!("node.old-{number}"))
+        .chain(["node.old".to_owned()]);
+    assert_eq!(Vec::from_iter(names.map(|name| read(&name))), keys);
+    assert!(!keys.contains(&read("node.key")));
+    assert!(
+        said.contains("node.old data/node-2/node.old-11 data/node-2/node.old-10 "),
+        "{said}"
+    );
+}
+
+#[test]
+fn the_demonstration_stays_out_of_a_users_ledger_unless_it_is_asked_for() {
+    let place = UpDirectory::new();
+    let ask = |action: &str, body| Request::post(&place.api(1), action, &body).outcome().ok();
+    let start = |more: &[&str]| {
+        let mut up = place.start(more);
+        up.until("Ctrl-C stops the nodes");
+        up
+    };
+    assert_says(
+        place.up(&["--no-demo", "--once"]),
+        0,
+        &["An epoch lasts 15 minutes", "a development cluster"],
+    );
+    // The demonstration has an asset of this name too.
+    let up = start(&["--no-demo"]);
+    ask(
+        "balancing.setSettlement",
+        json!({"meterId": "grid", "epoch": 7, "drawn": 500, "label": "meter"}),
+    );
+    let assets = ask("asset.find", json!({}));
+    place.kill(up);
+
+    let up = start(&["--demo-epochs", "1"]);
+    assert_eq!(ask("asset.find", json!({})), assets);
+    let said = fs::read_to_string(place.path("up.errors")).expect("its standard error");
+    assert!(
+        said.contains("left out") && said.contains("epoch 7") && said.contains("--demo"),
+        "{said}"
+    );
+    assert!(!said.contains("can't be changed later"), "{said}");
+    place.kill(up);
+
+    assert_says(
+        place.up(&["--demo-epochs", "1", "--once", "--demo"]),
+        0,
+        &["170 settlements booked"],
+    );
+    assert_says(
+        place.up(&["--demo-epochs", "1", "--once"]),
+        0,
+        &["Already booked"],
+    );
+}
+
+#[test]
+fn call_warns_of_likely_mistakes_and_books_what_was_written() {
+    let cluster = Plan::nodes(1).start();
+    let call = |line: &str| notes(&cluster.path(""), &format!("call {line}"));
+    let set = "balancing.setSettlement meterId=cafe label=meter";
+    assert!(call(&format!("{set} epoch=7 drawn=1.5")).contains("write drawn=1.5kWh"));
+    let journal = cluster.ok(1, "balancing.journal", &json!({"assetId": "cafe", "epoch": 7}));
+    assert_eq!(journal["statements"][0]["energy"], 2);
+    assert_eq!(call(&format!("{set} epoch=last drawn=2Wh")), "");
+    for epoch in ["6000000", "2141-01-01T00:00"] {
+        assert!(call(&format!("{set} epoch={epoch} drawn=500")).contains("years ahead"));
+    }
+    let add = "contract.add assetId=shed partnerId=cafe direction=to energy=6kWh valid_from=7";
+    assert!(call(add).contains("no price"));
+    assert!(call(&format!("{add} price=15")).contains("0.000015 per kWh"));
+    assert_eq!(call(&format!("{add} price=150000")), "");
+}
+
+#[test]
+fn seal_and_bill_take_the_last_epoch() {
+    let cluster = Plan::nodes(1).start();
+    let run = |line: &str| cluster.cli(&Vec::from_iter(line.split(' ')));
+    let last = || jiff::Timestamp::now().as_millisecond() / 900_000 - 1;
+    let first = last();
+    notes(
+        &cluster.path(""),
+        &format!("call balancing.setSettlement meterId=ann epoch={first} drawn=600 label=meter"),
+    );
+    assert_says(run(&format!("seal --from {first} --to last")), 0, &["1 of"]);
+    assert_says(run("seal --from last --to last"), 0, &["0 of 1 epochs"]);
+    notes(
+        &cluster.path(""),
+        "bill ann --from last --to last --wait --out ann",
+    );
+    let proof = fs::read(cluster.path("ann.proof.json")).expect("the proof");
+    let period = &serde_json::from_slice::<serde_json::Value>(&proof).expect("JSON")["period"];
+    assert_eq!(period["first"], period["last"]);
+    assert!((first..=last()).any(|epoch| period["last"] == epoch), "{period}");
+}
+
+#[test]
+fn a_shell_completes_commands_options_and_actions() {
+    let (_, script, _) = gridseal(&["completions", "bash"]);
+    let dir = tempfile::tempdir().expect("a directory");
+    fs::write(dir.path().join("script"), script).expect("written");
+    for (before, word, completed) in [
+        ("gridseal", "reco", "recover"),
+        ("gridseal keys", "ren", "renew"),
+        ("gridseal bill", "--fr", "--from"),
+        ("gridseal call", "contract.pro", "contract.propose"),
+    ] {
+        let (position, previous) = (
+            before.split(' ').count(),
+            before.rsplit(' ').next().expect("a word"),
+        );
+        let complete = format!(
+            "source ./script; COMP_WORDS=({before} {word}); COMP_CWORD={position}; _gridseal gridseal {word} {previous}; echo ${{COMPREPLY[*]}}"
+        );
+        let output = Command::new("bash")
+            .args(["-c", &complete])
+            .current_dir(dir.path())
+            .output();
+        assert_eq!(
+            String::from_utf8_lossy(&output.expect("bash runs").stdout).trim(),
+            completed
+        );
+    }
+    assert_says(gridseal(&["completions", "zsh"]), 0, &["#compdef gridseal"]);
+    assert_says(gridseal(&["completions", "fish"]), 0, &["complete -c gridseal"]);
+    assert_says(gridseal(&["completions", "csh"]), 2, &["bash"]);
+}

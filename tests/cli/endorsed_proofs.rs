@@ -1,0 +1,65 @@
+//! After a change of keys, the proof of a seal still verifies with nothing but the genesis.
+
+use serde_json::{Value, json};
+
+use super::bill::{admin, assert_says, renew_key, verify};
+use crate::common::Plan;
+
+#[test]
+fn a_seals_proof_links_a_new_key_to_the_genesis_and_nothing_else_does() {
+    let mut cluster = Plan::nodes(1).start();
+    let seal = |cluster: &crate::common::Cluster, epoch: u64| {
+        let value = json!({"meterId": "roof", "epoch": epoch, "consumption": 500, "label": "sun"});
+        cluster.settle_and_seal(&[1], &value);
+        cluster.certified(&[1], 1);
+    };
+    seal(&cluster, 1);
+    renew_key(&mut cluster, 1);
+    seal(&cluster, 2);
+    let proof = |epoch: u64| cluster.ok(1, "balancing.proof", &json!({"assetId": "roof", "epoch": epoch}));
+    let check = |proofs: &[&Value]| {
+        let text: String = proofs.iter().map(ToString::to_string).collect();
+        std::fs::write(cluster.path("proofs.json"), text).expect("written");
+        verify(&cluster, &["proofs.json"])
+    };
+    // The only voter can't endorse its own new key.
+    let remedy = ["not on your list", "member endorse", "keys voters"];
+    assert_says(check(&[&proof(2)]), 1, &remedy);
+
+    assert_says(admin(&cluster, &["member", "endorse"]), 0, &[]);
+    let (old, new) = (proof(1), proof(2));
+    assert!(old.get("links").is_none(), "{old}");
+    assert_says(check(&[&old]), 0, &["keys on your list"]);
+    assert_says(check(&[&new]), 0, &["VALID", "linked to your genesis"]);
+    assert_says(check(&[&old, &new, &new]), 0, &["all 3 seals"]);
+
+    let with = |pointer: &str, value: Value| {
+        let mut changed = new.clone();
+        *changed.pointer_mut(pointer).expect("a field") = value;
+        // After the genuine proof, whose links must not count for the other.
+        check(&[&new, &changed])
+    };
+    assert_says(with("/links/endorsements", json!([])), 1, &remedy);
+    assert_says(with("/seal/energy_in", json!(1)), 1, &["path does not lead"]);
+    assert_says(
+        with("/certificate/signatures", json!([])),
+        1,
+        &["0 of 1 voters signed"],
+    );
+    let endorsement = new["links"]["endorsements"][0].as_str().expect("an endorsement");
+    assert_says(
+        with("/links/endorsements/0", json!(endorsement[..40])),
+        1,
+        &["damaged"],
+    );
+    for place in (0..endorsement.len() - 1).step_by(23) {
+        let mut changed = endorsement.to_owned();
+        let other = if changed[place..].starts_with('A') {
+            "B"
+        } else {
+            "A"
+        };
+        changed.replace_range(place..=place, other);
+        assert_says(with("/links/endorsements/0", json!(changed)), 1, &["invalid"]);
+    }
+}
