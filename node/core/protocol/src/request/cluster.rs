@@ -62,14 +62,14 @@ request! {
 }
 
 request! {
-    /// All nodes of this node's cluster file, each with its own `cluster.status` or an `error`. `agreed` lists the nodes that
-    /// have the same seals up to the newest block that all have, and those that `differ`; `agreement` is the same as a
-    /// sentence.
+    /// All voters and the other nodes of this node's cluster file, each with its own `cluster.status` or an `error`. `agreed`
+    /// lists the nodes that have the same seals up to the newest block that all have, and those that `differ`; `agreement` is
+    /// the same as a sentence. A voter that the cluster file lacks isn't compared.
     Nodes = "cluster.nodes" [Local] -> cluster::Nodes;
 }
 
 request! {
-    /// For each node of this node's cluster file, the newest epoch whose seals that node knows to be certified. `epoch` is null
+    /// For each node that `cluster.nodes` lists, the newest epoch whose seals that node knows to be certified. `epoch` is null
     /// if there is none, or if the node couldn't be asked; `error` then says why.
     CertifiedEpochs = "cluster.certifiedEpochs" [Local] -> Vec<cluster::CertifiedEpoch>;
     optional {

@@ -20,6 +20,7 @@ use ledger::{
     Action, AssetId, Envelope, Epoch, Ledger, NodeId, Nonce, Outcome, PublicKey, Signature, Timestamp,
 };
 use parking_lot::{RwLock, RwLockReadGuard};
+use protocol::response::node::certificate::AwaitedCertificate;
 use raft::DiskWork;
 use serde::{Deserialize, Serialize};
 
@@ -389,6 +390,12 @@ pub struct Health {
     pub(crate) needs_gateway_key: bool,
     /// The keys that peers presented in TLS, and that this node refuses because it doesn't know them.
     pub(crate) unknown_keys: BTreeMap<NodeId, raft::NodeKey>,
+    /// The signatures that the newest block lacks.
+    pub(crate) awaited_certificate: Option<AwaitedCertificate>,
+    /// The cluster's id according to this node's genesis file.
+    pub(crate) configured_cluster: Option<ledger::ClusterId>,
+    /// The API addresses of the members that the cluster file has gained since this node started.
+    pub(crate) joined_apis: BTreeMap<NodeId, String>,
     /// The `[seal]` settings that this node runs with.
     pub sealing: Sealing,
     /// The time that a majority's clocks have reached minus the ledger's time, in milliseconds; `None` while too few are known.

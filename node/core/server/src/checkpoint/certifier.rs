@@ -14,6 +14,7 @@ use ledger::base::canonical::Canonical as _;
 use ledger::checkpoint::{Certificate, Context, RULES};
 use ledger::{Digest, Ledger, NodeId, PublicKey, Signature};
 use parking_lot::Mutex;
+use protocol::response::node::certificate::AwaitedCertificate;
 use raft::{AttachmentGuard, Attachments, Position, Priority, Replica, Role};
 use sorting::CollectMap as _;
 use tokio::sync::watch;
@@ -356,14 +357,18 @@ impl Task<'_> {
     async fn wait_for_blocks(&mut self, job: &Job) {
         let began = Instant::now();
         loop {
-            let certified = status::read_async(&self.local.ledger).await.certified();
+            let (certified, awaited) = {
+                let ledger = status::read_async(&self.local.ledger).await;
+                (ledger.certified(), ledger.head().and_then(AwaitedCertificate::of))
+            };
             let overdue = self.local.checkpoints.progress.lock().overdue;
             if certified >= job.head || overdue || self.is_superseded() {
                 return;
             }
-            self.report(Some(
-                "the checkpoint waits for its blocks to be certified".to_owned(),
-            ));
+            let details = awaited.map_or_else(String::new, |awaited| format!("; {awaited}"));
+            self.report(Some(format!(
+                "the checkpoint waits for its blocks to be certified{details}"
+            )));
             sleep(pause(began)).await;
         }
     }

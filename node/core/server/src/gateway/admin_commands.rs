@@ -3,16 +3,20 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ledger::{Digest, NodeId, Timestamp};
-use parking_lot::Mutex;
+use ledger::{Digest, Ledger, NodeId, Timestamp};
+use parking_lot::{Mutex, RwLock};
+use protocol::response::node::certificate::AwaitedCertificate;
 use raft::{ChangeError, Replica, Role, WaitError};
 
 use super::membership_check::roll_call;
 use crate::runtime::admin_command::{AdminError, AdminOutcome, AdminTask};
 use crate::runtime::checkpoints::Checkpoints;
+use crate::runtime::status;
 
 /// The timeout for a requested snapshot.
 const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(60);
+/// How long a requested snapshot waits while no block gets its certificate. Clients wait longer than this for the response.
+const CERTIFICATE_PATIENCE: Duration = Duration::from_secs(11);
 
 /// The commands received, until they expire.
 #[derive(Debug, Default)]
@@ -52,6 +56,7 @@ pub(super) async fn transfer(replica: &Replica, to: NodeId) -> Result<(), AdminE
 pub(super) async fn execute(
     replica: &Replica,
     checkpoints: &Checkpoints,
+    ledger: &RwLock<Ledger>,
     task: AdminTask,
 ) -> Result<AdminOutcome, AdminError> {
     match task {
@@ -69,12 +74,31 @@ pub(super) async fn execute(
                 biased;
                 covered = replica.trigger_snapshot(SNAPSHOT_PATIENCE) => covered.map_err(waited)?,
                 why = checkpoints.stalled() => return Err(AdminError::Unknown(format!("the snapshot is still waiting: {why}"))),
+                why = stalled_certificate(ledger) => return Err(AdminError::Unknown(format!("the snapshot is still waiting, because {why}"))),
             };
             if let Some(index) = covered {
                 replica.purge(index).await.map_err(waited)?;
             }
             Ok(AdminOutcome::Snapshot(covered))
         }
+    }
+}
+
+/// Waits until certification has made no progress for a while, and returns what it lacks. The replica holds a snapshot back meanwhile,
+/// without a checkpoint whose certifier could report that.
+async fn stalled_certificate(ledger: &RwLock<Ledger>) -> AwaitedCertificate {
+    let mut stalled_at = None;
+    loop {
+        let (certified, awaited) = {
+            let ledger = status::read_async(ledger).await;
+            (ledger.certified(), ledger.head().and_then(AwaitedCertificate::of))
+        };
+        match awaited {
+            Some(awaited) if stalled_at == Some(certified) => return awaited,
+            Some(_) => stalled_at = Some(certified),
+            None => stalled_at = None,
+        }
+        tokio::time::sleep(CERTIFICATE_PATIENCE).await;
     }
 }
 

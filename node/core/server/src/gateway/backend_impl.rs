@@ -179,8 +179,12 @@ impl Backend for Gateway {
     fn health(&self) -> Health {
         let status = self.inner.replica.status();
         let stalls = self.stalls().clone();
+        let joined_apis = self.inner.joined_apis.lock().clone();
         Health {
             stalls,
+            joined_apis,
+            awaited_certificate: self.inner.status_cell.awaited_certificate(),
+            configured_cluster: Some(self.inner.cluster),
             needs_gateway_key: self.needs_gateway_key(),
             unknown_keys: self
                 .inner
@@ -289,7 +293,14 @@ impl Backend for Gateway {
                 return Err(AdminError::Repeated);
             }
             tracing::info!(task = ?order.order, nonce = order.nonce, "executing an admin command");
-            admin_commands::execute(&self.inner.replica, &self.inner.peers.checkpoints, order.order).await
+            let inner = &self.inner;
+            admin_commands::execute(
+                &inner.replica,
+                &inner.peers.checkpoints,
+                &inner.ledger,
+                order.order,
+            )
+            .await
         })
     }
 

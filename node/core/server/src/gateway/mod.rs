@@ -153,6 +153,8 @@ pub(crate) struct Inner {
     pub(crate) notices: Notices,
     pub(crate) timing: Timing,
     pub(crate) host: Mutex<HostStatus>,
+    /// See [`Gateway::report_member_api`].
+    pub(crate) joined_apis: Mutex<std::collections::BTreeMap<ledger::NodeId, String>>,
     pub(crate) unendorsed: Unendorsed,
     pub(crate) stalls: Mutex<Stalls>,
     pub(crate) tls: Option<PeerTls>,
@@ -190,6 +192,12 @@ impl Gateway {
         notices.set("certificate", host.certificate_notice(node, now));
         *self.inner.host.lock() = host;
         self.report_shortage(host.low_on);
+    }
+
+    /// Records the API address of a member that the cluster file lacked when this node started, so that `cluster.nodes` can query it.
+    #[doc(hidden)]
+    pub fn report_member_api(&self, node: ledger::NodeId, api: String) {
+        self.inner.joined_apis.lock().insert(node, api);
     }
 
     pub(crate) async fn read_ledger(&self) -> RwLockReadGuard<'_, Ledger> {

@@ -1,6 +1,7 @@
 // An epoch: who delivered to whom, what contracts delivered, and what is open.
 
 import { ROOT, assetLink, energy, flow, genesis, h, name, number, plural, read, section, span, state, table, to } from './base.js'
+import { readAwaiting } from './certificate.js'
 import { flows } from './chart.js'
 import { PRICE_COLUMNS, amount, cost, priced } from './money.js'
 
@@ -81,9 +82,10 @@ export async function epoch(given, group) {
   const [{ epoch_ms: ms }, data] = await Promise.all([genesis(), read('balancing.epoch', { epoch: given, assetId: group })])
   const at = data.epoch
   const { sentence } = state(data)
+  const awaited = data.seals > 0 && !data.certified ? await readAwaiting() : ''
   const draw = () => [
     h('h1', {}, span(at, ms)),
-    h('p', {}, `Epoch ${at}. ${sentence}`),
+    h('p', {}, `Epoch ${at}. ${sentence} ${awaited}`.trim()),
     h('div', { class: 'steps' }, at > 0 && h('a', { class: 'button', href: to.epoch(at - 1, group) }, '← Previous'), h('a', { class: 'button', href: to.epoch(at + 1, group) }, 'Next →'),
       group && h('a', { class: 'button', href: to.epoch(at, data.upstream) }, `Up to ${name(data.upstream)}`),
       group && h('a', { class: 'button', href: to.asset(data.assetId, at) }, `Details of ${data.assetId}`)),
@@ -94,5 +96,5 @@ export async function epoch(given, group) {
       table(['asset', 'reason'], data.held.map(held => [assetLink(held.assetId, at), why(held, at)])),
       data.open > data.held.length && h('p', { class: 'soft' }, `And ${number(data.open - data.held.length)} more.`)),
   ]
-  return { title: `Epoch ${at}`, data, draw }
+  return { title: `Epoch ${at}`, data: [data, awaited], draw }
 }

@@ -66,9 +66,7 @@ export async function certifiedEpochs(before) {
 export function certifiedLines(node, certified, epochMs) {
   if (!certified[node]) return undefined
   const { epoch, isStale } = certified[node]
-  const behind = Math.max(...Object.values(certified).filter(other => !other.isStale).map(other => other.epoch)) - epoch
   return h('div', { class: 'certified', 'data-epoch': epoch },
-    h('p', {}, isStale ? 'Last seen: epoch ' : 'Certified: epoch ', h('a', { id: `certified-${node}`, href: to.epoch(epoch) }, String(epoch))),
-    h('p', { class: 'soft' }, moment(epoch * epochMs, epochMs)),
-    behind > 0 ? h('p', { class: 'warn' }, h('b', {}, `${plural(behind, 'epoch')} behind`)) : h('p', { class: 'soft' }, 'no node is ahead'))
+    h('p', {}, isStale ? 'Last seen: epoch ' : 'Fully certified: epoch ', h('a', { id: `certified-${node}`, href: to.epoch(epoch) }, String(epoch))),
+    h('p', { class: 'soft' }, moment(epoch * epochMs, epochMs)))
 }

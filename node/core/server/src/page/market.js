@@ -1,6 +1,7 @@
 // Markets: prices over time, and each clearing's curves, orders and certificate. A ct is a hundredth of the ledger's currency.
 
 import { assetLink, genesis, h, moment, number, plural, read, section, span, table } from './base.js'
+import { readAwaiting } from './certificate.js'
 import { curves, prices } from './chart.js'
 import { CENT } from './money.js'
 import { proofCheck } from './proof.js'
@@ -130,7 +131,7 @@ function orderTable({ orders, complete, next, epoch }) {
     next !== null && h('p', { class: 'soft' }, `Showing the first ${ORDERS}. `, h('code', {}, 'gridseal call market.book'), ' lists the rest.'))
 }
 
-function certificate(shown) {
+function certificate(shown, awaited) {
   const { marketId, epoch, gate_at, cleared_at, block, certified } = shown
   const proofIn = ({ proof }) => {
     const isSame = ['epoch', 'price', 'volume', 'surplus', 'members', 'gate_at', 'cleared_at'].every(field => proof.clearing[field] === shown[field])
@@ -139,7 +140,7 @@ function certificate(shown) {
   }
   return section('Certificate',
     h('p', {}, `The nodes cleared this auction ${decimal((cleared_at - gate_at) / 1000, 0, 3)} s after orders closed, in block ${block}. `,
-      certified ? 'Enough of them computed the same result and signed it. ' : 'The trades are binding, but too few nodes have signed yet. ',
+      certified ? 'Enough of them computed the same result and signed it. ' : `The trades are binding, but too few nodes have signed yet. ${awaited} `,
       'This check covers the price, the energy traded and the number of members; a member’s bill proves its own trades.'),
     proofCheck('clearing', 'market.clearing', { marketId, epoch }, proofIn))
 }
@@ -154,11 +155,12 @@ export async function clearingView(marketId, given) {
   const [{ epoch_ms: ms }, book] = await Promise.all([genesis(), read('market.book', { marketId, epoch: given, limit: ORDERS })])
   const { epoch } = book
   const [summary] = book.state === 'cleared' ? await read('market.clearings', { marketId, from: epoch, to: epoch }) : []
+  const awaited = summary && !summary.certified ? await readAwaiting() : ''
   const draw = () => [
     h('h1', {}, `Auction for ${span(epoch, ms)}`),
     h('p', {}, `Epoch ${epoch} in the market `, h('a', { href: toMarket(marketId) }, marketId), '.'),
     h('div', { class: 'steps' }, epoch > 0 && button('previous', toClearing(marketId, epoch - 1), '← Previous'), button('next', toClearing(marketId, epoch + 1), 'Next →')),
-    summary ? [section('Supply and demand', figures(summary), supplyAndDemand(book)), certificate(summary), orderTable(book)] : h('p', {}, NOT_CLEARED[book.state]),
+    summary ? [section('Supply and demand', figures(summary), supplyAndDemand(book)), certificate(summary, awaited), orderTable(book)] : h('p', {}, NOT_CLEARED[book.state]),
   ]
-  return { title: `Auction ${epoch} of ${marketId}`, data: [book, summary], draw }
+  return { title: `Auction ${epoch} of ${marketId}`, data: [book, summary, awaited], draw }
 }

@@ -1,6 +1,7 @@
 // The overview: the nodes, and how far the newest epochs are.
 
 import { STATES, cluster, genesis, h, moment, named, number, plural, read, section, span, state, to } from './base.js'
+import { awaiting } from './certificate.js'
 import { diagram, moved, trades } from './epoch.js'
 import { controls, faults as ask } from './break.js'
 import { certifiedEpochs, certifiedLines, horizon, liveStatus, liveSwitch, suggestLive } from './live.js'
@@ -8,14 +9,14 @@ import { marketSections, readMarkets } from './market.js'
 import { assetTable, readRules } from './directory.js'
 import { dayOf, daySection, isSealed } from './panels/day.js'
 import { network } from './panels/network.js'
-import { isBehind, role } from './panels/standing.js'
+import { awaitedCertificate, isBehind, isUnlisted, newestBlock, role } from './panels/standing.js'
 import { readTrade, tradePanel } from './panels/trade.js'
 
 /** What is wrong comes first, in a sentence, with what to do. */
 export function health({ nodes, agreed, agreement }) {
   const call = list => named(list.map(node => node.node)).replace('n', 'N')
   const one = (list, word, words) => list.length === 1 ? word : words
-  const [silent, alarmed] = [nodes.filter(node => !node.status), nodes.filter(node => node.status?.alarms.length)]
+  const [silent, alarmed] = [nodes.filter(node => !node.status && !isUnlisted(node)), nodes.filter(node => node.status?.alarms.length)]
   const hung = nodes.filter(node => node.status?.disk_hung)
   const cutOff = nodes.filter(node => node.status && !node.status.majority && !hung.includes(node))
   const well = nodes.filter(node => node.status?.missing.length === 0)
@@ -30,7 +31,10 @@ export function health({ nodes, agreed, agreement }) {
     said.push(`${call(cutOff)} ${one(cutOff, 'is', 'are')} cut off from the leader. Check the network; catch-up is automatic.`)
   }
   if (starting.length && well.length) said.push(`${call(starting)}: ${starting[0].status.missing[0]}.`)
-  if (said.length) return { bad: true, text: said.join(' ') }
+  const unlisted = nodes.filter(isUnlisted)
+  if (unlisted.length) said.push(`${call(unlisted)} ${one(unlisted, 'is', 'are')} not compared. Add ${one(unlisted, 'it', 'them')} to the cluster file of this page’s node.`)
+  // In a healthy cluster, the signatures arrive within a moment.
+  if (said.length) return { bad: true, text: [...said, awaiting(awaitedCertificate({ nodes }))].join(' ').trim() }
   const leader = nodes.find(node => node.status.leader === node.node)
   return { bad: false, text: `Healthy: ${nodes.length === 1 ? 'the node is ready' : `all ${nodes.length} nodes are ready`}${leader && nodes.length > 1 ? `, and node ${leader.node} leads` : ''}.` }
 }
@@ -44,12 +48,26 @@ function actorLines({ seals, clearings, lag, matched, mismatch_at }) {
     h('p', { class: 'soft' }, h('span', { class: kind }, verdict), `; ${lag > 0 ? `${plural(lag, 'entry', 'entries')} to go` : 'no lag'}`))
 }
 
-function card({ node, api, status }, newest, all, faults, { certified, live, ms }) {
-  const [kind, word] = role({ node, status })
+/** A node's newest block, compared with the others'. Epochs can't be compared, because a correction takes an epoch's certificate away. */
+function blockLines(one, survey) {
+  const { newest_block: block, awaited_certificate: awaited } = one.status
+  const signatures = awaited ? `${awaited.signatures} of ${awaited.needed} signatures` : block?.certified ? 'certified' : 'not certified'
+  return h('div', { class: 'block', 'data-block': newestBlock(one) },
+    h('p', {}, block ? `Block ${block.index}: ${signatures}` : 'No block yet'),
+    isBehind(one, survey) ? h('p', { class: 'warn' }, h('b', {}, `behind: it lacks block ${Math.max(...survey.nodes.map(newestBlock))}`)) : h('p', { class: 'soft' }, 'no node is ahead'))
+}
+
+function card(one, newest, all, faults, { certified, live, ms, survey }) {
+  const { node, api, status } = one
+  const [kind, word] = role(one)
+  if (isUnlisted(one)) {
+    return h('div', { 'data-node': node }, h('h3', {}, `Node ${node} `, h('span', { class: kind }, word)), h('p', { class: 'soft' }, 'The cluster file of this page’s node lacks this voter.'))
+  }
   const behind = status && newest - status.applied
   return h('div', { 'data-node': node },
     h('h3', {}, `Node ${node} `, h('span', { class: kind }, word)),
     h('p', { class: 'soft' }, !status ? 'no response' : status.alarms.length ? 'stopped signing' : (behind > 0 ? `${plural(behind, 'log entry', 'log entries')} behind` : 'up to date')),
+    status && blockLines(one, survey),
     certifiedLines(node, certified, ms),
     status?.actors && actorLines(status.actors),
     h('p', {}, h('a', { href: api.startsWith('https://') ? `${api}/` : `http://${api}/` }, api)),
@@ -131,8 +149,8 @@ export async function overview(before) {
       h('p', { class: 'soft' }, 'Each node holds the whole ledger. The leader orders incoming requests; if it fails, another node takes over. ',
         'Before a node signs a result, its actors compute it a second time; they count from the node’s start.'),
       liveSwitch(live),
-      h('div', { class: 'cards' }, nodes.nodes.map(node => card(node, newest, all, faults, { certified, live, ms }))),
-      h('p', { id: 'agreement' }, nodes.agreement, behind.length > 0 && ` Newer results haven’t reached ${named(behind)} yet.`),
+      h('div', { class: 'cards' }, nodes.nodes.map(node => card(node, newest, all, faults, { certified, live, ms, survey: nodes }))),
+      h('p', { id: 'agreement' }, nodes.agreement, behind.length > 0 && ` Newer results haven’t reached ${named(behind)} yet.`, ' ', awaiting(awaitedCertificate(nodes))),
       faults && h('p', { class: 'soft' }, 'This is a development cluster: cut a node off, stop it or make it miscalculate, and see what the others do. ',
         'From a shell: ', h('code', {}, 'gridseal break --help'))),
     markets.length > 0 && lastEpoch(),

@@ -1,5 +1,7 @@
 // Verifies the proof of a seal or a clearing in the browser, as `gridseal verify` does, and step by step as node/core/ledger/src/query/certificate.rs says.
 
+import { lacking } from './certificate.js'
+
 const utf8 = new TextEncoder()
 const bytes = (...parts) => {
   const all = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0))
@@ -123,8 +125,9 @@ export async function verify(proof, trusted) {
   }
   if (!voters.length) fail('the voter list is empty')
   for (const config of voters) {
-    const count = config.filter(one => one.key && signers.get(one.node) === one.key).length
-    if (count < quorum(config.length)) fail(`${count} of ${config.length} nodes have signed, but the quorum is ${quorum(config.length)}; if the ${what} is new, try again in a moment`)
+    const missing = config.filter(one => !one.key || signers.get(one.node) !== one.key).map(one => one.node)
+    const [signatures, needed] = [config.length - missing.length, quorum(config.length)]
+    if (signatures < needed) fail(`it has ${lacking({ signatures, needed, missing })}; if the ${what} is new, try again in a moment`)
   }
   return { signers: [...signers.keys()].sort((a, b) => a - b), voters: voters.at(-1).length }
 }

@@ -10,6 +10,7 @@ use std::time::Duration;
 use ledger::log::block::{Block, Header};
 use ledger::{ClusterId, Digest, Ledger, NodeId, Timestamp};
 use parking_lot::{Mutex, RwLock, RwLockReadGuard};
+use protocol::response::node::certificate::AwaitedCertificate;
 
 #[doc(hidden)]
 pub use crate::compat::status_names::*;
@@ -93,6 +94,7 @@ pub(crate) fn has_uncertified(ledger: &Ledger, most: u64) -> bool {
 #[derive(Clone, Debug)]
 pub(crate) struct StatusCell {
     status: Arc<RwLock<LedgerStatus>>,
+    awaited_certificate: Arc<Mutex<Option<AwaitedCertificate>>>,
     applied_term: Arc<AtomicU64>,
 }
 
@@ -100,12 +102,19 @@ impl StatusCell {
     pub(crate) fn new() -> StatusCell {
         StatusCell {
             status: Arc::new(RwLock::new(LedgerStatus::of(&Ledger::new()))),
+            awaited_certificate: Arc::default(),
             applied_term: Arc::default(),
         }
     }
 
     pub(crate) fn update(&self, ledger: &Ledger) {
+        *self.awaited_certificate.lock() = ledger.head().and_then(AwaitedCertificate::of);
         *self.status.write() = LedgerStatus::of(ledger);
+    }
+
+    /// The signatures that the newest block lacks.
+    pub(crate) fn awaited_certificate(&self) -> Option<AwaitedCertificate> {
+        self.awaited_certificate.lock().clone()
     }
 
     pub(crate) fn get(&self) -> LedgerStatus {

@@ -161,6 +161,7 @@ fn new_gateway(
         lineage: setup.home.lineage.clone(),
         timing: cluster.timing,
         host: Default::default(),
+        joined_apis: Default::default(),
         unendorsed: Default::default(),
         stalls: Default::default(),
         tls: setup.tls.clone(),

@@ -68,10 +68,10 @@ fn present<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Option<u64>>, D:
 }
 
 // A node relays the statuses of other builds unchanged, so it uses plain JSON for `S`.
-/// The status of every node in the responding node's cluster file.
+/// The status of every voter, and of the other nodes in the responding node's cluster file.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Nodes<S = Status> {
-    /// The nodes, in the order of the cluster file.
+    /// The nodes, by ascending id. Removed nodes are left out.
     pub nodes: Vec<Node<S>>,
     /// The comparison of their seals; null if nothing is sealed yet.
     #[serde(deserialize_with = "Option::deserialize")]
@@ -80,13 +80,13 @@ pub struct Nodes<S = Status> {
     pub agreement: String,
 }
 
-/// A node of the cluster file, with either its status or an error.
+/// A node, with either its status or an error.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(inline)]
 pub struct Node<S = Status> {
     /// The node's id.
     pub node: NodeId,
-    /// The address of its API.
+    /// The address of its API; empty for a voter that the responding node's cluster file lacks.
     pub api: String,
     /// Its response to `cluster.status`.
     #[serde(skip_serializing_if = "Option::is_none")]

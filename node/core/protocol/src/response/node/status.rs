@@ -7,6 +7,7 @@ use ledger::NodeId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::certificate::AwaitedCertificate;
 use crate::response::Hex;
 use crate::response::books::audit::Block;
 
@@ -113,6 +114,10 @@ pub struct Status {
     /// The keys that peers presented in TLS, and that this node refuses because it doesn't know them.
     #[schemars(with = "Vec<PresentedKey>")]
     pub unknown_keys: Option<Vec<PresentedKey>>,
+    /// The signatures that the newest block lacks; null if it is certified. Its certificate will also cover all earlier blocks.
+    pub awaited_certificate: Option<AwaitedCertificate>,
+    /// The cluster's id according to this node's genesis file. Unlike `cluster`, it is known before the first election.
+    pub configured_cluster: Option<Hex>,
 }
 
 impl Status {

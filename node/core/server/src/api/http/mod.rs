@@ -2,6 +2,7 @@
 
 pub(crate) mod batch_errors;
 pub(crate) mod body;
+pub(crate) mod cluster_nodes;
 pub(crate) mod csrf;
 pub(crate) mod error;
 pub(crate) mod ids;

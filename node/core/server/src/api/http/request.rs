@@ -11,11 +11,12 @@ pub(crate) use protocol::actions::ToAction;
 use protocol::input::Input;
 use protocol::input::nonce::part_nonce;
 
+use super::cluster_nodes::ClusterNodes;
 use super::error::ApiError;
 use super::json::Json;
 use super::memory_budget::Permit;
 use super::spec::{Access, Body, Param};
-use super::state::{AppState, ClusterNodes, Limits};
+use super::state::{AppState, Limits};
 use super::{batch_errors, body, epochs, ids, query};
 use crate::api::reader::Reader;
 use crate::backend::{Backend, Receipt, RequestError};

@@ -128,6 +128,8 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
         needs_gateway_key: Some(health.needs_gateway_key),
         certification_blocked: health.stalls.certification.clone(),
         unknown_keys: Some(unknown_keys.collect()),
+        awaited_certificate: health.awaited_certificate.clone(),
+        configured_cluster: health.configured_cluster.map(Hex),
         checkpoints: Some(Checkpoints {
             required: health.checkpoints.required,
             certified: health.checkpoints.certified,

@@ -7,15 +7,16 @@ use ledger::NodeId;
 use protocol::request;
 use protocol::response::Hex;
 use protocol::response::books::audit::Block;
+use protocol::response::node::certificate::named;
 use protocol::response::node::cluster::{Agreed, Node, Nodes};
 use protocol::response::node::status::Status;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 
 use crate::api::guard;
+use crate::api::http::cluster_nodes::ClusterNode;
 use crate::api::http::spec::ReadScope;
-use crate::api::http::state::ClusterNodes;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
 use crate::api::routes::cluster::node_status;
 use crate::client;
@@ -26,102 +27,76 @@ const CACHE_TTL: Duration = Duration::from_millis(500);
 pub(crate) const ROUTES: &[Route] =
     &[Route::new::<request::cluster::Nodes>(|request| Box::pin(nodes(request))).scope(ReadScope::KnownKey)];
 
-impl ClusterNodes {
-    pub(super) async fn fetch(
-        &self,
-        place: usize,
-        request: &client::ApiRequest,
-        token: Option<&str>,
-    ) -> Result<Value, String> {
-        match timeout(self.timeout, self.client.transmit(place, request, token)).await {
-            Err(_) => Err(format!("no response within {} ms", self.timeout.as_millis())),
-            Ok(Err(error)) => Err(error.to_string()),
-            Ok(Ok(Err(error))) => Err(error),
-            Ok(Ok(Ok(response))) => match client::ApiResponse::of(response, self.client.address(place)) {
-                response if response.is_ok() => Ok(response.body),
-                response => Err(format!("{} {}", response.status, response.code())),
-            },
+/// Each node's status as plain JSON, so that the fields of another build are relayed unchanged.
+async fn statuses(nodes: &[ClusterNode], own: &Status) -> Vec<Result<Value, String>> {
+    let status = &client::ApiRequest::of(&request::cluster::Status::new()).local();
+    let requests = nodes.iter().map(|node| async move {
+        match own.node == node.id {
+            true => Ok(json!(own)),
+            false => node.fetch(status, None).await,
+        }
+    });
+    join_all(requests).await
+}
+
+/// The digest of each responding node's block at an index, if it has one. It covers all earlier blocks, and therefore all their seals.
+async fn digests(
+    index: u64,
+    newest: &[(&ClusterNode, Block)],
+    token: Option<&str>,
+) -> Vec<(NodeId, Option<Hex>)> {
+    let request = &client::ApiRequest::of(&request::cluster::Blocks::new().from(index).limit(1)).local();
+    let mut requests = Vec::new();
+    for (node, block) in newest {
+        requests.push(async move {
+            let digest = match block.index == index {
+                true => Some(block.digest),
+                false => {
+                    let blocks = node.fetch(request, token).await.ok()?;
+                    Block::deserialize(&blocks[0]).ok().map(|block| block.digest)
+                }
+            };
+            Some((node.id, digest))
+        });
+    }
+    join_all(requests).await.into_iter().flatten().collect()
+}
+
+async fn survey(nodes: &[ClusterNode], own: &Status, token: Option<&str>) -> Value {
+    let statuses = statuses(nodes, own).await;
+    let (mut newest, mut alarmed) = (Vec::<(&ClusterNode, Block)>::new(), Vec::<NodeId>::new());
+    for (node, status) in nodes.iter().zip(&statuses) {
+        if let Ok(status) = status
+            && let Ok(status) = Status::deserialize(status)
+        {
+            if !status.alarms.is_empty() {
+                alarmed.push(node.id);
+            }
+            newest.extend(status.newest_block.map(|block| (node, block)));
         }
     }
-
-    /// Each node's status as plain JSON, so that the fields of another build are relayed unchanged.
-    async fn statuses(&self, own: &Status) -> Vec<Result<Value, String>> {
-        let status = client::ApiRequest::of(&request::cluster::Status::new()).local();
-        let requests = self.ids.iter().enumerate().map(|(place, id)| {
-            let status = &status;
-            async move {
-                match own.node == *id {
-                    true => Ok(json!(own)),
-                    false => self.fetch(place, status, None).await,
-                }
-            }
-        });
-        join_all(requests).await
-    }
-
-    /// The digest of each responding node's block at an index, if it has one. It covers all earlier blocks, and therefore all their seals.
-    async fn digests(
-        &self,
-        index: u64,
-        newest: &[(usize, Block)],
-        token: Option<&str>,
-    ) -> Vec<(NodeId, Option<Hex>)> {
-        let request = client::ApiRequest::of(&request::cluster::Blocks::new().from(index).limit(1)).local();
-        let requests = newest.iter().map(|(place, block)| {
-            let request = &request;
-            async move {
-                let digest = match block.index == index {
-                    true => Some(block.digest),
-                    false => {
-                        let blocks = self.fetch(*place, request, token).await.ok()?;
-                        Block::deserialize(&blocks[0]).ok().map(|block| block.digest)
-                    }
-                };
-                Some((self.ids[*place], digest))
-            }
-        });
-        join_all(requests).await.into_iter().flatten().collect()
-    }
-
-    async fn survey(&self, own: &Status, token: Option<&str>) -> Value {
-        let statuses = self.statuses(own).await;
-        let (mut newest, mut alarmed) = (Vec::<(usize, Block)>::new(), Vec::<NodeId>::new());
-        for (place, status) in statuses.iter().enumerate() {
-            if let Ok(status) = status
-                && let Ok(status) = Status::deserialize(status)
-            {
-                if !status.alarms.is_empty() {
-                    alarmed.push(self.ids[place]);
-                }
-                newest.extend(status.newest_block.map(|block| (place, block)));
-            }
-        }
-        let common = newest.iter().map(|(_, block)| block.index).min();
-        let agreed = match common {
-            None => None,
-            Some(index) => Some(compare(
-                index,
-                self.digests(index, &newest, token).await,
-                &alarmed,
-            )),
-        };
-        let agreement = agreed.as_ref().map_or_else(
-            || "Nothing is sealed yet.".to_owned(),
-            |agreed| sentence(agreed, &self.ids, &alarmed),
-        );
-        let nodes = statuses.iter().enumerate().map(|(place, status)| Node {
-            node: self.ids[place],
-            api: self.client.address(place).to_owned(),
-            status: status.as_ref().ok(),
-            error: status.as_ref().err().cloned(),
-        });
-        let nodes = nodes.collect();
-        json!(Nodes {
-            nodes,
-            agreed,
-            agreement
-        })
-    }
+    let common = newest.iter().map(|(_, block)| block.index).min();
+    let agreed = match common {
+        None => None,
+        Some(index) => Some(compare(index, digests(index, &newest, token).await, &alarmed)),
+    };
+    let ids: Vec<NodeId> = nodes.iter().map(|node| node.id).collect();
+    let agreement = agreed.as_ref().map_or_else(
+        || "Nothing is sealed yet.".to_owned(),
+        |agreed| sentence(agreed, &ids, &alarmed),
+    );
+    let nodes = nodes.iter().zip(&statuses).map(|(node, status)| Node {
+        node: node.id,
+        api: node.api().to_owned(),
+        status: status.as_ref().ok(),
+        error: status.as_ref().err().cloned(),
+    });
+    let nodes = nodes.collect();
+    json!(Nodes {
+        nodes,
+        agreed,
+        agreement
+    })
 }
 
 /// Splits the nodes into those with the most common digest of `block`, and the others. A node with an alarm never counts as agreeing:
@@ -186,16 +161,6 @@ fn sentence(agreed: &Agreed, all: &[NodeId], alarmed: &[NodeId]) -> String {
     }
 }
 
-/// Formats node ids as `nodes 1, 2 and 3`.
-fn named(nodes: &[NodeId]) -> String {
-    let ids: Vec<String> = nodes.iter().map(ToString::to_string).collect();
-    match &ids[..] {
-        [] => "no node".to_owned(),
-        [one] => format!("node {one}"),
-        [first @ .., last] => format!("nodes {} and {last}", first.join(", ")),
-    }
-}
-
 async fn nodes(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let cluster_nodes = &request.cluster_nodes;
     // Concurrent requests wait for the same response.
@@ -207,9 +172,8 @@ async fn nodes(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     }
     let requested = Instant::now();
     let token = guard::node_token(&*request.backend);
-    let value = cluster_nodes
-        .survey(&node_status(&*request.backend), token.as_deref())
-        .await;
+    let nodes = cluster_nodes.current(&*request.backend);
+    let value = survey(&nodes, &node_status(&*request.backend), token.as_deref()).await;
     *cache = Some((requested, value.clone()));
     Ok(value.into())
 }

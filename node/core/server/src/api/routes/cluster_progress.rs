@@ -44,17 +44,17 @@ async fn certified_epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> 
     let mut query = request::cluster::CertifiedEpochs::new().own(true);
     query.before = before.map(Epoch::get);
     let ask = &client::ApiRequest::of(&query).local();
-    let nodes = &request.cluster_nodes;
+    let nodes = request.cluster_nodes.current(&*request.backend);
     let token = &guard::node_token(&*request.backend);
-    let answers = nodes.ids.iter().enumerate().map(|(place, &node)| async move {
-        if node == here {
+    let answers = nodes.iter().map(|node| async move {
+        if node.id == here {
             return own();
         }
-        let answer = nodes.fetch(place, ask, token.as_deref()).await;
+        let answer = node.fetch(ask, token.as_deref()).await;
         let answer =
             answer.and_then(|list| CertifiedEpoch::deserialize(&list[0]).map_err(|error| error.to_string()));
         answer.unwrap_or_else(|error| CertifiedEpoch {
-            node,
+            node: node.id,
             epoch: None,
             error: Some(error),
         })

@@ -65,7 +65,11 @@ async fn relay(state: &AppState, request: &Parts, call: Option<RelayedCall>) -> 
         );
         return Err(ApiError::invalid("body", "something else".to_owned(), expected));
     };
-    let Some(place) = nodes.ids.iter().position(|id| *id == call.node) else {
+    let mut nodes = nodes.current(&*state.backend).into_iter();
+    let Some(target) = nodes
+        .find(|node| node.id == call.node)
+        .and_then(|node| node.client)
+    else {
         return Err(ApiError::invalid(
             "node",
             call.node.to_string(),
@@ -74,10 +78,10 @@ async fn relay(state: &AppState, request: &Parts, call: Option<RelayedCall>) -> 
     };
     let mut relayed = client::ApiRequest::new(&call.action, &call.parameters);
     relayed.local = call.local;
-    let (status, body) = match nodes.client.transmit(place, &relayed, None).await {
+    let (status, body) = match target.transmit(0, &relayed, None).await {
         // A response without the ledger's time is a proxy's.
         Ok(Ok(raw)) if raw.now.is_some() => {
-            let answer = client::ApiResponse::of(raw, nodes.client.address(place));
+            let answer = client::ApiResponse::of(raw, target.address(0));
             (
                 StatusCode::from_u16(answer.status).unwrap_or(StatusCode::BAD_GATEWAY),
                 answer.body,

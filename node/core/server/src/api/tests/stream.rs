@@ -12,8 +12,9 @@ use tokio::time::Instant;
 
 use super::{Client, Solo, key};
 use crate::api::http::AppState;
+use crate::api::http::cluster_nodes::ClusterNodes;
 use crate::api::http::memory_budget::MemoryBudget;
-use crate::api::http::state::{ClusterNodes, Limits};
+use crate::api::http::state::Limits;
 use crate::api::routes::stream;
 use crate::backend::Backend;
 use crate::backend::RequestError;

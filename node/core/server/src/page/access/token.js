@@ -4,8 +4,8 @@ const STORED = 'gridseal-token'
 const FRAGMENT = '#token='
 const REFUSALS = ['token_missing', 'token_invalid', 'token_expired', 'reader_unknown', 'reader_revoked']
 
-/** A browser that blocks storage throws; the token then lasts until the page is reloaded. */
-function withStorage(use) {
+/** A browser that blocks storage throws; what would be stored then lasts until the page is reloaded. */
+export function withStorage(use) {
   try {
     return use(sessionStorage)
   } catch {

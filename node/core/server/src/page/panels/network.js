@@ -1,7 +1,7 @@
 // The drawing of the nodes and their links. Where faults may be injected, a click cuts or mends.
 
 import { h, write } from '../base.js'
-import { differs, isBehind, isCut, isIsolated, role } from './standing.js'
+import { differs, isBehind, isCut, isIsolated, isUnlisted, role } from './standing.js'
 
 function svg(name, attributes, ...children) {
   const element = document.createElementNS('http://www.w3.org/2000/svg', name)
@@ -39,7 +39,7 @@ const injecting = commands => async () => {
   dispatchEvent(new Event('acted'))
 }
 
-const misses = (one, other) => !one.status || one.status.members?.some(member => member.node === other.node && member.unreachable)
+const misses = (one, other) => one.status ? one.status.members?.some(member => member.node === other.node && member.unreachable) : !isUnlisted(one)
 
 /** A link's line, and its button at the fraction `along` of its length. */
 function link(a, b, along, faults) {

@@ -1,10 +1,11 @@
 // What each node has sealed of the panel's trade, side by side.
 
 import { assetLink, h, name, named, read, span } from '../base.js'
+import { awaiting } from '../certificate.js'
 import { CENT, cost } from '../money.js'
 import { able, keys, signedClaims } from '../verify.js'
 import { callNode } from './booking.js'
-import { differs, reachesMajority } from './standing.js'
+import { awaitedCertificate, differs, isUnlisted, reachesMajority } from './standing.js'
 
 const kwh = wh => `${(wh / 1000).toLocaleString()} kWh`
 
@@ -18,6 +19,7 @@ const VERDICTS = {
   forged: ['bad', 'invalid signature'],
   alarm: ['bad', 'alarm'],
   silent: ['bad', 'no response'],
+  unlisted: ['soft', 'not compared'],
 }
 
 /** The last valid signature of each node. A node signs anew for every read, which would make the page flicker. */
@@ -87,7 +89,7 @@ function judge(one, all) {
 /** Asks every node for its own seals of the trade, and compares them. */
 export async function readResults(trade, survey) {
   const ask = one => {
-    if (!one.status) return { verdict: 'silent' }
+    if (!one.status) return { verdict: isUnlisted(one) ? 'unlisted' : 'silent' }
     if (differs(one, survey)) return { verdict: 'differs' }
     return readResult(one.node, trade).catch(error => ({ verdict: error.code === 'alarm' ? 'alarm' : 'silent' }))
   }
@@ -100,6 +102,7 @@ const WITHOUT_FIGURES = {
   differs: 'Its own computation gave something else, so it signs nothing.',
   alarm: 'It has raised an alarm, so it signs nothing.',
   silent: 'Its result is unknown.',
+  unlisted: 'The cluster file of this page’s node lacks it.',
 }
 
 function column({ node, verdict, digests, wh, amount, others, rests, signature }) {
@@ -141,6 +144,6 @@ export function resultColumns({ seller, buyer, epoch }, results, survey, faults,
   return [
     h('h2', {}, 'What ', assetLink(seller, epoch), ' sold to ', assetLink(buyer, epoch), ' ', h('small', { class: 'soft' }, span(epoch, ms))),
     h('div', { class: 'results' }, results.map(column)),
-    h('p', { id: 'outcome' }, summary(results), ' ', step && h('b', {}, step)),
+    h('p', { id: 'outcome' }, summary(results), ' ', awaiting(awaitedCertificate(survey)), ' ', step && h('b', {}, step)),
   ]
 }

@@ -1,7 +1,11 @@
 // How the nodes and their links stand, by their statuses and the injected faults.
 
+/** Whether this is a voter that the page's node can't ask, because its cluster file lacks it. */
+export const isUnlisted = ({ api }) => api === ''
+
 /** The CSS class and the word for a node's part in the cluster. */
-export function role({ node, status }) {
+export function role({ node, api, status }) {
+  if (isUnlisted({ api })) return ['warn', 'not compared']
   if (!status) return ['bad', 'unreachable']
   if (status.alarms.length) return ['bad', 'alarm']
   if (status.disk_hung) return ['bad', 'disk hung']
@@ -10,10 +14,16 @@ export function role({ node, status }) {
   return ['good', status.leader === node ? 'leader' : 'follower']
 }
 
-const newestBlock = ({ status }) => status?.newest_block?.index ?? 0
+export const newestBlock = ({ status }) => status?.newest_block?.index ?? 0
 
 /** Whether a node lacks a sealed result that another one has. */
 export const isBehind = (one, { nodes }) => Boolean(one.status) && nodes.some(other => newestBlock(other) > newestBlock(one))
+
+/** The signatures that the cluster's newest block lacks, according to the node that has applied the most. */
+export function awaitedCertificate({ nodes }) {
+  const statuses = nodes.map(one => one.status).filter(Boolean)
+  return statuses.sort((a, b) => b.applied - a.applied)[0]?.awaited_certificate
+}
 
 /** Whether a node has computed a result other than the cluster's. */
 export const differs = ({ node, status }, { agreed }) => status?.actors?.matched === false || Boolean(agreed?.differ.includes(node))

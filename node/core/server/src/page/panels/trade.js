@@ -4,10 +4,12 @@
 import { h } from '../base.js'
 import { CENT } from '../money.js'
 import { book } from './booking.js'
+import { keepTrade, keptTrade } from './kept.js'
 import { network } from './network.js'
 import { readResults, resultColumns } from './results.js'
+import { awaitedCertificate } from './standing.js'
 
-/** The last trade that this page has sealed. */
+/** The last trade that this tab has sealed. */
 let trade
 
 const input = (id, attributes) => h('input', { id: `trade-${id}`, required: true, autocomplete: 'off', ...attributes })
@@ -45,10 +47,12 @@ async function submit(event) {
   event.preventDefault()
   const values = wanted()
   if (!values.seller || !values.buyer || values.seller === values.buyer) return say('The seller and the buyer need two different names.', 'bad')
+  const fields = Object.fromEntries(Object.entries(inputs).map(([key, { value }]) => [key, value]))
   button.disabled = true
   say('Sealing …', 'soft')
   try {
     trade = await book(values, isCorrection(values) ? trade.epoch : undefined)
+    await keepTrade(trade, fields)
     isFresh = true
     say('Sealed.', 'soft')
   } catch (error) {
@@ -70,13 +74,23 @@ const form = h('form', { onsubmit: submit, oninput: () => { say('', ''); relabel
 const [drawing, outcome] = [h('div', {}), h('div', { class: 'outcome' })]
 const panel = h('section', { id: 'trade', 'aria-labelledby': 's-trade' }, form, drawing, outcome)
 
+/** Brings back the trade from before a reload, and its values in the form. */
+async function restore() {
+  const kept = await keptTrade()
+  if (trade || !kept) return
+  trade = kept.trade
+  for (const [key, field] of Object.entries(inputs)) field.value = kept.fields[key] ?? field.value
+  relabel()
+}
+
 /** The last trade with each node's result, if there is one. */
 export async function readTrade(survey) {
+  if (!trade) await restore()
   const asked = trade
   if (!asked) return undefined
   const results = await readResults(asked, survey)
   // This page's node sends no event when another node signs or catches up.
-  if (results.some(one => ['behind', 'unsigned'].includes(one.verdict))) dispatchEvent(new Event('changed'))
+  if (awaitedCertificate(survey) || results.some(one => ['behind', 'unsigned'].includes(one.verdict))) dispatchEvent(new Event('changed'))
   return { trade: asked, results }
 }
 

@@ -1,0 +1,106 @@
+//! The nodes that this node queries on behalf of a client, and their API addresses.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use ledger::NodeId;
+use parking_lot::Mutex;
+use serde_json::Value;
+use sorting::CollectMap as _;
+use tokio::time::{Instant, timeout};
+
+use super::csrf::host_name;
+use crate::backend::Backend;
+use crate::base::config::{Cluster, split_scheme};
+use crate::client::{ApiRequest, ApiResponse, Client};
+
+/// The nodes of the cluster file, as it was at the start, and the members that it has gained since.
+#[derive(Debug)]
+pub(crate) struct ClusterNodes {
+    /// A client of each node whose address is known.
+    clients: Mutex<BTreeMap<NodeId, Arc<Client>>>,
+    /// The host names of the APIs, in a development cluster.
+    pub(crate) development_hosts: Option<Vec<String>>,
+    /// The timeout for another node's status: [`Self::TIMEOUT`], or longer if the timing is configured for distant nodes.
+    timeout: Duration,
+    /// The cached response of `cluster.nodes`, and when it was requested.
+    pub(crate) cache: tokio::sync::Mutex<Option<(Instant, Value)>>,
+}
+
+/// A node of the cluster.
+#[derive(Debug)]
+pub(crate) struct ClusterNode {
+    pub(crate) id: NodeId,
+    /// A client of this node alone; `None` for a voter that the cluster file lacks.
+    pub(crate) client: Option<Arc<Client>>,
+    timeout: Duration,
+}
+
+impl ClusterNodes {
+    /// How long another node may take to return its status; a healthy one nearby responds at once.
+    const TIMEOUT: Duration = Duration::from_millis(700);
+
+    pub(crate) fn new(cluster: &Cluster) -> ClusterNodes {
+        let hosts = cluster
+            .nodes
+            .iter()
+            .map(|node| host_name(split_scheme(&node.api).1).to_owned());
+        let clients = cluster
+            .nodes
+            .iter()
+            .map(|node| (node.id, Self::client(&node.api)));
+        ClusterNodes {
+            clients: Mutex::new(clients.collect_map()),
+            development_hosts: cluster.development.then(|| hosts.collect()),
+            timeout: Self::TIMEOUT.max(Duration::from_millis(cluster.timing.election_max_ms.min(2500))),
+            cache: tokio::sync::Mutex::new(None),
+        }
+    }
+
+    fn client(api: &str) -> Arc<Client> {
+        Arc::new(Client::new([api.to_owned()], Self::TIMEOUT))
+    }
+
+    /// The nodes of the cluster file and all voters, by ascending id. Other nodes than this one are left out once they are removed.
+    pub(crate) fn current(&self, backend: &dyn Backend) -> Vec<ClusterNode> {
+        let (status, health) = (backend.status(), backend.health());
+        let mut clients = self.clients.lock();
+        for (id, api) in &health.joined_apis {
+            clients.entry(*id).or_insert_with(|| Self::client(api));
+        }
+        let mut ids: Vec<NodeId> = clients.keys().copied().chain(status.voters).collect();
+        ids.sort_unstable();
+        ids.dedup();
+        ids.retain(|id| *id == status.node || !health.registry.removed.contains(id));
+        let node = |id| ClusterNode {
+            id,
+            client: clients.get(&id).cloned(),
+            timeout: self.timeout,
+        };
+        ids.into_iter().map(node).collect()
+    }
+}
+
+impl ClusterNode {
+    /// The address of its API; empty if that is unknown.
+    pub(crate) fn api(&self) -> &str {
+        self.client.as_ref().map_or("", |client| client.address(0))
+    }
+
+    /// The body of its successful response.
+    pub(crate) async fn fetch(&self, request: &ApiRequest, token: Option<&str>) -> Result<Value, String> {
+        let Some(client) = &self.client else {
+            return Err("the responding node's cluster file lacks this voter".to_owned());
+        };
+        match timeout(self.timeout, client.transmit(0, request, token)).await {
+            Err(_) => Err(format!("no response within {} ms", self.timeout.as_millis())),
+            Ok(Err(error)) => Err(error.to_string()),
+            Ok(Ok(Err(error))) => Err(error),
+            Ok(Ok(Ok(response))) => match ApiResponse::of(response, self.api()) {
+                response if response.is_ok() => Ok(response.body),
+                response => Err(format!("{} {}", response.status, response.code())),
+            },
+        }
+    }
+}
