@@ -92,7 +92,8 @@ def cut(page: Page, url: str) -> None:
         post(url, "balancing/sealEpoch", {"epoch": epoch})
         node.get_by_role("button", name="Repair").click()
         expect(health).to_contain_text("Healthy")
-    expect(page.locator("#agreement")).to_contain_text("are the same on nodes 1, 2 and 3")
+    count = page.locator("[data-node]").count()
+    expect(page.locator("#agreement")).to_contain_text(f"are the same on nodes {', '.join(map(str, range(1, count)))} and {count}")
 
 
 def elsewhere(page: Page, url: str) -> None:

@@ -109,7 +109,7 @@ def cut_and_recovery(page: Page, url: str) -> None:
     cut(page, 3)
     card(page, 3).get_by_role("button", name="Start live trading").click()
     expect(switch).to_be_checked()
-    expect(card(page, 3).get_by_text(re.compile(r"^([3-9]|\d\d+) epochs behind$"))).to_be_visible()
+    expect(card(page, 3).get_by_text(re.compile(r"^behind: it lacks block \d+$"))).to_be_visible()
     expect(card(page, 3).locator(".certified")).to_have_attribute("data-epoch", str(FIRST_LIVE - 1))
     for node in (1, 2):
         until_certified(page, node, FIRST_LIVE + 2)

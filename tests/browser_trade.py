@@ -1,19 +1,21 @@
 """Makes a first trade in a headless Chromium, on a desktop and on a phone: cuts a node off, corrects a value, and sees the nodes differ and agree.
 
 usage: browser_trade.py URL [FOLDER]
-The cluster has run at least 60 epochs of the demonstration. With a folder, it only saves the manual's pictures there.
+The cluster has three or five nodes, and has run at least 60 epochs of the demonstration. With a folder, it only saves the manual's pictures there.
 """
 
 import re
 import shutil
 import sys
 import time
+from itertools import combinations
 
 from browser_live import FLAGS, MONDAY, ZONE, book_and_seal, call
 from playwright.sync_api import Page, expect, sync_playwright
 
 EVIL = "<img src=x onerror=alert(1)>"
-NODES = (1, 2, 3)
+# The cluster's nodes, which `main` asks for.
+NODES: list[int] = []
 USED = "Buyer’s meter"
 
 
@@ -30,7 +32,7 @@ def shows(page: Page, node: int, *texts: str) -> None:
 def all_agree(page: Page, *texts: str) -> None:
     for node in NODES:
         shows(page, node, "same result", *texts, "… valid")
-    expect(page.locator("#outcome")).to_contain_text("All 3 nodes computed and signed the same result")
+    expect(page.locator("#outcome")).to_contain_text(f"All {len(NODES)} nodes computed and signed the same result")
 
 
 def fits(page: Page) -> None:
@@ -72,7 +74,7 @@ def desktop(page: Page, url: str) -> None:
     page.get_by_title(f"Mend node {leader}").click()
     all_agree(page, "3.2 kWh for 64 ct")
     codes = page.locator(".result code").all_inner_texts()
-    assert (len(set(codes[::2])), len(set(codes[1::2]))) == (1, 3), codes
+    assert (len(set(codes[::2])), len(set(codes[1::2]))) == (1, len(NODES)), codes
 
     submit(page, {"Sells up to": "3", "Price": "12.5"})
     all_agree(page, "3 kWh for 37.5 ct", "bakery: 0.2 kWh from the grid")
@@ -83,17 +85,60 @@ def desktop(page: Page, url: str) -> None:
 
 
 def links(page: Page, _url: str) -> None:
-    """Without a majority nothing is booked, and one mended link is enough."""
-    for pair in ("1 and 2", "1 and 3", "2 and 3"):
-        page.get_by_role("button", name=f"Cut the link between nodes {pair}").click()
-    expect(page.locator(".link.broken")).to_have_count(3)
+    """Without a majority nothing is booked, and the links within one majority are enough."""
+    pairs, within = list(combinations(NODES, 2)), list(combinations(NODES[1 : len(NODES) // 2 + 2], 2))
+    for a, b in pairs:
+        page.get_by_role("button", name=f"Cut the link between nodes {a} and {b}").click()
+    expect(page.locator(".link.broken")).to_have_count(len(pairs))
     submit(page, {USED: "1"})
     expect(page.locator("#trade-status")).to_contain_text("Nothing was booked")
-    page.get_by_role("button", name="Mend the link between nodes 2 and 3").click()
-    expect(page.locator(".link.broken")).to_have_count(2)
+    for a, b in within:
+        page.get_by_role("button", name=f"Mend the link between nodes {a} and {b}").click()
+    expect(page.locator(".link.broken")).to_have_count(len(pairs) - len(within))
     submit(page, {})
     shows(page, 2, "same result", "1 kWh for 12.5 ct")
     page.get_by_title("Mend node 1").click()
+    for a, b in pairs:
+        if a != 1 and (a, b) not in within:
+            page.get_by_role("button", name=f"Mend the link between nodes {a} and {b}").click()
+    all_agree(page, "1 kWh for 12.5 ct")
+
+
+def reloading(page: Page, _url: str) -> None:
+    """The trade and the form's values outlast a reload."""
+    page.reload()
+    all_agree(page, "1 kWh for 12.5 ct")
+    expect(page.get_by_label("Price")).to_have_value("12.5")
+    expect(page.locator("#trade-seal")).to_have_text("Correct and seal again")
+
+
+def two_cut_off(page: Page, url: str) -> None:
+    """Three of five nodes seal a correction, which lacks its fourth signature. Only the other two are behind."""
+    if len(NODES) != 5:
+        return
+    for node in (4, 5):
+        page.get_by_title(f"Cut node {node} off").click()
+        expect(page.get_by_title(f"Mend node {node}")).to_be_visible()
+    submit(page, {USED: "1.6"})
+    missing = "it has 3 of 4 signatures, and those of nodes 4 and 5 are missing"
+    for place in ("#outcome", "#health", "#agreement"):
+        expect(page.locator(place)).to_contain_text(missing)
+    for node in NODES:
+        block = re.compile("behind: it lacks block" if node > 3 else "3 of 4 signatures.*no node is ahead")
+        expect(page.locator(f"[data-node='{node}'] .block")).to_contain_text(block)
+
+    page.locator(".outcome").get_by_role("link", name="bakery").click()
+    page.get_by_role("button", name="Check this seal").click()
+    expect(page.locator("#verdict")).to_contain_text(missing)
+    page.get_by_role("link", name="All deliveries in this epoch").click()
+    expect(page.get_by_text("too few nodes have signed")).to_contain_text(missing)
+
+    page.goto(f"{url}/#/")
+    for node in (4, 5):
+        call(url, "break", node=node, harm="mend")
+    all_agree(page, "1.6 kWh for 20 ct")
+    expect(page.locator("body")).not_to_contain_text("of 4 signatures")
+    submit(page, {USED: "1"})
     all_agree(page, "1 kWh for 12.5 ct")
 
 
@@ -103,7 +148,7 @@ def typing(page: Page, url: str) -> None:
     seller.fill("bakry")
     for _ in "ry":
         seller.press("ArrowLeft")
-    for harm, count in [("cut", 2), ("mend", 0)]:
+    for harm, count in [("cut", len(NODES) - 1), ("mend", 0)]:
         call(url, "break", node=3, harm=harm)
         expect(page.locator(".link.broken")).to_have_count(count)
     page.keyboard.type("e\n")
@@ -138,19 +183,20 @@ def miscalculation(page: Page, url: str) -> None:
     submit(page, {USED: "0.4"})
     shows(page, 2, "same result", "0.4 kWh for 5 ct")
     shows(page, 1, "different result")
-    expect(page.locator("#agreement")).to_contain_text("same on nodes 2 and 3. Node 1 has an alarm")
+    expect(page.locator("#agreement")).to_contain_text(f"same on nodes {', '.join(map(str, NODES[1:-1]))} and {NODES[-1]}. Node 1 has an alarm")
     page.get_by_title("Mend node 1").click()
     all_agree(page, "0.4 kWh for 5 ct")
 
 
 def phone(page: Page, _url: str) -> None:
-    """The node that is cut off serves the page. After the reload, the form corrects the earlier trade instead of doubling it."""
+    """The node that is cut off serves the page. In a new tab, the form corrects the earlier trade instead of doubling it."""
     page.set_viewport_size({"width": 360, "height": 740})
+    page.evaluate("sessionStorage.clear()")
     page.reload()
     differ(page, 1)
     for node in NODES:
         expect(page.locator(f"#result-{node}")).to_be_in_viewport()
-    assert len(set(page.locator(".result").evaluate_all("all => all.map(one => one.offsetTop)"))) == 1
+    assert len(set(page.locator(".result").evaluate_all("all => all.map(one => one.offsetTop)"))) == (len(NODES) + 2) // 3
     page.get_by_title("Mend node 1").click()
     all_agree(page, "3.2 kWh for 64 ct")
 
@@ -202,6 +248,7 @@ def pictures(page: Page, folder: str) -> None:
 
 
 def main(url: str, folder: str | None = None) -> None:
+    NODES.extend(one["node"] for one in call(url, "cluster/nodes")["nodes"])
     troubles = []
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=shutil.which("chromium"), args=FLAGS)
@@ -214,7 +261,7 @@ def main(url: str, folder: str | None = None) -> None:
         if folder:
             pictures(page, folder)
         else:
-            for step in (demonstration, desktop, links, typing, forgery, miscalculation, phone, second_buyer, lists):
+            for step in (demonstration, desktop, links, reloading, two_cut_off, typing, forgery, miscalculation, phone, second_buyer, lists):
                 step(page, url)
         browser.close()
     assert not troubles, troubles

@@ -21,7 +21,17 @@ pub fn walk(script: &str, arguments: &[&str]) {
 #[test]
 #[ignore = "needs Chromium: run by `.ci/run`"]
 fn external_a_newcomer_finds_the_lesson_and_breaks_the_cluster() {
-    let place = UpDirectory::new();
+    lesson(3);
+}
+
+#[test]
+#[ignore = "needs Chromium: run by `.ci/run`"]
+fn external_a_newcomer_finds_the_lesson_and_breaks_five_nodes() {
+    lesson(5);
+}
+
+fn lesson(nodes: u64) {
+    let place = UpDirectory::with_nodes(nodes);
     let mut up = place.start(&["--demo-epochs", "4"]);
     up.until("Ctrl-C stops the nodes");
     let (url, genesis) = (
@@ -34,7 +44,17 @@ fn external_a_newcomer_finds_the_lesson_and_breaks_the_cluster() {
 #[test]
 #[ignore = "needs Chromium: run by `.ci/run`"]
 fn external_a_newcomer_trades_and_sees_the_nodes_differ_and_agree() {
-    let place = UpDirectory::new();
+    trade(3);
+}
+
+#[test]
+#[ignore = "needs Chromium: run by `.ci/run`"]
+fn external_a_newcomer_trades_and_sees_five_nodes_differ_and_agree() {
+    trade(5);
+}
+
+fn trade(nodes: u64) {
+    let place = UpDirectory::with_nodes(nodes);
     let mut up = place.start(&["--demo-epochs", "60"]);
     up.until("Ctrl-C stops the nodes");
     walk("browser_trade.py", &[&format!("http://{}", place.api(1))]);

@@ -100,8 +100,8 @@ fn status_shows_every_node_and_says_who_is_silent() {
         let table = Vec::from_iter(lines).join("\n");
         (!table.contains("isn't ready") && !table.contains("no leader")).then_some(table)
     });
-    // The last line shows the time.
-    assert_eq!(table.lines().count(), 5, "{table}");
+    // There are two tables with an empty line between them, and the last line shows the time.
+    assert_eq!(table.lines().count(), 10, "{table}");
     assert_eq!(
         table.matches("leader").count(),
         2,

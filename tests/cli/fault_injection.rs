@@ -8,7 +8,11 @@ use crate::common::http::Request;
 use crate::common::{Response, eventually, gridseal};
 
 fn begin() -> (UpDirectory, UpProcess) {
-    let place = UpDirectory::new();
+    begin_with(3)
+}
+
+fn begin_with(nodes: u64) -> (UpDirectory, UpProcess) {
+    let place = UpDirectory::with_nodes(nodes);
     let mut up = place.start(&["--no-demo"]);
     up.until("Ctrl-C stops the nodes");
     (place, up)
@@ -41,7 +45,18 @@ fn status(place: &UpDirectory, node: usize) -> Value {
 
 #[test]
 fn what_is_broken_on_purpose_is_noticed_and_mended() {
-    let (place, _up) = begin();
+    break_and_mend(3, "1, 2 and 3", "1 and 3");
+}
+
+#[test]
+fn what_is_broken_among_five_nodes_is_noticed_and_mended() {
+    break_and_mend(5, "1, 2, 3, 4 and 5", "1, 3, 4 and 5");
+}
+
+/// `all` lists the nodes as the command does, and `without_2` all but node 2.
+fn break_and_mend(nodes: u64, all: &str, without_2: &str) {
+    let (place, _up) = begin_with(nodes);
+    let all_agree = format!("are the same on nodes {all}.\n");
     let broken = |arguments: &[&str]| {
         let (code, said, error) = breaks(&place, arguments);
         assert_eq!(code, 0, "{arguments:?}: {said}{error}");
@@ -60,10 +75,7 @@ fn what_is_broken_on_purpose_is_noticed_and_mended() {
             });
         }
         let mended = broken(&["mend", "3"]);
-        assert!(
-            mended.ends_with("are the same on nodes 1, 2 and 3.\n"),
-            "{mended}"
-        );
+        assert!(mended.ends_with(&all_agree), "{mended}");
         eventually("node 3 is back", SOON, || {
             (status(&place, 3)["missing"] == json!([])).then_some(())
         });
@@ -76,12 +88,12 @@ fn what_is_broken_on_purpose_is_noticed_and_mended() {
     work(&place, 1, 4);
     broken(&["slow", "3"]);
     work(&place, 1, 5);
-    broken(&["stop", "3"]);
+    for node in 3..=nodes {
+        broken(&["stop", &node.to_string()]);
+    }
     let (code, _, error) = breaks(&place, &["stop", "1"]);
     assert!(code == 1 && error.contains("the last one running"), "{error}");
-    for node in ["2", "3"] {
-        broken(&["mend", node]);
-    }
+    assert!(broken(&["mend"]).starts_with("No faults are injected"));
 
     broken(&["wrong", "2"]);
     eventually("node 2 computes wrongly", SOON, || {
@@ -92,15 +104,42 @@ fn what_is_broken_on_purpose_is_noticed_and_mended() {
     });
     eventually("node 2 isn't said to agree", SOON, || {
         broken(&[])
-            .contains("same on nodes 1 and 3. Node 2 has an alarm")
+            .contains(&format!("same on nodes {without_2}. Node 2 has an alarm"))
             .then_some(())
     });
     broken(&["mend", "2"]);
     eventually("all agree", SOON, || {
         let said = broken(&[]);
-        (said.contains("No faults are injected") && said.contains("are the same on nodes 1, 2 and 3"))
-            .then_some(())
+        (said.contains("No faults are injected") && said.contains(&all_agree)).then_some(())
     });
+}
+
+#[test]
+fn the_leader_can_be_named_and_mend_alone_clears_every_kind_of_fault() {
+    let (place, _up) = begin();
+    let (code, _, error) = breaks(&place, &["cut"]);
+    assert!(code == 2 && error.contains("needs a node"), "{error}");
+    let said = eventually("the leader is cut off", SOON, || {
+        let (code, said, _) = breaks(&place, &["cut", "leader"]);
+        (code == 0).then_some(said)
+    });
+    let names = |node: &usize| {
+        said.starts_with(&format!(
+            "The leader was node {node}.\nNode {node} has injected faults: cut."
+        ))
+    };
+    let cut = (1..=3).find(names).unwrap_or_else(|| panic!("{said}"));
+    eventually("another node leads", SOON, || {
+        status(&place, cut % 3 + 1)["leader"]
+            .as_u64()
+            .filter(|leader| *leader != cut as u64)
+    });
+    for arguments in [&["deaf", "1", "2", "--json"], &["delay", "2", "3", "--json"]] {
+        assert_eq!(breaks(&place, arguments).0, 0);
+    }
+    let (_, said, error) = breaks(&place, &["mend", "--json"]);
+    let left: Value = serde_json::from_str(&said).expect(&error);
+    assert_eq!(left, json!({"nodes": {}, "links": []}));
 }
 
 #[test]

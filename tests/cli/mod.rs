@@ -9,6 +9,7 @@ mod community_changes;
 mod community_import;
 mod fault_injection;
 mod first_steps;
+mod five_nodes;
 mod invoices;
 mod live;
 mod resealing;

@@ -16,21 +16,25 @@ use serde_json::json;
 /// The standard error of the last `up` that was left running.
 const ERRORS: &str = "up.errors";
 
-/// A directory with a cluster file of three nodes on free ports.
+/// A directory with a cluster file on free ports, of three nodes by default.
 pub struct UpDirectory {
     dir: tempfile::TempDir,
-    apis: [String; 3],
+    apis: Vec<String>,
     _counted: Counted,
 }
 
 impl UpDirectory {
     pub fn new() -> Self {
-        Self::with(true)
+        Self::with_nodes(3)
+    }
+
+    pub fn with_nodes(count: u64) -> Self {
+        Self::with(count, true)
     }
 
     /// With a cluster that takes only what its clients have signed.
     pub fn in_production() -> Self {
-        Self::with(false)
+        Self::with(3, false)
     }
 
     /// Where a node takes calls.
@@ -38,11 +42,11 @@ impl UpDirectory {
         self.apis[node - 1].clone()
     }
 
-    fn with(development: bool) -> Self {
+    fn with(count: u64, development: bool) -> Self {
         let dir = tempfile::tempdir().expect("a temporary directory");
-        let nodes = [1, 2, 3].map(|id| NodeAddresses::free(id).expect("free ports"));
+        let nodes = Vec::from_iter((1..=count).map(|id| NodeAddresses::free(id).expect("free ports")));
         let text = cluster_file(900_000, development, &nodes);
-        let apis = nodes.map(|node| node.api);
+        let apis = nodes.into_iter().map(|node| node.api).collect();
         std::fs::write(dir.path().join("cluster.toml"), text).expect("the cluster file");
         Self {
             dir,
@@ -83,6 +87,30 @@ impl UpDirectory {
             .spawn()
             .expect("the binary runs");
         UpProcess(child)
+    }
+
+    /// The binary in this directory, with only the words of `line` as its arguments.
+    fn inside(&self, line: &str) -> Command {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_gridseal"));
+        command
+            .args(line.split(' '))
+            .current_dir(self.dir.path())
+            .stdin(Stdio::null());
+        command
+    }
+
+    /// Starts a command in this directory, and leaves it running.
+    pub fn start_inside(&self, line: &str) -> UpProcess {
+        let errors = File::create(self.path(ERRORS)).expect("a file");
+        let child = self.inside(line).stdout(Stdio::piped()).stderr(errors).spawn();
+        UpProcess(child.expect("the binary runs"))
+    }
+
+    /// Runs a command in this directory, and returns its exit code and all that it printed.
+    pub fn run_inside(&self, line: &str) -> (i32, String) {
+        let output = self.inside(line).output().expect("the binary runs");
+        let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        (output.status.code().unwrap_or(-1), said)
     }
 
     /// Kills `up` with -9, and waits until its nodes have ended by themselves.

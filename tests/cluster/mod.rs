@@ -2,6 +2,7 @@
 
 mod archive;
 mod catch_up;
+mod comparison;
 #[cfg(target_os = "linux")]
 mod descriptors;
 mod divergence;

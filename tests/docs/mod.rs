@@ -70,6 +70,12 @@ fn the_cluster_tutorial_ends_with_a_verified_bill() {
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
+fn five_nodes_wait_for_the_fourth_signature() {
+    Shell::new(&Plan::nodes(5).prepare()).run_beside_up(&Page::read("docs/cluster/five-nodes.md"));
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
 fn a_meters_messages_become_a_verified_bill() {
     Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/cluster/forwarding.md"));
 }

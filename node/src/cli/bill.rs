@@ -8,8 +8,8 @@ use protocol::request::balancing;
 use tokio::time::{Instant, sleep_until};
 use unicode_normalization::UnicodeNormalization as _;
 
-use super::support::client;
 use super::support::period::PeriodOptions;
+use super::support::{certificate, client};
 use super::{Failure, text, verify};
 use server::base::output;
 use server::bill::{Bill, Format, Proof, Since};
@@ -20,7 +20,8 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// The shortest pause between two requests of --wait.
 const POLL: Duration = Duration::from_secs(1);
 
-const GET_SIGNATURES: &str = "A seal waits for the signatures of more nodes. If that lasts, `gridseal status` shows which nodes are stopped, cut off or have an alarm";
+const GET_SIGNATURES: &str =
+    "If that lasts, `gridseal status` shows which nodes are stopped, cut off or have an alarm";
 const GET_SEALS: &str = "Send any missing values, or 0 for a meter that is gone (if it sent readings, its last one with a later time). If the nodes don't seal automatically, run `gridseal seal` for the period";
 
 /// Make an asset's bill for a month or any other period, with a proof that verifies offline.
@@ -97,7 +98,6 @@ impl Command {
             let Some(why) = bill.why_not_final() else {
                 return Ok((proof, bill));
             };
-            let remedy = remedy(&bill);
             let has_time = Instant::now() < deadline;
             if let Some(fewer) = bill
                 .only_unchecked()
@@ -106,6 +106,7 @@ impl Command {
                 unchecked = fewer;
             } else if self.wait && has_time {
                 if !std::mem::replace(&mut has_waited, true) {
+                    let remedy = remedy(client, &bill).await;
                     text::note(&format!(
                         "Waiting up to {} s for a final bill: {why}. {remedy}.",
                         self.timeout
@@ -114,10 +115,12 @@ impl Command {
                 // Building a bill slows sealing down, so pause for twice as long as it took.
                 sleep_until(deadline.min(Instant::now() + POLL.max(2 * started.elapsed()))).await;
             } else if self.wait || self.strict {
+                let remedy = remedy(client, &bill).await;
                 return Err(Failure::Refused(format!(
                     "the bill is not final: {why}. {remedy}"
                 )));
             } else {
+                let remedy = remedy(client, &bill).await;
                 text::note(&format!(
                     "warning: the bill is not final: {why}. Add --wait to wait for it. {remedy}."
                 ));
@@ -152,11 +155,21 @@ impl Command {
 }
 
 /// What the user can do about a bill that isn't final.
-fn remedy(bill: &Bill) -> String {
-    match (bill.awaits_signatures(), bill.awaits_seals()) {
-        (true, true) => format!("{GET_SIGNATURES}. {GET_SEALS}"),
-        (true, false) => GET_SIGNATURES.to_owned(),
-        (false, _) => GET_SEALS.to_owned(),
+async fn remedy(client: &Client, bill: &Bill) -> String {
+    if !bill.awaits_signatures() {
+        return GET_SEALS.to_owned();
+    }
+    let statuses = certificate::statuses_after_signing(client)
+        .await
+        .unwrap_or_default();
+    // Older nodes don't say whose signatures are missing.
+    let awaited = certificate::awaited(&statuses).map_or_else(
+        || "A seal waits for the signatures of more nodes".to_owned(),
+        certificate::sentence,
+    );
+    match bill.awaits_seals() {
+        true => format!("{awaited}. {GET_SIGNATURES}. {GET_SEALS}"),
+        false => format!("{awaited}. {GET_SIGNATURES}"),
     }
 }
 

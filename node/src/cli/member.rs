@@ -134,12 +134,12 @@ impl Member {
             Action::List => return list(&client, self.options.json).await,
             Action::Endorse => {
                 leader::wait(&client).await?;
-                return super::endorse::run(&client, &self.options.data, self.options.json).await;
+                return super::endorse::run(&client, &self.options.data(), self.options.json).await;
             }
-            Action::Lead { id } => return lead(&client, &self.options.data, id, self.options.json).await,
+            Action::Lead { id } => return lead(&client, &self.options.data(), id, self.options.json).await,
             Action::Snapshot { id } => {
                 leader::wait_briefly(&client).await?;
-                let answer = order(&client, &self.options.data, id, AdminTask::Snapshot {}).await?;
+                let answer = order(&client, &self.options.data(), id, AdminTask::Snapshot {}).await?;
                 if self.options.json {
                     return client::print(&answer, false);
                 }
@@ -181,14 +181,14 @@ impl Member {
             ledger::Action::PromoteNode { .. } => Membership::Voter,
             _ => Membership::Gone,
         };
-        let answer = admin::submit(&client, &self.options.data, action).await?;
+        let answer = admin::submit(&client, &self.options.data(), action).await?;
         let pending = admin::pending_notice(&answer)?;
         if pending.is_none() {
             wait(&client, id, reached).await?;
         }
         let warning = match reached {
-            Membership::Gone if pending.is_none() => remaining_admin(&client, &self.options.data, id).await,
-            _ if has_address && done != MOVED => certified_only(&client, &self.options.data, id).await,
+            Membership::Gone if pending.is_none() => remaining_admin(&client, &self.options.data(), id).await,
+            _ if has_address && done != MOVED => certified_only(&client, &self.options.data(), id).await,
             _ => None,
         };
         if self.options.json {

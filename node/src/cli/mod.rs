@@ -32,6 +32,7 @@ mod table;
 mod text;
 mod totals;
 mod up;
+mod up_nodes;
 mod verify;
 
 use std::fmt;
@@ -89,8 +90,8 @@ enum Command {
 /// The paths of the cluster file and the data directory.
 #[derive(Debug, Clone, Args)]
 struct ClusterPaths {
-    /// The cluster file; by default ./cluster.toml, else the built-in one (three nodes, ports 3000-3002 and
-    /// 4000-4002).
+    /// The cluster file; by default the data directory's from `up --nodes`, else ./cluster.toml, else the built-in one (three
+    /// nodes, ports 3000-3002 and 4000-4002).
     #[arg(long, value_name = "FILE")]
     cluster: Option<PathBuf>,
     /// The directory of keys, logs and ledgers.

@@ -140,7 +140,7 @@ impl Rules {
                         known.in_force
                     )));
                 }
-                let answer = adopt(&client, &self.options.data, rules).await?;
+                let answer = adopt(&client, &self.options.data(), rules).await?;
                 if self.options.json {
                     return client::print(&answer.body, false);
                 }

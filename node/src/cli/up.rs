@@ -19,8 +19,8 @@ use super::support::poll::Poll;
 use super::support::program_name::{as_called, quoted};
 use super::support::wait_notice::WaitNotice;
 use super::support::{cluster_file, leader, local_nodes};
-use super::{ClusterPaths, Failure, demo, rules};
-use server::base::config::{Cluster, SHIPPED, api_url};
+use super::{ClusterPaths, Failure, demo, rules, up_nodes};
+use server::base::config::{Cluster, api_url};
 use server::base::output;
 use server::keys::identity;
 use server::{errln, outln};
@@ -47,6 +47,9 @@ const PATIENCE: Duration = Duration::from_secs(60);
 pub(super) struct Up {
     #[command(flatten)]
     pub(super) place: ClusterPaths,
+    /// Found the cluster with this many nodes, from 1 to 9, on consecutive ports. Its cluster file is kept as DATA/nodes.toml.
+    #[arg(long, value_name = "N", conflicts_with = "cluster", value_parser = clap::value_parser!(u8).range(1..=9))]
+    nodes: Option<u8>,
     /// Start the nodes without the demonstration.
     #[arg(long)]
     no_demo: bool,
@@ -80,10 +83,10 @@ pub(super) struct Up {
 impl Up {
     pub(super) async fn run(self) -> Result<(), Failure> {
         if self.print_cluster {
-            return output::print_text(SHIPPED.to_owned())
+            return output::print_text(up_nodes::built_in(self.nodes.map(usize::from))?)
                 .map_err(|error| Failure::Broken(format!("standard output: {error}")));
         }
-        let (cluster, file) = cluster_file::find(self.place.cluster.as_deref())?;
+        let (cluster, file) = cluster_file::of(&self.place)?;
         if !cluster.development && self.live {
             let message = "--live continues the demonstration, which only a development cluster can run";
             return Err(Failure::Usage(format!("{}: {message}", cluster.source)));
@@ -98,6 +101,10 @@ impl Up {
         }
         let data = &self.place.data;
         let _lock = lock(data)?;
+        let (cluster, file) = match self.nodes {
+            Some(count) => up_nodes::with_count(cluster, file, data, count.into())?,
+            None => (cluster, file),
+        };
         let (cluster, file) = match self.market {
             true => market::with_short_epochs(cluster, file, data)?,
             false => (cluster, file),
@@ -108,6 +115,7 @@ impl Up {
         wait_for_ports(&cluster, PORTS).await?;
 
         let mut stop = Stop::new()?;
+        let _announcement = cluster_file::announce(file.as_deref(), data).await;
         let mut recipes = recipes(&cluster, file.as_deref(), data)?;
         // A node that was ever started has left a log; a recovered one has only its disk.
         let is_new = recipes.iter().all(|recipe| !recipe.log.exists()) && local_nodes::disks(data).is_empty();
@@ -233,9 +241,10 @@ impl Up {
     /// Example commands to copy. `shown` means that the demonstration has run, so its data exists.
     fn hints(&self, shown: bool, nodes: &[u64]) -> String {
         let path = |path: &Path| quoted(&path.display().to_string());
-        // The suggested commands need the same --cluster option as this one.
-        let of = match &self.place.cluster {
-            Some(file) => format!(" --cluster {}", path(file)),
+        // The suggested commands need --cluster only if another cluster is the default in this directory.
+        let is_default = cluster_file::running_up().is_some_and(|up| up.data == self.place.data);
+        let of = match cluster_file::path_of(&self.place).filter(|_| !is_default) {
+            Some(file) => format!(" --cluster {}", path(&file)),
             None => String::new(),
         };
         let mut hints = vec![format!("gridseal status{of}")];

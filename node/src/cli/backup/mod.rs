@@ -60,7 +60,7 @@ pub(super) struct Backup {
 
 impl Backup {
     pub(super) async fn run(self) -> Result<(), Failure> {
-        let (cluster, _) = cluster_file::find(self.place.cluster.as_deref())?;
+        let (cluster, _) = cluster_file::of(&self.place)?;
         let genesis = identity::load_genesis(&self.place.data)?;
         let lineage = identity::load_lineage(&self.place.data, &genesis)?;
         staging::check_target(&self.to)?;

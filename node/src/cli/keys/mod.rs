@@ -153,7 +153,7 @@ impl Keys {
     pub(super) async fn run(self) -> Result<(), Failure> {
         match self.action {
             Action::Init(init) => {
-                let (cluster, _) = cluster_file::find(init.place.cluster.as_deref())?;
+                let (cluster, _) = cluster_file::of(&init.place)?;
                 let data = init.place.data;
                 let shape = |genesis: ledger::Genesis| {
                     genesis.with_rules(init.rules.number()).keeping_log(init.keep_log)

@@ -1,4 +1,4 @@
-//! Reports the machine's state to the node, and reloads its certificates on SIGHUP.
+//! Reports the machine's state and new members' addresses to the node, and reloads its certificates on SIGHUP.
 
 use std::convert::Infallible;
 use std::path::PathBuf;
@@ -9,7 +9,7 @@ use tokio::signal::unix::Signal;
 use tokio::time::timeout;
 
 use super::log_queue::LogQueue;
-use super::resources;
+use super::{new_members, resources};
 use crate::cli::support::cluster_file;
 use server::base::config::HttpsFiles;
 use server::base::seams::{Clock as _, SystemClock};
@@ -21,6 +21,8 @@ const EVERY: Duration = Duration::from_secs(1);
 pub(super) struct HostMonitor {
     pub(super) directory: PathBuf,
     pub(super) cluster_file: Option<PathBuf>,
+    /// The nodes whose addresses have been read from the cluster file.
+    pub(super) listed: Vec<ledger::NodeId>,
     pub(super) https: Option<(HttpsIdentity, HttpsFiles)>,
     /// The address at which clients reach the node.
     pub(super) api: Option<String>,
@@ -42,6 +44,7 @@ impl HostMonitor {
                 .and_then(|(https, _)| Some(https.expires()?.get()));
             host.dropped_log_lines = self.log.dropped();
             gateway.report_host(host, SystemClock.now());
+            new_members::look_up(gateway, self.cluster_file.clone(), &mut self.listed).await;
             if timeout(EVERY, self.hangup.recv()).await.is_ok() {
                 self.reload();
             }

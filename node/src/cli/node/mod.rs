@@ -6,6 +6,7 @@ mod fd_reserve;
 mod host_monitor;
 mod log_filter;
 mod log_queue;
+mod new_members;
 mod resources;
 
 use std::path::{Path, PathBuf};
@@ -106,7 +107,7 @@ impl Node {
     }
 
     async fn serve(self, log: Arc<LogQueue>) -> Result<(), Failure> {
-        let (cluster, file) = cluster_file::find(self.place.cluster.as_deref())?;
+        let (cluster, file) = cluster_file::of(&self.place)?;
         let actors = file.as_deref().map_or(Ok(Actors::default()), Actors::read)?;
         if cluster.node(self.id).is_none() {
             let ids: Vec<String> = cluster.nodes.iter().map(|node| node.id.to_string()).collect();
@@ -221,6 +222,7 @@ impl Node {
         let monitor = HostMonitor {
             directory: directory.clone(),
             cluster_file: file,
+            listed: config.cluster.nodes.iter().map(|node| node.id).collect(),
             https: encryption.https.clone().zip(https_files),
             api: config.cluster.node(self.id).map(|node| node.api.clone()),
             log,

@@ -74,7 +74,7 @@ impl Recover {
     pub(super) async fn run(self) -> Result<(), Failure> {
         let data = &self.place.data;
         let from = self.from.as_deref().unwrap_or(data);
-        let (cluster, _) = cluster_file::find(self.place.cluster.as_deref())?;
+        let (cluster, _) = cluster_file::of(&self.place)?;
         let genesis_file = [data, from]
             .map(identity::genesis_path)
             .into_iter()

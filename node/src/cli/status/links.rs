@@ -2,6 +2,7 @@
 
 use protocol::response::node::status::Status;
 
+use super::causes::Causes;
 use super::problems::Problem;
 use super::unknown_keys;
 use crate::cli::Failure;
@@ -26,8 +27,8 @@ fn unreachable<'a>(statuses: &[&'a Status], among: fn(&Status) -> &[u64]) -> Vec
     links
 }
 
-/// The broken links to voters.
-pub(super) fn problems(statuses: &[&Status]) -> Vec<Problem> {
+/// The broken links to voters, unless their cause is known.
+pub(super) fn problems(statuses: &[&Status], causes: &Causes) -> Vec<Problem> {
     let problem = |(from, to, why)| {
         let remedy = match statuses.iter().any(|status| status.node == to) {
             true => "both run, so check the peer address, firewalls and port forwarding".to_owned(),
@@ -42,6 +43,7 @@ pub(super) fn problems(statuses: &[&Status]) -> Vec<Problem> {
     };
     unreachable(statuses, |status| &status.voters)
         .into_iter()
+        .filter(|(from, to, _)| !causes.separates(*from, *to))
         .map(problem)
         .collect()
 }
@@ -120,12 +122,15 @@ mod tests {
         let status = status(0, 31);
         assert_eq!(round_trips(&status), "2: 31 ms, 4: down, 5: down");
         assert!(
-            matches!(&problems(&[&status])[..], [only] if only.text.starts_with("Node 1 can't reach node 4, a voter (x): start"))
+            matches!(&problems(&[&status], &Causes::default())[..], [only] if only.text.starts_with("Node 1 can't reach node 4, a voter (x): start"))
         );
         assert!(
-            problems(&[&status, &example_status(&json!({"node": 4}))])[0]
-                .text
-                .contains("both run")
+            problems(
+                &[&status, &example_status(&json!({"node": 4}))],
+                &Causes::default()
+            )[0]
+            .text
+            .contains("both run")
         );
         assert_eq!(notes(&[&status]), ["node 1 can't reach node 5, a learner (y)"]);
     }

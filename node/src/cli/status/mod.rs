@@ -1,5 +1,7 @@
 //! `gridseal status`: a summary of every node's state.
 
+mod causes;
+mod layout;
 mod leadership;
 mod links;
 mod problems;
@@ -8,24 +10,26 @@ mod unknown_keys;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use billing::money::decimal;
 use clap::Args;
 use gridseal_client::{ApiRequest, ApiResponse, Client};
 use protocol::request::cluster;
-use protocol::response::node::status::{Actors, Status as NodeStatus};
+use protocol::response::node::status::Status as NodeStatus;
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
+use self::causes::Causes;
 use self::problems::Problem;
 use super::support::poll::Poll;
-use super::support::{client, cluster_file, leader};
-use super::{Failure, table, text};
+use super::support::{certificate, client, cluster_file, leader};
+use super::{Failure, text};
 use server::outln;
 
 /// How long a node that is behind may apply nothing before it counts as stuck.
 const STUCK: Duration = Duration::from_secs(5);
 /// How long to wait for an election, or for a node to notice that a peer is back.
 const REPROBE: Duration = Duration::from_secs(4);
+/// How long a call is retried.
+const PATIENCE: Duration = Duration::from_secs(2);
 /// The polling interval.
 const PAUSE: Duration = Duration::from_millis(50);
 
@@ -34,7 +38,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// Exit codes: 0 healthy; 1 an alarm, a key that isn't the registered one, [seal] settings that differ, a missing gateway key, an
 /// overdue epoch, blocks that former voters left uncertified, or a wrong clock or ledger time;
 /// 3 no leader is confirmed by a majority, or a node sent no readable response, isn't ready, can't reach a voter, is stuck behind,
-/// has a hung disk, refuses new values, or was removed.
+/// has a hung disk, refuses new values, was removed, belongs to another cluster, or has an injected fault that breaks a link.
 #[derive(Debug, Args)]
 pub(super) struct Status {
     /// Nodes to contact, as host:port or https://host:port; by default those of the cluster file.
@@ -57,25 +61,22 @@ struct Report {
     body: Option<Value>,
     /// The decoded body, or why there is none.
     status: Result<NodeStatus, String>,
+    /// Whether the node belongs to another cluster than most, so that nothing in its status can be compared.
+    is_foreign: bool,
 }
 
 impl Status {
     pub(super) async fn run(self) -> Result<(), Failure> {
-        let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
-        let client = self.credentials.client(nodes, Duration::from_secs(2))?;
-        let (reports, leadership) = survey(&client).await?;
-        // A node that doesn't respond can be identified only through the cluster file.
-        let listed: Vec<u64> = match self.node.is_empty() {
-            true => {
-                let (cluster, _) = cluster_file::find(self.cluster.as_deref())?;
-                cluster.nodes.iter().map(|node| node.id).collect()
-            }
-            false => Vec::new(),
-        };
+        let (listed, nodes) = self.nodes().await?;
+        let client = self.credentials.client(nodes, PATIENCE)?;
+        let (reports, causes, leadership) = survey(&client).await?;
         let statuses = statuses(&reports);
-        let mut problems = problems::find(&statuses, &listed, &stuck(&client, &reports).await);
-        problems.extend(links::problems(&statuses));
+        let cut_off = causes.cut_off(&statuses);
+        let stuck = stuck(&client, &reports, &cut_off).await;
+        let mut problems = problems::find(&statuses, &listed, &stuck, &cut_off);
+        problems.extend(links::problems(&statuses, &causes));
         problems.extend(leadership);
+        problems.extend(causes.problems());
         if self.json {
             let with_problems = |(place, report): (usize, &Report)| {
                 let node = report.status.as_ref().ok().map(|status| status.node);
@@ -85,40 +86,26 @@ impl Status {
                     own.map(|problem| problem.text.clone())
                         .chain(report.unreadable())
                         .collect(),
+                    &causes,
                 )
             };
             let list: Vec<Value> = reports.iter().enumerate().map(with_problems).collect();
             client::print(&Value::Array(list), false)?;
         } else {
-            let head = [
-                "node",
-                "api",
-                "state",
-                "leader",
-                "term",
-                "applied",
-                "committed",
-                "blocks to",
-                "signatures",
-                "alarms",
-                "free disk",
-                "round trips",
-                "actors recomputed",
-            ];
-            let right = [
-                true, false, false, true, true, true, true, true, true, false, true, false, false,
-            ];
             let mut rows: Vec<_> = reports.iter().map(Report::row).collect();
             for (row, node) in rows.iter_mut().zip(&listed).filter(|(row, _)| row[0] == "?") {
                 row[0] = node.to_string();
             }
             rows.extend(unasked_voters(&statuses, &listed));
-            outln!("{}", table::render(&head, &right, &rows));
+            outln!("{}", layout::render(&rows));
             if let Some(time) = problems::time(&statuses) {
                 outln!("{time}");
             }
-            for (node, why) in reports.iter().filter_map(|report| report.unready(&statuses)) {
-                outln!("Node {node} isn't ready: {why}.");
+            for (node, why) in reports
+                .iter()
+                .filter_map(|report| report.unready(&statuses, &cut_off))
+            {
+                outln!("Node {node} isn't ready: {}.", text::printable(&why));
             }
             for text in reports.iter().filter_map(Report::unreadable) {
                 outln!("{text}");
@@ -126,52 +113,108 @@ impl Status {
             for problem in &problems {
                 outln!("{}", problem.text);
             }
-            for note in notes(&statuses) {
+            let awaited = certificate::awaited(statuses.iter().copied()).map(ToString::to_string);
+            for note in awaited.into_iter().chain(notes(&statuses, &causes)) {
                 outln!("Note: {}.", text::printable(&note));
             }
             if let Some(newer) = problems::newer_rules(&statuses) {
                 outln!("{}", newer.trim_start());
             }
         }
-        verdict(&reports, &problems)
+        match (verdict(&reports, &problems), causes.problems().into_iter().next()) {
+            (Err(Failure::Unavailable(_)), Some(cause)) => Err(cause.failure),
+            (verdict, _) => verdict,
+        }
+    }
+
+    /// The nodes' ids and addresses. A node that doesn't respond can be identified only through a cluster file, so --node gives no ids.
+    async fn nodes(&self) -> Result<(Vec<u64>, Vec<String>), Failure> {
+        let addresses = client::addresses(&self.node, self.cluster.as_deref())?;
+        if !self.node.is_empty() {
+            return Ok((Vec::new(), addresses));
+        }
+        let cluster = cluster_file::for_calls(self.cluster.as_deref())?;
+        let ids: Vec<u64> = cluster.nodes.iter().map(|node| node.id).collect();
+        if cluster.is_shipped()
+            && let Some(all) = nodes_beyond(&Client::new(addresses.clone(), PATIENCE), &ids).await
+        {
+            return Ok(all);
+        }
+        Ok((ids, addresses))
     }
 }
 
-fn statuses(reports: &[Report]) -> Vec<&NodeStatus> {
-    reports.iter().flat_map(|report| &report.status).collect()
+/// The ids and addresses in a node's own cluster file, if it has other voters than `ids`. The built-in file is only a guess, as in
+/// another directory than that of `up --nodes 5`.
+async fn nodes_beyond(client: &Client, ids: &[u64]) -> Option<(Vec<u64>, Vec<String>)> {
+    let mut views = leader::views(client).await.ok()?.into_iter().flatten();
+    // A node that was removed must still be reported.
+    let differs = |status: &NodeStatus| {
+        !status.voters.is_empty()
+            && status.voters != ids
+            && !ids.iter().any(|id| status.former_members.contains(id))
+    };
+    let view = views.find(|view| differs(&view.status))?;
+    let survey = client
+        .fetch_from(view.position, &cluster::Nodes::new())
+        .await
+        .ok()?;
+    let listed = survey.nodes.into_iter().filter(|node| !node.api.is_empty());
+    Some(listed.map(|node| (node.node, node.api)).unzip())
 }
 
-/// Asks all nodes, and has a majority confirm the leader. Returns the reports and the problems with the leader. It retries for a few
-/// seconds while there are such problems, or broken links although all nodes respond, because a node may just have started.
-async fn survey(client: &Client) -> Result<(Vec<Report>, Vec<Problem>), Failure> {
+/// The statuses of this cluster's nodes.
+fn statuses(reports: &[Report]) -> Vec<&NodeStatus> {
+    reports.iter().filter_map(Report::own_status).collect()
+}
+
+/// Asks all nodes, and has a majority confirm the leader. Returns the reports, the known causes of broken links, and the problems with
+/// the leader. It retries for a few seconds while there are such problems, or broken links although all nodes respond, because a node
+/// may just have started.
+async fn survey(client: &Client) -> Result<(Vec<Report>, Causes, Vec<Problem>), Failure> {
     let poll = Poll::new(4 * PAUSE, REPROBE);
     loop {
         let responses = client
             .request_all(&ApiRequest::of(&cluster::Status::new()).local())
             .await?;
         let reports = responses.into_iter().enumerate();
-        let reports: Vec<Report> = reports
+        let mut reports: Vec<Report> = reports
             .map(|(node, response)| Report::new(client.address(node), response))
             .collect();
+        let mut causes = Causes::of(&statuses(&reports));
+        for report in &mut reports {
+            report.is_foreign = report
+                .status
+                .as_ref()
+                .is_ok_and(|status| causes.is_foreign(status));
+        }
+        if let Some(report) = reports.iter().find(|report| report.own_status().is_some()) {
+            causes.ask_for_faults(&report.address).await;
+        }
         let answered = statuses(&reports);
-        let leadership = leadership::problems(&answered, confirmed_leader(client, &reports).await);
-        let is_reconnecting = answered.len() == reports.len() && !links::problems(&answered).is_empty();
+        let cut_off = causes.cut_off(&answered);
+        let mut leadership =
+            leadership::problems(&answered, confirmed_leader(client, &reports, &cut_off).await);
+        leadership.retain(|problem| !cut_off.contains(&problem.node));
+        let is_reconnecting =
+            answered.len() == reports.len() && !links::problems(&answered, &causes).is_empty();
         // Nodes look up unknown keys and endorse new voters by themselves if they can.
         let may_resolve = answered.iter().any(|status| {
             status.certification_blocked.is_some() || !unknown_keys::of(status, &answered).is_empty()
         });
         if (leadership.is_empty() && !is_reconnecting && !may_resolve) || !poll.again().await {
-            return Ok((reports, leadership));
+            return Ok((reports, causes, leadership));
         }
     }
 }
 
 /// The leader that the best-informed node names, if a majority confirms it.
-async fn confirmed_leader(client: &Client, reports: &[Report]) -> Option<u64> {
+async fn confirmed_leader(client: &Client, reports: &[Report], cut_off: &[u64]) -> Option<u64> {
     let statuses = reports
         .iter()
         .enumerate()
-        .filter_map(|(position, report)| Some((position, report.status.as_ref().ok()?)));
+        .filter_map(|(position, report)| Some((position, report.own_status()?)))
+        .filter(|(_, status)| !cut_off.contains(&status.node));
     let (position, best) = statuses.max_by_key(|(_, status)| leader::rank(status))?;
     leader::confirm(client, position, best).await?.status.leader
 }
@@ -182,28 +225,11 @@ fn unasked_voters(statuses: &[&NodeStatus], listed: &[u64]) -> Vec<Vec<String>> 
     let voters = newest.into_iter().flat_map(|status| &status.voters);
     let unlisted = voters.filter(|node| !listed.is_empty() && !listed.contains(node));
     unlisted
-        .map(|node| short_row([&node.to_string(), "not in the cluster file", "not asked"]))
+        .map(|node| layout::short_row([&node.to_string(), "not in the cluster file", "not asked"]))
         .collect()
 }
 
-fn short_row(cells: [&str; 3]) -> Vec<String> {
-    cells.into_iter().chain([""; 10]).map(str::to_owned).collect()
-}
-
-/// Summarizes the work of a node's actors.
-fn actors(actors: Actors) -> String {
-    let (seals, clearings) = (actors.seals, actors.clearings);
-    let count = |count: u64, noun: &str| format!("{count} {noun}{}", if count == 1 { "" } else { "s" });
-    let result = match actors.mismatch_at {
-        Some(index) => format!(", MISMATCH at {index}"),
-        None if (seals, clearings) == (0, 0) => String::new(),
-        None => ", matched".to_owned(),
-    };
-    let (seals, clearings) = (count(seals, "seal"), count(clearings, "clearing"));
-    format!("{seals}, {clearings}, lag {}{result}", actors.lag)
-}
-
-fn notes(statuses: &[&NodeStatus]) -> Vec<String> {
+fn notes(statuses: &[&NodeStatus], causes: &Causes) -> Vec<String> {
     let mut notes: Vec<String> = statuses
         .iter()
         .flat_map(|status| &status.notices)
@@ -217,6 +243,7 @@ fn notes(statuses: &[&NodeStatus]) -> Vec<String> {
             .iter()
             .all(|status| status.refusing_values.as_ref() != Some(note))
     });
+    notes.extend(causes.notes());
     notes.extend(links::notes(statuses));
     if statuses.iter().any(|status| status.unendorsed > Some(0)) {
         let note = "a change of voters or admins lacks its endorsement, so bills may not verify against the genesis; if this lasts, \
@@ -226,9 +253,9 @@ fn notes(statuses: &[&NodeStatus]) -> Vec<String> {
     notes
 }
 
-/// The nodes that lack committed entries and apply none while they are watched.
-async fn stuck(client: &Client, reports: &[Report]) -> Vec<u64> {
-    let statuses = || reports.iter().map(|report| report.status.as_ref().ok());
+/// The nodes that lack committed entries and apply none while they are watched. Those that are `cut_off` needn't be watched.
+async fn stuck(client: &Client, reports: &[Report], cut_off: &[u64]) -> Vec<u64> {
+    let statuses = || reports.iter().map(Report::own_status);
     let committed = statuses().flatten().map(|status| status.committed).max();
     let watched = statuses().enumerate().map(|(place, first)| async move {
         let first = first.filter(|first| Some(first.applied) < committed && !first.removed)?;
@@ -242,7 +269,7 @@ async fn stuck(client: &Client, reports: &[Report]) -> Vec<u64> {
                 }
             }
         };
-        timeout(STUCK, progress).await.is_err().then_some(first.node)
+        (cut_off.contains(&first.node) || timeout(STUCK, progress).await.is_err()).then_some(first.node)
     });
     futures::future::join_all(watched)
         .await
@@ -308,11 +335,17 @@ impl Report {
             address: address.to_owned(),
             body,
             status,
+            is_foreign: false,
         }
     }
 
-    fn to_json(&self, problems: Vec<String>) -> Value {
-        let (api, notes) = (&self.address, notes(&Vec::from_iter(&self.status)));
+    /// The status, unless the node belongs to another cluster.
+    fn own_status(&self) -> Option<&NodeStatus> {
+        self.status.as_ref().ok().filter(|_| !self.is_foreign)
+    }
+
+    fn to_json(&self, problems: Vec<String>, causes: &Causes) -> Value {
+        let (api, notes) = (&self.address, notes(&Vec::from_iter(&self.status), causes));
         match &self.status {
             Ok(status) => json!({
                 "api": api, "status": self.body, "newest_block": status.newest_block, "problems": problems, "notes": notes,
@@ -330,15 +363,21 @@ impl Report {
         ))
     }
 
-    /// The node's id and the reasons why it isn't ready, unless an unknown key explains that.
-    fn unready(&self, all: &[&NodeStatus]) -> Option<(u64, String)> {
-        let status = self
-            .status
-            .as_ref()
-            .ok()
-            .filter(|status| !status.removed && unknown_keys::of(status, all).is_empty())?;
-        let missing = status.missing.as_ref()?.join("; ");
-        (!missing.is_empty()).then_some((status.node, missing))
+    /// The node's id and the reasons why it isn't ready. If an unknown key or another known cause explains that, only its alarms remain.
+    fn unready(&self, all: &[&NodeStatus], cut_off: &[u64]) -> Option<(u64, String)> {
+        let status = self.status.as_ref().ok().filter(|status| !status.removed)?;
+        let is_explained = self.is_foreign
+            || !unknown_keys::of(status, all).is_empty()
+            || (cut_off.contains(&status.node) && !status.disk_hung);
+        let reasons = match &status.missing {
+            Some(missing) if !is_explained => missing.clone(),
+            _ => status
+                .alarms
+                .iter()
+                .map(|alarm| format!("alarm: {alarm}"))
+                .collect(),
+        };
+        (!reasons.is_empty()).then(|| (status.node, reasons.join("; ")))
     }
 
     fn row(&self) -> Vec<String> {
@@ -348,42 +387,13 @@ impl Report {
             } else {
                 "no answer"
             };
-            return short_row(["?", &self.address, state]);
+            return layout::short_row(["?", &self.address, state]);
         };
-        let or_dash = |cell: Option<String>| cell.unwrap_or_else(|| "-".to_owned());
-        let alarms = match status.alarms.is_empty() {
-            true => "none".to_owned(),
-            false => json!(status.alarms).to_string(),
-        };
-        let role = match status.leader {
-            _ if status.removed => "removed",
-            _ if status.disk_hung => "disk hung",
-            None => "no leader",
-            Some(_) if status.leads() => "leader",
-            Some(_) => "follower",
-        };
-        let newest = status.newest_block.as_ref();
-        let signatures = newest.map(|block| match block.certified {
-            true => format!("{}, certified", block.signatures),
-            false => block.signatures.to_string(),
-        });
-        let free_bytes = status.host.as_ref().and_then(|host| host.disk_free_bytes);
-        let gigabytes = |bytes: u64| decimal((i128::from(bytes) + 50_000_000) / 100_000_000, 1) + " GB";
-        vec![
-            status.node.to_string(),
-            self.address.clone(),
-            role.to_owned(),
-            or_dash(status.leader.map(|leader| leader.to_string())),
-            status.term.to_string(),
-            status.applied.to_string(),
-            status.committed.to_string(),
-            or_dash(newest.map(|block| block.index.to_string())),
-            or_dash(signatures),
-            alarms,
-            or_dash(free_bytes.map(gigabytes)),
-            links::round_trips(status),
-            or_dash(status.actors.map(actors)),
-        ]
+        let mut row = layout::row(&self.address, status);
+        if self.is_foreign {
+            "other cluster".clone_into(&mut row[2]);
+        }
+        row
     }
 }
 
@@ -405,6 +415,7 @@ mod tests {
                 address: "a:1".to_owned(),
                 body: Some(json!(status)),
                 status: Ok(status),
+                is_foreign: false,
             },
             Report::new("b:2", Err("b:2: refused".to_owned())),
         ]

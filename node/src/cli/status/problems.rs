@@ -35,8 +35,9 @@ impl Problem {
     }
 }
 
-/// All problems of the nodes with these `statuses`. `listed` are the nodes of the cluster file, `stuck` those that apply no entries.
-pub(super) fn find(statuses: &[&Status], listed: &[u64], stuck: &[u64]) -> Vec<Problem> {
+/// All problems of the nodes with these `statuses`. `listed` are the nodes of the cluster file, `stuck` those that apply no entries,
+/// and `cut_off` those for which another problem explains that.
+pub(super) fn find(statuses: &[&Status], listed: &[u64], stuck: &[u64], cut_off: &[u64]) -> Vec<Problem> {
     let is_removed = |node: u64| {
         statuses
             .iter()
@@ -69,7 +70,10 @@ pub(super) fn find(statuses: &[&Status], listed: &[u64], stuck: &[u64]) -> Vec<P
             .and_then(lag),
     );
     let is_stuck = |status: &&&Status| {
-        stuck.contains(&status.node) && !status.disk_hung && unknown_keys::of(status, &members).is_empty()
+        stuck.contains(&status.node)
+            && !cut_off.contains(&status.node)
+            && !status.disk_hung
+            && unknown_keys::of(status, &members).is_empty()
     };
     problems.extend(
         members
@@ -365,7 +369,7 @@ mod tests {
     }
 
     fn texts(statuses: &[Value], stuck: &[u64]) -> String {
-        let problems = find(&Vec::from_iter(&parsed(statuses)), &[], stuck);
+        let problems = find(&Vec::from_iter(&parsed(statuses)), &[], stuck, &[]);
         let texts: Vec<String> = problems.into_iter().map(|problem| problem.text).collect();
         texts.join("\n")
     }

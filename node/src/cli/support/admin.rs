@@ -12,7 +12,7 @@ use protocol::Call as _;
 use protocol::request::envelope::Submit;
 use protocol::response::books::write::{Pending, Written};
 
-use super::{client, leader};
+use super::{client, cluster_file, leader};
 use crate::cli::Failure;
 use server::keys::identity::{self, sign_envelope};
 
@@ -32,15 +32,25 @@ pub(in crate::cli) struct AdminOptions {
     /// The cluster file that names the nodes.
     #[arg(long, global = true, value_name = "FILE")]
     cluster: Option<PathBuf>,
-    /// The directory with genesis.json and admin.key, which signs the change.
-    #[arg(long, global = true, value_name = "DIR", default_value = "data")]
-    pub(in crate::cli) data: PathBuf,
+    /// The directory with genesis.json and admin.key, which signs the change; by default that of the `up` that runs here, else data.
+    #[arg(long, global = true, value_name = "DIR")]
+    data: Option<PathBuf>,
     /// Print JSON.
     #[arg(long, global = true)]
     pub(in crate::cli) json: bool,
 }
 
 impl AdminOptions {
+    /// The data directory. That of a running `up` applies only if the command goes to its nodes.
+    pub(in crate::cli) fn data(&self) -> PathBuf {
+        let calls_default = self.node.is_empty() && self.cluster.is_none();
+        let running = || Some(cluster_file::running_up().filter(|_| calls_default)?.data);
+        self.data
+            .clone()
+            .or_else(running)
+            .unwrap_or_else(|| "data".into())
+    }
+
     /// Creates a client, unless all nodes refuse connections.
     pub(in crate::cli) async fn client(&self, patience: Duration) -> Result<Client, Failure> {
         let nodes = client::addresses(&self.node, self.cluster.as_deref())?;

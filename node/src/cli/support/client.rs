@@ -131,7 +131,7 @@ pub(in crate::cli) fn addresses(
         if let Some(nodes) = simulated_nodes() {
             return Ok(nodes.to_vec());
         }
-        let (cluster, _) = cluster_file::find(cluster)?;
+        let cluster = cluster_file::for_calls(cluster)?;
         return Ok(cluster.nodes.into_iter().map(|node| node.api).collect());
     }
     let address = |url: &String| {

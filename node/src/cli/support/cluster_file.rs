@@ -2,14 +2,18 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::cli::Failure;
+use super::running_up::{Announcement, RunningUp};
+use crate::cli::{ClusterPaths, Failure};
 use server::base::config::{Cluster, Tls};
 use server::client::trust_ca_file;
+
+/// The cluster file in the current directory.
+const HERE: &str = "cluster.toml";
 
 /// The cluster file of the command line, else `./cluster.toml`, else the built-in one. The path is `None` for
 /// the built-in one. From then on, clients trust the CA that the file names.
 pub(in crate::cli) fn find(named: Option<&Path>) -> Result<(Cluster, Option<PathBuf>), Failure> {
-    let here = Path::new("cluster.toml");
+    let here = Path::new(HERE);
     let Some(path) = named.or(here.exists().then_some(here)) else {
         return Ok((Cluster::shipped(), None));
     };
@@ -18,4 +22,59 @@ pub(in crate::cli) fn find(named: Option<&Path>) -> Result<(Cluster, Option<Path
         trust_ca_file(&ca).map_err(|why| Failure::Usage(format!("{}: tls.ca: {why}", cluster.source)))?;
     }
     Ok((cluster, Some(path.to_owned())))
+}
+
+/// Like [`find`], for a command that only calls nodes. By default it calls those of the `up` that runs in this directory.
+pub(in crate::cli) fn for_calls(named: Option<&Path>) -> Result<Cluster, Failure> {
+    let file = named.map(Path::to_owned).or_else(|| running_up()?.cluster);
+    Ok(find(file.as_deref())?.0)
+}
+
+/// Like [`find`], for a command that works on a data directory.
+pub(in crate::cli) fn of(place: &ClusterPaths) -> Result<(Cluster, Option<PathBuf>), Failure> {
+    find(path_of(place).as_deref())
+}
+
+/// The file of the command line, else that of the `up` that runs on this data, else the one that `up --nodes` has written there.
+pub(in crate::cli) fn path_of(place: &ClusterPaths) -> Option<PathBuf> {
+    let has_this_data = |up: &RunningUp| up.data.canonicalize().ok() == place.data.canonicalize().ok();
+    let running = || running_up().filter(has_this_data)?.cluster;
+    let written = || Some(in_data(&place.data)).filter(|file| file.exists());
+    place.cluster.clone().or_else(running).or_else(written)
+}
+
+/// Where `up --nodes` keeps its cluster file.
+pub(in crate::cli) fn in_data(data: &Path) -> PathBuf {
+    data.join("nodes.toml")
+}
+
+/// The `up` that runs in this directory, if its cluster is the default here.
+pub(in crate::cli) fn running_up() -> Option<RunningUp> {
+    RunningUp::find(Path::new("")).filter(is_default)
+}
+
+/// Makes a cluster of `up` the default in this directory, where that is possible, until the result is dropped.
+pub(in crate::cli) async fn announce(file: Option<&Path>, data: &Path) -> Option<Announcement> {
+    let up = RunningUp {
+        cluster: file.map(Path::to_owned),
+        data: data.to_owned(),
+    };
+    Some(up).filter(is_default)?.announce(Path::new("")).await
+}
+
+/// A `./cluster.toml` with entirely other addresses stays the default, or a trial with `up` would take over the calls to a real cluster.
+fn is_default(up: &RunningUp) -> bool {
+    if !Path::new(HERE).exists() {
+        return true;
+    }
+    let running = up
+        .cluster
+        .as_deref()
+        .map_or_else(|| Ok(Cluster::shipped()), Cluster::read);
+    let (Ok(here), Ok(running)) = (Cluster::read(Path::new(HERE)), running) else {
+        return false;
+    };
+    here.nodes
+        .iter()
+        .any(|node| running.nodes.iter().any(|other| other.api == node.api))
 }

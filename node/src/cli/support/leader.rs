@@ -142,7 +142,8 @@ pub(in crate::cli) async fn wait_briefly(client: &Client) -> Result<View, Failur
     wait_within(client, ELECTION).await
 }
 
-async fn wait_within(client: &Client, limit: Duration) -> Result<View, Failure> {
+/// Like [`wait_briefly`], with this time limit.
+pub(in crate::cli) async fn wait_within(client: &Client, limit: Duration) -> Result<View, Failure> {
     let (poll, notice) = (Poll::new(PAUSE, limit), WaitNotice::new());
     loop {
         let mut best = best_view(client).await;

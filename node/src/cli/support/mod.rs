@@ -1,6 +1,7 @@
 //! Code shared by several subcommands.
 
 pub(super) mod admin;
+pub(super) mod certificate;
 pub(super) mod client;
 pub(super) mod cluster_file;
 pub(super) mod disk_source;
@@ -11,5 +12,6 @@ pub(super) mod ownership;
 pub(super) mod period;
 pub(super) mod poll;
 pub(super) mod program_name;
+pub(super) mod running_up;
 pub(super) mod sealing;
 pub(super) mod wait_notice;

@@ -1,0 +1,114 @@
+//! Tells the commands in a directory which cluster `gridseal up` runs there.
+//!
+//! `up` writes a file and holds its lock. The lock ends with the process, so a file that a killed `up` has left behind is ignored.
+
+use std::fs::{File, TryLockError};
+use std::io::Write as _;
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use rustix::fs::OFlags;
+use serde::{Deserialize, Serialize};
+
+use super::poll::Poll;
+
+const FILE: &str = ".gridseal-up";
+/// How long to try for the lock, which a reader of a stale file holds for a moment.
+const PATIENCE: Duration = Duration::from_millis(200);
+
+/// The paths with which `up` runs.
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(in crate::cli) struct RunningUp {
+    /// The cluster file; `None` for the built-in one.
+    pub(in crate::cli) cluster: Option<PathBuf>,
+    pub(in crate::cli) data: PathBuf,
+}
+
+/// Keeps the file and its lock until it is dropped.
+#[derive(Debug)]
+pub(in crate::cli) struct Announcement {
+    path: PathBuf,
+    file: File,
+}
+
+impl RunningUp {
+    /// The `up` that runs in this directory.
+    pub(in crate::cli) fn find(directory: &Path) -> Option<RunningUp> {
+        let file = File::open(directory.join(FILE)).ok()?;
+        match file.try_lock_shared() {
+            Err(TryLockError::WouldBlock) => serde_json::from_reader(std::io::BufReader::new(file)).ok(),
+            _ => None,
+        }
+    }
+
+    /// Lets [`RunningUp::find`] find it. Returns `None` if the directory is read-only, or another `up` was there first.
+    pub(in crate::cli) async fn announce(&self, directory: &Path) -> Option<Announcement> {
+        let path = directory.join(FILE);
+        // In a shared directory, somebody else's link could otherwise make this overwrite any file.
+        let no_link = OFlags::NOFOLLOW.bits().cast_signed();
+        let mut options = File::options();
+        options
+            .write(true)
+            .create(true)
+            .truncate(false)
+            .custom_flags(no_link);
+        let file = options.open(&path).ok()?;
+        let poll = Poll::new(PATIENCE / 10, PATIENCE);
+        while file.try_lock().is_err() {
+            if !poll.again().await {
+                return None;
+            }
+        }
+        let mut announcement = Announcement { path, file };
+        announcement.file.set_len(0).ok()?;
+        announcement
+            .file
+            .write_all(&serde_json::to_vec(self).ok()?)
+            .ok()?;
+        Some(announcement)
+    }
+}
+
+impl Drop for Announcement {
+    fn drop(&mut self) {
+        // A file that stays has no lock, and is ignored.
+        let _ = std::fs::remove_file(&self.path);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn up(data: &str) -> RunningUp {
+        RunningUp {
+            cluster: Some("five.toml".into()),
+            data: data.into(),
+        }
+    }
+
+    #[tokio::test]
+    async fn the_first_up_is_found_only_while_it_runs() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let stale = serde_json::to_vec(&up("the directory of a killed up")).expect("JSON");
+        std::fs::write(dir.path().join(FILE), stale).expect("a file");
+        assert_eq!(RunningUp::find(dir.path()), None);
+
+        let first = up("first").announce(dir.path()).await;
+        assert!(up("second").announce(dir.path()).await.is_none());
+        assert_eq!(RunningUp::find(dir.path()), Some(up("first")));
+        drop(first);
+        assert!(!dir.path().join(FILE).exists());
+    }
+
+    #[tokio::test]
+    async fn a_symbolic_link_is_not_followed() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let other = dir.path().join("other");
+        std::fs::write(&other, "kept").expect("a file");
+        std::os::unix::fs::symlink(&other, dir.path().join(FILE)).expect("a link");
+        assert!(up("data").announce(dir.path()).await.is_none());
+        assert_eq!(std::fs::read_to_string(other).expect("the file"), "kept");
+    }
+}
