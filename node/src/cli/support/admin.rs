@@ -33,7 +33,8 @@ pub(in crate::cli) struct AdminOptions {
     #[arg(long, global = true, value_name = "FILE")]
     cluster: Option<PathBuf>,
     /// The directory with genesis.json and admin.key, which signs the change; by default that of the `up` that runs here, else data.
-    #[arg(long, global = true, value_name = "DIR")]
+    // With the id `data`, a global option would inherit the default of `gridseal --data`.
+    #[arg(id = "admin_data", long = "data", global = true, value_name = "DIR")]
     data: Option<PathBuf>,
     /// Print JSON.
     #[arg(long, global = true)]
