@@ -11,6 +11,7 @@ mod defaults;
 mod endorsed_proofs;
 mod fault_injection;
 mod first_steps;
+mod five_nodes;
 mod invoices;
 mod live;
 mod resealing;
