@@ -1,6 +1,6 @@
 //! Scenarios in which a study's community trades under faults, and what the faults cost each member (docs/faults/outages.md).
 //!
-//! `read` parses the file, `clients` report the members' values, `run` drives the cluster at its `pace`, and `costs` bills and checks its seals.
+//! `read` parses the file, `clients` report the members' values, `run` drives the cluster, and `costs` bills and checks its seals.
 //! `cluster` follows changes of its nodes, and `expect` adds expectations. `tables` and `page` present the result, and `sweep`
 //! repeats a scenario with other `settings`. `market` is the auction that the cluster clears, and `programs` reads who bids in it.
 //! `sites` lets those agents read their meters and operate their batteries.
@@ -14,7 +14,6 @@ mod expect;
 mod fault_free_cache;
 mod figure;
 mod market;
-mod pace;
 mod page;
 mod programs;
 mod read;

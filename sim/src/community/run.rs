@@ -21,7 +21,6 @@ use super::cluster::corrupt_ledgers;
 use super::costs::{Costs, SealedEpoch};
 use super::fault_free_cache::FaultFreeCache;
 use super::market::clearings::Clearing;
-use super::pace::Pace;
 use super::sites::RunningSites;
 use crate::case::report::Report;
 use crate::env::host::Machine;
@@ -266,14 +265,8 @@ fn simulate(
     // By log index: when a node first had that block or a later one.
     let mut created_ms = BTreeMap::new();
     let mut failure = None;
-    let pace = Pace::of(scenario);
     while epochs.is_none() && failure.is_none() && !observer.watch.is_broken() {
-        let earliest_ms = world.now_ms() + 1;
-        let next_poll_ms = earliest_ms.next_multiple_of(POLL_MS);
-        match programs.asleep_until_ms() {
-            Some(wake_ms) => pace.step(&mut world, wake_ms.clamp(earliest_ms, next_poll_ms))?,
-            None => world.step()?,
-        }
+        world.step()?;
         let now = world.now_ms();
         if let Some(sites) = &sites {
             sites.advance(now);

@@ -64,9 +64,8 @@ pub struct Host {
     pub(super) livelocked: bool,
     /// When a process last ran a task.
     worked_ms: Option<u64>,
-    /// The number of syncs that the disk had begun by then, and when the last of them began.
+    /// The number of syncs that the disk had begun by then.
     syncs: u64,
-    synced_ms: u64,
     state: State,
 }
 
@@ -84,8 +83,6 @@ struct Process {
     stop: watch::Sender<bool>,
 }
 
-/// How long a process counts as busy after it has begun a sync. This covers the sync and the short timers that follow a write.
-const BUSY_AFTER_SYNC_MS: u64 = 25;
 /// Prefix of the exit reason of a livelocked process.
 pub const SPINS: &str = "livelocked";
 
@@ -121,7 +118,6 @@ impl Host {
             livelocked: false,
             worked_ms: None,
             syncs: 0,
-            synced_ms: 0,
             state: State::Off,
         }
     }
@@ -166,10 +162,9 @@ impl Host {
         self.syncs
     }
 
-    /// Whether the process has a task that is ready without a timer, or is using its disk.
+    /// Whether the process has a task that is ready without a timer.
     pub(crate) fn is_busy(&self) -> bool {
-        matches!(&self.state, State::Running(process)
-            if process.executor.is_woken() || self.time.now_ms() < self.synced_ms + BUSY_AFTER_SYNC_MS)
+        matches!(&self.state, State::Running(process) if process.executor.is_woken())
     }
 
     /// The result of the process, if it exited on its own.
@@ -252,10 +247,7 @@ impl Host {
             ))),
         };
         self.worked_ms = Some(now_ms);
-        let (syncs, _) = self.disk.work();
-        if syncs != self.syncs {
-            (self.syncs, self.synced_ms) = (syncs, now_ms);
-        }
+        (self.syncs, _) = self.disk.work();
         if let Some(result) = exit {
             let stop_requested = *process.stop.borrow();
             self.livelocked = livelocked;

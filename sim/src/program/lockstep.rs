@@ -204,20 +204,17 @@ impl Running {
         })
     }
 
-    /// The virtual time that the program waits for, unless it is using the network.
-    pub(super) fn asleep_until_ms(&self) -> Option<u64> {
-        match &self.awaited {
-            Awaited::Time(until_ms, _) | Awaited::Exchange(until_ms, _) => {
-                (self.service.exchange.is_idle() && !self.host.is_busy()).then_some(*until_ms)
-            }
-            Awaited::Nothing | Awaited::Node(_) => None,
-        }
+    /// Whether the program only waits for a time, and isn't using the network.
+    fn is_asleep(&self) -> bool {
+        matches!(self.awaited, Awaited::Time(..) | Awaited::Exchange(..))
+            && self.service.exchange.is_idle()
+            && !self.host.is_busy()
     }
 
     /// Runs the program's machine for one tick, and the program itself if its wait is over.
     pub(super) fn step(&mut self, now_ms: u64) -> io::Result<Option<Ending>> {
         // The machine has timers only while a request is open.
-        if self.asleep_until_ms().is_none() {
+        if !self.is_asleep() {
             self.host.run();
             watchdog::rest();
         }

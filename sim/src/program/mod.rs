@@ -108,17 +108,6 @@ impl Programs {
         Ok(failures)
     }
 
-    /// The virtual time until which no running program needs a turn, or `None` while one is using the network.
-    pub(crate) fn asleep_until_ms(&self) -> Option<u64> {
-        let mut until_ms = u64::MAX;
-        for (_, state) in &self.programs {
-            if let State::Running(running) = state {
-                until_ms = until_ms.min(running.asleep_until_ms()?);
-            }
-        }
-        Some(until_ms)
-    }
-
     /// Whether all programs have ended.
     pub(crate) fn have_ended(&self) -> bool {
         self.programs

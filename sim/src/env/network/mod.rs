@@ -243,11 +243,6 @@ impl SimNet {
         });
     }
 
-    /// When the next packet arrives, if any is in flight.
-    pub(super) fn next_arrival_ms(&self) -> Option<u64> {
-        self.0.lock().queue.keys().next().map(|(due, _)| *due)
-    }
-
     /// Whether data is in flight that arrives after `at_ms`.
     pub(crate) fn has_data_after(&self, at_ms: u64) -> bool {
         let state = self.0.lock();

@@ -1,6 +1,5 @@
 //! The main loop: advance the time, inject due faults, deliver packets, and run the tasks that a packet or a timer has woken.
 
-mod coarse;
 mod inject;
 mod leader;
 mod missed;
@@ -307,11 +306,7 @@ impl World {
 
     /// Advances the simulation by one millisecond.
     pub fn step(&mut self) -> io::Result<()> {
-        self.step_to(self.time.now_ms() + 1, true)
-    }
-
-    /// Sets the time to `now` and runs the hosts. Without `all_timers`, only those that are busy run.
-    fn step_to(&mut self, now: u64, all_timers: bool) -> io::Result<()> {
+        let now = self.time.now_ms() + 1;
         self.time.set(now);
         trace::enter(now, Origin::World);
         self.inject_due(now)?;
@@ -320,16 +315,14 @@ impl World {
         for position in 0..self.nodes.len() {
             let host = &mut self.nodes[position];
             let is_held_back = !now.is_multiple_of(10) && self.slow.contains(&host.id());
-            if !is_held_back && (all_timers || host.is_busy()) {
+            if !is_held_back {
                 host.run();
                 if host.has_worked() {
                     self.handle_exit(position, now)?;
                 }
             }
         }
-        if let Some(clients) = &mut self.clients
-            && (all_timers || clients.is_busy())
-        {
+        if let Some(clients) = &mut self.clients {
             clients.run();
         }
         watchdog::rest();

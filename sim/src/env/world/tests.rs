@@ -116,31 +116,23 @@ fn dials_after_a_timer(machine: Machine) -> futures::future::LocalBoxFuture<'sta
     })
 }
 
-/// Returns the times at which node 1 works until it exits, and the number of steps.
-fn work_times(steps: Vec<(u64, Fault)>, step: impl Fn(&mut World) -> io::Result<()>) -> (Vec<u64>, u64) {
+/// Returns the times at which node 1 works until it exits.
+fn work_times(steps: Vec<(u64, Fault)>) -> Vec<u64> {
     let mut world = world_of(Rc::new(dials_after_a_timer), steps);
-    let (mut times, mut count) = (Vec::new(), 0);
+    let mut times = Vec::new();
     while world.nodes()[0].is_running() && world.now_ms() < 1_000 {
-        step(&mut world).expect("a runtime");
-        count += 1;
+        world.step().expect("a runtime");
         times.extend(world.nodes()[0].has_worked().then(|| world.now_ms()));
     }
     assert_eq!(world.nodes()[0].exited(), Some(&Ok(())));
-    (times, count)
+    times
 }
 
 #[test]
 fn a_host_works_only_when_a_timer_or_a_packet_is_due() {
-    assert_eq!(work_times(Vec::new(), World::step).0, [1, 131, 133]);
+    assert_eq!(work_times(Vec::new()), [1, 131, 133]);
     let paused = vec![(100, Fault::Pause(1, 50))];
-    assert_eq!(work_times(paused, World::step).0, [1, 150, 152]);
-}
-
-#[test]
-fn coarse_steps_delay_timers_but_not_packets() {
-    let (times, steps) = work_times(Vec::new(), |world| world.step_coarsely(200, u64::MAX));
-    assert_eq!(times, [1, 200, 202]);
-    assert!(steps < 30, "{steps}");
+    assert_eq!(work_times(paused), [1, 150, 152]);
 }
 
 #[test]
