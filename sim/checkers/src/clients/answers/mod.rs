@@ -37,9 +37,7 @@ pub fn check(history: &History, book: &Book) -> Vec<String> {
                 ));
             }
         }
-        if let Err(message) =
-            books.contracts(book.oracle.contracts.values().collect(), &final_state.contracts)
-        {
+        if let Err(message) = books.contract_list(&Value::Null, &final_state.contracts) {
             violations.push(format!("n{node} returns wrong contracts: {message}"));
         }
     }
@@ -367,7 +365,8 @@ impl<'a> Books<'a> {
         assets.try_for_each(|(asset, actual)| self.asset(asset, actual))
     }
 
-    /// Checks the newest unsealed statements, newest first. For the root, which has no seals, only the newest epoch counts.
+    /// Checks the newest unsealed statements, newest first. Only an asset's newest 50 epochs with such statements count, and for the
+    /// root, which has no seals, only the newest one.
     fn newest_open(&self, q: &Value, actual: &Value) -> Verdict {
         const NEWEST: usize = 50;
         let mut candidates: Vec<&str> = self.matching(q).into_iter().collect();
@@ -383,11 +382,13 @@ impl<'a> Books<'a> {
             .iter()
             .filter_map(|asset| Some((*asset, self.journals.get(asset)?)))
         {
-            let newest = if asset == ROOT { 1 } else { usize::MAX };
-            for (epoch, statements) in epochs.iter().rev().take(newest) {
+            let unsealed = epochs.iter().rev().map(|(epoch, statements)| {
                 let watermark = self.seals(asset, *epoch).last().map_or(0, |seal| seal.watermark);
-                open.extend(statements[watermark..].iter().map(|s| std::ptr::from_ref(*s)));
-            }
+                &statements[watermark..]
+            });
+            let searched = unsealed.filter(|statements| !statements.is_empty());
+            let searched = searched.take(if asset == ROOT { 1 } else { NEWEST });
+            open.extend(searched.flatten().map(|s| std::ptr::from_ref(*s)));
         }
         let newest_first = self.book.oracle.statements.iter().rev();
         let newest = newest_first.filter(|s| open.contains(&std::ptr::from_ref(*s)));
