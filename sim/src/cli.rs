@@ -85,14 +85,23 @@ impl<A: Args> ForFile<A> {
     }
 }
 
+/// The arguments of a command that runs one seed.
+#[derive(Args)]
+struct ForSeed<A: Args> {
+    #[command(flatten)]
+    args: A,
+    #[command(flatten)]
+    listing: commands::Listing,
+}
+
 #[derive(Subcommand)]
 enum Command {
     /// Runs one seed on the full product: nodes, clients, faults and all checkers.
-    Run(WithHistory<commands::RunArgs>),
+    Run(WithHistory<ForSeed<commands::RunArgs>>),
     /// Runs one seed on the Raft replicas only, without the ledger.
-    Raft(commands::SeedArgs),
+    Raft(ForSeed<commands::SeedArgs>),
     /// Runs the product through lost disks, restored copies and recoveries, and checks that its history doesn't fork.
-    Disaster(WithHistory<commands::DisasterArgs>),
+    Disaster(WithHistory<ForSeed<commands::DisasterArgs>>),
     /// Runs a scenario file or generated faults with many seeds, on all cores, and reports the failures.
     Explore(explore_scenario::Arguments),
     /// Minimizes a failing seed or case, writes it to a file and prints its timeline.
@@ -117,9 +126,9 @@ enum Command {
 
 fn execute(command: Command) -> std::io::Result<bool> {
     match command {
-        Command::Run(args) => args.run(commands::run),
-        Command::Raft(args) => commands::raft(&args),
-        Command::Disaster(args) => args.run(commands::disaster),
+        Command::Run(args) => args.run(|given| commands::run_with(&given.args, given.listing)),
+        Command::Raft(given) => commands::raft_with(&given.args, given.listing),
+        Command::Disaster(args) => args.run(|given| commands::disaster_with(&given.args, given.listing)),
         Command::Explore(args) => match &args.file {
             Some(file) => explore_scenario::run(file, &args.explore),
             None => commands::explore(&args.explore),

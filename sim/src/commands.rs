@@ -154,14 +154,30 @@ fn run_case(
     Ok(report)
 }
 
+/// What the text of a seeded run lists besides its summary.
+#[derive(Args, Clone, Copy, Debug, Default)]
+pub(crate) struct Listing {
+    /// Lists every guarantee with its evidence, and the nodes' newest blocks around each fault.
+    #[arg(long)]
+    guarantees: bool,
+    /// Lists the counters of what happened, which --json always has.
+    #[arg(long)]
+    counters: bool,
+}
+
 /// Prints the report of a seeded run, and returns whether it passed.
-fn print(report: &Report, json: bool) -> bool {
+fn print(report: &Report, json: bool, listing: Listing) -> bool {
+    let detail = if listing.guarantees {
+        Detail::Full
+    } else {
+        Detail::Brief
+    };
     match json {
         true => outln!(
             "{}",
             Assessment::strict(&Case::default(), report).added_to(json!(report))
         ),
-        false => outln!("{}", report.to_text().trim_end()),
+        false => outln!("{}", report.to_text_with(detail, listing.counters).trim_end()),
     }
     report.ok
 }
@@ -175,6 +191,10 @@ fn plant(name: Option<&String>) -> io::Result<&'static [&'static str]> {
 
 /// `sim run`.
 pub fn run(args: &RunArgs) -> io::Result<bool> {
+    run_with(args, Listing::default())
+}
+
+pub(crate) fn run_with(args: &RunArgs, listing: Listing) -> io::Result<bool> {
     let mut case = args.seed.case(args.parties);
     if args.joiner {
         let mut plan = case.plan();
@@ -190,20 +210,32 @@ pub fn run(args: &RunArgs) -> io::Result<bool> {
     let expected_checkers = plant(args.plant.as_ref())?;
     let output = &args.seed.output;
     let report = run_case(&case, expected_checkers, output, args.html.as_deref())?;
-    Ok(print(&report, output.json))
+    Ok(print(&report, output.json, listing))
 }
 
 /// `sim raft`.
 pub fn raft(args: &SeedArgs) -> io::Result<bool> {
+    raft_with(args, Listing::default())
+}
+
+pub(crate) fn raft_with(args: &SeedArgs, listing: Listing) -> io::Result<bool> {
     let case = args.case(false);
     let report = args.output.run(case.seed, || raft_only::run(&case))?;
-    Ok(print(&report, args.output.json))
+    Ok(print(&report, args.output.json, listing))
 }
 
 /// `sim disaster`.
 pub fn disaster(args: &DisasterArgs) -> io::Result<bool> {
+    disaster_with(args, Listing::default())
+}
+
+pub(crate) fn disaster_with(args: &DisasterArgs, listing: Listing) -> io::Result<bool> {
     let run = || disaster::run(args.seed, args.nodes, args.virtual_s * 1_000);
-    Ok(print(&args.output.run(args.seed, run)?, args.output.json))
+    Ok(print(
+        &args.output.run(args.seed, run)?,
+        args.output.json,
+        listing,
+    ))
 }
 
 /// `sim mutants`: prints each verdict as soon as it is known.

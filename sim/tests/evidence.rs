@@ -87,10 +87,63 @@ fn faults_that_never_struck_are_reported_and_one_node_agrees_with_nobody() {
     );
 }
 
+/// Asserts that nothing green is drawn in node 1's lane while it is cut off, and that the final checks claim no faults.
+fn assert_timeline_agrees(page: &str) {
+    let number = |shape: &str, name: &str| -> f64 {
+        let (_, rest) = shape.split_once(&format!(" {name}=\"")).expect(name);
+        rest.split('"')
+            .next()
+            .and_then(|text| text.parse().ok())
+            .expect(name)
+    };
+    let shapes = || {
+        page.split("<rect")
+            .filter_map(|rest| Some(rest.split_once('>')?.0))
+    };
+    let cut = shapes()
+        .find(|shape| shape.contains("url(#cut-off)"))
+        .expect("a hatched node");
+    let (left, top) = (number(cut, "x"), number(cut, "y"));
+    // A write that was committed just before the partition is acknowledged just after its start.
+    let (during, lane) = (left + 3.0..left + number(cut, "width") - 0.2, top..top + 54.0);
+    let green = shapes().filter(|shape| shape.contains("#009e73") && lane.contains(&number(shape, "y")));
+    let green = Vec::from_iter(green.map(|shape| number(shape, "x")));
+    assert!(
+        !green.is_empty() && !green.iter().any(|x| during.contains(x)),
+        "{during:?} {green:?}"
+    );
+    assert!(!page.contains("own faults"));
+}
+
+#[test]
+fn seals_that_a_fault_keeps_uncertified_are_explained() {
+    let scenario = Scenario::new(
+        "duration = '3s'\nworkload = { settle = 1, seal_epoch = 1 }\n\
+         fault = [{ at = '1ms', do = 'kill', nodes = [1, 2] }]",
+    );
+    let why = "a certificate needs the signatures of 4 of the 5 voters, but only 3 could work together";
+    let text = scenario.run("scenario s.toml --html run.html", 0);
+    assert_contains(
+        &text,
+        &["seals stayed uncertified until the fault had ended", why],
+    );
+    assert_contains(&scenario.read("run.html"), &["seals without a certificate", why]);
+}
+
+#[test]
+fn a_random_run_fits_on_a_screen_and_lists_its_counters_on_request() {
+    let scenario = Scenario::new("");
+    let brief = scenario.run("raft --seed 7 --nodes 3 --virtual-s 1", 0);
+    assert!(brief.lines().count() <= 24 && !brief.contains("syncs"), "{brief}");
+    let full = scenario.run("raft --seed 7 --nodes 3 --virtual-s 1 --counters --guarantees", 0);
+    assert_contains(&full, &["\nCounters\n", "  syncs\n", "✓ election safety"]);
+}
+
 #[test]
 fn a_cut_off_node_falls_behind_and_then_has_the_same_digest() {
     let scenario = Scenario::new(
         "nodes = 3\nseed = 2\nduration = '6s'\nworkload = { settle = 2, seal_epoch = 1 }\n\
+         expect = ['node 1 catches up within 1s']\n\
          fault = [{ at = '1500ms', do = 'partition', nodes = [1], for = '4s' }]",
     );
     let json = scenario.run("scenario s.toml --json --html run.html", 0);
@@ -100,6 +153,13 @@ fn a_cut_off_node_falls_behind_and_then_has_the_same_digest() {
     assert_eq!(agreement["seals_compared"], agreement["seals_made"]);
     assert!(fault["during"]["1"]["block"].as_u64() < fault["during"]["2"]["block"].as_u64());
     assert_eq!(fault["after"]["1"], fault["after"]["2"]);
+    assert_eq!(
+        fault["uncertified"],
+        Value::Null,
+        "two of three voters can certify"
+    );
+    assert_contains(&result["expectations"][1]["evidence"].to_string(), &["by 6500ms"]);
+    assert_timeline_agrees(&scenario.read("run.html"));
     let digest = fault["after"]["1"]["digest"].as_str().expect("a digest");
     assert_contains(
         &scenario.read("run.html"),

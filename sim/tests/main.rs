@@ -8,6 +8,7 @@ mod own_scenarios;
 mod programs;
 mod promises;
 mod scenarios;
+mod single_faults;
 mod workload;
 
 /// A test holds this lock while it runs a simulation in this process. Two runs of a seed are only equal if tokio's task ids start at the

@@ -298,3 +298,46 @@ fn external_a_program_outlives_a_write_that_the_leader_drops() {
     assert_eq!(report["programs"][0]["exit_code"], 9, "{report}");
     assert_eq!(report["virtual_s"], 3.0);
 }
+
+/// Shell functions that send JSON to an action of `balancing`, and that report a value for each given epoch.
+const CALL: &str = r#"call() { curl -fs -o /dev/null -H 'Content-Type: application/json' -d "$2" "$GRIDSEAL_NODES/api/balancing/$1" || exit 1; }
+    report() { for epoch; do call addSettlement '{"meterId":"dairy","consumption":7,"label":"grid","epoch":'$epoch'}'; done; }
+"#;
+
+#[test]
+#[ignore = "needs curl: run by `.ci/run`"]
+fn external_a_late_value_behind_fifty_open_epochs_is_no_violation() {
+    let script = format!("{CALL}report $(seq 2881 2940); report 2880");
+    report(&run(&format!("rules = 5\n{ONE_NODE}{}", program(&script, ""))), 0);
+}
+
+#[test]
+#[ignore = "needs curl: run by `.ci/run`"]
+fn external_the_seals_of_a_program_are_proven_and_drawn() {
+    let proofs = |script: &str| {
+        let folder = tempfile::tempdir().expect("a temporary directory");
+        let scenario = format!("rules = 5\n{ONE_NODE}{}", program(&format!("{CALL}{script}"), ""));
+        std::fs::write(folder.path().join("test.toml"), scenario).expect("a file");
+        let args = ["scenario", "test.toml", "--json", "--html", "run.html"];
+        let output = sim(folder.path())
+            .args(args)
+            .output()
+            .expect("the simulator starts");
+        report(&output, 0);
+        let result: Value = serde_json::from_slice(&output.stdout).expect("JSON");
+        let mut guarantees = result["guarantees"].as_array().expect("a list").iter();
+        let certificates = guarantees.find(|guarantee| guarantee["what"] == "certificates");
+        let count = certificates.expect("the guarantee")["counts"][0]["count"].as_u64();
+        let page = std::fs::read_to_string(folder.path().join("run.html")).expect("the page");
+        let drawn = (4100..4104).filter(|epoch| page.contains(&format!("dairy of epoch {epoch} sealed")));
+        (count.expect("a count"), drawn.count())
+    };
+    let (own, _) = proofs("");
+    let sealed = proofs(
+        r#"report 4100 4101 4102 4103
+        call seal '{"assetId":"dairy","epoch":4100}'
+        call sealEpoch '{"epoch":4101}'
+        call sealEpochs '{"epochs":[4102,4103]}'"#,
+    );
+    assert_eq!(sealed, (own + 4, 4));
+}

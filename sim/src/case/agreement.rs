@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use checkers::evidence::Evidence;
 use serde::Serialize;
 
+use super::uncertified::Uncertified;
 use crate::faults::spans::Span;
 use crate::faults::timeline::{Event, EventKind, Timeline};
 use crate::support::trace::Origin;
@@ -30,6 +31,7 @@ pub(crate) struct AroundFault {
     pub(crate) from_ms: u64,
     pub(crate) until_ms: u64,
     pub(crate) seals_made: u64,
+    pub(crate) uncertified: Option<Uncertified>,
     /// Just before the fault began.
     pub(crate) before: Blocks,
     /// Just before it ended.
@@ -63,7 +65,7 @@ impl Agreement {
             .iter()
             .find(|event| matches!(event.what, EventKind::NewestBlock { .. }))?;
         let left_out = evidence.left_out_of("agreement");
-        let around = |span| AroundFault::new(span, &events, &left_out);
+        let around = |span| AroundFault::new(span, timeline, &events, &left_out);
         Some(Agreement {
             seals_made: seals_made(&events),
             seals_compared: evidence.seals_compared,
@@ -74,7 +76,7 @@ impl Agreement {
 }
 
 impl AroundFault {
-    fn new(span: Span, events: &[&Event], left_out: &[u64]) -> Self {
+    fn new(span: Span, timeline: &Timeline, events: &[&Event], left_out: &[u64]) -> Self {
         let position = |ms: u64| events.partition_point(|event| event.at_ms < ms);
         let (start, end) = (position(span.lasts.start), position(span.lasts.end));
         let during = blocks_after(&events[..end]);
@@ -93,6 +95,7 @@ impl AroundFault {
             from_ms: span.lasts.start,
             until_ms: span.lasts.end,
             seals_made: seals_made(&events[start..end]),
+            uncertified: Uncertified::during(&timeline.events, &span.lasts),
             before: blocks_after(&events[..start]),
             during,
             after,

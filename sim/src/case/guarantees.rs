@@ -7,6 +7,8 @@ use checkers::wording::{self, counted};
 
 use super::report::Report;
 use super::verdict::Verdict;
+use crate::faults::Fault;
+use crate::faults::timeline::EventKind;
 
 /// The guarantees of a run. Each is named after its checker.
 pub(crate) struct Guarantees<'a> {
@@ -34,6 +36,10 @@ impl<'a> Guarantees<'a> {
         if let Some(first) = violations.find(|violation| violation.checker == checker) {
             return Verdict::wrong(first.what.clone());
         }
+        // The checker's evidence would be from the time before or after the fault that the scenario is about.
+        if checker == "majority progress" && self.had_unsupported_line() {
+            return Verdict::NotChecked("the network was worse than GridSeal supports".into());
+        }
         match (
             self.evidence.describe(checker),
             &self.evidence.left_out_of(checker)[..],
@@ -42,6 +48,12 @@ impl<'a> Guarantees<'a> {
             (Ok(counts), nodes) => Verdict::Met(format!("{counts}; {} left out", wording::nodes(nodes))),
             (Err(why), _) => Verdict::NotChecked(why.to_string()),
         }
+    }
+
+    fn had_unsupported_line(&self) -> bool {
+        self.report.timeline.events.iter().any(|event| {
+            matches!(event.what, EventKind::Fault(Fault::Line(_, property, value)) if !property.is_supported(value))
+        })
     }
 
     /// The verdict on all guarantees except the `expected` violations. Those that were not checked don't fail it.

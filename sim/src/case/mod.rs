@@ -10,6 +10,7 @@ pub(crate) mod guarantees;
 mod read;
 pub(crate) mod related;
 pub mod report;
+pub(crate) mod uncertified;
 pub(crate) mod verdict;
 mod write;
 

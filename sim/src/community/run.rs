@@ -252,6 +252,7 @@ fn simulate(
         end_ms: due_ms + PROGRAM_TIMEOUT_MS,
         history: Arc::clone(&shared.cluster.history),
         services: Arc::clone(&shared.cluster.services),
+        gateways: cluster::sound_gateways(case, &view),
         sites: sites.clone().map(|sites| sites as Rc<dyn SiteApi>),
     };
     let mut programs = Programs::new(case.programs(), for_programs);

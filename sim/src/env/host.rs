@@ -66,6 +66,8 @@ pub struct Host {
     worked_ms: Option<u64>,
     /// The number of syncs that the disk had begun by then.
     syncs: u64,
+    /// When the last pause ends. It outlives the process, so that a crash during a pause doesn't shorten it.
+    paused_until_ms: u64,
     state: State,
 }
 
@@ -79,7 +81,6 @@ struct Process {
     executor: Executor,
     /// The virtual time up to which the process has run.
     ran_to_ms: u64,
-    paused_until_ms: u64,
     stop: watch::Sender<bool>,
 }
 
@@ -118,6 +119,7 @@ impl Host {
             livelocked: false,
             worked_ms: None,
             syncs: 0,
+            paused_until_ms: 0,
             state: State::Off,
         }
     }
@@ -149,7 +151,17 @@ impl Host {
 
     /// Whether a process is running and not paused.
     pub fn is_awake(&self, now_ms: u64) -> bool {
-        matches!(&self.state, State::Running(process) if process.paused_until_ms <= now_ms)
+        self.is_running() && self.paused_until_ms <= now_ms
+    }
+
+    /// When the last pause ends, or has ended.
+    pub(super) fn paused_until_ms(&self) -> u64 {
+        self.paused_until_ms
+    }
+
+    /// Whether the machine has ever had a process.
+    pub(super) fn has_started(&self) -> bool {
+        self.boots > 0
     }
 
     /// Whether a process has run a task in the current millisecond.
@@ -218,7 +230,6 @@ impl Host {
         self.state = State::Running(Box::new(Process {
             executor: Executor::new(scheduler_seed, || (self.program)(machine))?,
             ran_to_ms: self.time.now_ms(),
-            paused_until_ms: 0,
             stop,
         }));
         Ok(())
@@ -230,7 +241,7 @@ impl Host {
         let State::Running(process) = &mut self.state else {
             return;
         };
-        if process.paused_until_ms > now_ms {
+        if self.paused_until_ms > now_ms {
             return;
         }
         trace::enter(now_ms, self.origin);
@@ -285,12 +296,13 @@ impl Host {
         }
     }
 
-    /// Suspends the process for `ms` milliseconds. Its clock keeps running.
+    /// Suspends the process for `ms` milliseconds, or until a longer pause ends. Its clock keeps running.
     pub fn pause(&mut self, ms: u64) {
-        if let State::Running(process) = &mut self.state {
-            process.paused_until_ms = self.time.now_ms() + ms;
+        if self.has_started() {
+            let until_ms = self.time.now_ms().saturating_add(ms);
+            self.paused_until_ms = self.paused_until_ms.max(until_ms);
             trace::enter(self.time.now_ms(), self.origin);
-            timeline::note(EventKind::Paused(process.paused_until_ms));
+            timeline::note(EventKind::Paused(until_ms));
         }
     }
 }

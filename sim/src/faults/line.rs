@@ -37,6 +37,15 @@ impl LineProperty {
         }
     }
 
+    /// Whether a value is within the network that the timing `"wan"` is made for. Beyond it, no progress is promised.
+    pub(crate) fn is_supported(self, value: u64) -> bool {
+        match self {
+            LineProperty::RoundTrip => value <= 300,
+            LineProperty::PacketLoss => value <= 10_000,
+            LineProperty::Bandwidth => value == 0 || value >= 2_000_000,
+        }
+    }
+
     pub(super) fn format(self, value: u64) -> String {
         match self {
             LineProperty::RoundTrip => duration(value),

@@ -3,6 +3,7 @@
 mod admin_orders;
 mod disks;
 pub mod duration;
+pub(crate) mod in_force;
 mod leader;
 mod line;
 mod rare;
@@ -665,9 +666,11 @@ impl Plan {
             recovery.push(Fault::Start(node));
         }
         for fault in recovery {
-            let step = (end_ms, fault);
-            if !self.steps.contains(&step) {
-                self.steps.push(step);
+            // A fault that begins at the very end must be undone too.
+            let at_end = self.steps.iter().rev().filter(|(at_ms, _)| *at_ms == end_ms);
+            let mut since_undone = at_end.take_while(|(_, step)| !fault.undoes(step));
+            if !since_undone.any(|(_, step)| *step == fault) {
+                self.steps.push((end_ms, fault));
             }
         }
         self.steps.shared_sort_by_key(|(at, _)| *at);

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::timeline::{Event, EventKind, Timeline};
-use super::{Fault, LinkKind};
+use super::{BLINK_MS, Fault, LinkKind, STRAND_HEALS_MS};
 use crate::support::trace::Origin;
 
 /// Faults that began and ended together.
@@ -31,6 +31,22 @@ impl Fault {
                 | Fault::Line(.., 0)
         )
     }
+
+    /// How long the last effect of a fault with a built-in duration lasts.
+    fn lasts_in_all(&self) -> Option<u64> {
+        let longer_ms = match self {
+            Fault::Reset(..) | Fault::Lose(..) => return Some(0),
+            Fault::BlinkLeader(_) => BLINK_MS,
+            Fault::StrandLeader(_) => STRAND_HEALS_MS,
+            _ => 0,
+        };
+        Some(self.lasts()?.saturating_add(longer_ms))
+    }
+
+    /// Whether this has no further effect while an equal fault is in force.
+    fn is_idempotent(&self) -> bool {
+        self.undone_by().is_some() && !matches!(self, Fault::Clock(..) | Fault::IsolateLeader)
+    }
 }
 
 impl Timeline {
@@ -50,33 +66,8 @@ impl Timeline {
 
     /// The planned faults that struck, in the order in which they began. Admin commands and the final checks' faults are left out.
     pub(crate) fn spans(&self) -> Vec<Span> {
-        let last_ms = self.events.last().map_or(0, |event| event.at_ms);
-        let quiet_ms = self.quiet_ms();
-        let is_relevant = |event: &&Event| {
-            matches!(event.what, EventKind::Fault(_) | EventKind::Up)
-                && quiet_ms.is_none_or(|quiet_ms| event.at_ms < quiet_ms)
-        };
-        let events: Vec<&Event> = self.events.iter().filter(is_relevant).collect();
-        let missed: Vec<_> = self.missed().map(|(due_ms, fault, _)| (due_ms, fault)).collect();
-        let (mut spans, mut endings): (Vec<Span>, BTreeSet<usize>) = Default::default();
-        for (position, event) in events.iter().enumerate() {
-            let EventKind::Fault(fault) = &event.what else {
-                continue;
-            };
-            let is_skipped = fault.is_ending() || fault.is_order() || endings.contains(&position);
-            if is_skipped || missed.contains(&(event.at_ms, fault)) {
-                continue;
-            }
-            let ending = (position + 1..events.len()).find(|later| ends(events[*later], fault));
-            // A clock jump is ended by the opposite jump, which is not a fault of its own.
-            endings.extend(ending);
-            let until_ms = match (fault, fault.lasts(), ending) {
-                (Fault::Reset(..) | Fault::Lose(..), ..) => event.at_ms,
-                (_, Some(ms), _) => event.at_ms + ms,
-                (_, _, Some(ending)) => events[ending].at_ms,
-                _ => u64::MAX,
-            };
-            let lasts = event.at_ms..until_ms.min(quiet_ms.unwrap_or(last_ms));
+        let mut spans: Vec<Span> = Vec::new();
+        for (lasts, fault) in self.periods() {
             match spans.iter_mut().find(|span| span.lasts == lasts) {
                 Some(span) => span.faults.push(fault.clone()),
                 None => spans.push(Span {
@@ -86,6 +77,73 @@ impl Timeline {
             }
         }
         spans
+    }
+
+    /// Like [`Timeline::spans`], for each fault by itself. Equal faults that overlap have one period.
+    fn periods(&self) -> Vec<(Range<u64>, &Fault)> {
+        let last_ms = self.events.last().map_or(0, |event| event.at_ms);
+        let quiet_ms = self.quiet_ms();
+        let is_relevant = |event: &&Event| {
+            matches!(event.what, EventKind::Fault(_) | EventKind::Up)
+                && quiet_ms.is_none_or(|quiet_ms| event.at_ms < quiet_ms)
+        };
+        let events: Vec<&Event> = self.events.iter().filter(is_relevant).collect();
+        // These two kill the node even if it has no such file.
+        let missed = self
+            .missed()
+            .filter(|(_, fault, _)| !matches!(fault, Fault::LoseFile(..) | Fault::ShortenFile(..)));
+        let missed: Vec<_> = missed.map(|(due_ms, fault, _)| (due_ms, fault)).collect();
+        let mut periods: Vec<(Range<u64>, &Fault)> = Vec::new();
+        // The steps that end only one fault, and have ended theirs. The jump that ends a clock jump is not a fault of its own.
+        let mut used = BTreeSet::new();
+        for (position, event) in events.iter().enumerate() {
+            let EventKind::Fault(fault) = &event.what else {
+                continue;
+            };
+            let is_skipped = fault.is_ending() || fault.is_order() || used.contains(&position);
+            if is_skipped || missed.contains(&(event.at_ms, fault)) {
+                continue;
+            }
+            let mut later = position + 1..events.len();
+            let ending = later.find(|later| !used.contains(later) && ends(events[*later], fault));
+            used.extend(ending.filter(
+                |ending| matches!(&events[*ending].what, EventKind::Fault(step) if !step.ends_overlapping()),
+            ));
+            let limits = [
+                fault.lasts_in_all().map(|ms| event.at_ms.saturating_add(ms)),
+                ending.map(|ending| events[ending].at_ms),
+            ];
+            let until_ms = limits
+                .into_iter()
+                .flatten()
+                .fold(quiet_ms.unwrap_or(last_ms), u64::min);
+            let continued = periods.iter_mut().find(|(lasts, earlier)| {
+                *earlier == fault && lasts.end >= event.at_ms && fault.is_idempotent()
+            });
+            match continued {
+                Some((lasts, _)) => lasts.end = lasts.end.max(until_ms),
+                None => periods.push((event.at_ms..until_ms, fault)),
+            }
+        }
+        periods
+    }
+
+    /// When the last fault ended that could keep a node from following the others, apart from its being down. 0 if there was none.
+    pub(crate) fn hindered_until_ms(&self, node: u64) -> u64 {
+        let hinders = |fault: &Fault| match fault {
+            Fault::Ring | Fault::Shatter | Fault::Bridge(_) | Fault::HangLeader(_) => true,
+            Fault::Clock(..) => false,
+            _ => fault.undone_by().is_some() && fault.nodes().contains(&node),
+        };
+        let named = self.periods().into_iter().filter(|(_, fault)| hinders(fault));
+        // These also cover the faults that name other nodes, or none.
+        let observed = self.of(node).filter_map(|event| match event.what {
+            EventKind::Paused(until_ms) => Some(until_ms),
+            EventKind::CutOff(false) => Some(event.at_ms),
+            _ => None,
+        });
+        let last_ms = named.map(|(lasts, _)| lasts.end).chain(observed).max();
+        last_ms.unwrap_or(0).min(self.quiet_ms().unwrap_or(u64::MAX))
     }
 }
 
@@ -102,8 +160,10 @@ fn ends(event: &Event, fault: &Fault) -> bool {
             | Fault::CrashAtFileKind(node, _),
             what,
         ) => *what == EventKind::Up && event.who == Origin::Node(*node),
-        (_, EventKind::Fault(Fault::Heal)) => matches!(fault.undone_by(), Some(Fault::Ends(_))),
-        (_, EventKind::Fault(step)) => fault.undone_by().as_ref() == Some(step),
+        (Fault::CornerLeader(_) | Fault::StrandLeader(_) | Fault::UndiallableLeader(_), what) => {
+            matches!(what, EventKind::Fault(Fault::Heal))
+        }
+        (_, EventKind::Fault(step)) => step.undoes(fault) || step.replaces(fault),
         _ => false,
     }
 }

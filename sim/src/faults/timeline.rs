@@ -153,6 +153,14 @@ pub struct Attempt {
     pub heard: AttemptResult,
 }
 
+impl Attempt {
+    /// Whether the request is a write. Those that are not in the API's catalogue, such as a stream of settlements, are.
+    pub(crate) fn is_write(&self) -> bool {
+        let name = self.action.split('?').next().unwrap_or_default();
+        protocol::request::find(name).is_none_or(|spec| spec.access == protocol::spec::Access::Write)
+    }
+}
+
 /// The result of one request, as the client saw it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AttemptResult {
@@ -259,11 +267,14 @@ pub struct Cut {
 pub fn cuts(events: &[Event]) -> Vec<Cut> {
     let (mut open, mut closed): (Vec<Cut>, Vec<Cut>) = Default::default();
     for event in events {
-        let ended = open.extract_if(.., |cut| match &event.what {
-            EventKind::Quiet | EventKind::Fault(Fault::Heal) => true,
-            EventKind::Fault(Fault::Ends(ended)) => cut.fault == **ended,
-            _ => false,
-        });
+        let first = open.iter().position(
+            |cut| matches!(&event.what, EventKind::Fault(Fault::Ends(ended)) if cut.fault == **ended),
+        );
+        let ended = match (&event.what, first) {
+            (EventKind::Quiet | EventKind::Fault(Fault::Heal), _) => open.drain(..),
+            (_, Some(first)) => open.drain(first..=first),
+            (_, None) => open.drain(..0),
+        };
         closed.extend(ended.map(|cut| Cut {
             lasts: cut.lasts.start..event.at_ms,
             ..cut

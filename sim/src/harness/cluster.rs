@@ -73,6 +73,15 @@ struct Divergence {
 /// Shared by the nodes' processes and the world.
 pub type Shared = Arc<Mutex<ClusterView>>;
 
+/// Gives programs the gateways of the nodes whose ledgers compute correctly.
+pub(crate) fn sound_gateways(case: &Case, view: &Shared) -> crate::program::Gateways {
+    let (corrupt, view) = (case.corrupt.clone(), Arc::clone(view));
+    Rc::new(move |node| {
+        let is_sound = !corrupt.get(&node).is_some_and(ByzantineConfig::is_of_ledger);
+        view.lock().gateway(node).filter(|_| is_sound).cloned()
+    })
+}
+
 impl ClusterView {
     fn record_violation(&mut self, checker: &'static str, what: String) {
         let (at_ms, _) = trace::current();

@@ -16,7 +16,7 @@ use crate::case::report::Report;
 use crate::env::clock::EPOCH_MS;
 use crate::env::world::{Setup, World};
 use crate::faults::{Fault, Plan, timeline};
-use crate::harness::cluster::{ClusterSetup, ClusterView};
+use crate::harness::cluster::{ClusterSetup, ClusterView, sound_gateways};
 use crate::harness::dishonest::Dishonest;
 use crate::harness::final_phase_faults::FinalPhaseFaults;
 use crate::harness::ledger_fuzz;
@@ -187,6 +187,7 @@ impl<'a> Run<'a> {
             end_ms: case.duration_ms,
             history: Arc::clone(&history),
             services: Arc::clone(&services),
+            gateways: sound_gateways(case, &view),
             sites: None,
         };
         Ok(Run {

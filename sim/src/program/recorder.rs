@@ -19,7 +19,7 @@ use protocol::input::query::FORM;
 use serde_json::Value;
 use server::api;
 
-use super::reads;
+use super::{Gateways, reads, seals};
 use crate::faults::timeline::{self, EventKind};
 use crate::support::history_file;
 use crate::workload::http::{self, NoResponse, outcome_of};
@@ -32,6 +32,7 @@ pub(super) struct Recorder {
     genesis: Genesis,
     history: Arc<Mutex<History>>,
     services: Arc<Mutex<Services>>,
+    gateways: Gateways,
     /// Shared by all clones.
     write_count: Rc<Cell<u64>>,
 }
@@ -61,12 +62,14 @@ impl Recorder {
         genesis: Genesis,
         history: Arc<Mutex<History>>,
         services: Arc<Mutex<Services>>,
+        gateways: Gateways,
     ) -> Self {
         Recorder {
             program,
             genesis,
             history,
             services,
+            gateways,
             write_count: Rc::default(),
         }
     }
@@ -184,6 +187,9 @@ impl Recorder {
         timeline::note(EventKind::ProgramCall(attempt));
         if let Some(write) = call.write {
             self.end_write(write, call.node, &response);
+            if let (Ok(response), Some(gateway)) = (&response, (self.gateways)(call.node)) {
+                seals::record(&self.history, now_ms, call.node, &response.body, &gateway);
+            }
         }
         if let (Some(read), Ok(response)) = (call.read, &response) {
             self.end_read(read, response, now_ms);

@@ -13,6 +13,8 @@ use crate::case::verdict::Verdict;
 /// How the guarantees are shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Detail {
+    /// One line counts them, and the many faults of a random run are not listed either.
+    Brief,
     /// One line counts them.
     Summary,
     /// Each has a line with its evidence.
@@ -28,18 +30,25 @@ pub(crate) fn render(assessment: &Assessment, detail: Detail) -> String {
 pub(crate) fn sections(assessment: &Assessment, detail: Detail) -> String {
     let left_out = assessment.guarantees.evidence.left_out();
     let expectations = &assessment.expectations;
+    let lists_faults = detail != Detail::Brief;
+    let agreement = assessment.agreement.iter().flat_map(|all| match lists_faults {
+        true => agreement(all),
+        false => vec![seal_totals(all)],
+    });
     let sections: [(&str, Vec<String>); 6] = [
         (
             "Nodes left out",
             left_out.map(|(node, why)| format!("n{node}: {why}")).collect(),
         ),
-        (
-            "Agreement",
-            assessment.agreement.iter().flat_map(agreement).collect(),
-        ),
+        ("Agreement", agreement.collect()),
         (
             "Faults that never struck",
-            assessment.missed.iter().map(missed).collect(),
+            assessment
+                .missed
+                .iter()
+                .filter(|_| lists_faults)
+                .map(missed)
+                .collect(),
         ),
         ("Violations", violations(assessment)),
         (
@@ -52,7 +61,7 @@ pub(crate) fn sections(assessment: &Assessment, detail: Detail) -> String {
         (
             "Guarantees",
             match detail {
-                Detail::Summary => vec![guarantee_totals(assessment)],
+                Detail::Brief | Detail::Summary => vec![guarantee_totals(assessment)],
                 Detail::Full => guarantees(assessment),
             },
         ),
@@ -149,6 +158,7 @@ fn agreement(agreement: &Agreement) -> Vec<String> {
     for fault in &agreement.faults {
         lines.push(fault_heading(fault));
         lines.extend(aligned(&fault_table(fault)));
+        lines.extend(uncertified(fault).into_iter().map(|line| format!("  {line}")));
     }
     lines.push("at the end:".to_owned());
     lines.extend(aligned(&rows(&[&agreement.at_end])));
@@ -172,6 +182,30 @@ pub(super) fn fault_heading(fault: &AroundFault) -> String {
         "{made} made from {from} to {until}, during: {}",
         list(&fault.faults)
     )
+}
+
+/// The lines of a sentence about the seals that had no certificate when a fault ended. It has none if there were no such seals.
+pub(super) fn uncertified(fault: &AroundFault) -> Vec<String> {
+    let Some(waiting) = &fault.uncertified else {
+        return Vec::new();
+    };
+    let seals = match waiting.seals {
+        1.. if waiting.seals < fault.seals_made => format!("{} of these seals", waiting.seals),
+        1 => "this seal".to_owned(),
+        all => format!("all {all} seals"),
+    };
+    let certified = waiting
+        .certified_ms
+        .map_or("for the rest of the run".to_owned(), |at_ms| {
+            format!("until the fault had ended (certified at {})", seconds(at_ms))
+        });
+    match &waiting.why {
+        Some(why) => vec![
+            format!("{seals} stayed uncertified {certified}, because"),
+            why.clone(),
+        ],
+        None => vec![format!("{seals} stayed uncertified {certified}")],
+    }
 }
 
 /// The headings and rows of the nodes' newest blocks around a fault.

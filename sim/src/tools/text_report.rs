@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
+use checkers::wording::{counted, list};
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 use sorting::SharedSort as _;
 
@@ -31,16 +32,24 @@ pub(crate) fn render_with(case: &Case, report: &Report, detail: Detail) -> Strin
 impl Report {
     /// Formats the counters and the findings; after a failure also the faults and the last events. The last line is the verdict.
     pub fn to_text(&self) -> String {
+        self.to_text_with(Detail::Full, true)
+    }
+
+    /// Like [`Report::to_text`]. A run that passed fits on one screen if it is [`Detail::Brief`] and has no counters.
+    pub(crate) fn to_text_with(&self, detail: Detail, has_counters: bool) -> String {
         let (seed, speed) = (self.seed, self.virtual_s / self.wall_s.max(0.001));
-        let counts = Vec::from_iter(self.counts.iter().map(|(what, n)| format!("{what} {n}")));
         let mut out = format!(
             "seed {seed}: {:.1} virtual seconds in {:.1} s ({speed:.0} ×), {} events, trace {}\n{}\n",
             self.virtual_s,
             self.wall_s,
             self.events,
             self.trace,
-            counts.join(", ")
+            fault_summary(self)
         );
+        if has_counters {
+            out += "\nCounters\n";
+            out.extend(self.counts.iter().map(|(what, n)| format!("{n:>11}  {what}\n")));
+        }
         if !self.ok {
             out += "\nInjected faults\n";
             let story = self.story.iter();
@@ -49,8 +58,33 @@ impl Report {
             let last = &self.recent[self.recent.len().saturating_sub(TRACE_LINES)..];
             out.extend(last.iter().map(|line| format!("{line}\n")));
         }
-        let findings = findings::render(&Assessment::strict(&Case::default(), self), Detail::Full);
+        let findings = findings::render(&Assessment::strict(&Case::default(), self), detail);
         format!("{out}\n{findings}\n")
+    }
+}
+
+/// Counts the faults and admin commands of a seeded run in one line, and names the most frequent kinds.
+fn fault_summary(report: &Report) -> String {
+    const NAMED: usize = 3;
+    let mut kinds: BTreeMap<&str, u64> = BTreeMap::new();
+    for event in &report.timeline.events {
+        match &event.what {
+            EventKind::Quiet => break,
+            EventKind::Fault(fault) if !fault.is_ending() => *kinds.entry(fault.name()).or_default() += 1,
+            _ => {}
+        }
+    }
+    let total = counted(kinds.values().sum(), "fault(s) and admin command(s)");
+    let mut kinds = Vec::from_iter(kinds);
+    kinds.shared_sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    let named = kinds
+        .iter()
+        .take(NAMED)
+        .map(|(name, count)| format!("{count} × {name}"));
+    let others = (kinds.len() > NAMED).then(|| counted((kinds.len() - NAMED) as u64, "other kind(s)"));
+    match kinds.is_empty() {
+        true => "no faults before the final checks".to_owned(),
+        false => format!("{total}: {}", list(named.chain(others))),
     }
 }
 
@@ -179,12 +213,17 @@ fn timeline_lines(case: &Case, report: &Report) -> Vec<Line> {
 fn node_summary(report: &Report, node: u64) -> String {
     let (mut starts, mut kills, mut stops, mut paused_ms) = (0_u64, 0_u64, 0_u64, 0);
     let (mut failed, mut slow, mut certified) = (0_u64, 0_u64, None);
+    let mut awake_ms = 0_u64;
     for event in report.timeline.of(node) {
         match &event.what {
             EventKind::Up => starts += 1,
             EventKind::Down => kills += 1,
             EventKind::Stopped(_) => stops += 1,
-            EventKind::Paused(until) => paused_ms += until - event.at_ms,
+            EventKind::Paused(until) => {
+                // Pauses may overlap.
+                paused_ms += until.saturating_sub(awake_ms.max(event.at_ms));
+                awake_ms = awake_ms.max(*until);
+            }
             EventKind::Sync { failed: true, .. } => failed += 1,
             EventKind::Sync { .. } => slow += 1,
             EventKind::Certified(index, head) => certified = Some((*index, *head)),

@@ -370,33 +370,38 @@ impl Client {
 
     /// Records every seal that a response mentions.
     pub(super) fn record_seals(&self, node: u64, body: &Value) {
-        let one = |seal: &Value| {
-            let block = seal["block"].as_u64();
-            let seen = SealSeen {
-                at_ms: self.time.now_ms(),
-                node,
-                asset: seal["assetId"].as_str()?.to_owned(),
-                epoch: seal["epoch"].as_u64()?,
-                version: seal["version"].as_u64()?,
-                digest: seal["digest"].as_str()?.to_owned(),
-                token: block.filter(|_| seal["seal"].is_string()),
-            };
-            timeline::note(EventKind::Sealed {
-                asset: seen.asset.clone(),
-                epoch: seen.epoch,
-                version: seen.version,
-                // The response to sealing a whole epoch names the block only once.
-                block: block.or(body["block"].as_u64()),
-            });
-            Some(seen)
-        };
-        let all = body["seals"].as_array().into_iter().flatten();
-        let auto = body["autoseals"].as_array().into_iter().flatten();
-        let auto = auto.chain([&body["autoseal"]]);
-        let seals = one(body).into_iter().chain(all.filter_map(one));
-        let seals: Vec<SealSeen> = seals.chain(auto.filter_map(one)).collect();
-        self.history.lock().seals.extend(seals);
+        record_seals(&self.history, self.time.now_ms(), node, body);
     }
+}
+
+/// Records every seal that a response mentions, so that the final checks prove it and the timeline shows it.
+pub(crate) fn record_seals(history: &Mutex<History>, now_ms: u64, node: u64, body: &Value) {
+    let one = |seal: &Value| {
+        let block = seal["block"].as_u64();
+        let seen = SealSeen {
+            at_ms: now_ms,
+            node,
+            asset: seal["assetId"].as_str()?.to_owned(),
+            epoch: seal["epoch"].as_u64()?,
+            version: seal["version"].as_u64()?,
+            digest: seal["digest"].as_str()?.to_owned(),
+            token: block.filter(|_| seal["seal"].is_string()),
+        };
+        timeline::note(EventKind::Sealed {
+            asset: seen.asset.clone(),
+            epoch: seen.epoch,
+            version: seen.version,
+            // The response to sealing a whole epoch names the block only once.
+            block: block.or(body["block"].as_u64()),
+        });
+        Some(seen)
+    };
+    let all = body["seals"].as_array().into_iter().flatten();
+    let auto = body["autoseals"].as_array().into_iter().flatten();
+    let auto = auto.chain([&body["autoseal"]]);
+    let seals = one(body).into_iter().chain(all.filter_map(one));
+    let seals: Vec<SealSeen> = seals.chain(auto.filter_map(one)).collect();
+    history.lock().seals.extend(seals);
 }
 
 /// Reports a malformed response, or one with a status that no node may return.

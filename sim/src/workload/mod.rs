@@ -40,7 +40,7 @@ use parking_lot::Mutex;
 use self::admin::Admin;
 use self::adversary::Adversary;
 use self::client::Client;
-pub(crate) use self::client::{attempt_of, check_response, lacks_leader, record_attempt};
+pub(crate) use self::client::{attempt_of, check_response, lacks_leader, record_attempt, record_seals};
 use self::community::Community;
 pub use self::mix::Mix;
 use self::rest::{Goal, Rest};

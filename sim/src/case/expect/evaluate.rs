@@ -19,18 +19,10 @@ const GRACE_MS: u64 = 1_000;
 /// Why an expectation about writes was not checked.
 const NO_WRITE: &str = "no write was sent there at that time";
 
-/// Whether an action is a write. Every action other than the listed reads counts as one.
-pub(super) fn is_write(action: &str) -> bool {
-    !matches!(
-        action,
-        "balancing.journal" | "balancing.proof" | "cluster.status" | "cluster.blocks" | "contract.list"
-    )
-}
-
 /// Returns the writes that were sent to `node`, each with the time at which its client stopped waiting.
 fn writes(events: &[Event], node: u64) -> impl Iterator<Item = (u64, &Attempt)> {
     events.iter().filter_map(move |event| match &event.what {
-        EventKind::Attempt(attempt) if attempt.node == node && is_write(&attempt.action) => {
+        EventKind::Attempt(attempt) if attempt.node == node && attempt.is_write() => {
             Some((event.at_ms, attempt))
         }
         _ => None,
@@ -169,14 +161,20 @@ fn topology_at(events: &[Event], at_ms: u64) -> Topology {
     latest.unwrap_or_default()
 }
 
-/// Checks that, `within_ms` after its last start, `node` reported as certified every block that any other node had reported [`GRACE_MS`]
-/// earlier.
-pub(super) fn check_caught_up(events: &[Event], node: u64, within_ms: u64, end_ms: u64) -> Verdict {
+/// Checks that `node` reported as certified every block that any other node had reported [`GRACE_MS`] earlier, `within_ms` after its last
+/// start or after `hindered_until_ms`, whichever is later.
+pub(super) fn check_caught_up(
+    events: &[Event],
+    node: u64,
+    within_ms: u64,
+    hindered_until_ms: u64,
+    end_ms: u64,
+) -> Verdict {
     // Ignore starts after the end, because the final checks may cut the node's power again.
     let starts = events.iter().filter(|event| event.at_ms <= end_ms);
     let starts = starts.filter(|event| (event.who, &event.what) == (Origin::Node(node), &EventKind::Up));
     let up_ms = starts.map(|event| event.at_ms).next_back().unwrap_or(0);
-    let until_ms = up_ms + within_ms;
+    let until_ms = up_ms.max(hindered_until_ms).saturating_add(within_ms);
     let certified_index = |event: &Event| match event.what {
         EventKind::Certified(index, _) => Some(index),
         _ => None,
@@ -194,9 +192,17 @@ pub(super) fn check_caught_up(events: &[Event], node: u64, within_ms: u64, end_m
         .filter_map(certified_index)
         .last();
     let until = duration(until_ms);
+    let is_cut_short = events.iter().any(|event| {
+        (event.who, &event.what) == (Origin::Node(node), &EventKind::Down)
+            && end_ms < event.at_ms
+            && event.at_ms <= until_ms
+    });
     match (own, newest) {
         (Some(own), _) if Some(own) >= newest => {
             Verdict::Met(format!("it had certified block {own} by {until}"))
+        }
+        _ if is_cut_short => {
+            Verdict::NotChecked(format!("the final checks took the node down before {until}"))
         }
         (_, Some(newest)) => {
             let own = own.map_or("none".to_owned(), |own| format!("block {own}"));
@@ -438,19 +444,32 @@ mod tests {
             certified(9_500, 1, 11),
         ];
         assert_eq!(
-            check_caught_up(&events, 2, 1_000, 9_000).to_result(),
+            check_caught_up(&events, 2, 1_000, 0, 9_000).to_result(),
             Ok(()),
             "n2 has what the others had a second earlier"
         );
-        let why = check_caught_up(&events, 2, 1_900, 9_000).to_result().unwrap_err();
+        let why = check_caught_up(&events, 2, 1_900, 0, 9_000)
+            .to_result()
+            .unwrap_err();
         assert_eq!(
             why,
             "by 6900ms the node had certified block 7, other nodes block 9"
         );
-        assert_eq!(check_caught_up(&events, 2, 2_000, 9_000).to_result(), Ok(()));
+        assert_eq!(check_caught_up(&events, 2, 2_000, 0, 9_000).to_result(), Ok(()));
         assert!(
-            check_caught_up(&events, 3, 2_000, 9_000).to_result().is_err(),
+            check_caught_up(&events, 3, 2_000, 0, 9_000).to_result().is_err(),
             "n3 reports no block"
+        );
+        assert_eq!(
+            check_caught_up(&events, 2, 2_000, 8_500, 9_000).detail(),
+            "by 10500ms the node had certified block 9, other nodes block 11",
+            "the time counts from the end of its last fault"
+        );
+        let mut cut_short = events.to_vec();
+        cut_short.push(event(9_600, Origin::Node(2), EventKind::Down));
+        assert_eq!(
+            check_caught_up(&cut_short, 2, 2_000, 8_500, 9_000).status(),
+            "not checked"
         );
     }
 

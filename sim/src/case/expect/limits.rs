@@ -1,10 +1,9 @@
 //! Evaluates the expectations that limit an outage or a counter.
 
 use checkers::coverage;
-use checkers::wording::counted;
+use checkers::wording::{counted, list};
 use sorting::SharedSort as _;
 
-use super::evaluate::is_write;
 use crate::case::Case;
 use crate::case::report::Report;
 use crate::case::verdict::Verdict;
@@ -24,12 +23,12 @@ const OUTCOMES: [&str; 5] = [
 /// `within_ms`. Time counts only from when a client waits for a write, so that idle clients don't look like an outage.
 pub(super) fn check_writes_resume(events: &[Event], within_ms: u64, faults_end_ms: u64) -> Verdict {
     let writes = events.iter().filter_map(|event| match &event.what {
-        EventKind::Attempt(attempt) if is_write(&attempt.action) => Some((event.at_ms, attempt)),
+        EventKind::Attempt(attempt) if attempt.is_write() => Some((event.at_ms, attempt)),
         _ => None,
     });
     let writes: Vec<(u64, &Attempt)> = writes.collect();
     let end_ms = events.last().map_or(0, |event| event.at_ms);
-    // The wait for a write from `from_ms` on, and whether it ended. `None` if no client waited before the faults ended.
+    // The wait for a write from `from_ms` on, when it began, and whether it ended. `None` if no client waited before the faults ended.
     let wait_from = |from_ms: u64| {
         let later = || writes.iter().filter(|(at_ms, _)| *at_ms > from_ms);
         // A write that was already under way may have been committed before, so its success proves nothing.
@@ -44,6 +43,7 @@ pub(super) fn check_writes_resume(events: &[Event], within_ms: u64, faults_end_m
             later().find(|(_, write)| write.heard == AttemptResult::Done && write.asked_ms >= from_ms);
         Some((
             resumed.map_or(end_ms, |(at_ms, _)| *at_ms) - since_ms,
+            since_ms,
             resumed.is_some(),
         ))
     };
@@ -53,9 +53,9 @@ pub(super) fn check_writes_resume(events: &[Event], within_ms: u64, faults_end_m
     let acknowledged_ms: Vec<u64> = acknowledged.map(|(at_ms, _)| *at_ms).chain([end_ms]).collect();
     let steps = steps_that_struck(events, faults_end_ms);
     // The longest outage after each fault, counting simultaneous steps once.
-    let mut outages: Vec<(u64, u64)> = Vec::new();
-    for (fault_ms, cause, is_fault) in &steps {
-        let Some((mut waited_ms, mut has_resumed)) = wait_from(*fault_ms) else {
+    let mut outages: Vec<(u64, u64, u64)> = Vec::new();
+    for (fault_ms, _, is_fault) in &steps {
+        let Some((mut waited_ms, mut since_ms, mut has_resumed)) = wait_from(*fault_ms) else {
             continue;
         };
         // A step may take effect only after further writes, as an admin command does.
@@ -64,26 +64,40 @@ pub(super) fn check_writes_resume(events: &[Event], within_ms: u64, faults_end_m
         for gap in acknowledged_ms.windows(2) {
             if window.contains(&gap[0])
                 && gap[1] - gap[0] > waited_ms
-                && let Some(later) = wait_from(gap[0]).filter(|(later_ms, _)| *later_ms > waited_ms)
+                && let Some(later) = wait_from(gap[0]).filter(|(later_ms, ..)| *later_ms > waited_ms)
             {
-                (waited_ms, has_resumed) = later;
+                (waited_ms, since_ms, has_resumed) = later;
             }
         }
+        // An outage begins with the last acknowledgement, which comes just before the fault that causes it. So the nearest step is blamed.
+        let faults_ms = steps.iter().filter(|step| step.2).map(|step| step.0);
+        let overdue_ms = since_ms + waited_ms.min(within_ms);
+        let later_ms = Vec::from_iter(faults_ms.filter(|at_ms| fault_ms < at_ms && *at_ms <= overdue_ms));
+        let suspects = std::iter::once(*fault_ms).chain(later_ms.iter().copied());
+        let blamed_ms = suspects
+            .min_by_key(|at_ms| at_ms.abs_diff(since_ms))
+            .unwrap_or(*fault_ms);
         if waited_ms > within_ms {
-            let (waited, at) = (duration(waited_ms), duration(*fault_ms));
+            let describe = |at_ms: u64| {
+                let causes = steps.iter().filter(|step| step.0 == at_ms).map(|step| &step.1);
+                format!("the step at {} ({})", duration(at_ms), list(causes))
+            };
+            let next_ms = later_ms.into_iter().find(|at_ms| *at_ms > blamed_ms);
+            let next = next_ms.map(|at_ms| format!(", which was followed by {}", describe(at_ms)));
+            let (waited, blamed, next) = (duration(waited_ms), describe(blamed_ms), next.unwrap_or_default());
             return Verdict::wrong(format!(
-                "no write was acknowledged for {waited} after the step at {at} ({cause})"
+                "no write was acknowledged for {waited} after {blamed}{next}"
             ));
         }
         if !has_resumed {
             return Verdict::NotChecked("the run ended while writes were waiting".into());
         }
-        outages.extend(is_fault.then_some((waited_ms, *fault_ms)));
+        outages.extend(is_fault.then_some((waited_ms, blamed_ms, *fault_ms)));
     }
     outages.dedup();
     match outages.iter().max() {
         None => Verdict::NotChecked("no write was sent after a fault".into()),
-        Some((waited_ms, at_ms)) => Verdict::Met(format!(
+        Some((waited_ms, at_ms, _)) => Verdict::Met(format!(
             "{}; the longest wait was {}, after {}",
             counted(outages.len() as u64, "fault(s)"),
             duration(*waited_ms),
@@ -157,6 +171,11 @@ mod tests {
 
     /// Judges writes, each with its start, end and result, after a partition at 1 s.
     fn judge(writes: &[(u64, u64, AttemptResult)], within_ms: u64) -> Verdict {
+        judge_with(&[], writes, within_ms)
+    }
+
+    /// Like [`judge`], with further faults.
+    fn judge_with(faults: &[(u64, Fault)], writes: &[(u64, u64, AttemptResult)], within_ms: u64) -> Verdict {
         let write = |(asked_ms, at_ms, heard): (u64, u64, AttemptResult)| {
             let (key, action) = ("c1-1".into(), "balancing.seal".into());
             (
@@ -173,7 +192,13 @@ mod tests {
         let events =
             std::iter::once((1_000, EventKind::Fault(Fault::Ring))).chain(writes.iter().cloned().map(write));
         let who = Origin::World;
-        let events: Vec<Event> = events.map(|(at_ms, what)| Event { at_ms, who, what }).collect();
+        let events = events.chain(
+            faults
+                .iter()
+                .map(|(at_ms, fault)| (*at_ms, EventKind::Fault(fault.clone()))),
+        );
+        let mut events: Vec<Event> = events.map(|(at_ms, what)| Event { at_ms, who, what }).collect();
+        events.shared_sort_by_key(|event| event.at_ms);
         check_writes_resume(&events, within_ms, 9_000)
     }
 
@@ -199,6 +224,38 @@ mod tests {
         ];
         assert!(judge(&delayed, 2_000).is_met());
         assert!(judge(&delayed, 1_999).is_violated());
+    }
+
+    #[test]
+    fn an_outage_is_blamed_on_the_fault_that_is_nearest_to_its_start() {
+        let (shatter, step) = ([(4_000, Fault::Shatter)], "after the step at");
+        let late = [
+            (1_000, 1_010, Done),
+            (3_980, 3_990, Done),
+            (3_995, 8_000, NoResponse),
+            (8_000, 8_010, Done),
+        ];
+        let why = judge_with(&shatter, &late, 3_000).detail();
+        assert!(
+            why.ends_with(&format!("4015ms {step} 4s ({})", Fault::Shatter)),
+            "{why}"
+        );
+        assert!(
+            judge_with(&shatter, &late, 5_000)
+                .detail()
+                .ends_with("4015ms, after 4s")
+        );
+
+        let early = [
+            (1_000, 1_010, Done),
+            (1_500, 8_000, NoResponse),
+            (8_000, 8_010, Done),
+        ];
+        let why = judge_with(&shatter, &early, 3_000).detail();
+        assert!(
+            why.contains(&format!("{step} 1s")) && why.contains("followed by the step at 4s"),
+            "{why}"
+        );
     }
 
     #[test]

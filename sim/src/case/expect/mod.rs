@@ -132,8 +132,8 @@ pub enum Expect {
     Alarm(u64),
     /// This node's process exits by itself.
     Stops(u64),
-    /// `(node, ms)`: `ms` after its last start, the node reports as certified every block that any other node had reported a second
-    /// earlier.
+    /// `(node, ms)`: `ms` after its last start or the end of its last fault, the node reports as certified every block that any other
+    /// node had reported a second earlier.
     CatchesUp(u64, u64),
     /// `(node, at_ms)`: at that time, the node is the leader and a majority of the voters follows it and can be reached.
     Leads(u64, u64),
@@ -390,7 +390,10 @@ impl Expect {
                 let is_exit = |what: &EventKind| matches!(what, EventKind::Stopped(_));
                 first_event(events, *node, is_exit, "exit(s)", "the node never stopped")
             }
-            Expect::CatchesUp(node, ms) => check_caught_up(events, *node, *ms, case.duration_ms),
+            Expect::CatchesUp(node, ms) => {
+                let hindered_until_ms = report.timeline.hindered_until_ms(*node);
+                check_caught_up(events, *node, *ms, hindered_until_ms, case.duration_ms)
+            }
             Expect::AtMost(n, counter) => check_at_most(case, report, *n, counter),
             Expect::WritesResume(ms) => check_writes_resume(events, *ms, case.duration_ms),
             Expect::Community(expectation) => expectation.verdict(case, report),

@@ -102,12 +102,14 @@ struct DiskState {
     fail_next_sync: Option<SyncTarget>,
     /// The directory whose next sync of changed names fails and loses them all.
     fail_dir_sync: Option<&'static str>,
+    /// The least latency of a sync, whatever `faults` says.
+    min_sync_ms: u64,
     /// Whether syncs hang.
     is_hung: bool,
     /// The mount that has a sync of its log hanging.
     stalled_mount: Option<u64>,
-    /// The number of syncs that have hung.
-    hung_syncs: u64,
+    /// How often a sync has found the disk hanging. It keeps growing while one sync hangs.
+    hung_polls: u64,
     trap: Option<Trap>,
     /// The mount id and the path at which a trap last triggered.
     triggered_trap: Option<(u64, Box<str>)>,
@@ -196,9 +198,10 @@ impl SimDisk {
             locked: false,
             fail_next_sync: None,
             fail_dir_sync: None,
+            min_sync_ms: 0,
             is_hung: false,
             stalled_mount: None,
-            hung_syncs: 0,
+            hung_polls: 0,
             trap: None,
             triggered_trap: None,
             failed_mount: None,
@@ -310,6 +313,11 @@ impl SimDisk {
         self.0.lock().fail_dir_sync = Some(dir);
     }
 
+    /// Makes every sync take at least this long.
+    pub(crate) fn set_min_sync_ms(&self, ms: u64) {
+        self.0.lock().min_sync_ms = ms;
+    }
+
     /// Makes syncs hang, or lets them finish.
     pub(crate) fn set_hung(&self, is_hung: bool) {
         let mut state = self.0.lock();
@@ -321,8 +329,8 @@ impl SimDisk {
         self.0.lock().is_hung
     }
 
-    pub(crate) fn hung_syncs(&self) -> u64 {
-        self.0.lock().hung_syncs
+    pub(crate) fn hung_polls(&self) -> u64 {
+        self.0.lock().hung_polls
     }
 
     /// Whether the current process is waiting for a hung sync of its log.
@@ -562,6 +570,18 @@ impl DiskState {
         base_ms + self.faults.hangs_ms
     }
 
+    /// The longest time that a read or a sync can take under the present faults.
+    fn longest_ms(&self, fails: bool) -> u64 {
+        let faults = &self.faults;
+        let slow_ms = match faults.slow_sync == PerMillion::NEVER {
+            true => 0,
+            false => *faults.slow_sync_ms.end(),
+        };
+        let usual_ms = *faults.sync_ms.end().max(faults.read_ms.end());
+        let retry_ms = if fails { *FAILS_AFTER_MS[1].end() } else { 0 };
+        usual_ms.max(slow_ms).max(self.min_sync_ms) + faults.hangs_ms + retry_ms
+    }
+
     /// Draws the latency of a sync and whether it fails.
     fn draw_sync(&mut self, path: &str) -> (u64, bool) {
         self.syncs += 1;
@@ -571,7 +591,7 @@ impl DiskState {
         } else {
             &self.faults.sync_ms
         };
-        let ms = self.rng.within(range.clone()) + self.faults.hangs_ms;
+        let ms = self.rng.within(range.clone()).max(self.min_sync_ms) + self.faults.hangs_ms;
         let armed = self.fail_next_sync.take_if(|target| target.applies_to(path));
         let loses_names =
             self.fail_dir_sync == Some(path) && self.dirs.get_mut(path).is_some_and(Directory::drop_pending);

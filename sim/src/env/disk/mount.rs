@@ -15,8 +15,8 @@ use super::{DiskState, not_found, split};
 use crate::faults::timeline;
 use crate::support::trace;
 
-/// How often a hung sync checks whether it can finish.
-const HUNG_POLL_MS: u64 = 10;
+/// How often a hung or slow operation checks whether it can finish.
+const POLL_MS: u64 = 10;
 
 /// The disk as one process sees it.
 #[derive(Clone)]
@@ -65,6 +65,17 @@ impl Mount {
         }
     }
 
+    /// Waits for a latency of `ms`, and returns how long that took. The wait is cut short when the fault that caused it ends, so that
+    /// no fault outlasts its reported end.
+    async fn wait(&self, ms: u64, fails: bool) -> u64 {
+        let (began, mut waited_ms) = (tokio::time::Instant::now(), 0);
+        while waited_ms < ms && (waited_ms == 0 || waited_ms < self.state.lock().longest_ms(fails)) {
+            waited_ms = ms.min(waited_ms + POLL_MS);
+            tokio::time::sleep_until(began + Duration::from_millis(waited_ms)).await;
+        }
+        waited_ms
+    }
+
     /// Runs a sync: calls `begin`, waits for the latency, then calls `done` with the result of `begin` and whether the sync fails.
     async fn sync<M>(
         &self,
@@ -75,18 +86,16 @@ impl Mount {
         let (mark, mut ms, fails) = self.with(|state| {
             let mark = begin(state)?;
             let (ms, fails) = state.draw_sync(path);
-            state.hung_syncs += u64::from(state.is_hung);
             Ok((mark, ms, fails))
         })?;
-        if ms > 0 {
-            tokio::time::sleep(Duration::from_millis(ms)).await;
-        }
+        ms = self.wait(ms, fails).await;
         while self.with(|state| Ok(state.is_hung))? {
+            self.state.lock().hung_polls += 1;
             if path.starts_with("log") {
                 self.state.lock().stalled_mount = Some(self.id);
             }
-            tokio::time::sleep(Duration::from_millis(HUNG_POLL_MS)).await;
-            ms += HUNG_POLL_MS;
+            tokio::time::sleep(Duration::from_millis(POLL_MS)).await;
+            ms += POLL_MS;
         }
         self.with(|state| {
             state.synced.notify_one();
@@ -273,9 +282,7 @@ impl DiskFile for OpenFile {
     fn read_at(&self, offset: u64, len: usize) -> BoxFuture<'_, io::Result<Bytes>> {
         Box::pin(async move {
             let ms = self.mount.with(|state| Ok(state.draw_read()))?;
-            if ms > 0 {
-                tokio::time::sleep(Duration::from_millis(ms)).await;
-            }
+            self.mount.wait(ms, false).await;
             self.mount.with(|state| {
                 let file = state.file(self.id)?;
                 let (bytes, damaged) = (file.read(offset, len), file.damaged);

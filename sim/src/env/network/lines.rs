@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use super::ConnId;
+use super::{ConnId, SimNet};
 use crate::faults::LineProperty;
 use crate::support::rng::{PerMillion, Rng};
 
@@ -19,6 +19,31 @@ pub(super) struct Lines {
     pub(super) values: BTreeMap<(IpAddr, LineProperty), u64>,
     /// The time in microseconds until which each connection occupies its sender's uplink.
     busy: BTreeMap<IpAddr, BTreeMap<ConnId, u64>>,
+}
+
+impl SimNet {
+    /// Whether every line is [supported](LineProperty::is_supported).
+    pub(crate) fn has_supported_lines(&self) -> bool {
+        let state = self.0.lock();
+        let mut values = state.lines.values.iter();
+        values.all(|((_, property), value)| property.is_supported(*value))
+    }
+
+    #[cfg(test)]
+    pub(crate) fn line(&self, machine: IpAddr, property: LineProperty) -> u64 {
+        self.0
+            .lock()
+            .lines
+            .values
+            .get(&(machine, property))
+            .copied()
+            .unwrap_or(0)
+    }
+
+    #[cfg(test)]
+    pub(crate) fn quality(&self, from: IpAddr, to: IpAddr) -> super::Quality {
+        self.0.lock().link(from, to).quality.clone()
+    }
 }
 
 impl Lines {

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use checkers::storage::retention;
 use checkers::wal::DiskView;
 
+use super::lasting::Stall;
 use super::{Corruption, World, both_ways};
 use crate::env::disk::{Damage, DiskFaults, Loss, SimDisk};
 use crate::env::host::{Host, ip};
@@ -43,12 +44,11 @@ impl World {
         let is_hung = self.node(node).is_some_and(|host| host.disk().is_hung());
         match fault {
             Fault::Start(_) => running || self.node(node).is_none(),
-            Fault::Crash { .. } | Fault::Pause(..) | Fault::Restart(_) | Fault::ZeroLogEnd(_) => !running,
+            Fault::Crash { .. } | Fault::Restart(_) | Fault::ZeroLogEnd(_) => !running,
+            Fault::Pause(..) => !self.node(node).is_some_and(|host| host.has_started()),
             Fault::SlowNode(_, false) => !self.slow.contains(&node),
             Fault::FullDisk(_, false) => disk.capacity.is_none(),
-            Fault::SlowDisk(_, false) => {
-                disk.slow_sync == PerMillion::NEVER && disk.hangs_ms == 0 && !is_hung
-            }
+            Fault::SlowDisk(_, false) => disk.slow_sync == PerMillion::NEVER && !is_hung,
             Fault::DamageArchive(_) => self.damageable(node).is_empty(),
             Fault::NewerBuild(_, newer) => !self.node(node).is_some_and(|host| host.set_newer(*newer)),
             Fault::Ends(cut) => self.cuts.iter().all(|(other, _)| *other != **cut),
@@ -62,17 +62,26 @@ impl World {
             return self.inject_on_leader(fault, *lasts_ms);
         }
         let now = self.time.now_ms();
-        if let Fault::Crash {
-            node,
-            loss: Some(loss),
-            ..
-        } = fault
+        if let Fault::Crash { node, silent, loss } = fault
             && let Some(host) = self.node(*node)
+            && host.has_started()
             && !host.is_running()
         {
-            // The process is already dead, but its unsynced writes are still in the page cache.
-            host.disk().crash(*loss);
-            self.record(format!("n{node} loses power while no process is running"));
+            // The process is already dead, but its unsynced writes are still in the page cache, and this fault keeps it down too.
+            if let Some(loss) = loss {
+                host.disk().crash(*loss);
+            }
+            if *silent {
+                self.net.crash(ip(*node), true);
+            }
+            self.shutting_down.remove(node);
+            self.record(format!("while no process is running: {fault}"));
+            timeline::note(EventKind::Fault(fault.clone()));
+            return Ok(());
+        }
+        if let Fault::Start(node) = fault
+            && self.postpones_start(*node)
+        {
             return Ok(());
         }
         if self.is_no_op(fault) {
@@ -87,12 +96,11 @@ impl World {
             self.shutting_down.remove(node);
         }
         match fault {
-            Fault::Start(node) | Fault::Join(node) => {
-                if let Some(host) = self.node(*node) {
-                    host.start()?;
-                }
+            Fault::Start(node) | Fault::Join(node) => self.start_process(*node)?,
+            // A node that is down gets the other build when it starts.
+            Fault::NewerBuild(node, _) if self.node(*node).is_some_and(|host| host.is_running()) => {
+                self.replace_process(*node)?;
             }
-            Fault::NewerBuild(node, _) => self.replace_process(*node)?,
             other => self.apply(other),
         }
         trace::enter(now, Origin::World);
@@ -147,11 +155,7 @@ impl World {
             }
             Fault::UndiallableLeader(ms) => {
                 if let Some(cut) = (self.leader)().map(Fault::Undiallable) {
-                    let now = self.time.now_ms();
-                    self.scheduled.extend([
-                        (now, cut.clone()),
-                        ((now + ms).min(self.quiet_from_ms), cut.ends()),
-                    ]);
+                    self.parts.push((self.now_ms()..self.end_after(*ms), cut));
                 }
             }
             Fault::Line(node, property, value) => {
@@ -171,7 +175,7 @@ impl World {
             Fault::CornerLeader(ms) => self.corner_leader(*ms),
             Fault::CrashAtChange => self.pending_change_crashes += 1,
             Fault::Crash { node, silent, loss } => self.on(*node, |host| host.crash(*silent, *loss)),
-            Fault::Pause(node, ms) => self.on(*node, |host| host.pause(*ms)),
+            Fault::Pause(node, ms) => self.pause(*ms, |id| id == *node),
             Fault::Restart(node) => {
                 let until = self.time.now_ms() + super::SHUTDOWN_TIMEOUT_MS;
                 self.on(*node, |host| host.ask_to_end());
@@ -207,11 +211,11 @@ impl World {
                 } else {
                     PerMillion::NEVER
                 };
-                (faults.slow_sync_ms, faults.hangs_ms) = (DiskFaults::default().slow_sync_ms, 0);
+                faults.slow_sync_ms = DiskFaults::default().slow_sync_ms;
             }),
             Fault::LateDisk(node, ms) => self.on_disk(*node, |faults| {
                 faults.slow_sync = PerMillion::ALWAYS;
-                (faults.slow_sync_ms, faults.hangs_ms) = (ms / 2..=*ms, 0);
+                faults.slow_sync_ms = ms / 2..=*ms;
             }),
             Fault::FullDisk(node, full) => self.on(*node, |host| {
                 let used = host.disk().files().iter().map(|(_, len)| len).sum();
@@ -281,12 +285,18 @@ impl World {
         self.record(format!("damaged {path}: zeroed from byte {at}"));
     }
 
+    /// Pauses some nodes for `ms`, but not beyond the fault phase.
+    fn pause(&mut self, ms: u64, is_paused: impl Fn(u64) -> bool) {
+        let ms = self.end_after(ms) - self.now_ms();
+        let paused = self.nodes.iter_mut().filter(|host| is_paused(host.id()));
+        paused.for_each(|host| host.pause(ms));
+    }
+
     /// See [`Fault::StallFollowers`].
     fn stall_followers(&mut self, ms: u64) {
         let Some(leader) = (self.leader)() else { return };
         self.record(format!("the leader is n{leader}"));
-        let followers = self.nodes.iter_mut().filter(|host| host.id() != leader);
-        followers.for_each(|host| host.pause(ms));
+        self.pause(ms, |id| id != leader);
     }
 
     /// See [`Fault::RestartFollower`].
@@ -302,11 +312,7 @@ impl World {
         }
         let follower = *self.fault_rng.pick(&followers);
         self.record(format!("the leader is n{leader}; n{follower} will be shut down"));
-        let paused = self
-            .nodes
-            .iter_mut()
-            .filter(|host| ![leader, follower].contains(&host.id()));
-        paused.for_each(|host| host.pause(ms));
+        self.pause(ms, |id| id != leader && id != follower);
         let shutdown_ms = (self.time.now_ms() + STALLED_MS).min(self.quiet_from_ms);
         self.scheduled.push((shutdown_ms, Fault::Restart(follower)));
     }
@@ -315,21 +321,13 @@ impl World {
     fn strand_leader(&mut self, ms: u64) {
         let Some(leader) = (self.leader)() else { return };
         self.record(format!("the leader is n{leader}"));
-        let (now, quiet) = (self.time.now_ms(), self.quiet_from_ms);
-        let inbound_heal_ms = (now + ms).min(quiet);
+        let inbound = self.now_ms()..self.end_after(ms);
+        let outbound = self.end_after(STRAND_MS.min(ms))..self.end_after(ms.saturating_add(STRAND_HEALS_MS));
         let others = self.nodes.iter().map(Host::id).filter(|id| *id != leader);
-        self.scheduled.extend(others.flat_map(|other| {
+        self.parts.extend(others.flat_map(|other| {
             [
-                (now, Fault::OneWay(other, leader)),
-                (
-                    (now + STRAND_MS).min(inbound_heal_ms),
-                    Fault::OneWay(leader, other),
-                ),
-                (inbound_heal_ms, Fault::OneWay(other, leader).ends()),
-                (
-                    (inbound_heal_ms + STRAND_HEALS_MS).min(quiet),
-                    Fault::OneWay(leader, other).ends(),
-                ),
+                (inbound.clone(), Fault::OneWay(other, leader)),
+                (outbound.clone(), Fault::OneWay(leader, other)),
             ]
         }));
     }
@@ -349,57 +347,52 @@ impl World {
             return;
         }
         self.record(format!("the leader is n{leader}; it still reaches n{reachable}"));
-        let now = self.time.now_ms();
-        let end_ms = (now + ms).min(self.quiet_from_ms);
+        let lasts = self.now_ms()..self.end_after(ms);
         let from_leader = unreachable.iter().map(|other| (leader, *other));
         let from_isolated = isolated
             .iter()
             .flat_map(|node| (self.nodes.iter().map(Host::id)).map(|other| (*node, other)));
         let cuts = from_leader.chain(from_isolated.filter(|(a, b)| a != b));
-        self.scheduled.extend(cuts.flat_map(|(a, b)| {
-            let cut = Fault::Cut(a, b);
-            [(now, cut.clone()), (end_ms, cut.ends())]
-        }));
+        self.parts
+            .extend(cuts.map(|(a, b)| (lasts.clone(), Fault::Cut(a, b))));
     }
 
     /// See [`Fault::HangLeader`]. All effects end by the end of the fault phase.
     fn hang_leader(&mut self, ms: u64) {
         let Some(leader) = (self.leader)() else { return };
         self.record(format!("the leader is n{leader}"));
-        let (now, quiet) = (self.time.now_ms(), self.quiet_from_ms);
-        let end_ms = (now + ms).min(quiet);
-        self.on_disk(leader, |faults| faults.hangs_ms = end_ms.saturating_sub(now));
+        let (now, until_ms) = (self.now_ms(), self.end_after(ms));
+        self.stall(Stall {
+            node: leader,
+            until_ms,
+            min_sync_ms: 0,
+            hangs_ms: until_ms - now,
+        });
+        let cut = now..self.end_after(HANG_CUT_MS.min(ms));
         let others = self.nodes.iter().map(Host::id).filter(|id| *id != leader);
-        let healed = (now + HANG_CUT_MS).min(end_ms);
-        self.scheduled.extend(others.flat_map(|other| {
-            [
-                (now, Fault::Cut(leader, other)),
-                (healed, Fault::Cut(leader, other).ends()),
-            ]
-        }));
-        self.scheduled.push((end_ms, Fault::SlowDisk(leader, false)));
+        self.parts
+            .extend(others.map(|other| (cut.clone(), Fault::Cut(leader, other))));
     }
 
     /// See [`Fault::BlinkLeader`]. All effects end by the end of the fault phase.
     fn blink_leader(&mut self, down_ms: u64) {
         let Some(leader) = (self.leader)() else { return };
         self.record(format!("the leader is n{leader}"));
-        self.on_disk(leader, |faults| {
-            (faults.slow_sync, faults.slow_sync_ms) = (PerMillion::ALWAYS, 2 * BLINK_MS..=2 * BLINK_MS);
-        });
         let down = (self.time.now_ms() + BLINK_MS).min(self.quiet_from_ms.saturating_sub(1));
-        let up = (down + down_ms).min(self.quiet_from_ms);
+        let up = down.saturating_add(down_ms).min(self.quiet_from_ms);
+        self.stall(Stall {
+            node: leader,
+            until_ms: down,
+            min_sync_ms: 2 * BLINK_MS,
+            hangs_ms: 0,
+        });
         // Either all unsynced writes are lost, or the batch is torn.
         let loss = match self.fault_rng.below(2) {
             0 => Loss::Everything,
             _ => Loss::Some,
         };
-        self.scheduled.extend([
-            // Cut the power, because peers notice a killed process immediately: its port refuses connections.
-            (down, Fault::power_cut(leader, loss)),
-            (up, Fault::SlowDisk(leader, false)),
-            (up, Fault::Start(leader)),
-        ]);
+        // Cut the power, because peers notice a killed process immediately: its port refuses connections.
+        self.parts.push((down..up, Fault::power_cut(leader, loss)));
     }
 
     /// Returns the names and contents of a node's finished archive files that it could fetch again from other nodes. Files that are
@@ -521,7 +514,7 @@ impl World {
     }
 }
 
-fn quality(kind: LinkKind) -> Quality {
+pub(super) fn quality(kind: LinkKind) -> Quality {
     let good = Quality::default();
     match kind {
         LinkKind::Good => good,

@@ -53,6 +53,10 @@ impl World {
         match fault {
             _ if needs_leader && (self.leader)().is_none() => self.miss(fault, "there was no leader"),
             Fault::CornerLeader(_) if running < 4 => self.miss(fault, "it needs four running nodes"),
+            Fault::Ring if self.nodes.len() < 4 => {
+                self.miss(fault, "a ring of fewer than four nodes has all links")
+            }
+            Fault::Bridge(_) if self.nodes.len() < 3 => self.miss(fault, "it needs three nodes"),
             Fault::RestartFollower(_) | Fault::StallFollowers(_) if running < 2 => {
                 self.miss(fault, "no follower was running");
             }
@@ -106,7 +110,7 @@ impl World {
                 let failed = stats.unsynced.iter().filter(|path| ***path == *file.dir());
                 (failed.count() as u64, "that directory was not changed")
             }
-            Fault::HangDisk(_) => (disk.hung_syncs(), "no sync followed"),
+            Fault::HangDisk(_) => (disk.hung_polls(), "no sync followed"),
             Fault::ZeroLogEnd(node) => (
                 self.zeroed_logs.iter().filter(|zeroed| *zeroed == node).count() as u64,
                 "the node did not shut down in time",

@@ -1,12 +1,14 @@
 //! The main loop: advance the time, inject due faults, deliver packets, and run the tasks that a packet or a timer has woken.
 
 mod inject;
+mod lasting;
 mod leader;
 mod missed;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::IpAddr;
+use std::ops::Range;
 use std::rc::Rc;
 
 use bytes::Bytes;
@@ -15,6 +17,7 @@ use crate::env::clock::{Time, WallClock};
 use crate::env::disk::Loss;
 use crate::env::host::{Host, Program, ip};
 use crate::env::network::{SimNet, draw_quality};
+use crate::faults::in_force::InForce;
 use crate::faults::timeline::{self, EventKind};
 use crate::faults::{Fault, Plan};
 use crate::support::rng::{PerMillion, Rng};
@@ -52,7 +55,10 @@ pub struct World {
     fault_rng: Rng,
     /// Follow-up steps of injected faults and their times, unordered.
     scheduled: Vec<(u64, Fault)>,
-    overlaps: leader::Overlaps,
+    in_force: InForce,
+    /// The parts of larger faults that have not begun yet, and when each is to be in force.
+    parts: Vec<(Range<u64>, Fault)>,
+    stalls: Vec<lasting::Stall>,
     /// Nodes that are shutting down, and their deadlines.
     shutting_down: BTreeMap<u64, u64>,
     clean_shutdowns: u64,
@@ -168,7 +174,9 @@ impl World {
             pending_change_crashes: 0,
             fault_rng: Rng::fork(seed, "restarts"),
             scheduled: Vec::new(),
-            overlaps: leader::Overlaps::default(),
+            in_force: InForce::default(),
+            parts: Vec::new(),
+            stalls: Vec::new(),
             shutting_down: BTreeMap::new(),
             clean_shutdowns: 0,
             cut_short: Vec::new(),
@@ -332,23 +340,23 @@ impl World {
     /// Injects the faults that are due, and continues those that are under way.
     fn inject_due(&mut self, now: u64) -> io::Result<()> {
         while let Some((_, fault)) = self.plan.next_if(|(at, _)| *at <= now) {
-            if self.overlaps.admit(&fault, now) {
-                self.inject(&fault)?;
-            }
+            self.inject_planned(&fault)?;
         }
         if now == self.quiet_from_ms {
             self.record("planned faults end".into());
             timeline::note(EventKind::Quiet);
             self.miss_armed();
             self.net.restore_quality();
+            self.in_force.forget_untimed();
             self.pending_change_crashes = 0;
             // An armed fault on a rarely synced file could otherwise trigger after the fault phase.
             self.nodes.iter().for_each(|host| host.disk().disarm_faults());
         }
-        if !self.scheduled.is_empty() || !self.overlaps.is_settled() {
-            let mut due = self.overlaps.take_due(now);
-            due.extend(self.scheduled.extract_if(.., |(at, _)| *at <= now));
-            for (_, fault) in due {
+        if !(self.parts.is_empty() && self.stalls.is_empty() && self.in_force.next_end_ms().is_none()) {
+            self.continue_faults(now)?;
+        }
+        if !self.scheduled.is_empty() {
+            for (_, fault) in Vec::from_iter(self.scheduled.extract_if(.., |(at, _)| *at <= now)) {
                 self.inject(&fault)?;
             }
         }
@@ -391,7 +399,11 @@ impl World {
         self.stops.push(stop);
         // Restart the process after a delay, as a service manager would.
         let pause = self.fault_rng.within(500..=3_000);
-        self.scheduled.push((now + pause, Fault::Start(node)));
+        let up_ms = match now < self.quiet_from_ms {
+            true => self.end_after(pause),
+            false => now + pause,
+        };
+        self.start_at(node, up_ms);
         Ok(())
     }
 
@@ -410,8 +422,7 @@ impl World {
             .pick(&[None, Some(Loss::Everything), Some(Loss::Some), Some(Loss::Some)]);
         self.inject(&Fault::crash(node, loss))?;
         let up = self.time.now_ms() + self.fault_rng.within(1..=3_000);
-        self.scheduled
-            .push((up.min(self.quiet_from_ms), Fault::Start(node)));
+        self.start_at(node, up.min(self.quiet_from_ms));
         Ok(())
     }
 
@@ -447,7 +458,10 @@ impl World {
         if host.is_running() {
             host.crash(false, None);
         }
-        host.start()
+        match self.postpones_start(id) {
+            true => Ok(()),
+            false => self.start_process(id),
+        }
     }
 
     fn record(&mut self, what: String) {
@@ -530,5 +544,7 @@ fn align_task_ids() -> io::Result<()> {
     }
 }
 
+#[cfg(test)]
+mod overlap_tests;
 #[cfg(test)]
 mod tests;

@@ -261,6 +261,14 @@ impl Fault {
         !matches!(self, Fault::Clock(..) | Fault::Ends(_))
     }
 
+    /// Whether this step ends that fault.
+    pub(super) fn undoes(&self, fault: &Fault) -> bool {
+        match (self, fault.undone_by()) {
+            (Fault::Heal, Some(Fault::Ends(_))) => true,
+            (_, end) => end.as_ref() == Some(self),
+        }
+    }
+
     /// Returns the step that undoes this fault, if there is one.
     pub fn undone_by(&self) -> Option<Fault> {
         match self {

@@ -11,6 +11,7 @@ use super::Arguments::{
 };
 use super::{END_PREFIX, NAMES, names, node_id};
 use crate::faults::duration::{DurationText, duration, read_duration};
+use crate::faults::in_force::InForce;
 use crate::faults::{Fault, FileKind, LEADER, LinkKind, Loss};
 
 /// A step of a scenario file, as written. The node `"leader"` is read as `u64::MAX`.
@@ -133,25 +134,48 @@ pub struct TimedFault {
     pub until_ms: Option<u64>,
 }
 
-/// Returns the faults and the steps that undo them, in time order. If two overlapping faults have the same effect on a node or line, it
-/// is undone when the later one ends.
+/// Returns the faults and the steps that undo them, in time order. If two overlapping faults have the same effect on a node, it is
+/// undone when the later one ends. A setting that a shorter one replaced is repeated when that one ends.
 pub fn steps(timed: &[TimedFault]) -> Vec<(u64, Fault)> {
-    let undone = |timed: &TimedFault| Some((timed.at_ms, timed.until_ms?, timed.fault.undone_by()?));
-    let ends: Vec<(u64, u64, Fault)> = timed.iter().filter_map(undone).collect();
-    let outlasted = |until: u64, undone: &Fault| {
-        let by = |(at, later, other): &(u64, u64, Fault)| other == undone && *at <= until && *later > until;
-        undone.ends_overlapping() && ends.iter().any(by)
-    };
-    let last = ends
-        .iter()
-        .filter(|(_, until, undone)| !outlasted(*until, undone));
-    let mut steps: Vec<(u64, Fault)> = timed
-        .iter()
-        .map(|timed| (timed.at_ms, timed.fault.clone()))
-        .chain(last.map(|(_, until, undone)| (*until, undone.clone())))
-        .collect();
-    steps.shared_sort_by_key(|(at, _)| *at);
+    let mut listed = Vec::from_iter(timed);
+    listed.shared_sort_by_key(|timed| timed.at_ms);
+    let (mut steps, mut in_force) = (Vec::new(), InForce::default());
+    for next in listed.into_iter().map(Some).chain([None]) {
+        let is_earlier = |end_ms: &u64| next.is_none_or(|next| *end_ms < next.at_ms);
+        while let Some(end_ms) = in_force.next_end_ms().filter(is_earlier) {
+            steps.extend(in_force.end_due(end_ms).into_iter().map(|step| (end_ms, step)));
+        }
+        let Some(next) = next else { break };
+        let fault = next.with_own_end(timed);
+        match fault.is_ending() && next.until_ms.is_none() {
+            true => in_force.forget(&fault),
+            false => in_force.begin(&fault, next.until_ms),
+        }
+        steps.push((next.at_ms, fault));
+    }
     steps
+}
+
+impl TimedFault {
+    /// Returns the fault. Overlapping isolations of the leader may hit different nodes, which an ending step couldn't tell apart, so
+    /// each of them carries its own duration.
+    fn with_own_end(&self, all: &[TimedFault]) -> Fault {
+        let (Fault::IsolateLeader, Some(until_ms)) = (&self.fault, self.until_ms) else {
+            return self.fault.clone();
+        };
+        let overlapping = all.iter().filter(|other| {
+            other.fault == self.fault
+                && other.at_ms <= until_ms
+                && other.until_ms.is_none_or(|ms| ms >= self.at_ms)
+        });
+        match overlapping.count() {
+            0 | 1 => Fault::IsolateLeader,
+            _ => Fault::OnLeader(
+                Box::new(Fault::IsolateLeader),
+                Some(until_ms.saturating_sub(self.at_ms)),
+            ),
+        }
+    }
 }
 
 /// The highest sync latency that `slow-disk` accepts.

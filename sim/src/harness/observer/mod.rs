@@ -503,6 +503,10 @@ impl Observer {
             |host: &Host| *host.disk().faults().slow_sync_ms.end() > MAX_SYNC_MS || host.disk().is_hung();
         awake.retain(|host| !host.is_newer() && !is_slow(host) && !self.excused.contains(&host.id()));
         awake.retain(|host| world.net().is_diallable(host.ip()) && !self.forgers.contains(&host.id()));
+        // A leader behind an unsupported line can stall even the nodes whose own lines are good.
+        if !world.net().has_supported_lines() {
+            awake.clear();
+        }
         let stable = self.stable.after(self.grace_ms, now, majority(&awake));
         // A node that is still starting receives no messages yet.
         let healthy = self.healthy_members();

@@ -40,6 +40,10 @@ pub(super) fn agreement(assessment: &Assessment) -> String {
     );
     for fault in &agreement.faults {
         out += &table(&findings::fault_heading(fault), &findings::fault_table(fault));
+        let waiting = findings::uncertified(fault);
+        if !waiting.is_empty() {
+            out += &format!("<p class=\"waiting\">{}</p>\n", escaped(&waiting.join(" ")));
+        }
     }
     let mut at_end = vec![vec!["newest block".to_owned(), "at the end".to_owned()]];
     at_end.extend(findings::rows(&[&agreement.at_end]));

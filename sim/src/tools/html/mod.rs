@@ -68,6 +68,10 @@ pub(crate) fn page_with(case: &Case, report: &Report, additions: Option<&Additio
     add(&svg::draw(
         case,
         report,
+        assessment
+            .agreement
+            .as_ref()
+            .map_or(&[], |agreement| &agreement.faults),
         additions.map(|additions| &additions.axis[..]),
     ));
     add(LEGEND);
@@ -123,14 +127,15 @@ const LEGEND: &str = "<p class=\"legend\">\
 <span><i class=\"paused\"></i>paused</span>\
 <span><i style=\"background:#d9c2ec\"></i>partition</span>\
 <span><i class=\"cut-off\"></i>cut off from the majority</span>\
-<span><i style=\"background:#009e73\"></i>acknowledged</span>\
+<span><i style=\"background:#aab1bb;height:1px;vertical-align:4px\"></i>a client waits</span>\
+<span><i style=\"background:#009e73\"></i>write acknowledged</span>\
+<span><i style=\"background:#1b1f24\"></i>read answered</span>\
 <span><i style=\"background:#8a8f98\"></i>refused</span>\
 <span><i style=\"background:#d55e00\"></i>outcome unknown</span>\
-<span><i style=\"background:#e69f00\"></i>slow sync</span>\
+<span><i style=\"background:#7a4a12\"></i>slow sync</span>\
 <span><i style=\"background:#c1121f\"></i>failed sync, exit, alarm, violation</span>\
-<span><i style=\"background:#56b4e9\"></i>seal; the line below ends at its certificate</span>\
-<span><i style=\"background:#009e73;height:4px\"></i>all blocks certified</span>\
-<span><i style=\"background:#e69f00;height:4px\"></i>certificates lag behind</span></p>";
+<span><i style=\"background:#56b4e9\"></i>seal</span>\
+<span><i style=\"background:#e69f00;height:4px\"></i>a seal waits for its certificate</span></p>";
 
 /// Escapes text for HTML, and replaces control characters other than newlines.
 pub(crate) fn escaped(text: &str) -> String {

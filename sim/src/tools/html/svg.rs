@@ -1,19 +1,22 @@
 //! Draws the timeline as SVG: time runs to the right, with one lane per node and program, faults above and seals below.
 //!
-//! A lane has three rows: the node's state, its requests and their results, and certification progress. Partitions are shaded, and
-//! a node that is cut off from the majority is hatched. The final checks have a grey background, and often a smaller scale.
+//! A lane has two rows: the node's state, and its requests with their results. Partitions are shaded, and a node that is cut off from
+//! the majority is hatched. The final checks have a grey background, and often a smaller scale. Each colour has one meaning.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::ops::Range;
 
+use checkers::wording::counted;
+
 use super::{escaped, seconds};
 use crate::case::Case;
+use crate::case::agreement::AroundFault;
 use crate::case::report::Report;
 use crate::faults::Fault;
 use crate::faults::timeline::{Attempt, AttemptResult, Cut, EventKind, NodePhase, Role, Timeline, cuts};
 use crate::support::program_report::ProgramReport;
-use crate::tools::findings::shortened;
+use crate::tools::findings::{self, shortened};
 use crate::tools::text_report::label;
 
 /// The width of the left margin, which holds the lanes' names.
@@ -29,17 +32,24 @@ const LABEL_ROWS: usize = 7;
 /// The height of a row of fault labels.
 const ROW_HEIGHT: f64 = 15.0;
 /// The height of a node's lane.
-const LANE_HEIGHT: f64 = 58.0;
+const LANE_HEIGHT: f64 = 54.0;
 /// The space below a node's lane.
 const LANE_GAP: f64 = 10.0;
 /// The height of a program's lane, with the space below it.
 const PROGRAM_HEIGHT: f64 = 40.0;
 /// The height of the lane of seals.
-const SEALS_HEIGHT: f64 = 44.0;
+const SEALS_HEIGHT: f64 = 56.0;
+/// The width of the mark for a response.
+const RESPONSE_WIDTH: f64 = 1.5;
 
 /// Draws the timeline. If `labels` are given for the time axis, the picture uses a single scale and fits the page however long the run
 /// is.
-pub(super) fn draw(case: &Case, report: &Report, labels: Option<&[(u64, String)]>) -> String {
+pub(super) fn draw(
+    case: &Case,
+    report: &Report,
+    faults: &[AroundFault],
+    labels: Option<&[(u64, String)]>,
+) -> String {
     let timeline = &report.timeline;
     let last = timeline
         .events
@@ -79,7 +89,7 @@ pub(super) fn draw(case: &Case, report: &Report, labels: Option<&[(u64, String)]
         total_width * 0.7
     ));
     canvas.add(PATTERNS);
-    canvas.final_checks();
+    canvas.final_checks(timeline);
     canvas.axis(labels);
     for &node in &nodes {
         canvas.lane(timeline, node);
@@ -93,6 +103,7 @@ pub(super) fn draw(case: &Case, report: &Report, labels: Option<&[(u64, String)]
         canvas.program(timeline, program, programs_y + to_f64(position) * PROGRAM_HEIGHT);
     }
     canvas.seals(timeline);
+    canvas.uncertified(faults);
     canvas.faults(timeline);
     for violation in &report.violations {
         let title = format!(
@@ -185,13 +196,17 @@ impl Canvas {
     }
 
     /// Shades the final checks, and marks the break in the axis if they have another scale.
-    fn final_checks(&mut self) {
+    fn final_checks(&mut self, timeline: &Timeline) {
         if self.quiet_ms >= self.end_ms {
             return;
         }
         let (x, bottom) = (self.x(self.quiet_ms), self.bottom);
         self.bar(self.quiet_ms, self.end_ms, 4.0, bottom - 4.0, "#f1f2f4", "");
-        let mut heading = "final checks, with the simulator's own faults".to_owned();
+        let mut heading = "final checks".to_owned();
+        let mut later = timeline.events.iter().filter(|event| event.at_ms > self.quiet_ms);
+        if later.any(|event| matches!(&event.what, EventKind::Fault(fault) if !fault.is_ending())) {
+            heading += ", with the simulator's own faults";
+        }
         let compression = self.scale() / self.scale_of_checks();
         if compression >= 1.05 {
             let _ = write!(heading, "; time is compressed {compression:.1} ×");
@@ -265,7 +280,7 @@ impl Canvas {
         self.add("<text x=\"8\" y=\"46\" font-weight=\"600\">faults</text>");
     }
 
-    /// Draws a node's lane: its state over time, its certification progress, and marks for exits, alarms and slow or failed syncs.
+    /// Draws a node's lane: its state over time, and marks for exits, alarms and slow or failed syncs.
     fn lane(&mut self, timeline: &Timeline, node: u64) {
         let y = self.lane_y(node);
         self.add(&format!(
@@ -278,21 +293,14 @@ impl Canvas {
         for (lasts, phase) in timeline.life(node, self.end_ms) {
             self.phase(lasts, &phase, y, node);
         }
-        let mut certification: Option<(u64, bool, String)> = None;
         let mut marks = Vec::new();
         let mut pauses = Vec::new();
         for event in timeline.of(node) {
             let at = event.at_ms;
             match &event.what {
-                EventKind::Down => self.certification_bar(certification.take(), at, y),
                 EventKind::Stopped(why) => {
-                    self.certification_bar(certification.take(), at, y);
                     let title = format!("{} n{node} exited: {}", seconds(at), shortened(why, 300));
                     marks.push((at, "#c1121f", title));
-                }
-                EventKind::Certified(index, head) => {
-                    self.certification_bar(certification.take(), at, y);
-                    certification = Some((at, index == head, format!("block {index} of {head} certified")));
                 }
                 EventKind::Paused(until) => {
                     let title = format!("{} n{node} is paused until {}", seconds(at), seconds(*until));
@@ -301,7 +309,7 @@ impl Canvas {
                 EventKind::Sync { ms, failed } => {
                     let (colour, what) = match failed {
                         true => ("#c1121f", "a sync fails".to_owned()),
-                        false => ("#e69f00", format!("a sync takes {ms} ms")),
+                        false => ("#7a4a12", format!("a sync takes {ms} ms")),
                     };
                     marks.push((at, colour, format!("{} n{node}: {what}", seconds(at))));
                 }
@@ -315,7 +323,6 @@ impl Canvas {
                 _ => {}
             }
         }
-        self.certification_bar(certification, self.end_ms, y);
         for (at, until, title) in pauses {
             self.bar(at, until, y, 22.0, "url(#paused)", &title);
         }
@@ -352,14 +359,6 @@ impl Canvas {
                 x + 5.0,
                 y + 15.0
             ));
-        }
-    }
-
-    /// Draws a period of certification progress, given as its start, whether the newest block was certified, and a tooltip.
-    fn certification_bar(&mut self, certification: Option<(u64, bool, String)>, until: u64, y: f64) {
-        if let Some((since, is_up_to_date, title)) = certification {
-            let colour = if is_up_to_date { "#009e73" } else { "#e69f00" };
-            self.bar(since, until, y + LANE_HEIGHT - 6.0, 4.0, colour, &title);
         }
     }
 
@@ -403,7 +402,7 @@ impl Canvas {
         ));
     }
 
-    /// Draws a bar that is as long as the client waited. Its colour and its row show the outcome.
+    /// Draws a thin line while the client waited, and a mark where the wait ended. The colour and the row of the mark show the outcome.
     fn request(&mut self, attempt: &Attempt, ended_ms: u64, y: f64) {
         let Attempt {
             key,
@@ -413,7 +412,8 @@ impl Canvas {
             heard,
         } = attempt;
         let (colour, row, what) = match heard {
-            AttemptResult::Done => ("#009e73", 0.0, "done".to_owned()),
+            AttemptResult::Done if attempt.is_write() => ("#009e73", 0.0, "acknowledged".to_owned()),
+            AttemptResult::Done => ("#1b1f24", 5.0, "answered".to_owned()),
             AttemptResult::Refused(status, code) => ("#8a8f98", 5.0, format!("refused, {status} {code}")),
             AttemptResult::Unsure(status) => ("#d55e00", 10.0, format!("unknown, {status}")),
             AttemptResult::NoResponse => ("#d55e00", 10.0, "unknown, no response".to_owned()),
@@ -423,7 +423,18 @@ impl Canvas {
             seconds(*asked_ms),
             seconds(ended_ms)
         );
-        self.bar(*asked_ms, ended_ms, y + row, 4.0, colour, &title);
+        let (sent_x, x, y) = (self.x(*asked_ms), self.x(ended_ms), y + row);
+        let wait = match x - sent_x >= RESPONSE_WIDTH {
+            true => format!(
+                "<path d=\"M{sent_x:.1} {:.1}H{x:.1}\" stroke=\"#aab1bb\"/>",
+                y + 2.5
+            ),
+            false => String::new(),
+        };
+        self.add(&format!(
+            "<g>{wait}<rect x=\"{x:.1}\" y=\"{y:.1}\" width=\"{RESPONSE_WIDTH}\" height=\"5\" fill=\"{colour}\"/>{}</g>",
+            tooltip(&title)
+        ));
     }
 
     /// Shades the lanes of the partitioned nodes from the start of each partition until it heals.
@@ -449,12 +460,12 @@ impl Canvas {
         }
     }
 
-    /// Draws a tick for each seal that a client observed, taller for later versions, with a line that ends when the seal was certified.
+    /// Draws a tick for each seal that a client observed, taller for later versions, with a line for as long as it had no certificate.
     fn seals(&mut self, timeline: &Timeline) {
         let y = self.seals_y;
         self.add(&format!(
             "<text x=\"8\" y=\"{:.0}\" font-weight=\"600\">seals</text>",
-            y + 20.0
+            y + 44.0
         ));
         // By block index: the time at which any node first reported that block as certified.
         let mut certified: BTreeMap<u64, u64> = BTreeMap::new();
@@ -493,10 +504,32 @@ impl Canvas {
                 foot - height,
                 tooltip(&title)
             ));
-            match since {
-                Some(Some(since)) => self.bar(at, since.max(at), foot, 3.0, "#009e73", &title),
-                Some(None) => self.bar(at, self.end_ms, foot, 3.0, "#e69f00", &title),
-                None => {}
+            if let Some(until) = since
+                .map(|since| since.unwrap_or(self.end_ms))
+                .filter(|until| *until > at)
+            {
+                self.bar(at, until, foot, 4.0, "#e69f00", &title);
+            }
+        }
+    }
+
+    /// Labels the faults during which seals stayed without a certificate, as far as there is room.
+    fn uncertified(&mut self, faults: &[AroundFault]) {
+        let mut next_free_x = 0.0;
+        for fault in faults {
+            let Some(waiting) = &fault.uncertified else {
+                continue;
+            };
+            let text = counted(waiting.seals, "seal(s) without a certificate");
+            let (x, width) = (self.x(fault.from_ms), 6.0 * to_f64(text.len() as u64));
+            if x >= next_free_x && x + width <= self.x(fault.until_ms) {
+                next_free_x = x + width;
+                self.add(&format!(
+                    "<text x=\"{:.1}\" y=\"{:.0}\">{text}{}</text>",
+                    x + 5.0,
+                    self.seals_y + 10.0,
+                    tooltip(&findings::uncertified(fault).join(" "))
+                ));
             }
         }
     }

@@ -1,0 +1,105 @@
+//! Finds the seals that a fault kept from being certified, and the reason.
+
+use std::ops::Range;
+
+use checkers::oracle::book::quorum;
+use serde::Serialize;
+
+use crate::faults::timeline::{Event, EventKind, Topology};
+
+/// A seal that has waited for less than this, among enough voters, was only about to be certified.
+const USUAL_WAIT_MS: u64 = 1_000;
+
+/// The seals that were made during a fault and had no certificate when it ended.
+#[derive(Debug, PartialEq, Eq, Serialize)]
+pub(crate) struct Uncertified {
+    pub(crate) seals: u64,
+    /// When a node first had a certificate for all of them, if any did.
+    pub(crate) certified_ms: Option<u64>,
+    /// The reason, if too few voters could work together.
+    pub(crate) why: Option<String>,
+}
+
+impl Uncertified {
+    /// Returns `None` if certificates kept up during `lasts`.
+    pub(crate) fn during(events: &[Event], lasts: &Range<u64>) -> Option<Self> {
+        let (mut certified, mut topology, mut blocks) = (0, None, Vec::new());
+        for event in events.iter().take_while(|event| event.at_ms < lasts.end) {
+            match &event.what {
+                EventKind::Certified(index, _) => certified = certified.max(*index),
+                EventKind::Topology(now) => topology = Some(&**now),
+                EventKind::NewestBlock { index, new_seals, .. }
+                    if *new_seals > 0 && event.at_ms >= lasts.start =>
+                {
+                    blocks.push((event.at_ms, *index, *new_seals));
+                }
+                _ => {}
+            }
+        }
+        blocks.retain(|(_, index, _)| *index > certified);
+        let (&(first_ms, ..), &(_, newest, _)) = (blocks.first()?, blocks.last()?);
+        let why = topology.and_then(lack_of_signers);
+        let covers_all =
+            |event: &&Event| matches!(event.what, EventKind::Certified(index, _) if index >= newest);
+        (why.is_some() || first_ms + USUAL_WAIT_MS <= lasts.end).then(|| Uncertified {
+            seals: blocks.iter().map(|(.., seals)| seals).sum(),
+            certified_ms: events.iter().find(covers_all).map(|event| event.at_ms),
+            why,
+        })
+    }
+}
+
+/// Says why no leader could have collected enough signatures, if that is so.
+fn lack_of_signers(topology: &Topology) -> Option<String> {
+    topology.voters.iter().find_map(|voters| {
+        let reached = |leader: &u64| voters.iter().filter(|node| topology.reaches(*leader, **node)).count();
+        let (all, most) = (voters.len(), voters.iter().map(reached).max()?);
+        let needed = quorum(all);
+        (most < needed).then(|| {
+            format!("a certificate needs the signatures of {needed} of the {all} voters, but only {most} could work together")
+        })
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::support::trace::Origin;
+
+    #[test]
+    fn seals_count_if_voters_are_lacking_or_they_have_waited_long() {
+        let during = |stalled: &[u64], lasts: Range<u64>| {
+            let topology = Topology {
+                voters: vec![(1..=5).collect()],
+                stalled: stalled.iter().copied().collect(),
+                ..Topology::default()
+            };
+            let block = |index, new_seals| EventKind::NewestBlock {
+                index,
+                digest: String::new(),
+                new_seals,
+            };
+            let events = [
+                (100, EventKind::Topology(Box::new(topology))),
+                (110, block(3, 1)),
+                (120, EventKind::Certified(3, 3)),
+                (200, block(5, 2)),
+                (300, block(8, 4)),
+                (2_000, EventKind::Certified(5, 8)),
+                (2_010, EventKind::Certified(8, 8)),
+            ];
+            let who = Origin::World;
+            Uncertified::during(&events.map(|(at_ms, what)| Event { at_ms, who, what }), &lasts)
+        };
+        let six = |why: Option<&str>| Uncertified {
+            seals: 6,
+            certified_ms: Some(2_010),
+            why: why.map(str::to_owned),
+        };
+        let why = "a certificate needs the signatures of 4 of the 5 voters, but only 3 could work together";
+        assert_eq!(during(&[1, 2], 100..400), Some(six(Some(why))));
+        assert_eq!(during(&[1], 100..400), None);
+        assert_eq!(during(&[1], 100..1_200), Some(six(None)));
+        assert_eq!(during(&[1, 2], 100..3_000), None);
+    }
+}

@@ -1,0 +1,122 @@
+//! Tracks the faults that are in force, so that the end of one doesn't end another.
+//!
+//! A fault of a node is undone when the last fault with the same ending step has ended. Each partition and each clock jump ends by
+//! itself. A setting, such as a round trip, replaces an earlier one for as long as it lasts, and the earlier one then applies again.
+
+use super::Fault;
+
+struct Entry {
+    fault: Fault,
+    /// The step that undoes it.
+    end: Fault,
+    /// `None` if it lasts until that step is given.
+    until_ms: Option<u64>,
+}
+
+/// The faults that are in force, oldest first.
+#[derive(Default)]
+pub(crate) struct InForce(Vec<Entry>);
+
+impl Fault {
+    /// Whether this sets a link, a line or the speed of a disk to one of several values.
+    fn is_setting(&self) -> bool {
+        matches!(
+            self,
+            Fault::Link(..)
+                | Fault::Line(..)
+                | Fault::SlowDisk(_, true)
+                | Fault::LateDisk(..)
+                | Fault::HangDisk(_)
+        )
+    }
+
+    /// Whether this overwrites an earlier setting. A disk can both hang and be slow.
+    pub(super) fn replaces(&self, earlier: &Fault) -> bool {
+        let hangs = |fault: &Fault| matches!(fault, Fault::HangDisk(_));
+        self.is_setting() && self.undone_by() == earlier.undone_by() && hangs(self) == hangs(earlier)
+    }
+}
+
+impl InForce {
+    /// Records that a fault begins, unless nothing can end it.
+    pub(crate) fn begin(&mut self, fault: &Fault, until_ms: Option<u64>) {
+        // No step tells the end of a clock jump from another jump.
+        let can_end = until_ms.is_some() || !matches!(fault, Fault::Clock(..));
+        if let Some(end) = fault.undone_by().filter(|_| can_end) {
+            let fault = fault.clone();
+            self.0.push(Entry { fault, end, until_ms });
+        }
+    }
+
+    /// Forgets the faults that an ending step undoes, whenever they were due to end.
+    pub(crate) fn forget(&mut self, step: &Fault) {
+        match step {
+            Fault::Heal => self.0.retain(|entry| !matches!(entry.end, Fault::Ends(_))),
+            Fault::Ends(_) => {
+                let ended = self.0.iter().enumerate().filter(|(_, entry)| entry.end == *step);
+                if let Some((position, _)) = ended.min_by_key(|(_, entry)| entry.until_ms.is_some()) {
+                    self.0.remove(position);
+                }
+            }
+            _ => self.0.retain(|entry| entry.end != *step),
+        }
+    }
+
+    /// Forgets the faults that have no time to end.
+    pub(crate) fn forget_untimed(&mut self) {
+        self.0.retain(|entry| entry.until_ms.is_some());
+    }
+
+    /// Takes an ending step of a plan, and returns the steps to inject for it. It is meant for the faults that have no time to end, and
+    /// ends the others early only if there is no such fault.
+    pub(crate) fn end_planned(&mut self, step: &Fault) -> Vec<Fault> {
+        let is_untimed = |entry: &Entry| entry.end == *step && entry.until_ms.is_none();
+        if step.ends_overlapping() && self.0.iter().any(is_untimed) {
+            return self.remove(step, is_untimed);
+        }
+        self.forget(step);
+        vec![step.clone()]
+    }
+
+    /// When the next fault is due to end.
+    pub(crate) fn next_end_ms(&self) -> Option<u64> {
+        self.0.iter().filter_map(|entry| entry.until_ms).min()
+    }
+
+    /// Ends the faults that are due, and returns the steps to inject.
+    pub(crate) fn end_due(&mut self, now_ms: u64) -> Vec<Fault> {
+        let is_due = |entry: &Entry| entry.until_ms.is_some_and(|until_ms| until_ms <= now_ms);
+        let mut steps = Vec::new();
+        while let Some(position) = self.0.iter().position(is_due) {
+            let end = self.0[position].end.clone();
+            match end.ends_overlapping() {
+                true => steps.extend(self.remove(&end, is_due)),
+                false => steps.push(self.0.remove(position).end),
+            }
+        }
+        steps
+    }
+
+    /// Removes some of the faults that `end` undoes, and returns the steps that leave exactly the others in force.
+    fn remove(&mut self, end: &Fault, is_over: impl Fn(&Entry) -> bool) -> Vec<Fault> {
+        let before = self.settings(end);
+        self.0.retain(|entry| entry.end != *end || !is_over(entry));
+        let mut steps = self.settings(end);
+        if steps.len() < before.len() || self.0.iter().all(|entry| entry.end != *end) {
+            steps.insert(0, end.clone());
+        } else {
+            steps.retain(|setting| !before.contains(setting));
+        }
+        steps
+    }
+
+    /// The settings that `end` undoes and that no later one has replaced.
+    fn settings(&self, end: &Fault) -> Vec<Fault> {
+        let mut settings: Vec<Fault> = Vec::new();
+        for Entry { fault, .. } in self.0.iter().filter(|entry| entry.end == *end) {
+            settings.retain(|earlier| !fault.replaces(earlier));
+            settings.extend(fault.is_setting().then(|| fault.clone()));
+        }
+        settings
+    }
+}
