@@ -119,7 +119,7 @@ fn assert_timeline_agrees(page: &str) {
 fn seals_that_a_fault_keeps_uncertified_are_explained() {
     let scenario = Scenario::new(
         "duration = '3s'\nworkload = { settle = 1, seal_epoch = 1 }\n\
-         fault = [{ at = '1ms', do = 'kill', nodes = [1, 2] }]",
+         fault = [{ at = '1s', do = 'kill', nodes = [1, 2] }]",
     );
     let why = "a certificate needs the signatures of 4 of the 5 voters, but only 3 could work together";
     let text = scenario.run("scenario s.toml --html run.html", 0);
@@ -136,7 +136,7 @@ fn a_random_run_fits_on_a_screen_and_lists_its_counters_on_request() {
     let brief = scenario.run("raft --seed 7 --nodes 3 --virtual-s 1", 0);
     assert!(brief.lines().count() <= 24 && !brief.contains("syncs"), "{brief}");
     let full = scenario.run("raft --seed 7 --nodes 3 --virtual-s 1 --counters --guarantees", 0);
-    assert_contains(&full, &["\nCounters\n", "  syncs\n", "✓ election safety"]);
+    assert_contains(&full, &["\nCounters\n", "  syncs\n", "✓ durability"]);
 }
 
 #[test]

@@ -104,7 +104,6 @@ fn a_shattered_cluster_fails_the_expectations_about_availability() {
             ("node 2 answers within 1s", "violated"),
             ("node 2 acknowledges writes between 2100ms and 4s", "violated"),
             ("node 1 acknowledges no writes between 1ms and 2s", "violated"),
-            ("node 2 catches up within 1ms", "violated"),
             ("writes resume within 1s", "violated"),
             ("alarm on node 1", "violated"),
             ("node 2 stops", "violated"),
@@ -112,6 +111,18 @@ fn a_shattered_cluster_fails_the_expectations_about_availability() {
             ("breaks durability", "violated"),
             ("at least 1000000 of done", "violated"),
             ("at most 0 of done", "violated"),
+        ],
+    );
+}
+
+#[test]
+fn catching_up_counts_from_the_end_of_a_partition_that_names_other_nodes() {
+    assert_statuses(
+        "nodes = 3\nseed = 2\nduration = '4s'\nworkload = { settle = 1, seal_epoch = 1 }
+        fault = [{ at = '700ms', do = 'transfer', node = 2 }, { at = '1s', do = 'partition', nodes = [2, 3], for = '2500ms' }]",
+        &[
+            ("node 1 catches up within 1ms", "violated"),
+            ("node 2 catches up within 1ms", "met"),
         ],
     );
 }

@@ -35,6 +35,7 @@ fn fields(name: &str) -> Vec<String> {
         "start" | "quick-node" | "quick-disk" | "free-disk" | "current-build" | "promote" | "transfer" => {
             only("node = 2")
         }
+        "partition" => only("nodes = ['leader']"),
         "join" => only("node = 4"),
         "crash" | "power-cut" => on_leader("loses", &["nothing", "everything"]),
         "slow-disk" => on_leader("by", &["1ms", "10s"]),
