@@ -20,6 +20,7 @@ mod process;
 mod reads;
 mod recorder;
 mod relay;
+mod seals;
 mod service;
 mod spec;
 
@@ -44,6 +45,9 @@ use crate::support::trace::{self, Origin};
 /// When programs start if the cluster has no leader yet.
 const LATEST_START_MS: u64 = 1_000;
 
+/// Returns the gateway of a node's latest process, unless its ledger is made to compute wrongly.
+pub(crate) type Gateways = Rc<dyn Fn(u64) -> Option<server::gateway::Gateway>>;
+
 /// What programs need to know about the run.
 pub(crate) struct Cluster {
     pub(crate) seed: u64,
@@ -54,6 +58,7 @@ pub(crate) struct Cluster {
     pub(crate) end_ms: u64,
     pub(crate) history: Arc<Mutex<History>>,
     pub(crate) services: Arc<Mutex<Services>>,
+    pub(crate) gateways: Gateways,
     /// Present in a community with the cluster's market.
     pub(crate) sites: Option<Rc<dyn SiteApi>>,
 }
@@ -106,17 +111,6 @@ impl Programs {
             }
         }
         Ok(failures)
-    }
-
-    /// The virtual time until which no running program needs a turn, or `None` while one is using the network.
-    pub(crate) fn asleep_until_ms(&self) -> Option<u64> {
-        let mut until_ms = u64::MAX;
-        for (_, state) in &self.programs {
-            if let State::Running(running) = state {
-                until_ms = until_ms.min(running.asleep_until_ms()?);
-            }
-        }
-        Some(until_ms)
     }
 
     /// Whether all programs have ended.
