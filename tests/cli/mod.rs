@@ -3,6 +3,7 @@
 #[cfg(target_os = "linux")]
 pub mod bench;
 mod bill;
+mod bill_estimates;
 mod billing_checks;
 mod commands;
 mod community_changes;

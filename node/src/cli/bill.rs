@@ -8,6 +8,7 @@ use protocol::request::balancing;
 use tokio::time::{Instant, sleep_until};
 use unicode_normalization::UnicodeNormalization as _;
 
+use super::bill_estimates::{self, Fetched};
 use super::support::client;
 use super::support::period::PeriodOptions;
 use super::{Failure, text, verify};
@@ -67,7 +68,13 @@ impl Command {
     async fn make(self) -> Result<(), Failure> {
         let earlier = self.since.as_deref().map(read_earlier).transpose()?;
         let client = self.connection.connect(PATIENCE).await?;
-        let (proof, bill) = self.await_bill(&client, earlier.as_ref()).await?;
+        let (
+            Fetched {
+                proof,
+                estimated_partners,
+            },
+            bill,
+        ) = self.await_bill(&client, earlier.as_ref()).await?;
         if has_future_epochs(&proof) {
             text::note("warning: the period hasn't ended, so the bill covers only a part of it");
         }
@@ -78,6 +85,7 @@ impl Command {
             bill.warning(),
             bill.why_no_amount().map(str::to_owned),
             proof.meter_gaps(),
+            bill_estimates::warning(&estimated_partners),
             earlier.and_then(|earlier| proof.unfollowed_corrections(&earlier)),
         ];
         for warning in warnings.into_iter().flatten() {
@@ -88,14 +96,14 @@ impl Command {
     }
 
     /// Fetches the bill until it is final, or until the options say to stop waiting.
-    async fn await_bill(&self, client: &Client, earlier: Option<&Proof>) -> Result<(Proof, Bill), Failure> {
+    async fn await_bill(&self, client: &Client, earlier: Option<&Proof>) -> Result<(Fetched, Bill), Failure> {
         let deadline = Instant::now() + Duration::from_secs(self.timeout.into());
         let (mut unchecked, mut has_waited) = (u64::MAX, false);
         loop {
             let started = Instant::now();
-            let (proof, bill) = self.fetch_bill(client, earlier).await?;
+            let (fetched, bill) = self.fetch_bill(client, earlier).await?;
             let Some(why) = bill.why_not_final() else {
-                return Ok((proof, bill));
+                return Ok((fetched, bill));
             };
             let remedy = remedy(&bill);
             let has_time = Instant::now() < deadline;
@@ -121,13 +129,16 @@ impl Command {
                 text::note(&format!(
                     "warning: the bill is not final: {why}. Add --wait to wait for it. {remedy}."
                 ));
-                return Ok((proof, bill));
+                return Ok((fetched, bill));
             }
         }
     }
 
-    async fn fetch_bill(&self, client: &Client, earlier: Option<&Proof>) -> Result<(Proof, Bill), Failure> {
-        let mut proof = fetch(client, self.period.bill_request(&self.asset)).await?;
+    async fn fetch_bill(&self, client: &Client, earlier: Option<&Proof>) -> Result<(Fetched, Bill), Failure> {
+        let Fetched {
+            mut proof,
+            estimated_partners,
+        } = fetch(client, self.period.bill_request(&self.asset)).await?;
         self.check_is_asked_for(&proof)?;
         if let Some(earlier) = earlier {
             let mut baseline = earlier.baseline(&proof.period).clone();
@@ -135,7 +146,13 @@ impl Command {
             proof.since = Some(Box::new(since(client, &proof, baseline).await?));
         }
         let bill = Bill::of(&proof).map_err(|why| Failure::Refused(format!("the bill is invalid: {why}")))?;
-        Ok((proof, bill))
+        Ok((
+            Fetched {
+                proof,
+                estimated_partners,
+            },
+            bill,
+        ))
     }
 
     fn check_is_asked_for(&self, proof: &Proof) -> Result<(), Failure> {
@@ -173,14 +190,14 @@ fn read_earlier(file: &Path) -> Result<Proof, Failure> {
     Ok(proof)
 }
 
-async fn fetch(client: &Client, request: balancing::Bill) -> Result<Proof, Failure> {
-    let request = ApiRequest::of(&request.format("proof"));
+async fn fetch(client: &Client, request: balancing::Bill) -> Result<Fetched, Failure> {
+    let request = ApiRequest::of(&request);
     let response = client.call(0, &request).await?;
     if let (422, Some(refusal)) = (response.status, response.refusal()) {
         return Err(Failure::Usage(refusal.message));
     }
     // A malformed proof is a failed verification, and gets that exit code.
-    Proof::parse(&response.ok(&request.action)?.to_string())
+    serde_json::from_slice(response.ok(&request.action)?.to_string().as_bytes())
         .map_err(|error| Failure::Refused(format!("the node returned no proof of a bill: {error}")))
 }
 
@@ -200,7 +217,7 @@ async fn since(client: &Client, proof: &Proof, earlier: Proof) -> Result<Since, 
             .from(old.first)
             .to(old.last)
             .zone(&old.zone);
-        Some(fetch(client, request).await?)
+        Some(fetch(client, request).await?.proof)
     } else {
         return Err(Failure::Usage(format!(
             "--since: that bill has epochs {} to {}, and this one {} to {}; expected the same period, or one that doesn't overlap",

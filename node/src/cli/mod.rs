@@ -7,6 +7,7 @@ mod audit;
 mod backup;
 mod bench;
 mod bill;
+mod bill_estimates;
 mod r#break;
 mod call;
 mod children;

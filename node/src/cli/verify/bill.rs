@@ -16,6 +16,9 @@ use server::bill::{Bill, Format, Proof};
 struct Response {
     bill: Value,
     proof: Proof,
+    /// A node's remark, which no proof covers.
+    #[serde(rename = "estimatedPartners")]
+    _estimated_partners: Option<IgnoredAny>,
 }
 
 /// The fields by which a file is recognized.

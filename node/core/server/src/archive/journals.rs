@@ -27,7 +27,7 @@ const MOST_BYTES: u64 = 2 << 30;
 const WHOLE_FILE_BYTES: u64 = 32 << 20;
 
 /// The files of the group that was read last, by their place among an epoch's tables.
-type GroupFiles = BTreeMap<usize, (Digest, Bytes)>;
+pub(super) type GroupFiles = BTreeMap<usize, (Digest, Bytes)>;
 
 impl Archive {
     /// The proof of a bill, without confirmations; `None` before the genesis.
@@ -75,7 +75,7 @@ impl Archive {
         Ok(Ok(raft::block_in_place(|| draft.finish(&self.view.read()))))
     }
 
-    async fn read_grouped(
+    pub(super) async fn read_grouped(
         &self,
         tables: &[Source],
         group: &mut GroupFiles,

@@ -13,6 +13,7 @@
 
 mod archiver;
 mod dry_run;
+pub(crate) mod estimates;
 mod file_names;
 pub(crate) mod file_set;
 pub(crate) mod forgery;

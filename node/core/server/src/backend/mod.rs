@@ -24,6 +24,7 @@ use raft::DiskWork;
 use serde::{Deserialize, Serialize};
 
 use crate::archive::ArchiveStatus;
+use crate::archive::estimates::{self, AssetEpochs};
 use crate::audit::kept_log::Part;
 use crate::base::config::{Sealing, Timing};
 use crate::bill::{Draft, Period, Proof, Query, TooLarge};
@@ -99,6 +100,13 @@ pub trait Backend: Send + Sync + 'static {
         Box::pin(std::future::ready(
             proof.transpose().ok_or(RequestError::NoLeader),
         ))
+    }
+
+    /// Those of the assets' epochs in which their positions rest on estimated meter values.
+    #[doc(hidden)]
+    fn estimated<'a>(&'a self, asked: &'a AssetEpochs) -> BoxFuture<'a, Result<AssetEpochs, RequestError>> {
+        let found = estimates::of_resident(&self.ledger().read(), asked);
+        Box::pin(std::future::ready(Ok(found)))
     }
 
     /// Starts or polls a community's billing run; the voters sign a final one. Without an archive and peers, it is computed at once

@@ -13,6 +13,7 @@ use tokio::time::Instant;
 use super::read_barrier::CatchUp;
 use super::{Gateway, admin_commands, coalescer};
 use crate::archive::ArchiveStatus;
+use crate::archive::estimates::AssetEpochs;
 use crate::audit::kept_log::Part;
 use crate::backend::{Backend, Health, NodeStatus, Receipt, RequestError};
 use crate::bill::{Period, Proof, TooLarge};
@@ -121,6 +122,11 @@ impl Backend for Gateway {
         period: Period,
     ) -> BoxFuture<'_, Result<Result<Proof, TooLarge>, RequestError>> {
         Box::pin(self.make_bill(asset, period))
+    }
+
+    fn estimated<'a>(&'a self, asked: &'a AssetEpochs) -> BoxFuture<'a, Result<AssetEpochs, RequestError>> {
+        let damaged = |why: AttachmentError| RequestError::Damaged { why: why.to_string() };
+        Box::pin(async move { self.inner.archive.estimated(asked).await.map_err(damaged) })
     }
 
     fn billing_run(&self, query: Query, is_final: bool) -> BoxFuture<'_, Result<RunStatus, RunError>> {

@@ -13,6 +13,23 @@ pub struct BillWithProof {
     pub bill: Bill,
     #[schemars(with = "Object")]
     pub proof: Proof,
+    /// The contract partners whose estimated meter values the amounts depend on; absent if there are none. This is the node's own
+    /// word: the proof doesn't cover it.
+    #[serde(rename = "estimatedPartners", default, skip_serializing_if = "Vec::is_empty")]
+    pub estimated_partners: Vec<EstimatedPartner>,
+}
+
+/// A contract partner that has estimated meter values in epochs of a bill.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct EstimatedPartner {
+    #[serde(rename = "assetId")]
+    pub asset: String,
+    /// The number of these epochs.
+    pub epochs: u64,
+    /// The first of them.
+    pub first: u64,
+    /// The last of them.
+    pub last: u64,
 }
 
 /// Recomputes the bill from the proof, so the two always agree. It does not check that the proof's genesis is the expected one.
@@ -21,9 +38,18 @@ impl<'de> Deserialize<'de> for BillWithProof {
         #[derive(Deserialize)]
         struct Sent {
             proof: Proof,
+            #[serde(rename = "estimatedPartners", default)]
+            estimated_partners: Vec<EstimatedPartner>,
         }
-        let Sent { proof } = Sent::deserialize(from)?;
+        let Sent {
+            proof,
+            estimated_partners,
+        } = Sent::deserialize(from)?;
         let bill = Bill::of(&proof).map_err(D::Error::custom)?;
-        Ok(BillWithProof { bill, proof })
+        Ok(BillWithProof {
+            bill,
+            proof,
+            estimated_partners,
+        })
     }
 }

@@ -6,6 +6,7 @@ use ledger::{ROOT, Refusal};
 use protocol::request;
 use protocol::response::books::bill::BillWithProof;
 
+use super::bill_estimates;
 use crate::api::guard;
 use crate::api::http::error::Denial;
 use crate::api::http::parse::{self, ParseError};
@@ -113,6 +114,10 @@ async fn bill(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         let proof = request.backend.bill(asset, period).await?;
         let proof = proof.map_err(|too_large| request.params.invalid(field, too_large))?;
         check_withheld(&request, &proof).await?;
+        let estimated_partners = match format {
+            None | Some("json") => bill_estimates::partners(&request, &proof).await?,
+            Some(_) => Vec::new(),
+        };
         raft::block_in_place(|| {
             if format == Some("proof") {
                 return Ok(proof.to_json());
@@ -121,7 +126,12 @@ async fn bill(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             let bill = Bill::of(&proof).map_err(|invalid| RequestError::Damaged { why: why(invalid) })?;
             Ok(match form {
                 Some(form) => bill.render(form),
-                None => serde_json::to_string(&BillWithProof { bill, proof }).unwrap_or_default(),
+                None => serde_json::to_string(&BillWithProof {
+                    bill,
+                    proof,
+                    estimated_partners,
+                })
+                .unwrap_or_default(),
             })
         })
     }))

@@ -2,6 +2,7 @@
 
 pub(crate) mod balance;
 pub(crate) mod bill;
+mod bill_estimates;
 pub(crate) mod epoch;
 pub(crate) mod journal;
 pub(crate) mod proof;

@@ -1,0 +1,50 @@
+//! The field beside a bill that names the contract partners whose estimates its amounts depend on.
+
+use std::collections::BTreeSet;
+
+use ledger::model::contract::Delivery;
+use ledger::{Epoch, Ledger};
+use protocol::response::books::bill::EstimatedPartner;
+
+use crate::api::http::{ApiError, ApiRequest};
+use crate::archive::estimates::AssetEpochs;
+use crate::bill::Proof;
+
+pub(super) async fn partners(request: &ApiRequest, proof: &Proof) -> Result<Vec<EstimatedPartner>, ApiError> {
+    let asked = deciding_partners(&request.ledger(), proof);
+    let found = request.backend.estimated(&asked).await?;
+    let partners = found.into_iter().filter_map(|(asset, epochs)| {
+        Some(EstimatedPartner {
+            asset: asset.to_string(),
+            epochs: epochs.len() as u64,
+            first: epochs.first()?.get(),
+            last: epochs.last()?.get(),
+        })
+    });
+    Ok(partners.collect())
+}
+
+/// The partners whose meters decide what the bill's contracts deliver, each with the sealed epochs in which they do. Those in which
+/// nothing was delivered count too, since the reason may be an estimate of 0.
+fn deciding_partners(ledger: &Ledger, proof: &Proof) -> AssetEpochs {
+    let sealed: BTreeSet<Epoch> = proof.statements().map(|statement| statement.epoch).collect();
+    let ids: BTreeSet<_> = proof
+        .statements()
+        .filter_map(|statement| statement.contract())
+        .collect();
+    let mut partners = AssetEpochs::new();
+    for contract in ids.into_iter().filter_map(|id| ledger.contract(id)) {
+        let terms = &contract.terms;
+        let partner = match terms.delivery {
+            _ if terms.price.get() == 0 => continue,
+            Delivery::Firm => continue,
+            _ if terms.partner == proof.asset => &terms.asset,
+            Delivery::AsAvailable => continue,
+            _ if terms.asset == proof.asset => &terms.partner,
+            _ => continue,
+        };
+        let valid = sealed.iter().filter(|epoch| terms.valid_in(**epoch));
+        partners.entry(partner.clone()).or_default().extend(valid);
+    }
+    partners
+}

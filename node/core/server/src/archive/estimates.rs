@@ -1,0 +1,109 @@
+//! Finds out which assets' positions rest on estimated meter values. A bill's proof can't show that of its contract partners.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+
+use bytes::Bytes;
+use ledger::model::estimate::Estimates;
+use ledger::state::archive::Row;
+use ledger::{AssetId, Epoch, Label, Ledger, Statement};
+use raft::AttachmentError;
+
+use super::journals::GroupFiles;
+use super::source::Source;
+use super::{Archive, format};
+
+/// Assets, each with the epochs that are asked about, or that are found.
+pub(crate) type AssetEpochs = BTreeMap<AssetId, BTreeSet<Epoch>>;
+
+impl Archive {
+    /// Those of the assets' epochs in which they rest on estimates. Like a bill, it reads archived epochs without loading them.
+    pub(crate) async fn estimated(&self, asked: &AssetEpochs) -> Result<AssetEpochs, AttachmentError> {
+        let (mut found, mut group) = (AssetEpochs::new(), GroupFiles::new());
+        for epoch in asked.values().flatten().copied().collect::<BTreeSet<_>>() {
+            let archived = {
+                let ledger = self.view.read();
+                let tables = Source::all(&ledger, epoch);
+                if tables.is_none() {
+                    add(asked, epoch, &|asset| resident(&ledger, asset, epoch), &mut found);
+                }
+                tables.map(|tables| (self.hold(&tables), tables))
+            };
+            if let Some((_held, tables)) = archived {
+                let contents = self.read_grouped(&tables, &mut group).await?;
+                let is_large = contents.iter().map(Bytes::len).sum::<usize>() > 1 << 20;
+                raft::block_in_place_if(is_large, || {
+                    self.add_archived(asked, epoch, &contents, &mut found)
+                })?;
+            }
+            tokio::task::yield_now().await;
+        }
+        Ok(found)
+    }
+
+    fn add_archived(
+        &self,
+        asked: &AssetEpochs,
+        epoch: Epoch,
+        contents: &[Bytes],
+        found: &mut AssetEpochs,
+    ) -> io::Result<()> {
+        let mut rows = Vec::<(Row, Option<Label>)>::new();
+        for [statements, _] in contents.as_chunks::<2>().0 {
+            rows.extend(format::rows(&format::open(statements, "statements", epoch)?)?);
+        }
+        let mut places = BTreeMap::<u32, Vec<usize>>::new();
+        for (place, (row, _)) in rows.iter().enumerate() {
+            places.entry(row.from).or_default().push(place);
+            places.entry(row.to).or_default().push(place);
+        }
+        let ledger = self.view.read();
+        let journal = |asset: &AssetId| -> Vec<Statement> {
+            let own = ledger.asset_number(asset).and_then(|number| places.get(&number));
+            let own = own.into_iter().flatten().map(|place| rows[*place].clone());
+            own.filter_map(|(row, label)| ledger.statement_of_row(epoch, row, label))
+                .collect()
+        };
+        add(asked, epoch, &journal, found);
+        Ok(())
+    }
+}
+
+/// Like [`Archive::estimated`], from a ledger without an archive.
+pub(crate) fn of_resident(ledger: &Ledger, asked: &AssetEpochs) -> AssetEpochs {
+    let mut found = AssetEpochs::new();
+    for epoch in asked.values().flatten().copied().collect::<BTreeSet<_>>() {
+        add(asked, epoch, &|asset| resident(ledger, asset, epoch), &mut found);
+    }
+    found
+}
+
+fn resident(ledger: &Ledger, asset: &AssetId, epoch: Epoch) -> Vec<Statement> {
+    ledger.journal(asset, epoch).unwrap_or_default().statements
+}
+
+type Journals<'a> = &'a dyn Fn(&AssetId) -> Vec<Statement>;
+
+fn add(asked: &AssetEpochs, epoch: Epoch, journals: Journals<'_>, found: &mut AssetEpochs) {
+    for (asset, epochs) in asked {
+        if epochs.contains(&epoch) && has_estimate(asset, journals) {
+            found.entry(asset.clone()).or_default().insert(epoch);
+        }
+    }
+}
+
+/// Whether the asset, or a meter or group whose energy is booked to it, has an estimate.
+fn has_estimate(asset: &AssetId, journals: Journals<'_>) -> bool {
+    let (mut open, mut seen) = (vec![asset.clone()], BTreeSet::from([asset.clone()]));
+    while let Some(asset) = open.pop() {
+        let journal = journals(&asset);
+        if Estimates::of(&asset, &journal).any() {
+            return true;
+        }
+        let below = journal
+            .iter()
+            .filter_map(|statement| statement.meter().or(statement.closing()));
+        open.extend(below.filter(|below| seen.insert((*below).clone())).cloned());
+    }
+    false
+}
