@@ -22,6 +22,8 @@ const EPOCH_S: u64 = 900;
 const LIVE_FACTOR: u64 = 10;
 /// The epochs before the live part. After them, the forwarder's state no longer grows.
 const WARM_UP: u64 = EPOCHS_A_DAY + 6;
+/// The seconds between a faulty meter's readings before the live part, which is often enough to fill its state.
+const GLITCH_S: usize = 50;
 
 pub(super) async fn run(
     setup: &Setup,
@@ -48,19 +50,27 @@ pub(super) async fn run(
         LIVE_FACTOR * meters,
         seconds.map_or(60, |seconds| seconds.as_secs().max(1)),
     );
-    let (rss, cores) = live(setup, &Cluster::start(setup).await?, live_meters, seconds)
-        .await
-        .map_err(broken)?;
+    let measure = async |faulty| {
+        let cluster = Cluster::start(setup).await?;
+        live(setup, &cluster, [live_meters, faulty], seconds)
+            .await
+            .map_err(broken)
+    };
+    let (rss, cores) = measure(0).await?;
+    let (glitch_rss, glitch_cores) = measure(live_meters / 10).await?;
     Ok(Finding {
         json: json!({
             "meters": meters, "days": days, "compared": values, "disk_bytes": disk, "delivery_s": delivery_s, "import_s": import_s,
             "live_meters": live_meters, "peak_rss_bytes": rss, "cores": cores,
+            "glitch_peak_rss_bytes": glitch_rss, "glitch_cores": glitch_cores,
         }),
         text: format!(
             "{days} day(s) of {meters} meters took up to {:.1} MB of disk, and were delivered after kill -9 in {delivery_s:.1} s (import: \
-             {import_s:.1} s); {live_meters} meters that report every ten seconds took {} MB of memory and {cores:.3} of a core",
+             {import_s:.1} s); {live_meters} meters that report every ten seconds took {} MB of memory and {cores:.3} of a core, \
+             and {} MB and {glitch_cores:.3} while a tenth of them sent only glitches",
             disk as f64 / 1e6,
-            rss / 1_000_000
+            rss / 1_000_000,
+            glitch_rss / 1_000_000
         ),
     })
 }
@@ -90,14 +100,28 @@ async fn backlog(setup: &Setup, cluster: &Cluster, epochs: u64, meters: u64) -> 
 }
 
 /// Returns the peak memory and the share of a core, for a period that begins with an epoch and so includes one delivery.
-async fn live(setup: &Setup, cluster: &Cluster, meters: u64, seconds: u64) -> io::Result<(u64, f64)> {
+/// The first `faulty` meters send nothing but glitches.
+async fn live(
+    setup: &Setup,
+    cluster: &Cluster,
+    [meters, faulty]: [u64; 2],
+    seconds: u64,
+) -> io::Result<(u64, f64)> {
     let mut forwarder = Forwarder::start(setup, cluster, meters, leader(cluster).await)?;
     let (dense, start) = ((WARM_UP - 3) * EPOCH_S, WARM_UP * EPOCH_S);
-    for second in (0..dense).step_by(450).chain((dense..start).step_by(10)) {
-        forwarder.report(0..meters, second).await?;
+    forwarder.faulty = faulty;
+    for second in (0..dense).step_by(GLITCH_S).chain((dense..start).step_by(10)) {
+        let count = if second >= dense || second % 450 == 0 {
+            meters
+        } else {
+            faulty
+        };
+        forwarder.report(0..count, second).await?;
     }
     forwarder.wait_for("readings_total", forwarder.sent).await?;
-    forwarder.wait_for("booked_total", (WARM_UP - 1) * meters).await?;
+    forwarder
+        .wait_for("booked_total", (WARM_UP - 1) * (meters - faulty))
+        .await?;
     let pid = forwarder.child.id().unwrap_or(0);
     platform::reset_peak_rss(pid)?;
     let (cpu_before, begun) = (platform::cpu_seconds(pid)?, Instant::now());
@@ -115,6 +139,12 @@ async fn live(setup: &Setup, cluster: &Cluster, meters: u64, seconds: u64) -> io
     Ok((rss, cores))
 }
 
+/// A false value for the reading with this number: mostly noise, and sometimes 0 or a full register.
+fn glitch(number: u64) -> u64 {
+    let noise = number.wrapping_mul(number).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32;
+    [0, 0xff_ffff, noise, noise][(noise % 4) as usize]
+}
+
 async fn leader(cluster: &Cluster) -> &str {
     cluster.client.address(cluster.client.leader().await.unwrap_or(0))
 }
@@ -125,6 +155,8 @@ struct Forwarder {
     metrics: String,
     /// Each meter's current epoch, and its register at the start of that.
     registers: Vec<(u64, u64)>,
+    /// The number of meters that send nothing but glitches.
+    faulty: u64,
     sent: u64,
 }
 
@@ -151,6 +183,7 @@ impl Forwarder {
             child,
             metrics,
             registers: vec![(FIRST_EPOCH, 1_000_000); meters as usize],
+            faulty: 0,
             sent: 0,
         })
     }
@@ -168,7 +201,10 @@ impl Forwarder {
                 *wh += drawn(*epoch, number, meters);
                 *epoch += 1;
             }
-            let total = *wh + drawn(*epoch, number, meters) * (time % EPOCH_S) / EPOCH_S;
+            let total = match number < self.faulty {
+                true => glitch(self.sent),
+                false => *wh + drawn(*epoch, number, meters) * (time % EPOCH_S) / EPOCH_S,
+            };
             let _ = writeln!(lines, r#"meter/{number} {{"time":{time},"total":{total}}}"#);
             self.sent += 1;
         }
