@@ -71,7 +71,11 @@ fn the_cluster_tutorial_ends_with_a_verified_bill() {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
 fn a_meters_messages_become_a_verified_bill() {
-    Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/cluster/forwarding.md"));
+    let cluster = Plan::nodes(1).start();
+    // The guide continues in the cluster of the tutorial.
+    for page in ["getting-started", "forwarding"] {
+        Shell::new(&cluster).run(&Page::read(&format!("docs/cluster/{page}.md")));
+    }
 }
 
 #[test]

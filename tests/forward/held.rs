@@ -127,3 +127,29 @@ fn old_and_refused_totals_wait_until_they_are_released() {
     let bill = bill(coop, "coop/roof", old..old + 3);
     assert!(bill["fedInKwh"] == "0.600" && has_estimates(&bill), "{bill}");
 }
+
+#[test]
+fn another_folders_totals_stay_until_they_are_released() {
+    let (parties, _network) = trading(900, &["roof"]);
+    let [coop, _, grid] = &parties.all;
+    let first = coop.now().get() / 900_000 - 30;
+    let readings = |wh: u64| Vec::from_iter((0..=4).map(|n| ("coop/roof", first + n, 7_000 + wh * n)));
+    let config = meter("coop/roof", true);
+    assert_eq!(run(grid, &config, &readings(550)).0, Some(0));
+
+    let config = format!("data = 'second'\n{config}");
+    let (code, log) = run(grid, &config, &readings(120));
+    assert!(
+        code == Some(1) && log.contains("4 total(s) of coop/roof wait"),
+        "{log}"
+    );
+    assert_eq!(bill(coop, "coop/roof", first..first + 4)["fedInKwh"], "2.200");
+
+    let release = log
+        .split('`')
+        .find(|part| part.starts_with("replace_folders"))
+        .expect(&log);
+    let (code, log) = run(grid, &format!("{release}\n{config}"), &[]);
+    assert!(code == Some(0) && log.contains("booked 4 total(s)"), "{log}");
+    assert_eq!(bill(coop, "coop/roof", first..first + 4)["fedInKwh"], "0.480");
+}

@@ -3,6 +3,7 @@
 mod broker;
 mod held;
 mod outage;
+mod session;
 
 use std::fs::{self, File};
 use std::net::Ipv4Addr;
@@ -150,6 +151,12 @@ struct Forwarder {
 impl Forwarder {
     /// Starts it, and waits until it has subscribed.
     fn start(party: &Party, config: &str) -> Forwarder {
+        let forwarder = Forwarder::spawn(party, config);
+        forwarder.wait_for("broker_connected", 1);
+        forwarder
+    }
+
+    fn spawn(party: &Party, config: &str) -> Forwarder {
         let (metrics, log) = (
             free_address().expect("a free port"),
             party.dir.join("forward.log"),
@@ -159,26 +166,28 @@ impl Forwarder {
             .args(["--timeout", "3"])
             .stdin(Stdio::null())
             .stderr(File::create(&log).expect("a log"));
-        let forwarder = Forwarder {
+        Forwarder {
             _process: Process(command.spawn().expect("it starts")),
             metrics,
             log,
-        };
-        forwarder.wait_for("broker_connected", 1);
-        forwarder
+        }
+    }
+
+    fn metric(&self, name: &str) -> Option<u64> {
+        let prefix = format!("gridseal_forward_{name} ");
+        let page = Request::get(&self.metrics, "/metrics").send()?.body;
+        page.as_str()?
+            .lines()
+            .find_map(|line| line.strip_prefix(&prefix))?
+            .parse()
+            .ok()
     }
 
     /// Waits until a metric has at least this value.
     #[track_caller]
     fn wait_for(&self, metric: &str, least: u64) {
-        let prefix = format!("gridseal_forward_{metric} ");
         eventually(&format!("{metric} is {least}"), SOON, || {
-            let page = Request::get(&self.metrics, "/metrics").send()?.body;
-            let value = page
-                .as_str()?
-                .lines()
-                .find_map(|line| line.strip_prefix(&prefix))?;
-            (value.parse::<u64>().ok()? >= least).then_some(())
+            (self.metric(metric)? >= least).then_some(())
         });
     }
 }

@@ -218,3 +218,21 @@ fn a_short_gap_with_unequal_parts_keeps_its_sum_unless_the_readings_are_overridd
     node.import(&REPLACE, &[&logged(0..3)]);
     assert_eq!(node.drawn(), [250, 150, 30, 56, 57, 57]);
 }
+
+#[test]
+fn a_forwarders_totals_are_never_offered_to_be_kept_beside_the_files() {
+    let node = Node::start();
+    assert_eq!(
+        node.forward("main", &[(0, 5_000), (1, 5_900), (2, 6_800)]),
+        Some(0)
+    );
+    let file = table("Verbrauch (kWh)", &["0,910", "0,910"]);
+    let (code, _, error) = node.run(&["--meter", "m"], &[&file]);
+    assert!(
+        code == 2 && error.contains("`gridseal forward`") && !error.contains("--keep-label"),
+        "{error}"
+    );
+    let (code, _, notes) = node.run(&["--meter", "m", "--replace-label", "main"], &[&file]);
+    assert!(code == 0 && !notes.contains("--keep-label"), "{notes}");
+    assert_eq!(node.drawn(), [910, 910]);
+}

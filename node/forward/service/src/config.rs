@@ -23,6 +23,7 @@ pub struct Config {
     pub(crate) metrics: Option<String>,
     pub(crate) epoch_ms: i64,
     pub(crate) separate: Vec<String>,
+    pub(crate) replace_folders: Vec<String>,
     pub(crate) mqtt: Option<Broker>,
     pub(crate) registers: Vec<Source>,
 }
@@ -37,6 +38,17 @@ pub(crate) struct Source {
     pub(crate) unit: Unit,
     pub(crate) time: Option<String>,
     pub(crate) zone: Option<TimeZone>,
+}
+
+impl Source {
+    /// The part whose change makes earlier readings incomparable.
+    pub(crate) fn remembered(&self) -> site::Source {
+        site::Source {
+            topic: self.topic.clone(),
+            path: self.path.clone(),
+            unit: self.unit.name().to_owned(),
+        }
+    }
 }
 
 #[derive(Debug, Deserialize)]
@@ -86,6 +98,8 @@ struct File {
     epoch_seconds: Option<i64>,
     #[serde(default)]
     separate: Vec<String>,
+    #[serde(default)]
+    replace_folders: Vec<String>,
     mqtt: Option<Broker>,
     #[serde(default)]
     meter: Vec<Meter>,
@@ -157,6 +171,10 @@ impl File {
             !self.meter.is_empty(),
             "it needs a [[meter]] with `id`, `topic`, `unit` and `registers`",
         )?;
+        require(
+            self.replace_folders.iter().all(|id| site::is_folder_id(id)),
+            "`replace_folders` must list ids such as \"5c0ffee1\", as the log names them",
+        )?;
         if let Some(broker) = &mut self.mqtt {
             require(
                 broker.ca.is_none() || broker.url.is_tls,
@@ -205,6 +223,7 @@ impl File {
             metrics: self.metrics,
             epoch_ms: epoch_seconds * 1_000,
             separate: self.separate,
+            replace_folders: self.replace_folders,
             mqtt: self.mqtt,
             registers,
         })

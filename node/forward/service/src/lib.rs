@@ -7,6 +7,7 @@ mod clock;
 mod config;
 mod courier;
 mod error;
+mod input;
 mod lines;
 mod metrics;
 mod mqtt;
@@ -16,11 +17,13 @@ mod report;
 mod store;
 #[cfg(test)]
 mod tests;
+mod tls;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use gridseal_client::Client;
+use ledger::crypto::digest::digest;
 use parking_lot::Mutex;
 use site::Site;
 use tokio::sync::Notify;
@@ -28,9 +31,11 @@ use tokio::time::{sleep, timeout};
 
 pub use config::Config;
 pub use error::Error;
+#[doc(hidden)]
+pub use site::FolderMark;
 
 use courier::Courier;
-use recorder::Recorder;
+use recorder::{Output, Recorder};
 use store::Store;
 
 /// Forwards until `stop` completes, or until standard input has ended and its totals are delivered.
@@ -38,17 +43,19 @@ use store::Store;
 /// # Errors
 /// It can't start, or it ends with readings that are unsaved. At the end of standard input, also if totals still wait.
 pub async fn run(config: &Config, client: &Client, stop: impl Future<Output = ()>) -> Result<(), Error> {
-    let (store, site) = Store::open(&config.data, new_site(config)?)?;
+    let new = new_site(config)?.with_client_id(derived_client_id(config));
+    let (store, site) = Store::open(&config.data, new)?;
     check_directions(config, &site)?;
-    let recorder = Arc::new(Mutex::new(Recorder::new(config, site, Some(store))));
+    let recorder = Arc::new(Mutex::new(Recorder::new(config, site, Output::Folder(store))));
     if let Some(address) = &config.metrics {
         metrics::serve(address, Arc::clone(&recorder)).await?;
     }
     recorder.lock().save();
     tracing::info!(
-        "recording {} register(s) in {}",
+        "recording {} register(s) in {}, whose id is {}",
         config.registers.len(),
-        config.data.display()
+        config.data.display(),
+        recorder.lock().site().folder_id()
     );
     let ended = Notify::new();
     let input = async {
@@ -62,7 +69,7 @@ pub async fn run(config: &Config, client: &Client, stop: impl Future<Output = ()
             courier.round(false).await;
         }
         courier.round(true).await;
-        recorder.lock().report.outcome()
+        recorder.lock().report().outcome()
     };
     let outcome = tokio::select! {
         done = futures::future::try_join(input, delivery) => done.map(drop),
@@ -81,9 +88,7 @@ pub async fn run(config: &Config, client: &Client, stop: impl Future<Output = ()
 /// # Errors
 /// The source can't be set up, or no message had a reading.
 pub async fn dry_run(config: &Config, print: fn(&str), stop: impl Future<Output = ()>) -> Result<(), Error> {
-    let mut recorder = Recorder::new(config, new_site(config)?, None);
-    recorder.print = Some(print);
-    let recorder = Mutex::new(recorder);
+    let recorder = Mutex::new(Recorder::new(config, new_site(config)?, Output::Print(print)));
     let show = async {
         loop {
             sleep(round_interval(config)).await;
@@ -97,7 +102,7 @@ pub async fn dry_run(config: &Config, print: fn(&str), stop: impl Future<Output 
     }
     let mut recorder = recorder.lock();
     recorder.print_due(true);
-    recorder.report.outcome()
+    recorder.report().outcome()
 }
 
 /// Refuses a changed direction. The folder no longer has all earlier totals, so the forwarder could correct only some of them.
@@ -111,7 +116,7 @@ fn check_directions(config: &Config, site: &Site) -> Result<(), Error> {
         "{} was recorded with `direction = \"{}\"` until {}, and the file now has the opposite. Change it back or, if it was wrong, \
          use a new `data` folder and correct the booked totals with \
          `gridseal call balancing.setSettlement meterId=METER epoch=EPOCH label=LABEL drawn=WH`",
-        recorder::name(old),
+        input::name(old),
         if old.is_fed_in { "fed-in" } else { "drawn" },
         clock::show(site.newest_ms(register).unwrap_or(0))
     )))
@@ -124,10 +129,24 @@ async fn receive(config: &Config, recorder: &Mutex<Recorder>) -> Result<(), Erro
     }
 }
 
-/// The name is the default MQTT client id, for which every broker accepts 23 letters and digits.
+/// The name is random. It is a dry run's client id, since a clean session under the service's id would erase its queue.
 fn new_site(config: &Config) -> Result<Site, Error> {
-    let name = format!("gridseal{}", hex::encode(&gridseal_client::new_nonce()?[..7]));
-    Ok(Site::new(name, config.epoch_ms))
+    Ok(Site::new(
+        client_id(&gridseal_client::new_nonce()?),
+        config.epoch_ms,
+    ))
+}
+
+/// A new folder for the same meters takes over the earlier one's session, which would otherwise queue messages for ever.
+fn derived_client_id(config: &Config) -> String {
+    let first = config.registers.first();
+    let text = first.map(|first| format!("{}\0{}", first.definition.meter, first.topic));
+    client_id(&digest("forwarder", text.unwrap_or_default().as_bytes()).0)
+}
+
+/// Every broker accepts 23 letters and digits.
+fn client_id(bytes: &[u8]) -> String {
+    format!("gridseal{}", hex::encode(&bytes[..7]))
 }
 
 fn round_interval(config: &Config) -> Duration {

@@ -4,6 +4,7 @@ use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 
 use crate::error::Error;
+use crate::input::Arrival;
 use crate::payload::MAX_BYTES;
 use crate::recorder::Recorder;
 
@@ -48,5 +49,5 @@ fn take(line: &[u8], recorder: &mut Recorder) {
         .rfind(|end| recorder.knows(&line[..*end]))
         .or(spaces.next());
     let (topic, payload) = line.split_at(end.unwrap_or(line.len()));
-    recorder.receive(topic, payload.trim_ascii(), true);
+    recorder.receive(topic, payload.trim_ascii(), Arrival::Line);
 }

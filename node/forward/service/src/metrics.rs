@@ -27,7 +27,7 @@ pub(crate) async fn serve(address: &str, recorder: Arc<Mutex<Recorder>>) -> Resu
 }
 
 pub(crate) fn render(recorder: &Recorder) -> String {
-    let (report, mut page) = (&recorder.report, Page::default());
+    let (report, mut page) = (recorder.report(), Page::default());
     page.family("messages_total", "Messages received.")
         .sample(&[], report.messages);
     page.family("readings_total", "Readings found in them.")
@@ -66,8 +66,11 @@ pub(crate) fn render(recorder: &Recorder) -> String {
         "last_reading_seconds",
         "The Unix time of a register's newest reading, or 0.",
     );
-    for input in &recorder.inputs {
-        let (register, newest_ms) = (&input.source.definition, recorder.site.newest_ms(input.register));
+    for position in recorder.registers() {
+        let (register, newest_ms) = (
+            recorder.site().definition(position),
+            recorder.site().newest_ms(position),
+        );
         page.sample(
             &[("meter", &register.meter), ("label", &register.label)],
             newest_ms.unwrap_or(0) / 1_000,

@@ -4,24 +4,21 @@ use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::io;
 use std::pin::pin;
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures::{StreamExt as _, stream};
-use gridseal_client::https;
 use parking_lot::Mutex;
 use rumqttc::{
     AckMode, AsyncClient, Event, MqttOptions, Outgoing, Packet, QoS, SubscribeFilter, SubscribeReasonCode,
 };
-use rustls::pki_types::ServerName;
-use rustls::{ClientConfig, RootCertStore};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, sleep_until};
-use tokio_rustls::TlsConnector;
 
 use crate::config::{Broker, Source, Url};
 use crate::error::Error;
+use crate::input::Arrival;
 use crate::recorder::Recorder;
+use crate::tls;
 
 /// MQTT's own limit. With a lower one, a large message would end the connection, and be sent again on the next.
 const MAX_PACKET: usize = 256 << 20;
@@ -33,6 +30,11 @@ const SYNC_DELAY: Duration = Duration::from_millis(50);
 const SYNC_MESSAGES: usize = 20;
 const IDLE: Duration = Duration::from_secs(1);
 const TOPICS_PER_REQUEST: usize = 50;
+/// Bounds the unknown topics that one connection remembers.
+const MOST_CANCELLED: usize = 10_000;
+/// This many accepted connections in a row that each end within `EVICTED_WITHIN` suggest a second client with the same id.
+const EVICTIONS: u32 = 3;
+const EVICTED_WITHIN: Duration = Duration::from_secs(30);
 
 /// Why a connection ended.
 #[derive(Debug, thiserror::Error)]
@@ -59,24 +61,44 @@ pub(crate) async fn receive(
             .collect::<BTreeSet<_>>(),
     );
     let Url { host, port, .. } = &broker.url;
-    recorder.lock().report.is_connected = Some(false);
+    recorder.lock().set_connected(false);
+    let mut evictions = 0;
     loop {
-        let Err(why) = session(options.clone(), &topics, recorder).await;
-        recorder.lock().report.is_connected = Some(false);
-        recorder.lock().report.problem("broker", None, 5, || {
-            format!("no connection to the broker at {host}:{port}: {why}")
-        });
+        let mut accepted_at = None;
+        let Err(why) = session(options.clone(), &topics, recorder, &mut accepted_at).await;
+        let was_short = accepted_at.is_some_and(|at| at.elapsed() < EVICTED_WITHIN);
+        evictions = if was_short {
+            EVICTIONS.min(evictions + 1)
+        } else {
+            0
+        };
+        {
+            let mut recorder = recorder.lock();
+            recorder.set_connected(false);
+            recorder.problem("broker", None, 5, |_| {
+                format!("no connection to the broker at {host}:{port}: {why}")
+            });
+            if evictions == EVICTIONS {
+                recorder.problem("evicted", None, 1, |_| {
+                    format!(
+                        "the broker keeps ending the connection, as it does if another client has the id {:?}. The two then share \
+                         the messages, and each misses some. Stop the other, or give each its own `client_id` in [mqtt]",
+                        options.client_id()
+                    )
+                });
+            }
+        }
         sleep(RECONNECT).await;
     }
 }
 
 fn options(broker: &Broker, recorder: &Recorder) -> Result<MqttOptions, Error> {
-    let is_dry_run = recorder.print.is_some();
+    let is_dry_run = recorder.is_dry_run();
     let id = broker
         .client_id
         .as_deref()
         .filter(|_| !is_dry_run)
-        .unwrap_or(recorder.site.name());
+        .unwrap_or(recorder.site().client_id());
     let url = broker.url.clone();
     let mut options = MqttOptions::new(id, (url.host.as_str(), url.port));
     options
@@ -93,13 +115,10 @@ fn options(broker: &Broker, recorder: &Recorder) -> Result<MqttOptions, Error> {
         options.set_credentials(username, password.trim_end_matches(['\r', '\n']).to_owned());
     }
     if url.is_tls {
-        let tls = tls_connector(broker)?;
+        let connector = tls::connector(broker)?;
         options.set_socket_connector(move |_, _| {
-            let (tls, url) = (tls.clone(), url.clone());
-            async move {
-                let name = ServerName::try_from(url.host.clone()).map_err(io::Error::other)?;
-                tls.connect(name, connect(url).await?).await
-            }
+            let (connector, url) = (connector.clone(), url.clone());
+            async move { tls::connect(connector, url.host.clone(), connect(url).await?).await }
         });
     } else {
         options.set_socket_connector(move |_, _| connect(url.clone()));
@@ -113,34 +132,21 @@ async fn connect(url: Url) -> io::Result<TcpStream> {
     Ok(stream)
 }
 
-fn tls_connector(broker: &Broker) -> Result<TlsConnector, Error> {
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(match &broker.ca {
-        Some(path) => https::certificates(path).map_err(Error::Config)?,
-        None => rustls_native_certs::load_native_certs().certs,
-    });
-    let builder =
-        ClientConfig::builder_with_provider(https::provider()).with_safe_default_protocol_versions();
-    let builder = builder.map_err(|error| Error::Config(format!("TLS: {error}")))?;
-    Ok(Arc::new(builder.with_root_certificates(roots).with_no_client_auth()).into())
-}
-
 /// Runs one connection. Each has its own client, so that no acknowledgement reaches a later connection.
 async fn session(
     options: MqttOptions,
     topics: &[&str],
     recorder: &Mutex<Recorder>,
+    accepted_at: &mut Option<Instant>,
 ) -> Result<Infallible, Lost> {
     let (client, connection) = AsyncClient::builder(options).unbounded().try_build()?;
     // The stream keeps a poll alive while the timer interrupts it.
     let mut events = pin!(stream::unfold(connection, |mut connection| async {
         Some((connection.poll().await, connection))
     }));
-    let needs_probes = recorder
-        .lock()
-        .inputs
-        .iter()
-        .any(|input| input.source.time.is_none());
+    // A probe makes Mosquitto save its state. If all messages have a time, it is enough to find the end of the queue once.
+    let needs_probes = recorder.lock().dates_on_arrival();
+    let mut cancelled = BTreeSet::new();
     let mut unconfirmed = topics.chunks(TOPICS_PER_REQUEST);
     let (mut unsaved, mut queue, mut save_at) = (Vec::new(), Queue::default(), Instant::now() + IDLE);
     loop {
@@ -151,7 +157,12 @@ async fn session(
         let mut recorder = recorder.lock();
         match event {
             Some(Event::Incoming(Packet::ConnAck(accepted))) => {
+                *accepted_at = Some(Instant::now());
                 queue.empty_at = (!accepted.session_present).then(Instant::now);
+                for topic in recorder.former_topics().filter(|_| accepted.session_present) {
+                    queue.other_cancellations += 1;
+                    client.try_unsubscribe(topic)?;
+                }
                 for chunk in unconfirmed.clone() {
                     client.try_subscribe_many(
                         chunk
@@ -168,7 +179,7 @@ async fn session(
                     .zip(granted.return_codes)
                 {
                     if code != SubscribeReasonCode::Success(QoS::AtLeastOnce) {
-                        recorder.report.problem("subscription", None, 10, || {
+                        recorder.problem("subscription", None, 10, |_| {
                             format!(
                                 "the broker refuses to deliver `{topic}` with QoS 1; check its access rules"
                             )
@@ -176,16 +187,27 @@ async fn session(
                     }
                 }
                 if unconfirmed.len() == 0 {
-                    recorder.report.is_connected = Some(true);
+                    recorder.set_connected(true);
                     tracing::info!("connected to the broker for {} topic(s)", topics.len());
                 }
             }
             Some(Event::Incoming(Packet::Publish(message))) => {
-                recorder.receive(
-                    &message.topic,
-                    &message.payload,
-                    !message.retain && queue.is_short(),
-                );
+                let is_live = queue.is_short() || !needs_probes && queue.empty_at.is_some();
+                let arrival = match (message.retain, is_live) {
+                    (true, _) => Arrival::Retained,
+                    (false, true) => Arrival::Live,
+                    (false, false) => Arrival::Queued,
+                };
+                recorder.receive(&message.topic, &message.payload, arrival);
+                // The session may have subscriptions that this folder doesn't know of.
+                if !recorder.knows(&message.topic)
+                    && cancelled.len() < MOST_CANCELLED
+                    && let Ok(topic) = str::from_utf8(&message.topic)
+                    && cancelled.insert(topic.to_owned())
+                {
+                    queue.other_cancellations += 1;
+                    client.try_unsubscribe(topic)?;
+                }
                 let ack = client.prepare_ack(&message);
                 queue.note_message(ack.is_some());
                 unsaved.extend(ack);
@@ -194,7 +216,7 @@ async fn session(
             Some(Event::Outgoing(Outgoing::PubAck(_))) => {
                 queue.unacknowledged = queue.unacknowledged.saturating_sub(1)
             }
-            Some(Event::Incoming(Packet::UnsubAck(_))) => queue.end_probe(),
+            Some(Event::Incoming(Packet::UnsubAck(_))) => queue.note_cancelled(),
             _ => {}
         }
         if unsaved.len() >= SYNC_MESSAGES || Instant::now() >= save_at {
@@ -205,7 +227,7 @@ async fn session(
                 }
             }
         }
-        if needs_probes && unconfirmed.len() == 0 && queue.begin_probe() {
+        if (needs_probes || queue.empty_at.is_none()) && unconfirmed.len() == 0 && queue.begin_probe() {
             client.try_unsubscribe("gridseal/probe/#")?;
         }
     }
@@ -222,6 +244,8 @@ struct Queue {
     /// When the open probe was sent, and whether no message has arrived since.
     probe: Option<(Instant, bool)>,
     unacknowledged: usize,
+    /// The unanswered cancellations of real subscriptions. No probe begins while there are any, so an open probe is answered first.
+    other_cancellations: usize,
 }
 
 impl Queue {
@@ -240,7 +264,7 @@ impl Queue {
 
     fn begin_probe(&mut self) -> bool {
         let is_due = self.probe.is_none()
-            && self.unacknowledged == 0
+            && self.unacknowledged + self.other_cancellations == 0
             && self.empty_at.is_none_or(|at| at.elapsed() > Self::PROBE_EVERY);
         if is_due {
             self.probe = Some((Instant::now(), true));
@@ -248,9 +272,11 @@ impl Queue {
         is_due
     }
 
-    fn end_probe(&mut self) {
-        if let Some((sent, true)) = self.probe.take() {
-            self.empty_at = Some(sent);
+    fn note_cancelled(&mut self) {
+        match self.probe.take() {
+            Some((sent, true)) => self.empty_at = Some(sent),
+            Some(_) => {}
+            None => self.other_cancellations = self.other_cancellations.saturating_sub(1),
         }
     }
 }

@@ -20,6 +20,17 @@ pub(crate) enum Unit {
     Wmin,
 }
 
+impl Unit {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Unit::Wh => "Wh",
+            Unit::KWh => "kWh",
+            Unit::MWh => "MWh",
+            Unit::Wmin => "Wmin",
+        }
+    }
+}
+
 /// What is wrong with a part of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Invalid {

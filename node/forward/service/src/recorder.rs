@@ -1,191 +1,159 @@
-//! Turns messages into the site's readings, saves them, and reports what is wrong with them.
+//! The state that the source, the courier and the metrics share: the site, its folder, its clock and the report.
+//!
+//! Others may read the site and the report. All changes go through the methods here, and are durable after [`Recorder::save`].
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
-use site::{Definition, Due, Event, Progress, Site, When};
+use site::{Consent, Due, Edit, Event, Journals, Progress, Site, When};
 
-use crate::clock::{Clock, Now, SKEW_MS, show};
-use crate::config::{Config, Source};
-use crate::payload::{self, Invalid, excerpt};
-use crate::report::Report;
+use crate::clock::{Clock, SKEW_MS, show};
+use crate::config::Config;
+use crate::input::{Arrival, Input, name};
+use crate::payload::{self, excerpt};
+use crate::report::{Backlog, Report};
 use crate::store::Store;
 
-/// A register without a reading for this long is reported.
-const SILENCE_MS: i64 = 3_600_000;
-/// More readings of one register within a minute of their own time are a flood.
-const FLOOD: u32 = 600;
+/// A topic without any message for this long after the start is reported. Tasmota reports every five minutes.
+const UNHEARD_MS: i64 = 11 * 60_000;
+/// The number of such topics that are named.
+const NAMED: usize = 5;
 
-/// A configured register.
-pub(crate) struct Input {
-    pub(crate) source: Source,
-    /// Its position in the site.
-    pub(crate) register: usize,
-    /// When its last reading in this run arrived.
-    heard_ms: Option<i64>,
-    is_silent: bool,
-    /// The minute of its last reading, and the number of readings in it.
-    rate: (i64, u32),
+/// Where readings go.
+pub(crate) enum Output {
+    Folder(Store),
+    /// A dry run prints them.
+    Print(fn(&str)),
 }
 
-/// The state that the source, the courier and the metrics share.
-pub(crate) struct Recorder {
-    pub(crate) site: Site,
-    pub(crate) clock: Clock,
-    pub(crate) report: Report,
-    pub(crate) inputs: Vec<Input>,
-    /// The output of a dry run.
-    pub(crate) print: Option<fn(&str)>,
+#[derive(Default)]
+struct Topic {
     /// Positions in `inputs`.
-    by_topic: BTreeMap<Vec<u8>, Vec<usize>>,
-    store: Option<Store>,
+    inputs: Vec<usize>,
+    /// Whether it has had a message, or has been reported for having none.
+    is_accounted: bool,
+}
+
+pub(crate) struct Recorder {
+    site: Site,
+    clock: Clock,
+    report: Report,
+    inputs: Vec<Input>,
+    topics: BTreeMap<Vec<u8>, Topic>,
+    output: Output,
     started_ms: i64,
     /// Whether the clock has been compared with the cluster's.
     is_clock_checked: bool,
 }
 
 impl Recorder {
-    pub(crate) fn new(config: &Config, mut site: Site, store: Option<Store>) -> Self {
-        let (mut inputs, mut by_topic) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
+    pub(crate) fn new(config: &Config, mut site: Site, output: Output) -> Self {
+        let (mut inputs, mut sources, mut topics) = (Vec::new(), Vec::new(), BTreeMap::<_, Topic>::new());
         for source in &config.registers {
-            by_topic
-                .entry(source.topic.clone().into_bytes())
-                .or_default()
-                .push(inputs.len());
-            inputs.push(Input {
-                source: source.clone(),
-                register: site.define(&source.definition),
-                heard_ms: None,
-                is_silent: false,
-                rate: (0, 0),
+            let input = Input::new(source, &mut site);
+            let topic = topics.entry(source.topic.clone().into_bytes()).or_default();
+            topic.inputs.push(inputs.len());
+            sources.push((input.register(), source.remembered()));
+            inputs.push(input);
+        }
+        site.replace_folders(&config.replace_folders);
+        let (mut clock, mut report) = (Clock::new(), Report::default());
+        let started_ms = clock.now().ms;
+        for (register, edit) in site.set_sources(&sources, started_ms) {
+            report.problem("source_changed", Some(register), 1, || {
+                format!(
+                    "{}: {}",
+                    name(site.definition(register)),
+                    describe_edit(&edit, &site)
+                )
             });
         }
-        let mut clock = Clock::new();
         Recorder {
-            started_ms: clock.now().ms,
             site,
             clock,
-            report: Report::default(),
+            report,
             inputs,
-            print: None,
+            topics,
+            output,
+            started_ms,
             is_clock_checked: false,
-            by_topic,
-            store,
         }
+    }
+
+    pub(crate) fn site(&self) -> &Site {
+        &self.site
+    }
+
+    pub(crate) fn report(&self) -> &Report {
+        &self.report
+    }
+
+    /// The positions of the configured registers in the site.
+    pub(crate) fn registers(&self) -> impl Iterator<Item = usize> {
+        self.inputs.iter().map(Input::register)
+    }
+
+    pub(crate) fn is_dry_run(&self) -> bool {
+        matches!(self.output, Output::Print(_))
+    }
+
+    /// Whether any register's messages have no time.
+    pub(crate) fn dates_on_arrival(&self) -> bool {
+        self.inputs.iter().any(|input| !input.has_time())
     }
 
     pub(crate) fn knows(&self, topic: &[u8]) -> bool {
-        self.by_topic.contains_key(topic)
+        self.topics.contains_key(topic)
     }
 
-    /// Takes a message. It `is_live` unless it may have waited somewhere.
-    pub(crate) fn receive(&mut self, topic: &[u8], payload: &[u8], is_live: bool) {
+    /// The topics that the folder's registers had in earlier runs, and have no more.
+    pub(crate) fn former_topics(&self) -> impl Iterator<Item = &str> {
+        self.site.topics().filter(|topic| !self.knows(topic.as_bytes()))
+    }
+
+    /// Counts a problem, and logs the first `most` of its kind and register in each period.
+    pub(crate) fn problem(
+        &mut self,
+        kind: &'static str,
+        register: Option<usize>,
+        most: u64,
+        text: impl FnOnce(&Site) -> String,
+    ) {
+        self.report.problem(kind, register, most, || text(&self.site));
+    }
+
+    pub(crate) fn set_connected(&mut self, is_connected: bool) {
+        self.report.is_connected = Some(is_connected);
+    }
+
+    pub(crate) fn receive(&mut self, topic: &[u8], payload: &[u8], arrival: Arrival) {
         self.report.messages += 1;
-        if let Some(print) = self.print {
+        if let Output::Print(print) = self.output {
             print(&format!("{} {}", excerpt(topic), excerpt(payload)));
         }
-        let Some(inputs) = self.by_topic.get(topic).cloned() else {
+        let Some(known) = self.topics.get_mut(topic) else {
             return self.report.problem("unknown_topic", None, 10, || {
                 format!("no meter has the topic {}", excerpt(topic))
             });
         };
+        known.is_accounted = true;
         let (parsed, now) = (payload::parse(payload), self.clock.now());
-        for place in inputs {
-            let parsed = parsed.as_ref().map_err(|why| *why);
-            let Err(why) = parsed.and_then(|message| self.read(place, message, is_live, now)) else {
-                continue;
-            };
-            let Input {
-                source,
-                register,
-                heard_ms,
-                ..
-            } = &self.inputs[place];
-            // Many devices send other messages on the same topic.
-            if why != Invalid::Missing || heard_ms.is_none() {
-                self.report.problem("unreadable", Some(*register), 5, || {
-                    let part = source
-                        .path
-                        .as_ref()
-                        .filter(|_| parsed.is_ok())
-                        .map(|path| format!("`{path}` in "));
-                    format!(
-                        "{}: {}the payload {} {why}",
-                        name(&source.definition),
-                        part.unwrap_or_default(),
-                        excerpt(payload)
-                    )
-                });
+        for place in &known.inputs {
+            let (input, message) = (&mut self.inputs[*place], parsed.as_ref().map_err(|why| *why));
+            let read = message
+                .and_then(|message| input.read(message, (arrival, now), &mut self.site, &mut self.report));
+            match (read, &self.output) {
+                (Err(why), _) => input.report_unreadable(payload, parsed.is_ok(), why, &mut self.report),
+                (Ok((wh, when, time_ms)), Output::Print(print)) => {
+                    let word = if when == When::Earlier { "before" } else { "at" };
+                    print(&format!(
+                        "  {} reads {wh} Wh {word} {}",
+                        input.name(),
+                        show(time_ms)
+                    ));
+                }
+                (Ok(_), Output::Folder(_)) => {}
             }
         }
-    }
-
-    fn read(&mut self, place: usize, message: &Value, is_live: bool, now: Now) -> Result<(), Invalid> {
-        let Input {
-            source,
-            register,
-            heard_ms,
-            rate,
-            ..
-        } = &mut self.inputs[place];
-        let find = |path: &String| payload::find(message, path).ok_or(Invalid::Missing);
-        let wh = payload::watt_hours(source.path.as_ref().map_or(Ok(message), find)?, source.unit)?;
-        // If the cluster has set the time back, readings must stay as far apart as they arrive, or their energy looks like a jump.
-        let is_ahead = self.site.newest_ms(*register) > Some(now.ms + SKEW_MS);
-        let mut arrival_ms = if is_ahead { now.latest_ms() } else { now.ms };
-        let stated = source.time.as_ref().map(|path| {
-            let near_ms = [now.ms, self.site.newest_ms(*register).unwrap_or(0)];
-            let time_ms = payload::time_ms(find(path)?, source.zone.as_ref(), near_ms)?;
-            // While the system's clock is in doubt, it may be the one that is right.
-            let mut clocks = [now.ms, now.ms + now.skew_ms].into_iter();
-            arrival_ms = clocks
-                .find(|now_ms| When::is_possible(time_ms, *now_ms))
-                .ok_or(Invalid::Impossible)?;
-            Ok::<_, Invalid>(time_ms)
-        });
-        let (when, time_ms) = match stated {
-            Some(Ok(time_ms)) => (When::At(time_ms), time_ms),
-            Some(Err(why)) => {
-                self.report.problem("bad_time", Some(*register), 5, || {
-                    let message = excerpt(message.to_string().as_bytes());
-                    format!(
-                        "{}: the time in {message} {why}. Its energy is booked as an estimate",
-                        name(&source.definition)
-                    )
-                });
-                (When::Earlier, now.ms)
-            }
-            None if is_live && now.skew_ms == 0 => (When::Now, now.ms),
-            None => (When::Earlier, now.ms),
-        };
-        self.site.record(*register, wh, when, arrival_ms);
-        self.report.readings += 1;
-        *heard_ms = Some(now.ms);
-        *rate = (
-            time_ms / 60_000,
-            if rate.0 == time_ms / 60_000 {
-                rate.1.saturating_add(1)
-            } else {
-                0
-            },
-        );
-        if rate.1 == FLOOD {
-            self.report.problem("flood", Some(*register), 1, || {
-                format!(
-                    "{}: more than {FLOOD} readings in a minute; one every ten seconds is enough",
-                    name(&source.definition)
-                )
-            });
-        }
-        if let Some(print) = self.print {
-            let word = if when == When::Earlier { "before" } else { "at" };
-            print(&format!(
-                "  {} reads {wh} Wh {word} {}",
-                name(&source.definition),
-                show(time_ms)
-            ));
-        }
-        Ok(())
     }
 
     /// Sets the clock by a recent time of the cluster. If that changes readings, it reports and returns what happened to them.
@@ -216,7 +184,7 @@ impl Recorder {
 
     /// Returns whether everything so far is durable, and may be acknowledged.
     pub(crate) fn save(&mut self) -> bool {
-        let Some(store) = &mut self.store else {
+        let Output::Folder(store) = &mut self.output else {
             self.site.take_unsaved();
             return true;
         };
@@ -244,36 +212,70 @@ impl Recorder {
         }
         let due = self.site.due(now.ms, has_ended);
         for (register, found) in self.site.take_irregularities() {
-            let (kind, what) = describe(found.event);
-            self.report.problem(kind, Some(register), 20, || {
-                format!(
-                    "{}: the reading of {} Wh at {} {what}",
-                    name(self.site.definition(register)),
-                    found.wh,
-                    show(found.time_ms)
-                )
+            let (kind, what) = describe_event(found.event);
+            self.problem(kind, Some(register), 20, |site| {
+                let (name, time) = (name(site.definition(register)), show(found.time_ms));
+                format!("{name}: the reading of {} Wh at {time} {what}", found.wh)
             });
         }
         for input in &mut self.inputs {
-            let since_ms = input.heard_ms.unwrap_or(self.started_ms);
-            let was_silent = std::mem::replace(&mut input.is_silent, now.ms - since_ms > SILENCE_MS);
-            if input.is_silent && !was_silent {
-                self.report.problem("silent", Some(input.register), 1, || {
-                    format!(
-                        "{}: no reading on `{}` since {}",
-                        name(&input.source.definition),
-                        input.source.topic,
-                        show(since_ms)
-                    )
-                });
-            }
+            input.check_silence(self.started_ms, now.ms, &mut self.report);
+        }
+        // An empty input only delivers the backlog, and expects no messages.
+        let expects_messages = self.report.messages > 0 || self.report.is_connected.is_some();
+        if now.ms - self.started_ms > UNHEARD_MS || has_ended && expects_messages {
+            self.report_unheard();
         }
         due
     }
 
+    fn report_unheard(&mut self) {
+        let mut unheard = Vec::new();
+        for (topic, state) in &mut self.topics {
+            if !std::mem::replace(&mut state.is_accounted, true) {
+                unheard.push(format!(
+                    "{} of {}",
+                    excerpt(topic),
+                    self.inputs[state.inputs[0]].name()
+                ));
+            }
+        }
+        if unheard.len() > NAMED {
+            let more = unheard.drain(NAMED..).count();
+            unheard.push(format!("{more} more topic(s)"));
+        }
+        if !unheard.is_empty() {
+            self.report.problem("unheard_topic", None, 1, || {
+                format!(
+                    "no message has arrived on {}; `mosquitto_sub -v -t '#'` shows the topics that the devices use",
+                    unheard.join(", ")
+                )
+            });
+        }
+    }
+
+    /// Adjusts one meter's estimates to what other sources have booked in the same gaps.
+    pub(crate) fn balance_gaps(&mut self, due: &[Due], journals: &Journals, separate: &[String]) {
+        self.site.balance_gaps(due, journals, separate);
+    }
+
+    /// Notes a step in the delivery of a total.
+    pub(crate) fn progress(&mut self, due: &Due, progress: Progress) {
+        self.site.progress(due, progress, self.clock.now().ms);
+        self.report.booked += u64::from(progress == Progress::Booked);
+    }
+
+    pub(crate) fn set_consent(&mut self, consent: Option<Consent>) {
+        self.site.set_consent(consent);
+    }
+
+    pub(crate) fn set_backlog(&mut self, backlog: Backlog) {
+        self.report.set_backlog(backlog);
+    }
+
     /// Prints the new and changed totals of a dry run.
     pub(crate) fn print_due(&mut self, has_ended: bool) {
-        let Some(print) = self.print else { return };
+        let Output::Print(print) = self.output else { return };
         for due in self.due(has_ended) {
             print(&format!(
                 "would book {} Wh for {} in the epoch from {}{}",
@@ -291,16 +293,29 @@ impl Recorder {
     }
 }
 
-pub(crate) fn name(register: &Definition) -> String {
-    format!("{} ({})", register.meter, register.label)
+fn describe_edit(edit: &Edit, site: &Site) -> String {
+    const BASELINE: &str =
+        "so its next reading is a new baseline, and the energy since its last one is not counted";
+    match edit {
+        Edit::Changed(old) => {
+            let path = old.path.as_ref().map(|path| format!("`{path}` on "));
+            let (path, topic, unit) = (path.unwrap_or_default(), &old.topic, &old.unit);
+            format!("its source has changed from {path}the topic `{topic}` in {unit}, {BASELINE}")
+        }
+        Edit::Resumed => format!("its source may have been billed under another name meanwhile, {BASELINE}"),
+        Edit::TakenFrom(former) => format!(
+            "its source belonged to {}, so it counts only from that register's last reading on",
+            name(site.definition(*former))
+        ),
+    }
 }
 
 /// An event's name in the metrics, and its explanation.
-fn describe(event: Event) -> (&'static str, &'static str) {
+fn describe_event(event: Event) -> (&'static str, &'static str) {
     match event {
         Event::SteppedBack => (
             "stepped_back",
-            "steps back; nothing is counted until the register has caught up",
+            "steps back; counting continues from there, unless the register returns",
         ),
         Event::Restarted => (
             "restarted",
@@ -308,7 +323,7 @@ fn describe(event: Event) -> (&'static str, &'static str) {
         ),
         Event::Jumped => (
             "jumped",
-            "implies more power than the meter's `max_kw`; the jump is not counted",
+            "implies more power than the meter's `max_kw`, or makes up for a fall; the jump is not counted",
         ),
         Event::RanAhead => (
             "ran_ahead",
@@ -320,7 +335,7 @@ fn describe(event: Event) -> (&'static str, &'static str) {
         ),
         Event::Misplaced => (
             "misplaced",
-            "is ignored, because it is too late, contradicts newer readings or follows too many irregular ones",
+            "is ignored, because it is too late, contradicts newer readings, or is from before its source changed",
         ),
     }
 }

@@ -20,14 +20,16 @@ pub(crate) enum Reason {
     Refused,
     Consent,
     Overlap,
+    Conflict,
 }
 
 impl Reason {
-    pub(crate) const ALL: [Reason; 4] = [
+    pub(crate) const ALL: [Reason; 5] = [
         Reason::Unreachable,
         Reason::Refused,
         Reason::Consent,
         Reason::Overlap,
+        Reason::Conflict,
     ];
 
     pub(crate) fn name(self) -> &'static str {
@@ -36,6 +38,7 @@ impl Reason {
             Reason::Refused => "refused",
             Reason::Consent => "consent",
             Reason::Overlap => "overlap",
+            Reason::Conflict => "conflict",
         }
     }
 }

@@ -7,6 +7,7 @@ use proptest::test_runner::RngSeed;
 use serde_json::json;
 
 use super::*;
+use crate::input::Arrival;
 
 const METER: &str =
     "[[meter]]\nid = 'm'\ntopic = 'a b'\nunit = 'Wh'\nregisters = [{ direction = 'drawn' }]\n";
@@ -25,13 +26,21 @@ fn example(name: &str) -> String {
 
 fn fed(text: &str, lines: &str) -> Recorder {
     let config = config(text).unwrap();
-    let recorder = Mutex::new(Recorder::new(&config, new_site(&config).unwrap(), None));
+    let recorder = Mutex::new(Recorder::new(
+        &config,
+        new_site(&config).unwrap(),
+        Output::Print(|_| ()),
+    ));
     futures::executor::block_on(lines::receive(lines.as_bytes(), &recorder)).unwrap();
     recorder.into_inner()
 }
 
+fn now_ms() -> i64 {
+    jiff::Timestamp::now().as_millisecond()
+}
+
 fn sums(recorder: &mut Recorder) -> Vec<i64> {
-    let mut sums = vec![0; recorder.inputs.len()];
+    let mut sums = vec![0; recorder.registers().count()];
     for due in recorder.due(true) {
         sums[due.register] += due.total.drawn;
     }
@@ -58,8 +67,8 @@ fn the_examples_read_their_devices_messages() {
     ] {
         let mut recorder = fed(&example(name), lines);
         assert_eq!(sums(&mut recorder), expected, "{name}");
-        assert!(recorder.report.problems.is_empty(), "{name}");
-        if recorder.inputs[0].source.time.is_some() {
+        assert!(recorder.report().problems.is_empty(), "{name}");
+        if config(&example(name)).unwrap().registers[0].time.is_some() {
             assert!(
                 recorder
                     .due(true)
@@ -98,7 +107,7 @@ fn bad_messages_are_counted_and_stop_nothing() {
         assert!(page.contains(line), "{line} in {page}");
     }
     assert!(matches!(
-        fed(METER, "other 5").report.outcome(),
+        fed(METER, "other 5").report().outcome(),
         Err(Error::NoReadings)
     ));
 }
@@ -135,6 +144,7 @@ fn a_wrong_file_is_explained() {
         (METER.replace("a b", "a/#"), "meter \"m\": it or each"),
         (METER.repeat(2), "same label"),
         (METER.replace("'m'", "'n'") + METER, "count twice"),
+        (format!("replace_folders = ['old']\n{METER}"), "`replace_folders`"),
         (format!("{METER}max_kw = nan"), "`max_kw`"),
         (format!("{METER}time = 't'"), "needs a `path`"),
         (
@@ -157,15 +167,15 @@ async fn the_folder_has_one_user_and_recovers_from_a_full_disk() {
     let (folder, config) = (tempfile::tempdir().unwrap(), config(METER).unwrap());
     let open = || {
         Store::open(folder.path(), new_site(&config)?)
-            .map(|(store, site)| Recorder::new(&config, site, Some(store)))
+            .map(|(store, site)| Recorder::new(&config, site, Output::Folder(store)))
     };
     let mut recorder = open().unwrap();
     assert!(matches!(open(), Err(Error::InUse(_))));
     std::os::unix::fs::symlink("/dev/full", folder.path().join("journal.new")).unwrap();
     for (payload, is_saved) in [(b"100", false), (b"110", true), (b"125", true)] {
-        recorder.receive(b"a b", payload, true);
+        recorder.receive(b"a b", payload, Arrival::Line);
         assert_eq!(
-            (recorder.save(), recorder.report.is_disk_failing),
+            (recorder.save(), recorder.report().is_disk_failing),
             (is_saved, !is_saved)
         );
         tokio::time::advance(Duration::from_secs(3)).await;
@@ -185,7 +195,7 @@ fn a_direction_can_be_added_but_not_changed_once_it_has_readings() {
             (&reversed, "", true),
             (&reversed, "a b 100", false),
         ] {
-            let result = check_directions(&config(after).unwrap(), &fed(&before, lines).site);
+            let result = check_directions(&config(after).unwrap(), fed(&before, lines).site());
             assert_eq!(result.is_ok(), is_accepted, "{after}");
         }
     }
@@ -194,10 +204,71 @@ fn a_direction_can_be_added_but_not_changed_once_it_has_readings() {
 #[test]
 fn a_cluster_whose_clock_is_behind_drops_no_readings() {
     let mut recorder = fed(METER, "a b 100\na b 130");
-    let behind_ms = recorder.clock.now().ms - 3_600_000;
+    let behind_ms = now_ms() - 3_600_000;
     assert_eq!(recorder.confirm_clock(behind_ms), None);
-    recorder.receive(b"a b", b"150", true);
+    recorder.receive(b"a b", b"150", Arrival::Line);
     assert_eq!(sums(&mut recorder), [50]);
+}
+
+#[test]
+fn old_readings_from_a_broker_are_reported() {
+    const HOUR_MS: i64 = 3_600_000;
+    let text = METER.replace(" }]", ", path = 'wh' }]\ntime = 't'");
+    for (arrival, age_ms, problem, sum) in [
+        (Arrival::Live, 60_000, None, 10),
+        (Arrival::Live, HOUR_MS, Some("old_reading"), 10),
+        (Arrival::Queued, HOUR_MS, None, 10),
+        (Arrival::Retained, HOUR_MS, None, 10),
+        (Arrival::Queued, 500 * HOUR_MS, Some("old_first_reading"), 10),
+        (Arrival::Retained, 500 * HOUR_MS, Some("old_first_reading"), 0),
+        (Arrival::Line, 500 * HOUR_MS, None, 10),
+    ] {
+        let mut recorder = fed(&text, "");
+        for (age_ms, wh, arrival) in [(age_ms, 100, arrival), (0, 110, Arrival::Live)] {
+            let message = json!({"t": now_ms() - age_ms, "wh": wh}).to_string();
+            recorder.receive(b"a b", message.as_bytes(), arrival);
+        }
+        assert_eq!(sums(&mut recorder), [sum], "{arrival:?} {age_ms}");
+        assert_eq!(
+            Vec::from_iter(recorder.report().problems.keys().copied()),
+            Vec::from_iter(problem)
+        );
+    }
+}
+
+#[test]
+fn a_topic_without_messages_is_reported_once() {
+    let text = METER.replace("'m'", "'n'").replace("a b", "typo") + METER;
+    for (lines, count) in [("", None), ("a b 5", Some(&1)), ("a b 5\ntypo 7", None)] {
+        let mut recorder = fed(&text, lines);
+        for has_ended in [false, true, true] {
+            recorder.due(has_ended);
+        }
+        assert_eq!(recorder.report().problems.get("unheard_topic"), count, "{lines}");
+    }
+}
+
+#[test]
+fn a_folder_remembers_its_client_id_and_its_sources() {
+    let folder = tempfile::tempdir().unwrap();
+    let [first, edited] = [METER, &METER.replace("a b", "c")].map(|text| config(text).unwrap());
+    assert_ne!(derived_client_id(&first), derived_client_id(&edited));
+    for (config, changes, former) in [
+        (&first, None, None),
+        (&edited, Some(&1), Some("a b")),
+        (&edited, None, Some("a b")),
+    ] {
+        let new = new_site(config)
+            .unwrap()
+            .with_client_id(derived_client_id(config));
+        let (store, site) = Store::open(folder.path(), new).unwrap();
+        let mut recorder = Recorder::new(config, site, Output::Folder(store));
+        assert_eq!(recorder.site().client_id(), derived_client_id(&first));
+        assert_eq!(recorder.report().problems.get("source_changed"), changes);
+        assert_eq!(recorder.former_topics().next(), former);
+        recorder.receive(config.registers[0].topic.as_bytes(), b"100", Arrival::Line);
+        assert!(recorder.save());
+    }
 }
 
 proptest! {
@@ -210,6 +281,6 @@ proptest! {
     ) {
         let mut recorder = fed(&example("tasmota"), &format!(r#"tele/plug/SENSOR {{"Time":{time},"ENERGY":{{"Total":{value}}}}}"#));
         prop_assert_eq!(sums(&mut recorder), [0; 3]);
-        prop_assert_eq!(recorder.report.readings + recorder.report.problems.get("unreadable").unwrap_or(&0), 1);
+        prop_assert_eq!(recorder.report().readings + recorder.report().problems.get("unreadable").unwrap_or(&0), 1);
     }
 }

@@ -30,11 +30,14 @@ pub struct Due {
 pub enum Plan {
     /// The ledger has it.
     Known,
-    /// It is an estimate, and the ledger has a measured value from another source, which stays.
+    /// It is an estimate, and the ledger has a better value from another source, which stays: a measured one, or another folder's
+    /// higher total for the epoch in which this folder's readings begin.
     Outranked,
     /// The ledger has energy in the same direction under this other label, which may be the same energy. Or the total is an
     /// estimate, and this label has a measured 0, so it may have that energy in another epoch.
     Overlaps(String),
+    /// The ledger has another total, which the folder with this id has booked.
+    Conflicts(String),
     /// Set the total.
     Send {
         /// The value to set. It differs from an estimate if another source has filled a part of the same gap.
@@ -49,7 +52,7 @@ pub enum Plan {
 impl Plan {
     /// Whether another source's value stays in the total's place.
     pub(crate) fn yields(&self) -> bool {
-        matches!(self, Plan::Outranked | Plan::Overlaps(_))
+        matches!(self, Plan::Outranked | Plan::Overlaps(_) | Plan::Conflicts(_))
     }
 }
 
@@ -90,6 +93,22 @@ pub(crate) struct Delivery {
 impl Delivery {
     pub(crate) fn is_due(&self, total: Total, now_ms: i64) -> bool {
         self.delivered != Some(total) || self.unanswered > 0 && now_ms > self.sent_ms + IN_DOUBT_MS
+    }
+
+    pub(crate) fn is_done(&self) -> bool {
+        self.delivered.is_some()
+    }
+
+    pub(crate) fn has(&self, total: Total) -> bool {
+        self.delivered == Some(total)
+    }
+
+    /// Lets the delivered total, if there is one, count as this one.
+    pub(crate) fn standing_for(self, total: Total) -> Self {
+        Delivery {
+            delivered: self.delivered.map(|_| total),
+            ..self
+        }
     }
 
     pub(crate) fn after(mut self, progress: Progress, total: Total, now_ms: i64) -> Self {

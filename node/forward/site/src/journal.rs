@@ -7,7 +7,9 @@ use crc32c::crc32c;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-const VERSION: &[u8] = b"gridseal-forward/1\n";
+const VERSION: &[u8] = b"gridseal-forward/2\n";
+/// It has another snapshot, and the same records.
+const FIRST_VERSION: &[u8] = b"gridseal-forward/1\n";
 const HEADER: usize = 12;
 
 /// Why a journal can't be restored.
@@ -71,9 +73,14 @@ pub(crate) fn frame(mut bytes: Vec<u8>, body: &impl Serialize) -> Vec<u8> {
     bytes
 }
 
+/// Whether release 0.5.0 wrote the file.
+pub(crate) fn has_first_format(file: &[u8]) -> bool {
+    file.starts_with(FIRST_VERSION)
+}
+
 /// The snapshot's frame, and the complete frames after it.
 pub(crate) fn frames(file: &[u8]) -> Result<(Frame<'_>, Vec<Frame<'_>>), Damaged> {
-    if !file.starts_with(VERSION) {
+    if !file.starts_with(VERSION) && !has_first_format(file) {
         return Err(Damaged::Format);
     }
     let snapshot = Frame::at(file, VERSION.len()).ok_or(Damaged::At(VERSION.len()))?;

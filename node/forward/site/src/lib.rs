@@ -6,28 +6,39 @@
 //!
 //! `tests/` has the laws. Times are Unix milliseconds, and energy is in watt-hours.
 
+mod definition;
 mod delivery;
+mod first_format;
 mod gaps;
 mod journal;
+mod marks;
+mod readings;
 mod register;
+mod sources;
+mod steps;
 #[cfg(test)]
 mod tests;
 mod totals;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ledger::model::estimate::gap_mark;
 use serde::{Deserialize, Serialize};
 
 pub use counter::Event;
+pub use definition::{Definition, Source};
 pub use delivery::{Consent, Due, Journals, Plan, Progress};
 pub use journal::Damaged;
-pub use register::{Definition, Irregularity, WINDOW_MS};
+pub use marks::{FolderMark, is_folder_id};
+pub use readings::{Irregularity, WINDOW_MS};
+pub use sources::Edit;
 pub use totals::Total;
 
+use definition::Origin;
 use delivery::Delivery;
 use gaps::Share;
-use register::{Register, Sample};
+use readings::Sample;
+use register::Register;
 
 /// How far a reading may be ahead of the site's clock.
 const AHEAD_MS: i64 = 5 * 60_000;
@@ -61,6 +72,8 @@ enum Record {
     Rewind(usize, i64),
     Consent(Option<Consent>),
     Shift(usize, i64, i64),
+    /// With the time before which the register ignores readings.
+    Origin(usize, Origin, i64),
 }
 
 /// The state of one forwarder.
@@ -70,6 +83,13 @@ pub struct Site {
     epoch_ms: i64,
     registers: Vec<Register>,
     consent: Option<Consent>,
+    /// `None` if the name is the client id.
+    client_id: Option<String>,
+    /// The topics of all sources that its registers have had.
+    topics: BTreeSet<String>,
+    /// The other folders whose totals it may replace.
+    #[serde(skip)]
+    replaced_folders: Vec<String>,
     #[serde(skip)]
     unsaved: Vec<Record>,
 }
@@ -82,19 +102,68 @@ impl Site {
             epoch_ms,
             registers: Vec::new(),
             consent: None,
+            client_id: None,
+            topics: BTreeSet::new(),
+            replaced_folders: Vec::new(),
             unsaved: Vec::new(),
         }
+    }
+
+    /// Gives a new site another MQTT client id than its name.
+    #[doc(hidden)]
+    pub fn with_client_id(mut self, client_id: String) -> Self {
+        self.client_id = Some(client_id);
+        self
     }
 
     /// Restores a site from a [snapshot](Self::snapshot) and what was appended to it. An incomplete last append is ignored, so write a
     /// new snapshot before appending again.
     pub fn restore(file: &[u8]) -> Result<Self, Damaged> {
         let (snapshot, appended) = journal::frames(file)?;
+        if journal::has_first_format(file) {
+            return Site::upgrade(snapshot.decode()?, &appended);
+        }
         let mut site: Site = snapshot.decode()?;
         for frame in appended {
             for record in frame.decode::<Vec<Record>>()? {
                 site.apply(&record).ok_or(frame.damaged())?;
             }
+        }
+        Ok(site)
+    }
+
+    /// Restores a site from a journal of the first format, so that the totals which were delivered stay as they are.
+    fn upgrade(snapshot: first_format::Snapshot, appended: &[journal::Frame<'_>]) -> Result<Self, Damaged> {
+        let epoch_ms = snapshot.epoch_ms;
+        let mut site = Site::new(snapshot.name, epoch_ms);
+        site.consent = snapshot.consent;
+        let registers = snapshot.registers.into_iter();
+        site.registers = registers.map(|stored| stored.upgrade(epoch_ms)).collect();
+        // The registers whose last record is a delivery. A round delivers all totals of the readings before it.
+        let mut delivered = BTreeSet::new();
+        for frame in appended {
+            let records: Vec<Record> = frame.decode()?;
+            for record in records {
+                match record {
+                    Record::Delivery(register, _, delivery) if delivery.is_done() => {
+                        delivered.insert(register);
+                    }
+                    Record::Reading(register, _) if delivered.remove(&register) => {
+                        site.registers[register].keep_delivered(|_| true, epoch_ms);
+                    }
+                    _ => {}
+                }
+                let known = site.registers.len();
+                site.apply(&record).ok_or(frame.damaged())?;
+                site.registers[known..]
+                    .iter_mut()
+                    .for_each(Register::begin_upgrade);
+            }
+        }
+        for (register, state) in site.registers.iter_mut().enumerate() {
+            state.keep_delivered(|_| delivered.contains(&register), epoch_ms);
+            // Consent is given to a number of totals, which marks would exceed.
+            state.finish_upgrade(site.consent.is_some(), epoch_ms);
         }
         Ok(site)
     }
@@ -126,6 +195,24 @@ impl Site {
         &self.name
     }
 
+    /// The MQTT client id, unless the configuration has one.
+    #[doc(hidden)]
+    pub fn client_id(&self) -> &str {
+        self.client_id.as_deref().unwrap_or(&self.name)
+    }
+
+    /// The id in the marks of its totals.
+    #[doc(hidden)]
+    pub fn folder_id(&self) -> String {
+        marks::folder_id(&self.name)
+    }
+
+    /// Lets its totals replace those of the folders with these ids, until it is restored.
+    #[doc(hidden)]
+    pub fn replace_folders(&mut self, ids: &[String]) {
+        self.replaced_folders = ids.to_vec();
+    }
+
     /// The length of an epoch.
     pub fn epoch_ms(&self) -> i64 {
         self.epoch_ms
@@ -137,6 +224,24 @@ impl Site {
         self.commit(Record::Define(definition.clone()));
         self.registers[position].is_current = true;
         position
+    }
+
+    /// Notes the sources of all registers that are now configured, and returns what has changed since the last time.
+    #[doc(hidden)]
+    pub fn set_sources(&mut self, sources: &[(usize, Source)], now_ms: i64) -> Vec<(usize, Edit)> {
+        let mut edits = Vec::new();
+        for update in sources::updates(&self.registers, sources) {
+            let not_before_ms = update.not_before_ms.min(now_ms);
+            self.commit(Record::Origin(update.register, update.origin, not_before_ms));
+            edits.extend(update.edit.map(|edit| (update.register, edit)));
+        }
+        edits
+    }
+
+    /// The topics of all sources that its registers have had.
+    #[doc(hidden)]
+    pub fn topics(&self) -> impl Iterator<Item = &str> {
+        self.topics.iter().map(String::as_str)
     }
 
     /// A register with readings that these definitions would reverse: under its label, or by a new register that takes its place.
@@ -242,7 +347,8 @@ impl Site {
         let registers = self.registers.iter_mut().enumerate();
         registers
             .flat_map(|(register, state)| {
-                std::mem::take(&mut state.unreported)
+                state
+                    .take_irregularities()
                     .into_iter()
                     .map(move |found| (register, found))
             })
@@ -286,6 +392,15 @@ impl Site {
         (due.total.is_estimate && is_missing).then_some(measured)
     }
 
+    /// The mark that must follow a total which is [sent](Plan::Send) with this value, to say which folder booked it.
+    #[doc(hidden)]
+    pub fn folder_mark(&self, due: &Due, drawn: i64, statements: &[(String, i64)]) -> Option<String> {
+        let (label, folder) = (&self.definition(due.register).label, self.folder_id());
+        let is_kept = marks::owner(statements, label) == Some(&folder) && sum(statements, label) == drawn;
+        (!is_kept && self.registers[due.register].is_marked(due.epoch))
+            .then(|| marks::next(statements, label, &folder))
+    }
+
     /// Decides what to send for a total. `statements` are the meter's own in that epoch, in booking order, each as a label and the
     /// energy drawn. Energy under the `separate` labels is not the registers'.
     pub fn plan(&self, due: &Due, statements: &[(String, i64)], separate: &[String]) -> Plan {
@@ -315,13 +430,24 @@ impl Site {
             separate.iter().any(|own| own == label)
                 || all.any(|other| other.meter == register.definition.meter && other.label == label)
         };
-        register.delivery(due.epoch).plan(
-            &register.definition.label,
-            register.definition.sign(),
-            due.total,
-            statements,
-            &is_separate,
-        )
+        let (label, sign) = (&register.definition.label, register.definition.sign());
+        let delivery = register.delivery(due.epoch);
+        let (plan, energy) = delivery.plan(label, sign, due.total, statements, &is_separate);
+        let rival = marks::owner(statements, label).filter(|folder| {
+            *folder != self.folder_id() && self.replaced_folders.iter().all(|id| id != folder)
+        });
+        let Some(rival) = rival else {
+            return (plan, energy);
+        };
+        let (own, theirs) = (due.total.drawn, sum(statements, label));
+        if own == theirs {
+            (Plan::Known, energy)
+        } else if own.abs() < theirs.saturating_mul(sign) && register.begins_in(due.epoch, self.epoch_ms) {
+            // Their total includes a time before this folder's readings, so it says nothing about the neighbouring epochs.
+            (Plan::Outranked, own.abs())
+        } else {
+            (Plan::Conflicts(rival.to_owned()), energy)
+        }
     }
 
     /// Notes a step in the delivery of a total. Save [`Progress::Sending`] before the request leaves.
@@ -374,7 +500,21 @@ impl Site {
             Record::Shift(register, epoch, shift) => {
                 self.registers.get_mut(*register)?.shifts.0.insert(*epoch, *shift);
             }
+            Record::Origin(register, origin, not_before_ms) => {
+                self.registers
+                    .get_mut(*register)?
+                    .set_origin(origin.clone(), *not_before_ms);
+                if let Origin::Reads(source) = origin {
+                    self.topics.insert(source.topic.clone());
+                }
+            }
         }
         Some(())
     }
+}
+
+/// The total under a label.
+fn sum(statements: &[(String, i64)], label: &str) -> i64 {
+    let own = statements.iter().filter(|row| row.0 == label);
+    own.fold(0, |sum, row| sum.saturating_add(row.1))
 }

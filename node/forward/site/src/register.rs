@@ -1,103 +1,27 @@
-//! One register's readings, in three stages.
-//!
-//! The newest wait in a window, where they are sorted. Older ones are in the counter, which keeps those around each epoch's boundary.
-//! Once they can't be retracted, their epochs are *closed*, and only the undelivered totals remain.
+//! One register: its readings, and the delivery of their totals. Of a closed epoch, only an undelivered total remains.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::BTreeMap;
+use std::ops::Range;
 
-use counter::{Counter, Event, Reading};
 use serde::{Deserialize, Serialize};
 
+use crate::definition::{Definition, Origin};
 use crate::delivery::Delivery;
 use crate::gaps::Shifts;
-use crate::totals::{Total, by_epoch, longest_interval_ms};
-
-/// The order of readings doesn't matter while none is more than this much older than the newest.
-pub const WINDOW_MS: i64 = 30 * 60_000;
-/// The window shrinks if a register is read more than once a second.
-const WINDOW_READINGS: usize = 2_000;
-/// The most readings that the counter keeps of one epoch. It can't thin those that start a stretch.
-const EPOCH_READINGS: usize = 100;
-/// Bounds the memory for a flood of irregular readings.
-const MAX_UNREPORTED: usize = 1_000;
-
-/// What a register measures. Its meter and label identify it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Definition {
-    /// The meter's id in the ledger.
-    pub meter: String,
-    /// The label of its totals.
-    pub label: String,
-    /// Whether it counts energy that is fed in.
-    pub is_fed_in: bool,
-    /// The highest plausible power.
-    pub max_watts: u64,
-}
-
-impl Definition {
-    /// The sign of its totals.
-    pub(crate) fn sign(&self) -> i64 {
-        if self.is_fed_in { -1 } else { 1 }
-    }
-}
-
-/// A reading that didn't simply continue its register.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Irregularity {
-    /// The reading's time.
-    pub time_ms: i64,
-    /// The reading's value.
-    pub wh: i64,
-    /// What the counter made of it.
-    pub event: Event,
-}
-
-/// A reading that the counter has yet to judge.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Sample {
-    pub(crate) time_ms: i64,
-    pub(crate) wh: i64,
-    pub(crate) is_delayed: bool,
-}
-
-impl Sample {
-    fn push_to(self, counter: &mut Counter, epoch_ms: i64) -> Option<Irregularity> {
-        let start_ms = self.time_ms - self.time_ms.rem_euclid(epoch_ms);
-        let [first, end] = [start_ms, start_ms + epoch_ms].map(|edge_ms| {
-            counter
-                .accepted()
-                .partition_point(|known| known.time_ms < edge_ms)
-        });
-        if end - first >= EPOCH_READINGS {
-            return Some(self.with(Event::Misplaced));
-        }
-        let reading = Reading {
-            is_delayed: self.is_delayed,
-            ..Reading::new(self.time_ms, self.wh.into(), ())
-        };
-        counter
-            .push_thinned(reading, epoch_ms)
-            .map(|event| self.with(event))
-    }
-
-    fn with(self, event: Event) -> Irregularity {
-        Irregularity {
-            time_ms: self.time_ms,
-            wh: self.wh,
-            event,
-        }
-    }
-}
+use crate::readings::{Irregularity, Readings, Sample};
+use crate::totals::{Total, longest_interval_ms};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Register {
     pub(crate) definition: Definition,
-    window: VecDeque<Sample>,
-    counter: Counter,
-    /// Earlier epochs are closed.
-    first_open: i64,
+    origin: Origin,
+    readings: Readings,
     closed: BTreeMap<i64, Total>,
     deliveries: BTreeMap<i64, Delivery>,
+    /// The time of its earliest reading.
+    first_ms: i64,
+    /// The totals of earlier epochs get no mark of their folder.
+    marked_from: i64,
     /// The journal stores these as records after the snapshot.
     #[serde(skip)]
     pub(crate) shifts: Shifts,
@@ -110,101 +34,90 @@ pub(crate) struct Register {
     /// The last run of readings that were dated on arrival: the time of the reading before it, and of its own last one.
     #[serde(skip)]
     arrivals: Option<(i64, i64)>,
-    #[serde(skip)]
-    pub(crate) unreported: Vec<Irregularity>,
-    /// The irregularities within the window that have been found already.
-    #[serde(skip)]
-    found: BTreeSet<Irregularity>,
 }
 
 impl Register {
     pub(crate) fn new(definition: Definition) -> Self {
+        let readings = Readings::new(&definition);
+        Register::resume(definition, readings, BTreeMap::new(), BTreeMap::new())
+    }
+
+    pub(crate) fn resume(
+        definition: Definition,
+        readings: Readings,
+        closed: BTreeMap<i64, Total>,
+        deliveries: BTreeMap<i64, Delivery>,
+    ) -> Self {
         Register {
-            counter: Counter::new(Some(definition.max_watts.into())),
             definition,
-            window: VecDeque::new(),
-            first_open: 0,
-            closed: BTreeMap::new(),
-            deliveries: BTreeMap::new(),
+            origin: Origin::Unknown,
+            first_ms: readings.newest_ms().map_or(i64::MAX, |_| 0),
+            readings,
+            closed,
+            deliveries,
+            marked_from: 0,
             shifts: Shifts::default(),
             is_current: false,
             heard_ms: None,
             arrivals: None,
-            unreported: Vec::new(),
-            found: BTreeSet::new(),
         }
     }
 
     pub(crate) fn redefine(&mut self, definition: Definition) {
-        self.counter.set_max_per_hour(definition.max_watts.into());
+        self.readings.set_max_watts(definition.max_watts);
         self.definition = definition;
     }
 
+    pub(crate) fn origin(&self) -> &Origin {
+        &self.origin
+    }
+
+    pub(crate) fn set_origin(&mut self, origin: Origin, not_before_ms: i64) {
+        let is_new = self.origin != Origin::Unknown && origin != Origin::Lost;
+        self.readings.change_source(is_new, not_before_ms);
+        self.origin = origin;
+    }
+
     pub(crate) fn newest_ms(&self) -> Option<i64> {
-        self.window
-            .back()
-            .map(|last| last.time_ms)
-            .max(self.counter.newest_ms())
+        self.readings.newest_ms()
+    }
+
+    /// The time up to which it or an earlier register has counted its source's energy; 0 if none has.
+    pub(crate) fn counted_ms(&self) -> i64 {
+        self.newest_ms().unwrap_or(0).max(self.readings.not_before_ms())
+    }
+
+    /// Whether its readings begin within this epoch.
+    pub(crate) fn begins_in(&self, epoch: i64, epoch_ms: i64) -> bool {
+        self.first_ms / epoch_ms == epoch && self.first_ms % epoch_ms > 0
+    }
+
+    pub(crate) fn is_marked(&self, epoch: i64) -> bool {
+        epoch >= self.marked_from
+    }
+
+    pub(crate) fn take_irregularities(&mut self) -> Vec<Irregularity> {
+        self.readings.take_irregularities()
     }
 
     pub(crate) fn add(&mut self, sample: Sample, epoch_ms: i64) {
-        match self
-            .window
-            .binary_search_by_key(&sample.time_ms, |known| known.time_ms)
-        {
-            // Taking the higher value makes the result independent of their order.
-            Ok(same) => self.window[same] = self.window[same].max(sample),
-            Err(place) => self.window.insert(place, sample),
-        }
-        let oldest_ms = self.newest_ms().unwrap_or(0) - WINDOW_MS;
-        while let Some(&first) = self.window.front()
-            && (first.time_ms < oldest_ms || self.window.len() > WINDOW_READINGS)
-        {
-            self.window.pop_front();
-            self.count(first, epoch_ms);
+        self.first_ms = self.first_ms.min(sample.time_ms);
+        let first_open = self.readings.first_open();
+        let totals = self.readings.add(sample, &self.definition, epoch_ms);
+        let end = self.readings.first_open();
+        if end > first_open {
+            for (epoch, total) in self.with_retracted(totals, first_open..end) {
+                self.closed.insert(epoch, total);
+                self.forget_if_delivered(epoch);
+            }
+            self.shifts
+                .forget_before(self.closed.keys().next().copied().unwrap_or(end));
         }
     }
 
-    fn count(&mut self, sample: Sample, epoch_ms: i64) {
-        let newest_ms = self.counter.newest_ms().unwrap_or(0);
-        // A reading changes the energy from its predecessor on, which must not be in a closed epoch.
-        let is_open = |known: &&Reading| known.time_ms >= self.first_open * epoch_ms;
-        let first_open = self.counter.accepted().iter().find(is_open);
-        let found =
-            match self.first_open > 0 && first_open.is_some_and(|first| sample.time_ms < first.time_ms) {
-                true => Some(sample.with(Event::Misplaced)),
-                false => sample.push_to(&mut self.counter, epoch_ms),
-            };
-        if let Some(found) =
-            found.filter(|found| !self.found.contains(found) && self.unreported.len() < MAX_UNREPORTED)
-        {
-            self.unreported.push(found);
-        }
-        if sample.time_ms / epoch_ms > newest_ms / epoch_ms {
-            self.close(epoch_ms);
-        }
-    }
-
-    fn close(&mut self, epoch_ms: i64) {
-        let settled @ [_, .., last] = self.counter.settled() else {
-            return;
-        };
-        let end = self.first_open.max(last.time_ms / epoch_ms);
-        for (epoch, total) in self.open_totals(settled, end, epoch_ms) {
-            self.closed.insert(epoch, total);
-            self.forget_if_delivered(epoch);
-        }
-        self.first_open = end;
-        self.shifts
-            .forget_before(self.closed.keys().next().copied().unwrap_or(end));
-        self.counter.forget_until(end * epoch_ms);
-    }
-
-    /// The totals of the open epochs before `end`, including those that were sent and have lost their readings.
-    fn open_totals(&self, readings: &[Reading], end: i64, epoch_ms: i64) -> Vec<(i64, Total)> {
-        let mut totals = by_epoch(readings, epoch_ms, self.definition.is_fed_in);
-        totals.retain(|(epoch, _)| (self.first_open..end).contains(epoch));
-        for (epoch, _) in self.deliveries.range(self.first_open..end) {
+    /// Adds the totals that were sent and have lost their readings.
+    fn with_retracted(&self, mut totals: Vec<(i64, Total)>, epochs: Range<i64>) -> Vec<(i64, Total)> {
+        for (epoch, _) in self.deliveries.range(epochs) {
             if let Err(place) = totals.binary_search_by_key(epoch, |total| total.0) {
                 totals.insert(place, (*epoch, Total::RETRACTED));
             }
@@ -212,30 +125,26 @@ impl Register {
         totals
     }
 
-    pub(crate) fn due(&mut self, epoch_ms: i64, now_ms: i64, has_ended: bool) -> Vec<(i64, Total)> {
-        let mut counter = self.counter.clone();
-        let found: BTreeSet<_> = self
-            .window
-            .iter()
-            .filter_map(|sample| sample.push_to(&mut counter, epoch_ms))
-            .collect();
-        self.unreported.extend(found.difference(&self.found));
-        self.found = found;
+    /// All totals that it still has, and the first epoch that is unfinished.
+    fn totals(&mut self, epoch_ms: i64) -> (Vec<(i64, Total)>, i64) {
+        let open = self.readings.open(&self.definition, epoch_ms);
+        let (totals, unfinished) = (open.totals.clone(), open.unfinished);
+        let mut totals = self.with_retracted(totals, self.readings.first_open()..i64::MAX);
+        totals.extend(self.closed.iter().map(|(epoch, total)| (*epoch, *total)));
+        (totals, unfinished)
+    }
 
-        let unfinished = counter
-            .accepted()
-            .last()
-            .map_or(0, |last| last.time_ms / epoch_ms);
+    pub(crate) fn due(&mut self, epoch_ms: i64, now_ms: i64, has_ended: bool) -> Vec<(i64, Total)> {
+        let (mut totals, unfinished) = self.totals(epoch_ms);
+        let waiting = unfinished..=self.newest_ms().unwrap_or(0) / epoch_ms;
         let is_silent = now_ms - *self.heard_ms.get_or_insert(now_ms) > longest_interval_ms(epoch_ms);
-        let mut totals = self.open_totals(counter.accepted(), i64::MAX, epoch_ms);
-        totals.retain(|(epoch, _)| {
-            *epoch != unfinished
+        totals.retain(|(epoch, total)| {
+            let is_ready = !waiting.contains(epoch)
                 || has_ended
                 || is_silent
-                || self.deliveries.contains_key(epoch) && *epoch < now_ms / epoch_ms
+                || self.deliveries.contains_key(epoch) && *epoch < now_ms / epoch_ms;
+            is_ready && self.delivery(*epoch).is_due(*total, now_ms)
         });
-        totals.extend(self.closed.iter().map(|(epoch, total)| (*epoch, *total)));
-        totals.retain(|(epoch, total)| self.delivery(*epoch).is_due(*total, now_ms));
         totals
     }
 
@@ -244,7 +153,7 @@ impl Register {
     }
 
     pub(crate) fn set_delivery(&mut self, epoch: i64, delivery: Delivery) {
-        if epoch >= self.first_open || self.closed.contains_key(&epoch) {
+        if epoch >= self.readings.first_open() || self.closed.contains_key(&epoch) {
             self.deliveries.insert(epoch, delivery);
             self.forget_if_delivered(epoch);
         }
@@ -261,6 +170,30 @@ impl Register {
         }
     }
 
+    /// Lets each of these epochs keep the total that was delivered, until further readings change what it should have.
+    pub(crate) fn keep_delivered(&mut self, is_kept: impl Fn(i64) -> bool, epoch_ms: i64) {
+        for (epoch, total) in self.totals(epoch_ms).0 {
+            if let Some(delivery) = self.deliveries.get(&epoch).filter(|_| is_kept(epoch)) {
+                self.set_delivery(epoch, delivery.standing_for(total));
+            }
+        }
+    }
+
+    /// Begins the replay of an earlier release's records. That release didn't spread steps.
+    pub(crate) fn begin_upgrade(&mut self) {
+        self.readings.spread_from(i64::MAX);
+    }
+
+    /// Ends that replay.
+    pub(crate) fn finish_upgrade(&mut self, leaves_backlog_unmarked: bool, epoch_ms: i64) {
+        let newest_ms = self.newest_ms().unwrap_or(0);
+        self.readings.spread_from(newest_ms);
+        self.readings.take_irregularities();
+        if leaves_backlog_unmarked {
+            self.marked_from = newest_ms / epoch_ms + 1;
+        }
+    }
+
     /// Notes that the next reading is dated on arrival.
     pub(crate) fn note_arrival(&mut self, time_ms: i64) {
         let newest_ms = self.newest_ms().unwrap_or(0);
@@ -271,28 +204,18 @@ impl Register {
     /// The time to rewind to and the readings to add again, so that the last run of arrivals is up to `by_ms` later.
     pub(crate) fn postponed(&mut self, by_ms: i64, now_ms: i64, epoch_ms: i64) -> Option<(i64, Vec<Sample>)> {
         let (before_ms, last_ms) = self.arrivals.take()?;
-        let counted = self.counter.accepted().iter().map(|reading| Sample {
-            time_ms: reading.time_ms,
-            wh: i64::try_from(reading.value).unwrap_or(i64::MAX),
-            is_delayed: reading.is_delayed,
-        });
-        let mut samples: Vec<_> = counted
-            .chain(self.window.iter().copied())
-            .filter(|sample| sample.time_ms > before_ms)
-            .collect();
+        let mut samples = self.readings.after(before_ms);
         let next = samples.iter().find(|sample| sample.time_ms > last_ms);
         let by_ms = by_ms.min(next.map_or(now_ms, |next| next.time_ms - 1) - last_ms);
         for sample in samples.iter_mut().filter(|sample| sample.time_ms <= last_ms) {
             sample.time_ms += by_ms;
             sample.is_delayed = true;
         }
-        (by_ms > 0 && before_ms >= self.first_open * epoch_ms).then_some((before_ms, samples))
+        (by_ms > 0 && before_ms >= self.readings.first_open() * epoch_ms).then_some((before_ms, samples))
     }
 
     pub(crate) fn rewind(&mut self, time_ms: i64, epoch_ms: i64) {
-        self.window.retain(|sample| sample.time_ms <= time_ms);
-        self.counter.rewind(time_ms);
-        self.first_open = self.first_open.min(time_ms / epoch_ms);
-        self.closed.retain(|epoch, _| *epoch < self.first_open);
+        self.readings.rewind(time_ms, epoch_ms);
+        self.closed.retain(|epoch, _| *epoch < self.readings.first_open());
     }
 }

@@ -7,6 +7,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
+use forward::FolderMark;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use ledger::AssetId;
 use ledger::model::estimate::{Estimates, is_gap_mark, is_mark};
@@ -38,6 +39,8 @@ pub(super) struct Total {
     pub(super) label: String,
     pub(super) drawn: i64,
     pub(super) co2: i64,
+    /// Whether a forwarder has marked it as its own.
+    pub(super) is_forwarded: bool,
     /// What `drawn` was before each later statement.
     earlier: Vec<i64>,
 }
@@ -76,6 +79,12 @@ impl Stored {
         };
         let (drawn, co2) = (sign * statement.energy, sign * statement.co2eq);
         self.estimates.add(&statement.label, drawn);
+        if let Some(mark) = FolderMark::parse(&statement.label, drawn) {
+            for total in &mut self.totals {
+                total.is_forwarded |= mark.is_of(&total.label);
+            }
+            return;
+        }
         if is_mark(&statement.label, drawn) {
             self.has_marks = true;
             if is_gap_mark(&statement.label) {
@@ -96,6 +105,7 @@ impl Stored {
                 label: str::to_owned(&statement.label),
                 drawn,
                 co2,
+                is_forwarded: false,
                 earlier: Vec::new(),
             }),
         }

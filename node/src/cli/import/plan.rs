@@ -1,6 +1,6 @@
 //! Decides which totals to send, given what the ledger already has. No effects.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -72,6 +72,8 @@ pub(super) struct Planner<'a> {
     channels: BTreeMap<String, Channel>,
     /// How many values under other labels had which fate, and their watt-hours.
     fates: BTreeMap<(Fate, Arc<str>), (u64, u64)>,
+    /// The labels among those under which a forwarder has booked.
+    forwarded: BTreeSet<Arc<str>>,
     pub(super) new: u64,
     pub(super) changed: u64,
     pub(super) known: u64,
@@ -91,6 +93,7 @@ impl<'a> Planner<'a> {
             marks_flows: rules >= 5 && !keeps_readings,
             channels: BTreeMap::new(),
             fates: BTreeMap::new(),
+            forwarded: BTreeSet::new(),
             new: 0,
             changed: 0,
             known: 0,
@@ -231,6 +234,9 @@ impl<'a> Planner<'a> {
                     flow: None,
                 });
             }
+            if registers::is_forwarded(total) {
+                self.forwarded.insert(Arc::clone(&channel.label));
+            }
             let (count, energy) = self.fates.entry((*fate, Arc::clone(&channel.label))).or_default();
             (*count, *energy) = (*count + 1, *energy + total.drawn.unsigned_abs());
         }
@@ -275,6 +281,9 @@ impl<'a> Planner<'a> {
             let [count, energy] = [count, energy].map(|number| thousands((*number).into()));
             let what = format!("label {label:?} in the ledger, {count} value{plural} ({energy} Wh):");
             match fate {
+                Fate::Replaced if self.forwarded.contains(label) => {
+                    format!("{what} a forwarder's totals, replaced by the files' values")
+                }
                 Fate::Replaced => format!(
                     "{what} replaced by the files' values. If it is other energy, import it again with --keep-label {label:?}"
                 ),
@@ -373,6 +382,19 @@ fn other_direction(total: &Total) -> Question {
 
 fn other_client(total: &Total) -> Question {
     let label = &total.label;
+    if registers::is_forwarded(total) {
+        return Question {
+            what: format!(
+                "{} Wh under the label {label:?}, which `gridseal forward` books for the meter's own flow, and the files have another \
+                 value",
+                total.drawn
+            ),
+            options: format!(
+                "To let the files correct the forwarder's totals, use --replace-label {label:?}. If the files are another meter's, \
+                 import them under another id"
+            ),
+        };
+    }
     let origin = match registers::is_their_label(label) {
         true => "register readings (metering.updateReading)",
         false => "another client",

@@ -1,12 +1,19 @@
-//! How imported values relate to the register readings of `metering.updateReading`.
+//! How imported values relate to the register readings of `metering.updateReading` and `gridseal forward`.
 
 use ledger::model::flow::Flow;
 use ledger::model::statement::LABELS_OF_READINGS;
 use meters::overlap::Channel;
 
+use super::lookup::Total;
+
 /// Whether register readings are booked under this label.
 pub(super) fn is_their_label(label: &str) -> bool {
     LABELS_OF_READINGS.iter().any(|theirs| theirs.as_str() == label)
+}
+
+/// Whether `gridseal forward` has booked a total, or probably has: release 0.5.0 left no marks, but most use its default labels.
+pub(super) fn is_forwarded(total: &Total) -> bool {
+    total.is_forwarded || total.co2 == 0 && ["drawn", "fed-in"].contains(&total.label.as_str())
 }
 
 /// The mark of a value; `None` if the user declared it to be other energy, or its direction is unknown.

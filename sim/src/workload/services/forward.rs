@@ -1,7 +1,7 @@
 //! A site with one meter, which runs the core of `gridseal forward`.
 //!
-//! Its broker reorders messages, and repeats them until they are acknowledged. The register shows false zeros and spikes, but is right
-//! at each epoch's boundary. Besides the cluster's faults, the site is cut off from all nodes, and loses power in the middle of a write.
+//! Its broker reorders messages, and repeats them until they are acknowledged. The register may move in steps, and has glitches, but
+//! is right at each epoch's boundary. Besides the cluster's faults, the site is cut off from all nodes, and loses power in the middle of a write.
 
 use checkers::history::services::Forwarded;
 use serde_json::json;
@@ -22,6 +22,15 @@ const READINGS_PER_EPOCH: i64 = 3;
 const REORDERED: usize = 4;
 /// How long the final checks try to deliver, in milliseconds.
 const FINISH_MS: u64 = 45_000;
+
+/// What a register shows in place of its true value.
+const GLITCHES: [fn(i64) -> i64; 5] = [
+    |_| 0,
+    |_| 900_000_000,
+    |wh| wh * 10,
+    |wh| wh / 10,
+    |wh| wh - 20_000,
+];
 
 pub(in crate::workload) struct Forwarder {
     client: Client,
@@ -46,11 +55,20 @@ impl Forwarder {
         });
         let (mut wh, mut measured) = (5_000_000, Forwarded::default());
         let mut queue = vec![(FIRST_EPOCH * EPOCH_MS, wh)];
+        // A register that moves in steps has this resolution, and is refreshed once in an epoch.
+        let resolution = *client.rng.pick(&[None, Some(1), Some(100)]);
         for epoch in FIRST_EPOCH..FIRST_EPOCH + EPOCHS {
-            let (before, fault) = (wh, *client.rng.pick(&[None, None, Some(0), Some(900_000_000)]));
+            let before = wh;
             for step in 1..=READINGS_PER_EPOCH {
-                wh += client.rng.below(900).cast_signed();
-                let shown = fault.filter(|_| step < READINGS_PER_EPOCH).unwrap_or(wh);
+                let unit = resolution.unwrap_or(1);
+                wh += (100 + client.rng.below(800).cast_signed()) / unit * unit;
+                let mut shown = wh;
+                if step < READINGS_PER_EPOCH {
+                    shown = resolution.map_or(wh, |_| before);
+                    if client.rng.chance(PerMillion::percent(40)) {
+                        shown = client.rng.pick(&GLITCHES)(shown);
+                    }
+                }
                 queue.push((epoch * EPOCH_MS + step * EPOCH_MS / READINGS_PER_EPOCH, shown));
             }
             measured.drawn.insert(epoch.unsigned_abs(), (wh - before).into());
@@ -140,13 +158,16 @@ impl Forwarder {
         let (node, mut sent, mut totals) = (self.client.service_node(), Vec::new(), Vec::new());
         for due in self.site.due(self.now_ms, false) {
             let statements = self.statements(node, due.epoch).await?;
-            let Plan::Send { mark, .. } = self.site.plan(&due, &statements, &[]) else {
+            let Plan::Send { drawn, mark, .. } = self.site.plan(&due, &statements, &[]) else {
                 self.site.progress(&due, Progress::Unneeded, self.now_ms);
                 continue;
             };
-            totals.push(json!({"meterId": METER, "epoch": due.epoch, "drawn": due.total.drawn, "label": LABEL, "flow": "drawn"}));
+            totals.push(json!({"meterId": METER, "epoch": due.epoch, "drawn": drawn, "label": LABEL, "flow": "drawn"}));
+            let marks = mark
+                .into_iter()
+                .chain(self.site.folder_mark(&due, drawn, &statements));
             totals.extend(
-                mark.map(|mark| json!({"meterId": METER, "epoch": due.epoch, "drawn": 0, "label": mark})),
+                marks.map(|mark| json!({"meterId": METER, "epoch": due.epoch, "drawn": 0, "label": mark})),
             );
             sent.push(due);
         }

@@ -9,7 +9,7 @@ use site::{Due, Journals, Plan, Progress};
 
 use super::{Change, Courier, key_of};
 use crate::clock::show;
-use crate::recorder::name;
+use crate::input::name;
 use crate::report::Reason;
 
 /// The number of meters, and of each one's epochs, that are read at once.
@@ -29,7 +29,7 @@ impl Courier<'_> {
             let overlaps = self
                 .holds
                 .get(&key_of(due))
-                .is_some_and(|hold| hold.reason == Reason::Overlap);
+                .is_some_and(|hold| matches!(hold.reason, Reason::Overlap | Reason::Conflict));
             self.is_ready(due) || overlaps && ready.contains(&due.register)
         };
         for due in due.iter().filter(is_wanted) {
@@ -43,10 +43,7 @@ impl Courier<'_> {
         while let Some((journals, due)) = reads.next().await {
             match journals {
                 Ok(journals) => {
-                    self.recorder
-                        .lock()
-                        .site
-                        .balance_gaps(&due, &journals, self.separate);
+                    self.recorder.lock().balance_gaps(&due, &journals, self.separate);
                     changes.extend(due.into_iter().filter_map(|due| self.plan(due, &journals)));
                 }
                 Err(Error::Refused(why)) => self.hold(&due, Reason::Refused, &why),
@@ -59,19 +56,20 @@ impl Courier<'_> {
 
     fn plan(&mut self, due: Due, journals: &Journals) -> Option<Change> {
         let statements = journals.get(&due.epoch).map_or(&[][..], Vec::as_slice);
-        let plan = self.recorder.lock().site.plan(&due, statements, self.separate);
+        let plan = self.recorder.lock().site().plan(&due, statements, self.separate);
         let gap_mark = match plan {
             Plan::Outranked | Plan::Overlaps(_) => {
-                self.recorder.lock().site.missing_gap_mark(&due, statements)
+                self.recorder.lock().site().missing_gap_mark(&due, statements)
             }
-            Plan::Known | Plan::Send { .. } => None,
+            Plan::Known | Plan::Conflicts(_) | Plan::Send { .. } => None,
         };
         match plan {
             Plan::Send { drawn, old, mark } => {
+                let folder_mark = self.recorder.lock().site().folder_mark(&due, drawn, statements);
                 return Some(Change {
                     due,
                     value: Some((old, drawn)),
-                    mark,
+                    marks: mark.into_iter().chain(folder_mark).collect(),
                 });
             }
             Plan::Known => self.note([&due], Progress::Unneeded),
@@ -81,14 +79,25 @@ impl Courier<'_> {
                 if gap_mark.is_none() {
                     self.note([&due], Progress::Unneeded);
                 }
-                let recorder = &mut *self.recorder.lock();
-                recorder.report.problem("outranked", Some(due.register), 5, || {
-                    let (register, start) = (name(recorder.site.definition(due.register)), show(due.epoch * recorder.site.epoch_ms()));
-                    format!("{register}: the ledger's measured value for {start} stays, instead of an estimate of {} Wh", due.total.drawn)
+                self.recorder.lock().problem("outranked", Some(due.register), 5, |site| {
+                    let (register, start) = (name(site.definition(due.register)), show(due.epoch * site.epoch_ms()));
+                    format!(
+                        "{register}: the ledger already has a better value for {start} from another source or folder, which stays \
+                         instead of an estimate of {} Wh",
+                        due.total.drawn
+                    )
                 });
             }
+            Plan::Conflicts(folder) => {
+                let why = format!(
+                    "another forwarder's folder, {folder}, has already booked different totals for these epochs, and they stay. \
+                     If it reads another meter, give each meter its own `id`. To replace its totals with these, add \
+                     `replace_folders = [\"{folder}\"]` at the top of the forwarder's file, and restart it"
+                );
+                self.hold([&due], Reason::Conflict, &why);
+            }
             Plan::Overlaps(label) => {
-                let is_fed_in = self.recorder.lock().site.definition(due.register).is_fed_in;
+                let is_fed_in = self.recorder.lock().site().definition(due.register).is_fed_in;
                 let flow = self
                     .flow(is_fed_in)
                     .map(|flow| format!(" flow={flow}"))
@@ -105,7 +114,7 @@ impl Courier<'_> {
         gap_mark.is_some().then_some(Change {
             due,
             value: None,
-            mark: gap_mark,
+            marks: Vec::from_iter(gap_mark),
         })
     }
 }

@@ -15,7 +15,7 @@ use crate::report::Reason;
 
 impl Courier<'_> {
     pub(super) async fn deliver_old(&mut self, old: &[Due]) -> Result<(), Error> {
-        let consent = self.recorder.lock().site.consent().cloned();
+        let consent = self.recorder.lock().site().consent().cloned();
         if let Some(consent) = consent {
             if let Some(why) = self.awaited(&consent.digest).await? {
                 if consent.scope == scope(old) {
@@ -25,7 +25,7 @@ impl Courier<'_> {
                 // The totals have changed, so the consent would not cover them.
                 self.withdraw(&consent.digest).await?;
             }
-            self.recorder.lock().site.set_consent(None);
+            self.recorder.lock().set_consent(None);
         }
         let changes = self.compare(old).await?;
         let Some(batch) = self.send(&changes).await? else {
@@ -42,7 +42,7 @@ impl Courier<'_> {
         self.hold(unsent(), Reason::Consent, "consent has been requested");
         if let Some(digest) = digest {
             let scope = scope(old.iter().filter(|due| self.holds.contains_key(&key_of(due))));
-            self.recorder.lock().site.set_consent(Some(Consent {
+            self.recorder.lock().set_consent(Some(Consent {
                 digest: digest.clone(),
                 scope,
             }));
@@ -61,7 +61,7 @@ impl Courier<'_> {
         }
         self.withdraw(&batch.digest).await?;
         let mut allowances = BTreeMap::new();
-        for Change { due, value, mark } in &batch.unsent {
+        for Change { due, value, marks } in &batch.unsent {
             let meter = self.meter(due);
             let (Ok(id), Ok(epoch)) = (meter.parse(), Epoch::new(due.epoch.unsigned_abs())) else {
                 return Err(Error::Refused(format!(
@@ -74,7 +74,7 @@ impl Courier<'_> {
             if let Some((old, drawn)) = *value {
                 allowance.include(epoch, old, drawn);
             }
-            if mark.is_some() {
+            for _ in marks {
                 allowance.include(epoch, 0, 0);
             }
         }

@@ -32,7 +32,8 @@ struct Change {
     due: Due,
     /// The ledger's value and the new one. `None` if only a mark is sent.
     value: Option<(i64, i64)>,
-    mark: Option<String>,
+    /// The labels of the totals of 0 that follow it.
+    marks: Vec<String>,
 }
 
 /// Why a total is not delivered, and when to try again.
@@ -75,7 +76,7 @@ impl<'a> Courier<'a> {
         let mut due = self.recorder.lock().due(has_ended);
         self.holds
             .retain(|key, _| due.binary_search_by_key(key, key_of).is_ok());
-        let booked_before = self.recorder.lock().report.booked;
+        let booked_before = self.recorder.lock().report().booked;
         let needs_look = !has_ended && self.seen.is_none_or(|(at, _)| at.elapsed() > IDLE);
         let failure = match needs_look || due.iter().any(|due| self.is_ready(due)) {
             true => self.deliver(&due).await.err(),
@@ -83,12 +84,12 @@ impl<'a> Courier<'a> {
         };
         let mut recorder = self.recorder.lock();
         recorder.save();
-        if recorder.report.booked > booked_before {
-            tracing::info!("booked {} total(s)", recorder.report.booked - booked_before);
+        if recorder.report().booked > booked_before {
+            tracing::info!("booked {} total(s)", recorder.report().booked - booked_before);
         }
         if let Some(error) = &failure {
             self.node += 1;
-            recorder.report.problem("cluster", None, 1, || {
+            recorder.problem("cluster", None, 1, |_| {
                 format!("can't deliver, but recording continues: {error}")
             });
             due = recorder.due(has_ended);
@@ -105,8 +106,8 @@ impl<'a> Courier<'a> {
                 .map(|hold| (hold.reason, Arc::clone(&hold.why)));
             if let Some((reason, why)) = held.or_else(|| failure.clone()) {
                 let (meter, since_ms) = (
-                    recorder.site.definition(due.register).meter.clone(),
-                    due.epoch * recorder.site.epoch_ms(),
+                    recorder.site().definition(due.register).meter.clone(),
+                    due.epoch * recorder.site().epoch_ms(),
                 );
                 backlog
                     .entry((reason, meter))
@@ -118,7 +119,7 @@ impl<'a> Courier<'a> {
                     .count += 1;
             }
         }
-        recorder.report.set_backlog(backlog);
+        recorder.set_backlog(backlog);
     }
 
     /// On success, each total is either delivered or held.
@@ -158,7 +159,7 @@ impl<'a> Courier<'a> {
         let ledger_ms = response.now.unwrap_or(0).cast_signed();
         let rights: Rights = response.parse(access::List::NAME)?;
         self.check_clock(ledger_ms, newest_epoch)?;
-        let epoch_ms = self.recorder.lock().site.epoch_ms();
+        let epoch_ms = self.recorder.lock().site().epoch_ms();
         if self.rules < send::MARKING_RULES {
             let theirs = self
                 .client
@@ -197,7 +198,7 @@ impl<'a> Courier<'a> {
         {
             return Err(Error::NoAnswer(change));
         }
-        match newest_epoch * recorder.site.epoch_ms() - ledger_ms > SKEW_MS {
+        match newest_epoch * recorder.site().epoch_ms() - ledger_ms > SKEW_MS {
             true => Err(Error::NoAnswer(format!(
                 "totals are dated after the cluster's time, {}; check this machine's clock and the nodes'",
                 show(ledger_ms)
@@ -236,10 +237,8 @@ impl<'a> Courier<'a> {
 
     fn note<'d>(&mut self, totals: impl IntoIterator<Item = &'d Due>, progress: Progress) {
         let mut recorder = self.recorder.lock();
-        let now_ms = recorder.clock.now().ms;
         for due in totals {
-            recorder.site.progress(due, progress, now_ms);
-            recorder.report.booked += u64::from(progress == Progress::Booked);
+            recorder.progress(due, progress);
             if matches!(progress, Progress::Booked | Progress::Unneeded) {
                 self.holds.remove(&key_of(due));
             }
@@ -247,7 +246,7 @@ impl<'a> Courier<'a> {
     }
 
     fn meter(&self, due: &Due) -> String {
-        self.recorder.lock().site.definition(due.register).meter.clone()
+        self.recorder.lock().site().definition(due.register).meter.clone()
     }
 }
 

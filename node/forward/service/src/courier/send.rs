@@ -9,8 +9,8 @@ use site::Progress;
 use super::{Change, Courier, random_key};
 use crate::report::Reason;
 
-/// With a mark for each total, this stays below a node's default limit.
-const BATCH: usize = 4_000;
+/// With two marks for each total, this stays below a node's default limit.
+const BATCH: usize = 3_000;
 /// From these rules on, a total can be marked as the meter's own flow.
 pub(super) const MARKING_RULES: u32 = 5;
 
@@ -93,15 +93,16 @@ impl Courier<'_> {
 
     fn request(&self, batch: &[&Change]) -> ApiRequest {
         let (recorder, mut totals) = (self.recorder.lock(), Vec::new());
-        for Change { due, value, mark } in batch {
-            let (register, epoch) = (recorder.site.definition(due.register), due.epoch.unsigned_abs());
+        for Change { due, value, marks } in batch {
+            let (register, epoch) = (recorder.site().definition(due.register), due.epoch.unsigned_abs());
             if let Some((_, drawn)) = *value {
                 let mut total = SetSettlement::new(&register.meter, epoch, drawn, &register.label);
                 total.flow = self.flow(register.is_fed_in).map(str::to_owned);
                 totals.push(total);
             }
             totals.extend(
-                mark.iter()
+                marks
+                    .iter()
                     .map(|mark| SetSettlement::new(&register.meter, epoch, 0, mark)),
             );
         }

@@ -140,6 +140,16 @@ proptest! {
     }
 
     #[test]
+    fn passing_glitches_lose_no_energy(series in sound(), glitches in vec((any::<bool>(), any::<Index>(), 1..4_usize), 1..12)) {
+        let (mut shown, end) = (series.clone(), series.len() - 1);
+        for (is_zero, at, length) in glitches {
+            let fault = if is_zero { Fault::FalseZero } else { Fault::Spike };
+            fault.apply(&mut shown[1 + at.index(end - 1)..end], length);
+        }
+        prop_assert_eq!(Rig::with(&shown).sum(), advance(&series));
+    }
+
+    #[test]
     fn faults_add_no_energy_and_are_reported((sound, shown) in faulty()) {
         let mut rig = Rig::with(&shown);
         prop_assert!(rig.sum() <= advance(&sound), "{} Wh of {}", rig.sum(), advance(&sound));

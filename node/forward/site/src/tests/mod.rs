@@ -1,7 +1,11 @@
 //! A site with one register, and models of its disk and of the ledger.
 
+mod edits;
 mod examples;
+mod folders;
 mod laws;
+mod steps;
+mod upgrade;
 
 use std::collections::BTreeMap;
 
@@ -16,8 +20,8 @@ const START: i64 = 1_900_000 * EPOCH;
 const LATER: i64 = START + 10_000 * EPOCH;
 const LABEL: &str = "drawn";
 
-/// A total, the value that is sent for it, and its mark.
-type Request = (Due, i64, Option<String>);
+/// A total, the value that is sent for it, and its marks.
+type Request = (Due, i64, Vec<String>);
 
 struct Rig {
     site: Site,
@@ -27,7 +31,11 @@ struct Rig {
 
 impl Rig {
     fn new() -> Self {
-        let mut site = Site::new("test".to_owned(), EPOCH);
+        Rig::named("test")
+    }
+
+    fn named(name: &str) -> Self {
+        let mut site = Site::new(name.to_owned(), EPOCH);
         site.define(&Definition {
             meter: "m".to_owned(),
             label: LABEL.to_owned(),
@@ -75,9 +83,9 @@ impl Rig {
         }
     }
 
-    fn book(&mut self, (due, drawn, mark): &Request) {
+    fn book(&mut self, (due, drawn, marks): &Request) {
         self.set(due.epoch, LABEL, *drawn);
-        mark.iter().for_each(|mark| self.set(due.epoch, mark, 0));
+        marks.iter().for_each(|mark| self.set(due.epoch, mark, 0));
     }
 
     /// Returns the requests for what is due, which have yet to reach the ledger.
@@ -92,10 +100,11 @@ impl Rig {
             {
                 Plan::Send { drawn, mark, .. } => {
                     self.site.progress(&due, Progress::Sending, now_ms);
-                    requests.push((due, drawn, mark));
+                    let folder_mark = self.site.folder_mark(&due, drawn, &self.ledger[&due.epoch]);
+                    requests.push((due, drawn, mark.into_iter().chain(folder_mark).collect()));
                 }
                 Plan::Known | Plan::Outranked => self.site.progress(&due, Progress::Unneeded, now_ms),
-                Plan::Overlaps(_) => {}
+                Plan::Overlaps(_) | Plan::Conflicts(_) => {}
             }
         }
         self.save();

@@ -1,6 +1,6 @@
 //! Turns a counter's readings into the energy between them, by the same rules as live readings.
 
-use counter::{Counter, Event, Link, Reading};
+use counter::{Event, History, Link, Reading};
 use jiff::Timestamp;
 
 use crate::base::decision::{Assumption, Point, Reason};
@@ -21,11 +21,11 @@ const SMALLEST_LEAP: f64 = 100_000.0;
 const MOST_FALLS: u32 = 3;
 
 pub(crate) struct Advances<T> {
-    counter: Counter<T>,
-    /// The latest readings, if the counter ignores them because they are behind an earlier one.
-    behind: Vec<Reading<T>>,
-    /// The accepted readings before the meter was replaced.
-    replaced: Vec<Reading<T>>,
+    history: History<T>,
+    /// The time of the last reading whose advance has been returned.
+    booked_ms: i64,
+    /// The history is settled again when it has this many readings, so that each reading is looked at only a few times.
+    next_look: usize,
     /// The last value, and how often in a row it has fallen.
     last: (i128, u32),
     /// The lowest value that made a deep fall count as a reading error.
@@ -36,9 +36,9 @@ pub(crate) struct Advances<T> {
 impl<T: Copy> Default for Advances<T> {
     fn default() -> Self {
         Self {
-            counter: Counter::new(None),
-            behind: Vec::new(),
-            replaced: Vec::new(),
+            history: History::new(None),
+            booked_ms: i64::MIN,
+            next_look: 0,
             last: (0, 0),
             lowest_return: None,
             rises: Rises::default(),
@@ -49,36 +49,57 @@ impl<T: Copy> Default for Advances<T> {
 impl<T: Copy> Advances<T> {
     /// Takes a reading that is later than all before.
     pub(crate) fn push(&mut self, seconds: i64, shown: Energy, tag: T, report: &mut Report) {
-        let reading = Reading::new(seconds * 1_000, shown.0, tag);
-        let (event, (before, falls)) = (self.counter.push(reading), self.last);
+        // Only a late reading can be refused.
+        let _ = self.history.push(Reading::new(seconds * 1_000, shown.0, tag));
+        let (before, falls) = self.last;
         self.last = (shown.0, if shown.0 < before { falls + 1 } else { 0 });
         if self.last.1 >= MOST_FALLS {
             let what = "a counter that keeps falling is faulty, and shows no energy in the other direction";
             report.decide(Assumption::guess(Point::Other, what));
         }
-        if self
-            .counter
-            .accepted()
-            .last()
-            .is_some_and(|last| last.time_ms < reading.time_ms)
-        {
-            self.behind.push(reading);
-        } else if !self.behind.is_empty() {
-            if event == Some(Event::Restarted) {
-                self.behind.push(reading);
-                self.replace_meter();
-            }
-            self.behind.clear();
+    }
+
+    /// Removes the advances that no later reading can change.
+    pub(crate) fn settled(&mut self, report: &mut Report) -> Vec<Advance<T>> {
+        if self.history.kept() < self.next_look {
+            return Vec::new();
         }
-        let (what, is_deep) = match event {
-            Some(Event::Returned | Event::SteppedBack) => {
-                ("counter readings that drop and come back", shown.0 > before)
-            }
-            Some(Event::RanAhead) => ("counter readings that run ahead", before - shown.0 > before / 10),
-            _ => return,
+        let advances = self.take(History::settle, report);
+        self.history.forget_until(i64::MAX);
+        self.next_look = 4 * self.history.kept();
+        advances
+    }
+
+    /// Settles readings by this method, and returns their advances.
+    fn take(&mut self, settle: fn(&mut History<T>), report: &mut Report) -> Vec<Advance<T>> {
+        let explanation = self.history.explain();
+        let returns = explanation.events.iter().filter_map(|(reading, event)| {
+            let before = self.history.before(reading.time_ms)?;
+            matches!(event, Event::Returned | Event::RanAhead).then_some((*reading, before.value))
+        });
+        let returns: Vec<_> = returns.collect();
+        settle(&mut self.history);
+        let times = self.booked_ms..=self.history.settled_ms().unwrap_or(i64::MIN);
+        for (reading, before) in returns
+            .into_iter()
+            .filter(|(reading, _)| times.contains(&reading.time_ms))
+        {
+            self.note_return(before, reading.value, report);
+        }
+        let mut readings = explanation.accepted;
+        readings.retain(|reading| times.contains(&reading.time_ms));
+        self.booked_ms = *times.end();
+        self.rises.between(&readings, report)
+    }
+
+    /// Reports a glitch whose last false value is followed by this true one.
+    fn note_return(&mut self, false_value: i128, value: i128, report: &mut Report) {
+        let what = match false_value < value {
+            true => "counter readings that drop and come back",
+            false => "counter readings that run ahead",
         };
-        if is_deep {
-            self.lowest_return = Some(self.lowest_return.unwrap_or(shown.0).min(shown.0));
+        if (value - false_value).abs() > value.max(false_value) / 10 {
+            self.lowest_return = Some(self.lowest_return.unwrap_or(value).min(value));
         }
         report.skip(
             Reason::Known,
@@ -87,35 +108,8 @@ impl<T: Copy> Advances<T> {
         );
     }
 
-    /// Counts the readings that have advanced without ever catching up as those of another meter.
-    fn replace_meter(&mut self) {
-        if let [first, .., last] = self.behind[..]
-            && first.value < last.value
-        {
-            let old = std::mem::replace(&mut self.counter, Counter::new(None));
-            self.replaced
-                .extend(old.accepted().iter().filter(|one| one.time_ms < first.time_ms));
-            for reading in self.behind.drain(..) {
-                self.counter.push(reading);
-            }
-        }
-    }
-
-    /// Removes the advances that no later reading can change.
-    pub(crate) fn settled(&mut self, report: &mut Report) -> Vec<Advance<T>> {
-        if self.counter.settled().is_empty() {
-            return Vec::new();
-        }
-        let mut readings = std::mem::take(&mut self.replaced);
-        readings.extend(self.counter.settled());
-        self.counter.forget_until(i64::MAX);
-        self.rises.between(&readings, report)
-    }
-
     pub(crate) fn finish(mut self, report: &mut Report) -> Vec<Advance<T>> {
-        self.replace_meter();
-        self.replaced.extend(self.counter.accepted());
-        let advances = self.rises.between(&self.replaced, report);
+        let advances = self.take(History::interrupt, report);
         self.rises.report_leap(report);
         // One step from 0 would have reached that value too.
         if self

@@ -1,0 +1,294 @@
+//! Cuts readings into *pieces*, within which each reading plausibly follows the one before.
+//!
+//! A piece ends where the register falls, where it rises faster than the power limit allows, and at a rise that mirrors a fall next
+//! to it, which is more likely the other end of a glitch than energy.
+
+use std::ops::Range;
+
+use crate::entry::{DAY_MS, Entry, HOUR_MS, Step};
+
+/// Added to an interval when its power is judged, because a value may be a little older than its message.
+const SLACK_MS: i64 = 60_000;
+/// A value that is shown repeatedly may be this old, even if the register has never stood still for so long before.
+const LONGEST_REFRESH_MS: i64 = 2 * HOUR_MS;
+/// With a power limit, readings that are further apart are not connected: one of their dates is probably wrong.
+const LONGEST_GAP_MS: i64 = 366 * DAY_MS;
+/// Without a power limit, no rise proves a return. So a slight fall is a glitch if the register catches up within this time.
+pub(crate) const CATCH_UP_MS: i64 = 2 * DAY_MS;
+/// The number of pieces on either side of a fall in which its mirror image is looked for.
+const NEARBY: usize = 4;
+
+/// Why a reading begins a piece.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Cut {
+    Fall,
+    /// A fall that one of the last two kinds mirrors.
+    MirroredFall,
+    /// A rise that exceeds the power limit.
+    Jump,
+    /// A rise that makes up for most of a deep fall.
+    Rebound,
+    /// A rise that exceeds its neighbours by about as much as the register fell. Unlike the others, it may be energy after all.
+    Leap,
+}
+
+impl Cut {
+    /// Whether it mirrors a fall.
+    pub(crate) fn is_mirror(self) -> bool {
+        matches!(self, Cut::Rebound | Cut::Leap)
+    }
+}
+
+/// Readings in order of time, with what makes a step between them plausible.
+pub(crate) struct Pieces<'a, T> {
+    pub(crate) entries: &'a [Entry<T>],
+    /// The last reading that is true for good. Those before it are only context.
+    pub(crate) anchor: usize,
+    pub(crate) max_per_hour: Option<i128>,
+    /// The cuts after the anchor, each with the position of the reading after it.
+    pub(crate) cuts: Vec<(usize, Cut)>,
+    /// For each reading, the earliest time at which the register may have had its value.
+    since_ms: Vec<i64>,
+}
+
+impl<'a, T: Copy> Pieces<'a, T> {
+    pub(crate) fn new(entries: &'a [Entry<T>], anchor: usize, max_per_hour: Option<i128>) -> Self {
+        let mut pieces = Pieces {
+            entries,
+            anchor,
+            max_per_hour,
+            cuts: Vec::new(),
+            since_ms: max_per_hour.map_or_else(Vec::new, |max| ages(entries, max)),
+        };
+        for place in anchor + 1..entries.len() {
+            let entry = &entries[place];
+            if entry.value < entries[place - 1].value {
+                pieces.cuts.push((place, Cut::Fall));
+            } else if entry.step == Step::Unjudged && !pieces.is_plausible(place - 1, place) {
+                pieces.cuts.push((place, Cut::Jump));
+            }
+        }
+        pieces.cut_at_mirrors();
+        pieces
+    }
+
+    /// The positions of a piece's readings. There is one piece more than there are cuts.
+    pub(crate) fn range(&self, piece: usize) -> Range<usize> {
+        let start = piece.checked_sub(1).map_or(self.anchor, |cut| self.cuts[cut].0);
+        start..self.cuts.get(piece).map_or(self.entries.len(), |cut| cut.0)
+    }
+
+    pub(crate) fn value(&self, place: usize) -> i128 {
+        self.entries[place].value
+    }
+
+    pub(crate) fn duration_ms(&self, range: &Range<usize>) -> i64 {
+        self.entries[range.end - 1].time_ms - self.entries[range.start].time_ms
+    }
+
+    /// Whether the register can have advanced from one reading to a later one.
+    pub(crate) fn is_plausible(&self, from: usize, to: usize) -> bool {
+        let (low, high) = (self.value(from), &self.entries[to]);
+        low <= high.value
+            && self
+                .max_per_hour
+                .is_none_or(|max| allows(max, low, high.value, high.time_ms - self.since_ms[from]))
+    }
+
+    fn cut_at_mirrors(&mut self) {
+        let (mut mirrors, mut mirrored) = (Vec::<(usize, Cut)>::new(), Vec::new());
+        for cut in (0..self.cuts.len()).filter(|cut| self.cuts[*cut].1 == Cut::Fall) {
+            let (before, mut after, known) = (self.range(cut), self.range(cut + 1), mirrors.len());
+            // The part of the piece before the fall that follows its last rebound.
+            let rebound = mirrors
+                .iter()
+                .rev()
+                .take(2)
+                .find(|mirror| matches!(mirror, (_, Cut::Rebound)));
+            let counted = rebound.map_or(before.start, |rebound| before.start.max(rebound.0))..before.end;
+            let lower = self.levels(cut + 1..=self.cuts.len(), |range| range.start);
+            let lower = lower.filter(|level| (1..self.value(before.end - 1)).contains(level));
+            let mut ahead = lower.max().and_then(|level| self.leap_ahead(&before, level));
+            let higher = self.levels((0..=cut).rev(), |range| range.end - 1);
+            let higher = higher.filter(|level| *level > self.value(after.start)).min();
+            while let Some((place, kind)) = higher.and_then(|level| self.leap_back(&counted, &after, level)) {
+                // Of two leaps, the nearer one needs fewer false readings.
+                if kind == Cut::Leap && ahead.is_some_and(|ahead| before.end - ahead <= place - before.end) {
+                    break;
+                }
+                ahead = ahead.filter(|_| kind == Cut::Rebound || self.max_per_hour.is_none());
+                mirrors.push((place, kind));
+                after.start = place;
+            }
+            mirrors.extend(ahead.map(|place| (place, Cut::Leap)));
+            mirrored.extend((mirrors.len() > known).then_some(cut));
+        }
+        for cut in mirrored {
+            self.cuts[cut].1 = Cut::MirroredFall;
+        }
+        self.cuts.append(&mut mirrors);
+        self.cuts.sort_unstable();
+        self.cuts.dedup_by_key(|cut| cut.0);
+    }
+
+    /// The values at one end of the pieces next to a fall. A short piece may be another glitch, so the next one counts too.
+    fn levels(
+        &self,
+        pieces: impl Iterator<Item = usize>,
+        end: fn(&Range<usize>) -> usize,
+    ) -> impl Iterator<Item = i128> {
+        let ranges = pieces.take(NEARBY).map(|piece| self.range(piece));
+        ranges.scan(true, move |is_near, range| {
+            let is_short = self.max_per_hour.is_some() && self.duration_ms(&range) < HOUR_MS;
+            std::mem::replace(is_near, is_short).then(|| self.value(end(&range)))
+        })
+    }
+
+    /// The rise by which a piece ran ahead of the `level` to which the register then fell.
+    fn leap_ahead(&self, piece: &Range<usize>, level: i128) -> Option<usize> {
+        let last = piece.end - 1;
+        let fall = self.value(last) - level;
+        (piece.start + 1..=last).rev().find(|&place| {
+            let Some(rise) = self.single_rise(place).filter(|rise| 10 * rise >= 9 * fall) else {
+                return false;
+            };
+            // Without a limit, this is the only sign of a spike, so it may be weaker.
+            let is_steep = || {
+                let gain = (level - self.value(place - 1)) as f64;
+                let within_ms = self.entries[piece.end].time_ms - self.entries[place - 1].time_ms;
+                self.value(place) > level
+                    && rise >= fall
+                    && (place == last || self.power(place) >= 2.0 * gain / within_ms as f64)
+            };
+            self.value(place - 1) <= level
+                && (self.stands_out(place, piece, fall) || self.max_per_hour.is_none() && is_steep())
+        })
+    }
+
+    /// The rise by which a piece makes up for having fallen below a `level`.
+    fn leap_back(&self, before: &Range<usize>, piece: &Range<usize>, level: i128) -> Option<(usize, Cut)> {
+        let first = self.value(piece.start);
+        let fall = level - first;
+        if fall <= 0 {
+            return None;
+        }
+        let has_limit = self.max_per_hour.is_some();
+        let is_habit = !has_limit && !is_slight(fall, level) && self.was_near_zero(before);
+        let mut places = (piece.start + 1..piece.end).take_while(|place| {
+            // Without a limit, a slight fall that has been caught up is no lasting fault anyway.
+            has_limit || !is_slight(fall, level) || self.value(place - 1) < level
+        });
+        places.find_map(|place| {
+            let rise = self.single_rise(place).filter(|rise| 2 * rise >= fall)?;
+            let (from, beyond) = (self.value(place - 1), self.value(place) - level);
+            let is_rebound = match has_limit {
+                // In doubt, a rebound counts less energy.
+                true => 2 * first < level && from < level,
+                // Without a limit, any rise is plausible, so only one that lands near the old value is suspect.
+                false if is_slight(fall, level) => false,
+                false if from > first => beyond.abs() + (from - first) < fall / 5,
+                // A register that restarts every day or session may pass its last value in one step.
+                false if is_habit => (0..level / 10).contains(&beyond),
+                false => (-fall / 10..fall).contains(&beyond),
+            };
+            let is_leap = || {
+                let is_soon = has_limit || self.duration_ms(&(piece.start..place)) < CATCH_UP_MS;
+                is_soon && !is_habit && 10 * rise >= 9 * fall && self.stands_out(place, piece, fall)
+            };
+            match is_rebound {
+                true => Some((place, Cut::Rebound)),
+                false => is_leap().then_some((place, Cut::Leap)),
+            }
+        })
+    }
+
+    /// Whether a piece counted almost all of its value within its last day.
+    fn was_near_zero(&self, piece: &Range<usize>) -> bool {
+        let end_ms = self.entries[piece.end].time_ms;
+        let mut first = self.entries[..piece.end].partition_point(|entry| entry.time_ms <= end_ms - DAY_MS);
+        first = first.saturating_sub(1);
+        if piece.start > self.anchor {
+            first = first.max(piece.start);
+        }
+        let level = self.value(piece.end - 1);
+        self.value(first) <= level / 10
+    }
+
+    /// Whether a rise exceeds its neighbours by about as much as the register fell.
+    fn stands_out(&self, place: usize, piece: &Range<usize>, fall: i128) -> bool {
+        // Files may be read at long intervals, between which the power varies more.
+        let factor = if self.max_per_hour.is_some() { 2.0 } else { 1.25 };
+        (fall as f64 / factor..=factor * fall as f64).contains(&self.excess(place, piece))
+    }
+
+    /// By how much a rise exceeds what the power of the nearest other rises in its piece would give.
+    pub(crate) fn excess(&self, place: usize, piece: &Range<usize>) -> f64 {
+        let rises = |other: &usize| self.value(*other) > self.value(other - 1);
+        let earlier = (piece.start + 1..place).rfind(rises);
+        let later = (place + 1..piece.end).find(rises);
+        let usual = earlier.into_iter().chain(later).map(|other| self.power(other));
+        let length_ms = self.entries[place].time_ms - self.entries[place - 1].time_ms;
+        (self.power(place) - usual.fold(0.0, f64::max)) * length_ms as f64
+    }
+
+    /// The rise to a reading, unless there is none or it is a sum of steps.
+    pub(crate) fn single_rise(&self, place: usize) -> Option<i128> {
+        let rise = self.value(place) - self.value(place - 1);
+        (rise > 0 && !matches!(self.entries[place].step, Step::Merged(_))).then_some(rise)
+    }
+
+    fn power(&self, place: usize) -> f64 {
+        let (from, to) = (&self.entries[place - 1], &self.entries[place]);
+        (to.value - from.value) as f64 / (to.time_ms - from.time_ms) as f64
+    }
+}
+
+/// Whether a fall from this level is at most a tenth of it.
+pub(crate) fn is_slight(fall: i128, level: i128) -> bool {
+    fall <= level.abs() / 10
+}
+
+/// Whether a register can advance this far. One step of its resolution says nothing about the power.
+pub(crate) fn allows(max_per_hour: i128, from: i128, to: i128, within_ms: i64) -> bool {
+    let most = max_per_hour.saturating_mul((within_ms + SLACK_MS).into());
+    let fits = |unit: i128| (to - from - unit) * i128::from(HOUR_MS) <= most;
+    let is_coarse = |unit: i128| fits(unit) && from % unit == 0 && to % unit == 0;
+    within_ms <= LONGEST_GAP_MS && (fits(0) || [1_000, 100, 10].into_iter().any(is_coarse))
+}
+
+/// For each reading, the earliest time at which the register may have had its value.
+///
+/// Many devices refresh their register less often than they report it. So a repeated value may be as old as its first reading, and once
+/// a register has taken a step that only this explains, any of its values may be as old as that one was.
+fn ages<T>(entries: &[Entry<T>], max_per_hour: i128) -> Vec<i64> {
+    let mut since_ms = Vec::with_capacity(entries.len());
+    let mut dated_ms = entries.first().map_or(0, |first| first.time_ms);
+    let (mut first_ms, mut longest_ms, mut refresh_ms) = (dated_ms, LONGEST_REFRESH_MS, 0);
+    // How long before its first reading the current value may have appeared.
+    let mut unseen_ms = 0;
+    for (place, entry) in entries.iter().enumerate() {
+        let before_ms = dated_ms;
+        if !entry.is_delayed {
+            dated_ms = entry.time_ms;
+        }
+        if let Some(before) = entries[..place]
+            .last()
+            .filter(|before| before.value != entry.value)
+        {
+            let fits =
+                |from_ms: i64| allows(max_per_hour, before.value, entry.value, entry.time_ms - from_ms);
+            if first_ms < before_ms && !fits(before_ms) && fits(since_ms[place - 1]) {
+                refresh_ms = (before_ms - first_ms).max(refresh_ms).min(HOUR_MS);
+            }
+            longest_ms = LONGEST_REFRESH_MS.max(2 * (dated_ms - first_ms));
+            (first_ms, unseen_ms) = (dated_ms, (dated_ms - before_ms).min(HOUR_MS));
+        }
+        // A 0 is the commonest false value, and the rise from it to the true one must not pass for energy.
+        let shown_ms = match entry.value == 0 || first_ms == dated_ms {
+            true => dated_ms,
+            false => (first_ms - unseen_ms).max(dated_ms - longest_ms),
+        };
+        since_ms.push(shown_ms.min(dated_ms - refresh_ms));
+    }
+    since_ms
+}
