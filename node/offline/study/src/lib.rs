@@ -54,6 +54,8 @@ pub use prepared::{PreparedStudy, Supplied, TradingRound};
 pub use replay::backtest::{Backtest, BacktestRow};
 #[doc(hidden)]
 pub use replay::sites::{Decisions, Sites};
+#[doc(hidden)]
+pub use replay::welfare::Welfare;
 pub use replay::{Bills, MemberBill, Replay};
 pub use source::Source;
 pub use table::guarded as spreadsheet_text;

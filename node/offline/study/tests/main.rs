@@ -31,3 +31,4 @@ mod street;
 mod sweeps;
 mod terms;
 mod trades;
+mod welfare;

@@ -79,6 +79,11 @@ pub(super) fn short(name: &str, most: usize, index: usize) -> String {
     format!("{} #{}", plain.collect::<String>(), index + 1)
 }
 
+/// Returns the last part of the id of the agreement with this index, among those that deliver energy.
+pub(crate) fn agreement_name(index: usize) -> String {
+    format!("agreement {}", index + 1)
+}
+
 /// Returns the parameters of `asset.upsert`.
 pub(super) fn asset(id: &str, from: Option<&str>, to: Option<&str>) -> Value {
     let rule = json!({"from": from.unwrap_or(ROOT), "to": to.unwrap_or(ROOT)});
@@ -176,7 +181,7 @@ impl Layout {
 
     /// Returns the owner and the id of the agreement with this index.
     fn agreement(&self, index: usize, seller: usize, epoch: u64) -> (String, String) {
-        let name = format!("agreement {}", index + 1);
+        let name = agreement_name(index);
         match self.shape.firm_agreements {
             true => (self.of(seller, "trading"), self.own(&format!("{epoch} / {name}"))),
             false => (self.of(seller, "fed in"), self.own(&name)),

@@ -7,9 +7,11 @@ use market::auction::{Auction, Order, Pricing, Side};
 use serde_json::Value;
 
 use super::sites::{Decisions, Sites};
+use super::welfare::Welfare;
 use super::{MemberBill, Replay};
 use crate::input::tariff::cost;
 use crate::trade::stepping::storage::{BatteryState, BatteryStep};
+use crate::{CommunityError, Error};
 
 /// A member's results in one epoch. Energy that it sold and money that it receives are negative.
 #[derive(Clone, Debug, Default)]
@@ -41,6 +43,8 @@ pub struct Backtest {
     /// `imbalance_sell` and `imbalance_buy`.
     imbalance_prices: (i64, i64),
     auction: Auction,
+    /// The sum of the bills without a market and without decisions.
+    owed_without_market: i64,
     /// By cleared epoch and member.
     rows: Vec<Vec<BacktestRow>>,
 }
@@ -60,6 +64,7 @@ impl Backtest {
             imbalance_prices: replay.imbalance_prices().map_err(|error| error.to_string())?,
             sites: Sites::new(&replay).map_err(|error| error.to_string())?,
             auction: Auction::default(),
+            owed_without_market: replay.bills_without_market()?.owed(),
             rows: Vec::new(),
             replay,
             agents,
@@ -93,6 +98,24 @@ impl Backtest {
     /// Returns the results of a cleared epoch, by member.
     pub fn rows(&self, epoch: u64) -> &[BacktestRow] {
         &self.rows[self.replay.index(epoch)]
+    }
+
+    /// Returns the welfare. Fails unless every epoch has been delivered.
+    pub fn welfare(&self) -> Result<Welfare, Error> {
+        if self.sites.epoch() < self.replay.epochs.end {
+            return Err(CommunityError::new("only a finished backtest has a welfare").into());
+        }
+        let owed: i64 = self.rows.iter().flatten().map(|row| row.bill.amount).sum();
+        let auctions = self.rows.iter().map(|rows| {
+            let surplus = rows.iter().map(|row| row.payment).sum();
+            (surplus, rows.iter().map(|row| row.imbalance).collect())
+        });
+        Welfare::new(
+            &self.replay,
+            &self.sites,
+            self.owed_without_market - owed,
+            auctions,
+        )
     }
 
     /// Clears the next epoch with each agent's orders, which must be within the market's terms. Returns that epoch and its price.

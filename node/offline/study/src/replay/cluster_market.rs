@@ -1,7 +1,10 @@
 //! A variant's auction as a market that the cluster clears: its terms, the members' orders, and the study's fills for comparison.
 
+use std::collections::BTreeMap;
+
 use market::auction::{Auction, Order, Pricing, Side};
 use serde_json::{Value, json};
+use sorting::CollectMap as _;
 
 use super::Replay;
 use crate::CommunityError;
@@ -55,7 +58,8 @@ impl Replay {
         Ok(fills)
     }
 
-    /// Returns the lowest and the highest price at which the study would settle any member's imbalance in the period.
+    /// Returns the lowest and the highest price at which the study would settle any member's imbalance. They are those of
+    /// the study's whole period, so that no epoch of a replay depends on when the replay begins or ends.
     pub(super) fn imbalance_prices(&self) -> Result<(i64, i64), CommunityError> {
         let curve = |rate: &Option<Rate<Price>>| {
             let curve = rate
@@ -64,10 +68,17 @@ impl Replay {
             curve.transpose()
         };
         let (table, mut lowest, mut highest) = (self.market.prices(), i64::MAX, i64::MIN);
-        for (member, tariff) in table.tariff_of.iter().enumerate() {
-            let tariff = &self.community().terms.tariffs[*tariff];
+        // Members with the same tariff have the same prices, so one of them is enough.
+        for (tariff, member) in table
+            .tariff_of
+            .iter()
+            .copied()
+            .zip(0..)
+            .collect_map::<BTreeMap<usize, usize>>()
+        {
+            let tariff = &self.community().terms.tariffs[tariff];
             let (buy, sell) = (curve(&tariff.imbalance_buy)?, curve(&tariff.imbalance_sell)?);
-            for epoch in self.epochs() {
+            for epoch in self.study.values.epochs() {
                 let (prices, gross) = (table.of_member(member, epoch), table.gross(member, epoch));
                 let premium = buy
                     .as_ref()

@@ -2,10 +2,12 @@
 //!
 //! The assets and contracts are those of `certify`, and the bills those of `verify`. The simulator uses this (docs/faults/outages.md).
 
+mod agreements;
 pub(crate) mod backtest;
 mod cluster_market;
 mod gains;
 pub(crate) mod sites;
+pub(crate) mod welfare;
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -20,7 +22,7 @@ use crate::input::timeline::Timeline;
 use crate::trade::observation::{Energy, Observation, observe_market};
 use crate::trade::{Inputs, Market};
 use crate::verify::bills::Billing;
-use crate::{Community, CommunityError, Comparison, Error, Group, Seals, Study};
+use crate::{Community, CommunityError, Comparison, Error, Group, Seals, Study, Variant};
 
 /// A member's watt-hours over a period, and its bill in millionths of the currency.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -46,6 +48,27 @@ pub struct Bills {
     pub traded: Vec<i64>,
 }
 
+impl Bills {
+    /// Returns the sum of the members' amounts.
+    #[doc(hidden)]
+    pub fn owed(&self) -> i64 {
+        self.members.iter().map(|bill| bill.amount).sum()
+    }
+}
+
+/// Returns a variant's community with another seed for its random bids.
+fn reseed(variant: &Variant, seed: u64) -> Result<Community, CommunityError> {
+    let mut community = variant.community.clone();
+    let Some(Bids::Random(own)) = community.terms.market.as_mut().map(|market| &mut market.bids) else {
+        return Err(CommunityError::new(format!(
+            "`bid_seed` needs `bids = {{ random = SEED }}` in the market of {:?}",
+            variant.name
+        )));
+    };
+    *own = seed;
+    Ok(community)
+}
+
 /// A period of one variant. Methods that take an epoch panic if it is outside the period.
 #[derive(Clone)]
 pub struct Replay {
@@ -67,18 +90,30 @@ pub struct Replay {
 impl Replay {
     /// Trades `epochs` again under the variant with this index. Fails if the study has no such variant or period.
     pub fn new(study: Arc<Study>, variant: usize, epochs: Range<u64>) -> Result<Self, Error> {
-        Self::with_layout(study, variant, epochs, |_| ())
+        Self::with_layout(study, variant, epochs, None, |_| ())
     }
 
     /// Like [`Self::new`], but each member is one asset, and the auction is left to a market with [these terms](Self::market_terms).
     pub fn with_cluster_market(study: Arc<Study>, variant: usize, epochs: Range<u64>) -> Result<Self, Error> {
-        Self::with_layout(study, variant, epochs, Layout::use_cluster_market)
+        Self::with_layout(study, variant, epochs, None, Layout::use_cluster_market)
+    }
+
+    /// Like [`Self::with_cluster_market`]. `bid_seed` replaces the seed of the variant's random bids, and fails if it has none.
+    #[doc(hidden)]
+    pub fn with_bid_seed(
+        study: Arc<Study>,
+        variant: usize,
+        epochs: Range<u64>,
+        bid_seed: Option<u64>,
+    ) -> Result<Self, Error> {
+        Self::with_layout(study, variant, epochs, bid_seed, Layout::use_cluster_market)
     }
 
     fn with_layout(
         study: Arc<Study>,
         variant: usize,
         epochs: Range<u64>,
+        bid_seed: Option<u64>,
         adapt: fn(&mut Layout),
     ) -> Result<Self, Error> {
         let is_within = study.values.first <= epochs.start && epochs.end <= study.values.end;
@@ -86,13 +121,15 @@ impl Replay {
         let Some((chosen, outcome)) = found.filter(|_| is_within && !epochs.is_empty()) else {
             return Err(CommunityError::new("the study has no such variant or period").into());
         };
-        let community = &chosen.community;
+        let reseeded = bid_seed.map(|seed| reseed(chosen, seed)).transpose()?;
+        let community = reseeded.as_ref().unwrap_or(&chosen.community);
         let inputs = Inputs::new(&study.variants[0].0.community, &study.values)?;
         let (market, timeline) = (inputs.market(community)?, Arc::clone(&inputs.timeline));
         let Observation {
             energy,
             mut books,
             accounts,
+            traded,
         } = observe_market(market.clone(), community, &study.values, epochs.clone());
         books.resize(energy.len(), Vec::new());
         let produces = |member: usize| outcome.accounts[member].made > 0;
@@ -113,8 +150,6 @@ impl Replay {
             .collect();
         by_age.shared_sort_by_key(|(age, _)| *age);
         let agreements = by_age.into_iter().map(|(_, contract)| contract);
-        let quarters = study.values.epochs().zip(&outcome.quarters);
-        let quarters = quarters.filter(|(epoch, _)| epochs.contains(epoch));
         let members = accounts.iter().map(|account| MemberBill {
             bought: account.bought,
             sold: account.sold,
@@ -125,7 +160,7 @@ impl Replay {
         Ok(Self {
             in_study: Bills {
                 members: members.collect(),
-                traded: quarters.map(|(_, quarter)| quarter.traded).collect(),
+                traded,
             },
             assets: group.assets(),
             contracts: agreements.chain(group.shared_contracts()).collect(),

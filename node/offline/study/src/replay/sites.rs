@@ -99,7 +99,14 @@ impl Sites {
         steps
     }
 
-    /// Describes what doesn't depend on the run: the local time, the tariffs, and these members' batteries and earlier values.
+    /// Returns how much more the charges are worth than those without agents, as [`Storage::value_over`] does.
+    pub(super) fn stored_value(&self, replay: &Replay) -> Result<(i64, i64), Error> {
+        let (community, values) = (replay.community(), &replay.study.values);
+        let without_agents = Storage::new(replay.market.clone(), community, self.epoch)?;
+        Ok((self.storage.clone()).value_over(without_agents, community, values, self.epoch))
+    }
+
+    /// Describes what doesn't depend on the run: the local time, the tariffs, and these members' batteries, agreements and earlier values.
     pub fn describe(&self, replay: &Replay, members: &[usize]) -> Value {
         let (community, values, table) = (replay.community(), &replay.study.values, replay.market.prices());
         let (first, clock) = (replay.epochs.start, Clock::of(community.time_zone.as_deref()));
@@ -125,6 +132,7 @@ impl Sites {
             json!({
                 "asset": replay.member_asset(member), "trading": [start, end], "tariff": table.tariff_of[member],
                 "has_agreements": has_agreements, "batteries": batteries, "past": readings,
+                "ppas": replay.describe_agreements(member, &past),
             })
         };
         json!({

@@ -50,6 +50,8 @@ pub(crate) struct Observation {
     pub(crate) books: Vec<Vec<Order>>,
     /// By member.
     pub(crate) accounts: Vec<Account>,
+    /// By epoch: the watt-hours that members delivered to each other.
+    pub(crate) traded: Vec<i64>,
 }
 
 /// Without `ages`, the agreements have those that the tables were computed with.
@@ -117,9 +119,11 @@ pub(crate) fn observe_market(
         energy.push(now);
         all.add(totals);
     }
+    let (outcome, _) = all.finish(market.prices());
     Observation {
         energy,
         books,
-        accounts: all.finish(market.prices()).0.accounts,
+        traded: outcome.quarters.iter().map(|quarter| quarter.traded).collect(),
+        accounts: outcome.accounts,
     }
 }

@@ -11,8 +11,8 @@ use crate::input::timeline::Timeline;
 /// One member's battery in operation.
 #[derive(Clone)]
 pub(in crate::trade) struct Operated {
-    /// Its index in the plan.
-    unit: usize,
+    /// Its index in the plan. A member's battery was planned for the load with those before it.
+    pub(in crate::trade) unit: usize,
     /// The index of its `[[battery]]` block.
     pub(in crate::trade) block: usize,
     pub(in crate::trade) operation: Operation,

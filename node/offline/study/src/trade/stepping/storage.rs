@@ -4,10 +4,13 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use sorting::SharedSort as _;
 
 use crate::CommunityError;
 use crate::input::community::Community;
+use crate::input::community::battery::Control;
 use crate::input::meter_values::MeterValues;
+use crate::input::tariff::cost;
 use crate::trade::Market;
 use crate::trade::batteries::operated::Operated;
 use crate::trade::observation::{Energy, observe_market};
@@ -29,7 +32,8 @@ pub struct BatteryStep {
 /// A battery before a quarter-hour: the watt-hours stored, the least and the most that it can charge, and whether it is plugged in.
 pub type BatteryState = (i64, i64, i64, bool);
 
-/// All batteries of a community.
+/// All batteries of a community. They only advance through [`Self::step`].
+#[derive(Clone)]
 pub(crate) struct Storage {
     market: Market,
     /// By member: each battery, and whether it has ever been given a decision.
@@ -87,6 +91,66 @@ impl Storage {
             }
         }
         steps
+    }
+
+    /// Takes the next step without agents. `own-use` decides from the actual charge, and other controls follow their schedule.
+    fn follow_controls(&mut self, community: &Community, row: &[(u32, u32)]) {
+        let mut wishes = Vec::new();
+        for ((batteries, terms), (used, made)) in self.batteries.iter().zip(&community.terms.members).zip(row)
+        {
+            let mut net = i64::from(*used) - terms.scale_production.of(i64::from(*made));
+            let mut as_planned = Vec::from_iter(batteries.iter().map(|(battery, _)| battery).enumerate());
+            as_planned.shared_sort_by_key(|(_, battery)| battery.unit);
+            let mut own = vec![0; batteries.len()];
+            for (index, battery) in as_planned {
+                own[index] = match community.terms.batteries[battery.block].control {
+                    Control::OwnUse => -net,
+                    _ => self.market.batteries.planned(battery),
+                };
+                net += i64::from(battery.operation.clone().apply(own[index]));
+            }
+            wishes.push(own);
+        }
+        self.step(|member, index| Some(wishes[member][index]));
+    }
+
+    /// Returns each battery's member and state of charge.
+    fn charges(&self) -> impl Iterator<Item = (usize, i64)> {
+        let members = self.batteries.iter().enumerate();
+        members.flat_map(|(member, own)| {
+            own.iter()
+                .map(move |(battery, _)| (member, battery.operation.state()))
+        })
+    }
+
+    /// Returns how much more these charges are worth than those of `other`, when both are before the epoch `from`.
+    ///
+    /// Both go on without agents until their charges meet, because their bills are the same from then on. If the meter values end
+    /// first, the rest counts at the last feed-in price. The second result is that rest in watt-hours, added up without signs.
+    pub(crate) fn value_over(
+        mut self,
+        mut other: Self,
+        community: &Community,
+        values: &MeterValues,
+        from: u64,
+    ) -> (i64, i64) {
+        let (mut end, mut row) = (from, Vec::new());
+        while end < values.end && !self.charges().eq(other.charges()) {
+            values.block(end, 1, &mut row);
+            self.follow_controls(community, &row);
+            other.follow_controls(community, &row);
+            end += 1;
+        }
+        let bill = |storage: &mut Self| storage.market.run(values, from..end).outcome.bill();
+        let (mut value, mut unspent_wh) = (bill(&mut other) - bill(&mut self), 0);
+        for ((member, own), (_, others)) in self.charges().zip(other.charges()) {
+            value += cost(
+                own - others,
+                self.market.prices().of_member(member, values.end - 1).sell,
+            );
+            unspent_wh += (own - others).abs();
+        }
+        (value, unspent_wh)
     }
 
     /// Whether any battery may have left its planned schedule.
