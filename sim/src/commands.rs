@@ -219,7 +219,7 @@ pub fn mutants(args: &mutants::Options) -> io::Result<bool> {
     Ok(outcome.ok())
 }
 
-const COMMUNITY_OPTIONS: &str = "--seed needs exactly one scenario; --variant, --fault-length, --parameter, --bid-seed, --gate, --nodes, --grace and --out need exactly one with a [community]";
+const COMMUNITY_OPTIONS: &str = "--seed needs exactly one scenario; --variant, --day, --fault-length, --parameter, --bid-seed, --gate, --nodes, --grace and --out need exactly one with a [community]";
 
 /// Reads a scenario without a community.
 fn load(file: &Path, options: &community::Options, settings: &Settings) -> io::Result<Case> {

@@ -9,8 +9,8 @@ use study::{Bills, MemberBill, Replay, Seals};
 use super::Scenario;
 use super::clients::Shared;
 use super::market::Market;
-use super::market::clearings::{Clearing, Fill, Position, operated};
-use super::market::comparison::{self, Auction, Both, Potential, Run, Totals};
+use super::market::clearings::{Clearing, operated};
+use super::market::comparison::{self, Auction, Both, Run, Totals};
 use crate::faults::timeline::{EventKind, Timeline};
 
 /// The names of the report's counters that hold a run's totals.
@@ -149,6 +149,18 @@ fn seals(epochs: &[SealedEpoch], select: fn(&SealedEpoch) -> &Seals) -> Vec<Seal
     epochs.iter().map(select).cloned().collect()
 }
 
+/// Checks a run in which the cluster cleared the auctions, and bills its newest seals.
+fn checked_run<'a>(replay: &Replay, market: &Market, epochs: &'a [SealedEpoch]) -> Result<Run<'a>, String> {
+    let last = seals(epochs, |sealed| &sealed.last);
+    let clearings = Vec::from_iter(epochs.iter().map(|sealed| &sealed.clearing));
+    let (metered, sites) = operated(replay, clearings.iter().copied())?;
+    check_quantities(&metered, &last)?;
+    for (epoch, clearing) in replay.epochs().zip(&clearings) {
+        clearing.check(market, replay, epoch)?;
+    }
+    Run::new(replay, &sites, clearings, &last)
+}
+
 /// A run's bills, and what happened in its auctions.
 struct Billed {
     fault_free: Bills,
@@ -181,51 +193,26 @@ impl Billed {
         epochs: Both<&[SealedEpoch]>,
     ) -> Result<Self, String> {
         let replay = &scenario.replay;
-        let bill = |epochs: &[SealedEpoch], seals: &[Seals], select: fn(&Position) -> Fill| {
-            let deliveries = epochs.iter().map(|sealed| sealed.clearing.deliveries(select));
-            replay.bills_with_market(seals, &Vec::from_iter(deliveries))
-        };
-        let check_and_bill = |epochs: &[SealedEpoch]| {
-            let last = seals(epochs, |sealed| &sealed.last);
-            check_quantities(
-                &operated(replay, epochs.iter().map(|sealed| &sealed.clearing))?,
-                &last,
-            )?;
-            for (epoch, sealed) in replay.epochs().zip(epochs) {
-                sealed.clearing.check(market, replay, epoch)?;
-            }
-            bill(epochs, &last, |position| position.last)
-        };
         let own = epochs.with_faults;
-        let corrected = check_and_bill(own)?;
-        let fault_free =
-            check_and_bill(epochs.fault_free).map_err(|what| format!("in the fault-free run, {what}"))?;
-        let first = bill(own, &seals(own, |sealed| &sealed.first), |position| {
-            position.first
-        })?;
-        let without_market = replay.bills_without_market()?;
-        let clearings = epochs.map(|epochs| Vec::from_iter(epochs.iter().map(|sealed| &sealed.clearing)));
         let runs = Both {
-            fault_free: Run {
-                clearings: clearings.fault_free,
-                bills: &fault_free,
-                potential: Potential::of(replay, &seals(epochs.fault_free, |sealed| &sealed.last))?,
-            },
-            with_faults: Run {
-                clearings: clearings.with_faults,
-                bills: &corrected,
-                potential: Potential::of(replay, &seals(own, |sealed| &sealed.last))?,
-            },
+            with_faults: checked_run(replay, market, own)?,
+            fault_free: checked_run(replay, market, epochs.fault_free)
+                .map_err(|what| format!("in the fault-free run, {what}"))?,
         };
+        let deliveries = own
+            .iter()
+            .map(|sealed| sealed.clearing.deliveries(|position| position.first));
+        let first =
+            replay.bills_with_market(&seals(own, |sealed| &sealed.first), &Vec::from_iter(deliveries))?;
         let auctions = comparison::auctions(scenario, market, &runs, &shared.cluster.services.lock().orders);
-        let totals = Totals::new(scenario, market, &runs, &auctions, &without_market);
+        let totals = Totals::new(scenario, market, &runs, &auctions);
         let missed = |auction: &Auction| {
             Vec::from_iter((0..auction.members.len()).filter(|n| auction.members[*n].missed))
         };
         Ok(Billed {
-            fault_free,
+            fault_free: runs.fault_free.bills,
             first,
-            corrected,
+            corrected: runs.with_faults.bills,
             missed: replay.epochs().zip(auctions.iter().map(missed)).collect_map(),
             market: Some((totals, auctions)),
         })

@@ -16,7 +16,8 @@ const EXPLANATION: &str = "A quarter-hour is sealed once its grace period is ove
     until the member's node has a certified seal with the member's values. \
     A certificate needs the signatures of about two thirds of the nodes.";
 const MARKET_EXPLANATION: &str = "The fault-free run has the same agents and seed. Imbalance is the part of the fills that no meter \
-    backs. Welfare is what the members save against having no market, plus the market's surplus. Allocative efficiency is the share \
+    backs. Welfare is what the members save against having no market, plus what the market keeps, plus the stored value, which is how much \
+    more the batteries' charge at the end is worth than without a market. Allocative efficiency is the share \
     that the market realised of the largest gains from trade that the meter values and tariffs allow. An auction without trade has no price.";
 
 pub(super) fn page(scenario: &Scenario, report: &Report, costs: Option<&Costs>) -> String {
@@ -122,10 +123,16 @@ fn market_section(costs: &Costs, totals: &Totals, faults: &[Range<f64>]) -> Stri
             auction.price
         }),
     ];
+    let batteries = totals.final_stored_wh.with_faults.map(|_| {
+        let title = "Charge of all batteries after the quarter-hour, kWh".into();
+        let chart = compare(title, 1e3, |auction| auction.stored_wh().map(|wh| Some(*wh)));
+        format!("<div class=\"wide\">{}</div>\n", figure::draw(&[chart], 2.6))
+    });
     format!(
         "<h2 id=\"market\">The market</h2>\n<p class=\"about\">{MARKET_EXPLANATION}</p>\n\
-         <table class=\"costs\">\n<tr>{rows}</tr>\n</table>\n<div class=\"wide\">{}</div>\n",
-        figure::draw(&charts, 1.3)
+         <table class=\"costs\">\n<tr>{rows}</tr>\n</table>\n<div class=\"wide\">{}</div>\n{}",
+        figure::draw(&charts, 1.3),
+        batteries.unwrap_or_default()
     )
 }
 

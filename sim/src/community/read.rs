@@ -13,7 +13,7 @@ use toml::Spanned;
 
 use super::clock::{Clock, read_grace, read_times};
 use super::market::{Market, read_gate};
-use super::settings::{Settings, substitute};
+use super::settings::{Settings, read_day, substitute};
 use super::{Scenario, expect, format_names, programs};
 use crate::case::{Case, CaseError, Corrupt, Expect, read_corrupt};
 use crate::faults::duration::{DurationText, duration, read_duration};
@@ -142,14 +142,23 @@ pub(super) fn load_each<T>(
     };
     let mut read = || -> Result<Vec<T>, Located> {
         let (folder, mut kept) = (path.parent().unwrap_or(Path::new("")), Vec::new());
-        for group in
-            combinations.chunk_by(|(_, a), (_, b)| a.variant == b.variant && a.bid_seed == b.bid_seed)
-        {
-            let (_, first) = &group[0];
-            let base = parse(first)?.community.read(folder, &text, first.bid_seed)?;
-            for (overrides, settings) in group {
-                let scenario = parse(settings)?.complete(base.clone(), *overrides, settings.gate, path)?;
-                kept.push(keep(scenario, settings));
+        for same_study in combinations.chunk_by(|(_, a), (_, b)| a.bid_seed == b.bid_seed) {
+            let (_, first) = &same_study[0];
+            let study = parse(first)?.community.run_study(folder, first.bid_seed)?;
+            for group in same_study.chunk_by(|(_, a), (_, b)| a.variant == b.variant && a.day == b.day) {
+                let (_, first) = &group[0];
+                let on_day = |(byte, what): Located| match first.day {
+                    Some(day) => (byte, format!("with --day {day}: {what}")),
+                    None => (byte, what),
+                };
+                let base = parse(first)?
+                    .community
+                    .read(Arc::clone(&study), &text, first.bid_seed)
+                    .map_err(on_day)?;
+                for (overrides, settings) in group {
+                    let scenario = parse(settings)?.complete(base.clone(), *overrides, settings.gate, path);
+                    kept.push(keep(scenario.map_err(on_day)?, settings));
+                }
             }
         }
         Ok(kept)
@@ -158,19 +167,8 @@ pub(super) fn load_each<T>(
     read().map_err(|(byte, what): Located| error(line(byte), what))
 }
 
-fn run_study(path: &Path, bid_seed: Option<u64>) -> Result<Study, study::Error> {
-    let mut supplied = Supplied::default();
-    supplied.bid_seed = bid_seed;
-    Source::read(path)?.prepare(&supplied)?.run(|_, _| Ok(()))
-}
-
 impl Table {
-    /// Returns the scenario without its cluster and faults.
-    fn read(&self, folder: &Path, text: &str, bid_seed: Option<u64>) -> Result<Scenario, Located> {
-        let grace = self.grace.as_ref();
-        let grace_epochs = grace.map_or(Ok(1), |text| {
-            read_grace(&text.get_ref().0).map_err(|e| error_at(text, e))
-        })?;
+    fn run_study(&self, folder: &Path, bid_seed: Option<u64>) -> Result<Arc<Study>, Located> {
         let path = folder.join(self.file.get_ref());
         if !path.is_file() {
             let what = format!(
@@ -179,7 +177,18 @@ impl Table {
             );
             return Err(error_at(&self.file, what));
         }
-        let study = Arc::new(run_study(&path, bid_seed).map_err(|e| error_at(&self.file, e))?);
+        let mut supplied = Supplied::default();
+        supplied.bid_seed = bid_seed;
+        let study = Source::read(&path).and_then(|source| source.prepare(&supplied)?.run(|_, _| Ok(())));
+        study.map(Arc::new).map_err(|e| error_at(&self.file, e))
+    }
+
+    /// Returns the scenario without its cluster and faults.
+    fn read(&self, study: Arc<Study>, text: &str, bid_seed: Option<u64>) -> Result<Scenario, Located> {
+        let grace = self.grace.as_ref();
+        let grace_epochs = grace.map_or(Ok(1), |text| {
+            read_grace(&text.get_ref().0).map_err(|e| error_at(text, e))
+        })?;
         let names = || study.variants.iter().map(|(variant, _)| &variant.name);
         let variant = match &self.variant {
             // The first variant is the baseline, so the default is the second if there is one.
@@ -324,12 +333,7 @@ impl Table {
                     toml::Value::Datetime(date) => date.to_string(),
                     other => other.to_string(),
                 };
-                let date = (text.parse().ok().filter(|_| text.len() == 10)).ok_or_else(|| {
-                    error_at(
-                        day,
-                        format!("invalid day `{text}`; expected a date such as 2016-06-09"),
-                    )
-                })?;
+                let date = read_day(&text).map_err(|what| error_at(day, what))?;
                 let period = |count| {
                     study
                         .days(date, count)
@@ -383,10 +387,13 @@ impl Table {
 }
 
 impl File {
-    /// Replaces the variant and the faults' length, and puts the parameters into the programs' commands.
+    /// Replaces the variant, the day and the faults' length, and puts the parameters into the programs' commands.
     fn apply(&mut self, settings: &Settings) -> Result<(), Located> {
         if let Some(name) = &settings.variant {
             self.community.variant = Some(Spanned::new(self.community.file.span(), name.clone()));
+        }
+        if let Some(day) = settings.day {
+            self.community.day = Some(Spanned::new(self.community.file.span(), day.to_string().into()));
         }
         if let Some(minutes) = settings.fault_length {
             self.set_fault_length(minutes)?;

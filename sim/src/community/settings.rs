@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::Args;
+use jiff::civil::Date;
 
 use super::market::read_gate;
 use crate::faults::duration::read_duration;
@@ -17,6 +18,9 @@ pub(crate) struct Settings {
     /// With a community: replaces the file's variant.
     #[arg(long, value_name = "NAME")]
     pub(super) variant: Option<String>,
+    /// With a community: replaces the file's day, as in `2016-06-09`.
+    #[arg(long, value_name = "DATE", value_parser = read_day)]
+    pub(super) day: Option<Date>,
     /// With a community: replaces the length of every fault that has one, as in `90m`. `0m` removes those faults.
     #[arg(long, value_name = "LENGTH", value_parser = read_fault_length)]
     pub(super) fault_length: Option<u64>,
@@ -29,6 +33,12 @@ pub(crate) struct Settings {
     /// The file through which the runs of a sweep share their fault-free run.
     #[arg(long, hide = true)]
     pub(super) fault_free_cache: Option<PathBuf>,
+}
+
+/// Reads a date without a time.
+pub(super) fn read_day(text: &str) -> Result<Date, String> {
+    (text.parse().ok().filter(|_| text.len() == 10))
+        .ok_or_else(|| format!("invalid day `{text}`; expected a date such as 2016-06-09"))
 }
 
 /// Reads a fault's length as a number of minutes.

@@ -12,6 +12,10 @@ use super::{Scenario, clock};
 pub(super) const UNREPEATABLE_ADVICE: &str = "The effect of the faults is therefore unknown. \
     Draw random numbers from `view.random`, and keep no state between runs.";
 
+/// What follows the statement that the meter values end too early.
+pub(super) const CUT_SHORT_ADVICE: &str = "`stored_value` counts the rest at the feed-in price, which is usually less than it would save. \
+    Choose an earlier day, or add meter values.";
+
 /// A row of a CSV file, as pairs of heading and value.
 pub(super) type Row = Vec<(String, String)>;
 
@@ -174,6 +178,9 @@ fn market_summary(totals: &Totals, costs: &Costs) -> Vec<String> {
             counted(totals.unanswered_orders, "order")
         ),
     ];
+    lines.extend(totals.is_cut_short().then(|| {
+        format!("The meter values end before the batteries have the charge that they would have without a market. {CUT_SHORT_ADVICE}")
+    }));
     let idle = |name| format!("The program of {name:?} placed no order, even without faults.");
     lines.extend(costs.idle_agents.iter().map(idle));
     // The study and the ledger round different amounts, which can add two millionths in each quarter-hour.
@@ -191,6 +198,13 @@ fn market_summary(totals: &Totals, costs: &Costs) -> Vec<String> {
 /// Returns the table that compares the market's totals in the two runs.
 pub(super) fn market_columns(totals: &Totals, currency: &str) -> Vec<Column> {
     let price = |price: &Option<i64>| price.map_or("none".to_owned(), |price| decimal(price, 1_000_000, 4));
+    let amounts = |name: &str, both: Both<i64>| {
+        (
+            format!("{name}, {currency}"),
+            both.map(|amount| money(*amount, currency)),
+        )
+    };
+    let has_batteries = totals.final_stored_wh.with_faults.is_some();
     let mut rows = vec![
         ("volume, kWh".to_owned(), totals.volume_wh.map(|wh| kwh(*wh))),
         (
@@ -201,18 +215,14 @@ pub(super) fn market_columns(totals: &Totals, currency: &str) -> Vec<Column> {
             "imbalance, kWh".to_owned(),
             totals.imbalance_wh.map(|wh| kwh(*wh)),
         ),
-        (
-            format!("welfare, {currency}"),
-            totals.welfare.map(|amount| money(*amount, currency)),
-        ),
-        (
-            "efficiency, %".to_owned(),
-            totals
-                .efficiency
-                .map(|share| share.map_or("none".to_owned(), |share| decimal(share, 10_000, 1))),
-        ),
+        amounts("welfare", totals.welfare),
+        amounts("members save", totals.saved),
+        amounts("market keeps", totals.kept),
     ];
-    if totals.final_stored_wh.with_faults.is_some() {
+    rows.extend(has_batteries.then(|| amounts("stored value", totals.stored_value)));
+    let percent = |share: &Option<i64>| share.map_or("none".to_owned(), |share| decimal(share, 10_000, 1));
+    rows.push(("efficiency, %".to_owned(), totals.efficiency.map(percent)));
+    if has_batteries {
         rows.extend([
             (
                 "stored at the end, kWh".to_owned(),

@@ -110,6 +110,99 @@ fn seeds_draw_other_bids_and_give_each_member_an_interval() {
 }
 
 #[test]
+fn a_sweep_over_days_counts_each_day_once_and_pairs_the_variants() {
+    let folder = folder("");
+    let random = "[[variant]]\nname = 'random'\nmarket = { kind = 'uniform', bids = { random = 1 } }\nsharing = false\n";
+    folder.write("community.toml", &(folder.read("community.toml") + random));
+    let scenario = folder.read("noon.toml").replace("members = { House_12 = 2 }", "");
+    folder.write("noon.toml", &scenario.replace("13:00", "12:15"));
+    let options =
+        "--nodes 1 --day 2016-06-08..2016-06-09,2016-06-09 --seeds 0..2 --variant market --variant random";
+    let output = folder.sim(&format!("sweep noon.toml {options} --out out"), 0);
+    assert!(
+        output.contains("means over 2 days") && output.contains("Differences between variants"),
+        "{output}"
+    );
+
+    let runs = table(&folder, "out/sweep.csv");
+    assert_eq!(runs.len(), 8);
+    let by_day = |variant| {
+        let welfare = |day| numbers(&runs, &[("variant", variant), ("day", day)], "welfare");
+        ["2016-06-08", "2016-06-09"].map(|day| welfare(day).iter().sum::<f64>() / 2.0)
+    };
+    let (market, random) = (by_day("market"), by_day("random"));
+    let cells = [
+        ("variant", "random"),
+        ("figure", "welfare"),
+        ("days", "2"),
+        ("seeds", "2"),
+    ];
+    for (file, [first, second]) in [
+        ("out/summary.csv", random),
+        ("out/differences.csv", [0, 1].map(|day| random[day] - market[day])),
+    ] {
+        let (rows, mean, margin) = (
+            table(&folder, file),
+            (first + second) / 2.0,
+            12.7062 * (first - second).abs() / 2.0,
+        );
+        assert!(margin > 0.001, "{file}");
+        for (column, expected) in [("mean", mean), ("ci95_high", mean + margin)] {
+            assert!(
+                f64::abs(numbers(&rows, &cells, column)[0] - expected) < 1e-5,
+                "{file} {column}"
+            );
+        }
+    }
+    let differences = table(&folder, "out/differences.csv");
+    assert!(
+        differences
+            .iter()
+            .all(|row| row["setting"] == "variant" && row["baseline"] == "market")
+    );
+}
+
+#[test]
+fn a_sweep_refuses_a_day_that_the_meter_values_cover_in_part() {
+    let folder = folder("");
+    let values = Vec::from_iter(study::EXAMPLE[1].1.lines());
+    folder.write("street.csv", &(values[..values.len() - 48].join("\n") + "\n"));
+    folder.write(
+        "noon.toml",
+        &folder.read("noon.toml").replace("hours = \"12:00 to 13:00\"", ""),
+    );
+    let error = folder.sim("sweep noon.toml --day 2016-06-11..2016-06-12", 2);
+    assert!(error.contains("only a part of 2016-06-12"), "{error}");
+}
+
+#[test]
+fn a_report_across_midnight_has_a_chart_of_the_charge_and_room_for_its_labels() {
+    let folder = folder("");
+    let battery = "battery = [{ name = 'b', members = ['House_02'], capacity = '9 kWh', power = '1 kW', efficiency = '95 %', control = 'own-use' }]";
+    folder.write("community.toml", &(folder.read("community.toml") + battery));
+    let scenario = folder
+        .read("noon.toml")
+        .replace("members = { House_12 = 2 }", "days = 2");
+    folder.write(
+        "noon.toml",
+        &scenario.replace("12:00 to 13:00", "22:00 to day 2 02:00"),
+    );
+    costs(&folder, "--nodes 1 --out out");
+    let page = folder.read("out/report.html");
+    assert!(page.contains("Charge of all batteries") && page.contains("<td>stored value, EUR</td>"));
+    let labels = page
+        .split("<text x=\"")
+        .filter(|text| text.contains("fill=\"#59616b\">day "));
+    let positions =
+        Vec::from_iter(labels.map(|text| text.split('"').next().unwrap().parse::<f64>().unwrap()));
+    // `day 1 22:00` is about 65 pixels wide.
+    assert!(
+        positions.len() > 4 && positions.windows(2).all(|pair| pair[1] - pair[0] > 70.0),
+        "{positions:?}"
+    );
+}
+
+#[test]
 #[ignore = "slow: run by `.ci/release sim`"]
 fn each_value_of_a_parameter_has_one_fault_free_run() {
     let folder = partitioned(PROGRAM);
@@ -125,7 +218,7 @@ fn each_value_of_a_parameter_has_one_fault_free_run() {
     assert!(lost[0] < lost[1], "{lost:?}");
     let figure = folder.read("out/sweep.svg");
     assert!(figure.contains(">size=3<") && figure.contains(">length of the fault<"));
-    assert_eq!(std::fs::read_dir(folder.path("out")).unwrap().count(), 4);
+    assert_eq!(std::fs::read_dir(folder.path("out")).unwrap().count(), 5);
 }
 
 #[test]
@@ -184,6 +277,22 @@ fn settings_that_cannot_take_effect_are_refused_before_any_run() {
             "unknown variant",
         ),
         (valid.as_str(), "scenario --bid-seed 1", "--bid-seed needs"),
+        (valid.as_str(), "sweep --day 7", "expected a date"),
+        (
+            valid.as_str(),
+            "sweep --day 2016-06-09..2016-06-08",
+            "before the first",
+        ),
+        (
+            valid.as_str(),
+            "sweep --day 2016-06-12..2016-06-13",
+            "no meter values on 2016-06-13",
+        ),
+        (
+            valid.as_str(),
+            "sweep --day 2016-06-06..2116-06-06",
+            "expected 1 to 10000",
+        ),
         (PROGRAM, "sweep --fault-length 5m", "needs a [[fault]]"),
         (
             "[parameters]\nsize = 1",

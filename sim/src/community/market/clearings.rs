@@ -149,12 +149,12 @@ impl Clearing {
     }
 }
 
-/// Returns the study's replay with the meter values that follow from a run's battery decisions. Fails if the run recorded other steps
-/// than the battery model gives.
+/// Returns the study's replay with the meter values that follow from a run's battery decisions, and the batteries at its end. Fails if
+/// the run recorded other steps than the battery model gives.
 pub(crate) fn operated<'a>(
     replay: &Replay,
     clearings: impl Iterator<Item = &'a Clearing>,
-) -> Result<Replay, String> {
+) -> Result<(Replay, Sites), String> {
     let mut replay = replay.clone();
     let mut sites = Sites::new(&replay).map_err(|error| error.to_string())?;
     for (epoch, clearing) in replay.epochs().zip(clearings) {
@@ -167,5 +167,5 @@ pub(crate) fn operated<'a>(
             ));
         }
     }
-    Ok(replay)
+    Ok((replay, sites))
 }

@@ -6,7 +6,7 @@ use checkers::history::Outcome;
 use checkers::history::market::OrderRequest;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use study::{BatteryStep, Bills, Replay, Seals};
+use study::{BatteryStep, Bills, Replay, Seals, Sites, Welfare};
 
 use super::clearings::{Clearing, Fill};
 use super::{ID, Market};
@@ -14,6 +14,8 @@ use crate::community::Scenario;
 
 /// An auction is late if it clears more than this many seconds after its gate, on the community's clock.
 const LATE_S: u64 = 120;
+/// Energy that is worth about a cent.
+const NOTICEABLE_WH: i64 = 30;
 
 /// A result of both runs.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -36,27 +38,42 @@ pub(crate) struct Run<'a> {
     /// By epoch.
     pub(crate) clearings: Vec<&'a Clearing>,
     /// By the newest seals.
-    pub(crate) bills: &'a Bills,
-    pub(crate) potential: Potential,
-}
-
-/// What a market could achieve with a run's meter values, in millionths of the currency.
-pub(crate) struct Potential {
-    owed_without_market: i64,
+    pub(crate) bills: Bills,
+    welfare: Welfare,
+    /// What the members would owe for the run's own meter values without any fill.
+    owed_without_fills: i64,
+    /// The largest gains from trade that those meter values allow.
     attainable_gains: i64,
 }
 
-impl Potential {
-    pub(crate) fn of(replay: &Replay, seals: &[Seals]) -> Result<Self, String> {
-        Ok(Potential {
-            owed_without_market: owed(&replay.bills_with_market(seals, &[])?),
+impl<'a> Run<'a> {
+    /// `replay` is the study's, `sites` have taken the run's decisions, and `seals` are the newest.
+    pub(crate) fn new(
+        replay: &Replay,
+        sites: &Sites,
+        clearings: Vec<&'a Clearing>,
+        seals: &[Seals],
+    ) -> Result<Self, String> {
+        let deliveries = clearings
+            .iter()
+            .map(|clearing| clearing.deliveries(|position| position.last));
+        let bills = replay.bills_with_market(seals, &Vec::from_iter(deliveries))?;
+        let auctions = clearings.iter().map(|clearing| {
+            let imbalances = clearing
+                .positions
+                .iter()
+                .map(|position| position.last.imbalance_wh);
+            (clearing.surplus, imbalances.collect())
+        });
+        let saved = replay.bills_without_market()?.owed() - bills.owed();
+        Ok(Run {
+            welfare: Welfare::new(replay, sites, saved, auctions).map_err(|error| error.to_string())?,
+            owed_without_fills: replay.bills_with_market(seals, &[])?.owed(),
             attainable_gains: replay.attainable_gains(seals)?,
+            clearings,
+            bills,
         })
     }
-}
-
-fn owed(bills: &Bills) -> i64 {
-    bills.members.iter().map(|bill| bill.amount).sum()
 }
 
 /// The first decision of an agent that differs between the runs although no fault had begun.
@@ -95,13 +112,21 @@ pub(crate) struct Totals {
     pub(crate) mean_price: Both<Option<i64>>,
     /// Both directions added up.
     pub(crate) imbalance_wh: Both<i64>,
-    /// What the members save against having no market, plus the market's surplus.
+    /// The sum of the next three.
     pub(crate) welfare: Both<i64>,
+    /// What the members save against having no market.
+    pub(crate) saved: Both<i64>,
+    /// What the market keeps.
+    pub(crate) kept: Both<i64>,
+    /// How much more the batteries' charge at the end is worth than without a market.
+    pub(crate) stored_value: Both<i64>,
+    /// The energy in that which counts at the feed-in price, because the meter values end.
+    pub(crate) unspent_wh: Both<i64>,
     /// Allocative efficiency in millionths: the realised share of the gains from trade that the run's meter values allow, if any.
     pub(crate) efficiency: Both<Option<i64>>,
     /// The agents' decisions that exceeded a battery's limits.
     pub(crate) clipped_decisions: Both<u64>,
-    /// What all batteries hold at the end, which has no value in the bills. `None` without batteries.
+    /// What all batteries hold at the end. `None` without batteries.
     pub(crate) final_stored_wh: Both<Option<i64>>,
     /// Present if the agents aren't repeatable.
     pub(crate) divergence: Option<Divergence>,
@@ -140,6 +165,18 @@ pub(crate) struct Auction {
     pub(crate) delay_s: Option<u64>,
     /// By member.
     pub(crate) members: Vec<Participation>,
+}
+
+impl Auction {
+    /// Returns what all batteries hold after the quarter-hour.
+    pub(crate) fn stored_wh(&self) -> Both<i64> {
+        let stored = |steps: &Vec<BatteryStep>| steps.iter().map(|step| step.stored_wh).sum::<i64>();
+        let members = || self.members.iter().map(|member| member.batteries.map(stored));
+        Both {
+            fault_free: members().map(|wh| wh.fault_free).sum(),
+            with_faults: members().map(|wh| wh.with_faults).sum(),
+        }
+    }
 }
 
 /// Compares each auction. `requests` are those of the run with faults.
@@ -208,9 +245,8 @@ impl Run<'_> {
     }
 
     fn efficiency(&self) -> Option<i64> {
-        let gains =
-            self.potential.owed_without_market - owed(self.bills) + self.sum(|clearing| clearing.surplus);
-        let share = (i128::from(gains) * 1_000_000).checked_div(self.potential.attainable_gains.into())?;
+        let gains = self.owed_without_fills - self.bills.owed() + self.welfare.kept;
+        let share = (i128::from(gains) * 1_000_000).checked_div(self.attainable_gains.into())?;
         share.try_into().ok()
     }
 
@@ -226,14 +262,7 @@ impl Run<'_> {
 }
 
 impl Totals {
-    /// `without_market` are the bills for the study's meter values and agreements, but no fills.
-    pub(crate) fn new(
-        scenario: &Scenario,
-        market: &Market,
-        runs: &Both<Run>,
-        auctions: &[Auction],
-        without_market: &Bills,
-    ) -> Self {
+    pub(crate) fn new(scenario: &Scenario, market: &Market, runs: &Both<Run>, auctions: &[Auction]) -> Self {
         let imbalance = |clearing: &Clearing| {
             let positions = clearing.positions.iter();
             positions
@@ -256,8 +285,11 @@ impl Totals {
             volume_wh: runs.map(|run| run.sum(|clearing| clearing.volume)),
             mean_price: runs.map(Run::mean_price),
             imbalance_wh: runs.map(|run| run.sum(imbalance)),
-            welfare: runs
-                .map(|run| owed(without_market) - owed(run.bills) + run.sum(|clearing| clearing.surplus)),
+            welfare: runs.map(|run| run.welfare.total()),
+            saved: runs.map(|run| run.welfare.saved),
+            kept: runs.map(|run| run.welfare.kept),
+            stored_value: runs.map(|run| run.welfare.stored_value),
+            unspent_wh: runs.map(|run| run.welfare.unspent_wh),
             efficiency: runs.map(Run::efficiency),
             clipped_decisions: runs.map(Run::clipped_decisions),
             final_stored_wh: runs.map(Run::final_stored_wh),
@@ -270,6 +302,11 @@ impl Totals {
             unanswered_orders: members.filter(|member| member.unanswered).count() as u64,
             difference_from_study: differences.max().filter(|_| !market.has_program.contains(&true)),
         }
+    }
+
+    /// Whether the end of the meter values affects the welfare. Rounding alone can leave a few watt-hours in the batteries.
+    pub(crate) fn is_cut_short(&self) -> bool {
+        self.unspent_wh.fault_free.max(self.unspent_wh.with_faults) >= NOTICEABLE_WH
     }
 
     /// Returns the counters that expectations can name.

@@ -1,15 +1,24 @@
 //! The combinations of settings that a sweep runs.
 
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+
 use clap::Args;
+use jiff::ToSpan as _;
+use jiff::civil::Date;
 
 use crate::community::clock::grace;
 use crate::community::market::read_gate;
 use crate::community::read::Overrides;
-use crate::community::settings::{Settings, read_fault_length, read_parameter};
+use crate::community::settings::{Settings, read_day, read_fault_length, read_parameter};
 
 /// More arguments of `sim sweep`. A new field in the public `SweepArgs` would break struct literals.
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct Grid {
+    /// The days on which to repeat every combination, as in `2016-06-06..2016-06-12`, which includes both, or as a list. By default
+    /// the file's.
+    #[arg(long, alias = "days", value_name = "DATES", value_delimiter = ',', value_parser = read_days)]
+    day: Vec<RangeInclusive<Date>>,
     /// With the cluster's market: the gates, as in `5m,1h`. By default the file's.
     #[arg(long, value_delimiter = ',', value_parser = read_gate)]
     gate: Vec<u64>,
@@ -22,6 +31,17 @@ pub(crate) struct Grid {
     /// The values of one of the file's `parameters`, as in `margin=0,0.02`. Repeat it for other parameters.
     #[arg(long, value_name = "NAME=VALUES", value_parser = read_values)]
     parameter: Vec<(String, Vec<String>)>,
+}
+
+fn read_days(text: &str) -> Result<RangeInclusive<Date>, String> {
+    let (first, last) = text.split_once("..").unwrap_or((text, text));
+    let days = read_day(first)?..=read_day(last)?;
+    match days.is_empty() {
+        true => Err(
+            "the last day is before the first; expected a range such as `2016-06-06..2016-06-12`".to_owned(),
+        ),
+        false => Ok(days),
+    }
 }
 
 fn read_values(text: &str) -> Result<(String, Vec<String>), String> {
@@ -58,6 +78,23 @@ fn vary<T: Clone + PartialEq>(all: &mut Vec<Combination>, values: &[T], set: imp
 }
 
 impl Grid {
+    /// Returns the distinct days in order, or a single `None` for the file's.
+    pub(super) fn days(&self) -> Vec<Option<Date>> {
+        let mut days = BTreeSet::new();
+        for range in &self.day {
+            days.extend(
+                range
+                    .start()
+                    .series(1.day())
+                    .take_while(|day| range.contains(day)),
+            );
+        }
+        match self.day.is_empty() {
+            true => vec![None],
+            false => days.into_iter().map(Some).collect(),
+        }
+    }
+
     /// Returns an upper bound of the number of combinations, without building them.
     pub(super) fn size(&self, nodes: &[u64], graces: &[u64]) -> u64 {
         let sizes = [
@@ -98,7 +135,15 @@ impl Grid {
     }
 }
 
-/// A combination of settings, which runs once for each seed.
+/// What differs between the runs of a point. All points have the same repetitions, so their runs form pairs.
+#[derive(Clone, Copy)]
+pub(super) struct Repetition {
+    /// `None` for the file's.
+    pub(super) day: Option<Date>,
+    pub(super) seed: u64,
+}
+
+/// A combination of settings, which runs once for each repetition.
 pub(super) struct Point {
     pub(super) nodes: u64,
     pub(super) grace_epochs: u64,
@@ -193,9 +238,10 @@ impl Point {
     }
 
     /// Returns the options with which `replay` repeats a run.
-    pub(super) fn options(&self, seed: u64) -> Vec<String> {
+    pub(super) fn options(&self, Repetition { day, seed }: Repetition) -> Vec<String> {
         let mut options = vec![format!("--seed={seed}")];
         options.extend(self.reseeds_bids.then(|| format!("--bid-seed={seed}")));
+        options.extend(day.map(|day| format!("--day={day}")));
         for Coordinate { axis, argument, .. } in self.coordinates() {
             options.push(format!("--{}={argument}", axis.option()));
         }

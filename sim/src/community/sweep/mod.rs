@@ -1,8 +1,10 @@
-//! Runs a community's scenario for every combination of settings and seeds, one child process each.
+//! Runs a community's scenario for every combination of settings, on each day and with each seed, one child process each.
 //!
-//! `grid` lists the combinations. `results` and `charts` present the runs, with the confidence intervals of `statistics`.
+//! `grid` lists the combinations. `results` and `charts` present the runs, and `differences` compares them in pairs, with the
+//! confidence intervals of `statistics`.
 
 mod charts;
+mod differences;
 mod grid;
 mod results;
 mod statistics;
@@ -20,7 +22,7 @@ use server::outln;
 use sorting::SharedSort as _;
 
 pub(crate) use self::grid::Grid;
-use self::grid::Point;
+use self::grid::{Point, Repetition};
 use self::results::{Run, Sample};
 use super::clock::read_grace;
 use super::command::{prepare, remove, sibling_folder, write};
@@ -31,7 +33,15 @@ use crate::support::{child, program};
 use crate::tools::explore::read_range;
 
 const MAX_RUNS: u64 = 10_000;
-const FILES: [&str; 4] = ["sweep.csv", "members.csv", "summary.csv", "sweep.svg"];
+const FILES: [&str; 5] = [
+    "sweep.csv",
+    "members.csv",
+    "summary.csv",
+    "differences.csv",
+    "sweep.svg",
+];
+/// A change to or from summer time makes a day this many quarter-hours shorter or longer.
+const SUMMER_TIME_EPOCHS: u64 = 4;
 /// The subfolder that holds the fault-free runs while the sweep lasts.
 const CACHE: &str = ".fault-free-runs";
 
@@ -67,7 +77,7 @@ pub fn run(args: &SweepArgs) -> io::Result<bool> {
 
 /// Like [`run`], with more settings to vary.
 pub(crate) fn run_grid(args: &SweepArgs, grid: &Grid) -> io::Result<bool> {
-    let (points, seeds) = plan(args, grid)?;
+    let (points, repetitions) = plan(args, grid)?;
     let folder = args
         .out
         .clone()
@@ -87,7 +97,7 @@ pub(crate) fn run_grid(args: &SweepArgs, grid: &Grid) -> io::Result<bool> {
         std::fs::remove_dir_all(&cache)?;
     }
     std::fs::create_dir(&cache)?;
-    let outcomes = execute(args, &points, &seeds, &cache);
+    let outcomes = execute(args, &points, &repetitions, &cache);
     std::fs::remove_dir_all(&cache)?;
     let Some(runs) = outcomes?.into_iter().collect::<Option<Vec<Run>>>() else {
         // The results of an earlier sweep must not pass for this one's.
@@ -98,8 +108,8 @@ pub(crate) fn run_grid(args: &SweepArgs, grid: &Grid) -> io::Result<bool> {
     Ok(true)
 }
 
-/// Checks the file with every combination of settings, prints its warnings, and returns the points and the seeds.
-fn plan(args: &SweepArgs, grid: &Grid) -> io::Result<(Vec<Point>, Vec<u64>)> {
+/// Checks the file with every combination of settings, prints its warnings, and returns the points and their repetitions.
+fn plan(args: &SweepArgs, grid: &Grid) -> io::Result<(Vec<Point>, Vec<Repetition>)> {
     if !is_scenario(&args.file) && crate::case::load(&args.file).is_ok() {
         let what =
             "has no [community] whose costs to compare; `explore FILE --seeds 0..50` runs it with many seeds";
@@ -109,16 +119,29 @@ fn plan(args: &SweepArgs, grid: &Grid) -> io::Result<(Vec<Point>, Vec<u64>)> {
         .seeds
         .as_ref()
         .map_or(1, |seeds| seeds.end.saturating_sub(seeds.start));
-    let count = seed_count.saturating_mul(grid.size(&args.nodes, &args.grace));
+    let days = grid.days();
+    let count = seed_count
+        .saturating_mul(days.len() as u64)
+        .saturating_mul(grid.size(&args.nodes, &args.grace));
     if !(1..=MAX_RUNS).contains(&count) {
         let what = format!(
-            "this sweep has {count} runs; expected 1 to {MAX_RUNS}: change --seeds or the lists of settings"
+            "this sweep has {count} runs; expected 1 to {MAX_RUNS}: change --seeds, --day or the lists of settings"
         );
         return Err(io::Error::other(what));
     }
     let (mut warnings, mut programs, mut file_seed) = (BTreeSet::new(), Vec::<ProgramSpec>::new(), 0);
     let combinations = grid.combinations(&args.nodes, &args.grace);
-    let points = load_each(&args.file, &combinations, |mut scenario, settings| {
+    let mut on_each_day = Vec::new();
+    for day in &days {
+        on_each_day.extend(combinations.iter().cloned().map(|(overrides, mut settings)| {
+            settings.day = *day;
+            (overrides, settings)
+        }));
+    }
+    let mut lengths = BTreeSet::new();
+    let points = load_each(&args.file, &on_each_day, |mut scenario, settings| {
+        let epochs = scenario.clock.epochs();
+        lengths.insert((epochs.end - epochs.start, settings.day));
         scenario
             .warnings
             .retain(|warning| warnings.insert(warning.clone()));
@@ -136,31 +159,45 @@ fn plan(args: &SweepArgs, grid: &Grid) -> io::Result<(Vec<Point>, Vec<u64>)> {
             reseeds_bids: args.seeds.is_some() && scenario.replay.has_random_bids(),
         }
     });
-    let points = points.map_err(io::Error::other)?;
+    let mut points = points.map_err(io::Error::other)?;
+    points.truncate(combinations.len());
+    if let (Some((shortest, Some(day))), Some((longest, _))) = (lengths.first(), lengths.last())
+        && longest - shortest > SUMMER_TIME_EPOCHS
+    {
+        let what = format!(
+            "the meter values cover only a part of {day}, which would distort the means; leave it out of --day, or set `hours`"
+        );
+        return Err(io::Error::other(what));
+    }
     programs.iter().for_each(crate::program::announce);
-    Ok((
-        points,
-        args.seeds.clone().map_or_else(|| vec![file_seed], Vec::from_iter),
-    ))
+    let seeds = args.seeds.clone().map_or_else(|| vec![file_seed], Vec::from_iter);
+    let on_day = |day| seeds.iter().map(move |&seed| Repetition { day, seed });
+    Ok((points, days.into_iter().flat_map(on_day).collect()))
 }
 
-/// Returns the runs by point and seed, with `None` for each that failed.
-fn execute(args: &SweepArgs, points: &[Point], seeds: &[u64], cache: &Path) -> io::Result<Vec<Option<Run>>> {
+/// Returns the runs by point and repetition, with `None` for each that failed.
+fn execute(
+    args: &SweepArgs,
+    points: &[Point],
+    repetitions: &[Repetition],
+    cache: &Path,
+) -> io::Result<Vec<Option<Run>>> {
     // Consecutive points differ only in the faults' length, so they have the same fault-free runs.
     let lengths = BTreeSet::from_iter(points.iter().map(|point| point.settings.fault_length)).len();
-    let mut queue = Vec::from_iter((0..points.len()).flat_map(|n| seeds.iter().map(move |seed| (n, *seed))));
+    let mut queue =
+        Vec::from_iter((0..points.len()).flat_map(|n| (0..repetitions.len()).map(move |k| (n, k))));
     // In this order, a run rarely waits for a fault-free run that another is still computing.
     queue.shared_sort_by_key(|(n, _)| n % lengths);
     let jobs = usize::try_from(args.jobs).unwrap_or(1);
-    let mut runs = child::each(queue.iter().enumerate(), jobs, |(started, &(n, seed))| {
+    let mut runs = child::each(queue.iter().enumerate(), jobs, |(started, &(n, k))| {
         eprintln!(
             "run {} of {}: {}",
             started + 1,
             queue.len(),
-            shell_words(&points[n].options(seed))
+            shell_words(&points[n].options(repetitions[k]))
         );
-        let shared = (lengths > 1).then(|| cache.join(format!("{}-{seed}.json", n / lengths)));
-        Ok(((n, seed), run_once(args, &points[n], seed, shared)?))
+        let shared = (lengths > 1).then(|| cache.join(format!("{}-{k}.json", n / lengths)));
+        Ok(((n, k), run_once(args, &points[n], repetitions[k], shared)?))
     })?;
     runs.shared_sort_by_key(|(key, _)| *key);
     Ok(runs.into_iter().map(|(_, run)| run).collect())
@@ -171,8 +208,13 @@ fn shell_words(words: &[String]) -> String {
 }
 
 /// Runs a child process. If a check fails, prints how to repeat the run and returns `None`.
-fn run_once(args: &SweepArgs, point: &Point, seed: u64, cache: Option<PathBuf>) -> io::Result<Option<Run>> {
-    let options = point.options(seed);
+fn run_once(
+    args: &SweepArgs,
+    point: &Point,
+    repetition: Repetition,
+    cache: Option<PathBuf>,
+) -> io::Result<Option<Run>> {
+    let options = point.options(repetition);
     let mut arguments = vec![OsString::from("replay"), std::path::absolute(&args.file)?.into()];
     arguments.extend(options.iter().map(OsString::from));
     if let Some(file) = cache {
@@ -196,7 +238,7 @@ fn run_once(args: &SweepArgs, point: &Point, seed: u64, cache: Option<PathBuf>) 
     }
     let costs = serde_json::from_value(costs.unwrap_or_default())?;
     Ok(Some(Run {
-        seed,
+        repetition,
         counts: outcome.counts,
         costs,
     }))
@@ -204,8 +246,7 @@ fn run_once(args: &SweepArgs, point: &Point, seed: u64, cache: Option<PathBuf>) 
 
 /// Writes the files and prints the table.
 fn report(points: &[Point], runs: &[Run], folder: &Path) -> io::Result<()> {
-    let seeds = runs.len() / points.len();
-    let by_point = || points.iter().zip(runs.chunks(seeds));
+    let by_point = || points.iter().zip(runs.chunks(runs.len() / points.len()));
     let diverges = |run: &Run| run.costs.market.is_some_and(|market| market.divergence.is_some());
     // One such run discredits all runs of the same programs, including those that agree by chance.
     let unrepeatable = by_point().filter(|(_, runs)| runs.iter().any(diverges));
@@ -215,18 +256,42 @@ fn report(points: &[Point], runs: &[Run], folder: &Path) -> io::Result<()> {
         runs,
         is_repeatable: !unrepeatable.contains(&point.settings.parameters),
     }));
+    let pairs = differences::pairs(&samples);
     let contents = [
         results::runs_csv(&samples)?,
         results::members_csv(&samples)?,
         results::summary_csv(&samples)?,
+        differences::csv(&pairs)?,
         charts::draw(&samples).into_bytes(),
     ];
     for (name, content) in FILES.into_iter().zip(contents) {
-        write(&folder.join(name), content)?;
+        match content.is_empty() {
+            true => remove(&folder.join(name))?,
+            false => write(&folder.join(name), content)?,
+        }
     }
     outln!("{}", tables::text(&results::columns(&samples)));
-    if seeds > 1 {
-        outln!("The figures are means over {seeds} seeds, and ± gives the 95 % confidence interval.");
+    if let Some(columns) = differences::variant_columns(&pairs) {
+        outln!(
+            "Differences between variants, paired by day and seed:\n{}",
+            tables::text(&columns)
+        );
+    }
+    match (samples[0].days().count(), samples[0].runs.len()) {
+        (_, 1) => {}
+        (1, seeds) => {
+            outln!("The figures are means over {seeds} seeds, and ± gives the 95 % confidence interval.")
+        }
+        (days, _) => {
+            outln!("The figures are means over {days} days, and ± gives the 95 % confidence interval.")
+        }
+    }
+    let is_cut_short = |run: &&Run| run.costs.market.is_some_and(|market| market.is_cut_short());
+    if let count @ 1.. = runs.iter().filter(is_cut_short).count() {
+        outln!(
+            "In {count} of the runs, the meter values end before the batteries have the charge that they would have without a market. {}",
+            tables::CUT_SHORT_ADVICE
+        );
     }
     if !unrepeatable.is_empty() {
         let count = runs.iter().filter(|run| diverges(run)).count();

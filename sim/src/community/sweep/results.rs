@@ -5,7 +5,7 @@ use std::io;
 
 use serde::Deserialize;
 
-use super::grid::{Axis, Coordinate, Point};
+use super::grid::{Axis, Coordinate, Point, Repetition};
 use super::statistics::Estimate;
 use crate::community::costs::{FIGURES, MemberCosts};
 use crate::community::market::comparison::Totals;
@@ -21,12 +21,28 @@ pub(super) struct Costs {
 }
 
 pub(super) struct Run {
-    pub(super) seed: u64,
+    pub(super) repetition: Repetition,
     pub(super) counts: BTreeMap<String, u64>,
     pub(super) costs: Costs,
 }
 
-/// A point's runs, one for each seed.
+impl Run {
+    /// Returns the cell with its day, if the sweep sets that.
+    fn day(&self) -> Option<(String, String)> {
+        self.repetition.day.map(|day| cell("day", day))
+    }
+}
+
+/// A quantity of the community, or of a member.
+pub(super) struct Figure {
+    /// Empty for the community.
+    pub(super) member: String,
+    pub(super) name: String,
+    /// By run.
+    pub(super) values: Vec<Option<f64>>,
+}
+
+/// A point's runs, by day and seed.
 pub(super) struct Sample<'a> {
     pub(super) point: &'a Point,
     pub(super) runs: &'a [Run],
@@ -34,17 +50,17 @@ pub(super) struct Sample<'a> {
     pub(super) is_repeatable: bool,
 }
 
-fn setting(coordinate: &Coordinate) -> (String, String) {
+pub(super) fn setting(coordinate: &Coordinate) -> (String, String) {
     match coordinate.value.parse::<f64>() {
         Ok(_) => cell(&coordinate.column, &coordinate.value),
         Err(_) => cell(&coordinate.column, study::spreadsheet_text(&coordinate.value)),
     }
 }
 
-/// Estimates the mean of a column, without its empty cells.
-fn estimate(rows: &[Row], column: &str) -> Option<Estimate> {
-    let cells = rows.iter().flatten().filter(|(name, _)| name == column);
-    Estimate::of(cells.filter_map(|(_, value)| value.parse::<f64>().ok()))
+/// Returns the numbers in a column, and `None` for each empty cell.
+fn numbers(rows: &[Row], column: &str) -> Vec<Option<f64>> {
+    let number = |row: &Row| row.iter().find(|(name, _)| name == column)?.1.parse().ok();
+    rows.iter().map(number).collect()
 }
 
 impl Sample<'_> {
@@ -52,7 +68,12 @@ impl Sample<'_> {
         self.runs[0].costs.has_auction
     }
 
-    fn settings(&self) -> Row {
+    /// Returns the runs of each day.
+    pub(super) fn days(&self) -> impl Iterator<Item = &[Run]> {
+        self.runs.chunk_by(|a, b| a.repetition.day == b.repetition.day)
+    }
+
+    pub(super) fn settings(&self) -> Row {
         self.point.coordinates().iter().map(setting).collect()
     }
 
@@ -64,7 +85,7 @@ impl Sample<'_> {
         }
     }
 
-    /// Returns a run's row of sweep.csv. Columns keep their positions between releases, so the newer settings come last.
+    /// Returns a run's row of sweep.csv. Columns keep their positions between releases, so the newer ones come last.
     fn row(&self, run: &Run) -> Row {
         let [late, missed, corrected, changed, mean_s, longest_s] =
             FIGURES.map(|name| run.counts.get(name).copied().unwrap_or(0));
@@ -78,7 +99,7 @@ impl Sample<'_> {
         };
         let mut row = settings(&[Axis::Nodes, Axis::Grace]);
         row.extend([
-            cell("seed", run.seed),
+            cell("seed", run.repetition.seed),
             cell("late_values", late),
             cell("missed_bids", missed),
             cell("corrected", exact(corrected.cast_signed())),
@@ -111,6 +132,17 @@ impl Sample<'_> {
             row.extend(cells("clipped_decisions", market.clipped_decisions));
         }
         row.extend(settings(&[Axis::Variant, Axis::Parameter, Axis::FaultLength]));
+        if let Some(market) = &run.costs.market {
+            for (name, part) in [
+                ("saved", market.saved),
+                ("kept", market.kept),
+                ("stored_value", market.stored_value),
+            ] {
+                row.extend(cells(name, part.map(|amount| exact(*amount))));
+            }
+            row.extend(cells("unspent_wh", market.unspent_wh));
+        }
+        row.extend(run.day());
         row
     }
 
@@ -120,44 +152,48 @@ impl Sample<'_> {
 
     fn member_row(&self, run: &Run, member: &MemberCosts) -> Row {
         let mut row = self.settings();
-        row.push(cell("seed", run.seed));
+        row.push(cell("seed", run.repetition.seed));
         row.extend(tables::member_row(member));
         row.push(self.effect("loss", exact(member.loss())));
+        row.extend(run.day());
         row
+    }
+
+    /// Returns a column of sweep.csv.
+    pub(super) fn column(&self, name: &str) -> Vec<Option<f64>> {
+        numbers(&self.rows(), name)
     }
 
     /// Estimates the mean of a column of sweep.csv.
     pub(super) fn estimate(&self, column: &str) -> Option<Estimate> {
-        estimate(&self.rows(), column)
+        self.estimate_of(&self.column(column))
     }
 
-    /// Returns a row for each figure of the community, and for each member's bills.
-    fn summary(&self) -> Vec<Row> {
-        let (settings, mut summary) = (self.settings(), Vec::new());
-        let mut add = |member: &str, rows: &[Row], figure: &str| {
-            let Some(Estimate { count, mean, margin }) = estimate(rows, figure) else {
-                return;
-            };
-            let bound = |sign: f64| {
-                margin
-                    .map(|margin| fixed(mean + sign * margin, 6))
-                    .unwrap_or_default()
-            };
-            let mut row = settings.clone();
-            row.extend([
-                cell("member", study::spreadsheet_text(member)),
-                cell("figure", figure),
-                cell("seeds", count),
-                cell("mean", fixed(mean, 6)),
-                cell("ci95_low", bound(-1.0)),
-                cell("ci95_high", bound(1.0)),
-            ]);
-            summary.push(row);
+    /// Estimates the mean of a value for each run. Runs on the same day share their meter values and so aren't independent, which is
+    /// why each of several days counts once.
+    pub(super) fn estimate_of(&self, values: &[Option<f64>]) -> Option<Estimate> {
+        let of = |values: &[Option<f64>]| Estimate::of(values.iter().flatten().copied());
+        match self.days().count() {
+            1 => of(values),
+            days => Estimate::of(
+                values
+                    .chunks(values.len() / days)
+                    .filter_map(|day| Some(of(day)?.mean)),
+            ),
+        }
+    }
+
+    /// Returns each figure of the community, and each member's bills.
+    pub(super) fn figures(&self) -> Vec<Figure> {
+        let figure = |member: &str, rows: &[Row], name: &str| Figure {
+            member: member.to_owned(),
+            name: name.to_owned(),
+            values: numbers(rows, name),
         };
-        let rows = self.rows();
+        let (settings, rows, mut figures) = (self.settings(), self.rows(), Vec::new());
         for (column, _) in &rows[0] {
-            if column != "seed" && settings.iter().all(|(name, _)| name != column) {
-                add("", &rows, column);
+            if column != "seed" && column != "day" && settings.iter().all(|(name, _)| name != column) {
+                figures.push(figure("", &rows, column));
             }
         }
         for (n, member) in self.runs[0].costs.members.iter().enumerate() {
@@ -166,11 +202,42 @@ impl Sample<'_> {
                     .iter()
                     .map(|run| self.member_row(run, &run.costs.members[n])),
             );
-            for figure in ["fault_free_bill", "final_bill", "correction", "loss"] {
-                add(&member.name, &rows, figure);
-            }
+            let names = ["fault_free_bill", "final_bill", "correction", "loss"];
+            figures.extend(names.map(|name| figure(&member.name, &rows, name)));
         }
-        summary
+        figures
+    }
+
+    /// Adds a figure's mean and confidence interval to the cells that identify it. Returns `None` if no run has a value.
+    pub(super) fn summarize(&self, mut row: Row, figure: &Figure) -> Option<Row> {
+        let Estimate { count, mean, margin } = self.estimate_of(&figure.values)?;
+        let bound = |sign: f64| {
+            margin
+                .map(|margin| fixed(mean + sign * margin, 6))
+                .unwrap_or_default()
+        };
+        let (days, seeds) = match self.days().count() {
+            1 => (1, count),
+            days => (count, self.runs.len() / days),
+        };
+        row.extend([
+            cell("member", study::spreadsheet_text(&figure.member)),
+            cell("figure", &figure.name),
+            cell("seeds", seeds),
+            cell("mean", fixed(mean, 6)),
+            cell("ci95_low", bound(-1.0)),
+            cell("ci95_high", bound(1.0)),
+        ]);
+        row.extend(self.runs[0].repetition.day.map(|_| cell("days", days)));
+        Some(row)
+    }
+
+    fn summary(&self) -> Vec<Row> {
+        let (settings, figures) = (self.settings(), self.figures());
+        figures
+            .iter()
+            .filter_map(|figure| self.summarize(settings.clone(), figure))
+            .collect()
     }
 }
 
@@ -198,6 +265,39 @@ pub(super) fn summary_csv(samples: &[Sample]) -> io::Result<Vec<u8>> {
     tables::csv(samples.iter().flat_map(Sample::summary))
 }
 
+/// Returns the terminal's columns with the settings of these points.
+pub(super) fn setting_columns(points: &[&Point]) -> Vec<Column> {
+    let column = |(n, coordinate): (usize, &Coordinate)| {
+        let cells = points
+            .iter()
+            .map(|point| point.coordinates().swap_remove(n).argument);
+        (String::new(), coordinate.axis.option(), cells.collect())
+    };
+    points[0].coordinates().iter().enumerate().map(column).collect()
+}
+
+/// Returns a column of amounts with their confidence intervals, for the terminal.
+pub(super) fn money_column(
+    group: &str,
+    name: &'static str,
+    currency: &str,
+    estimates: impl Iterator<Item = Option<Estimate>>,
+) -> Column {
+    let amount = |value| fixed(value, billing::currency::decimals(currency));
+    let cells = estimates.map(|estimate| match estimate {
+        None => "unknown".to_owned(),
+        Some(Estimate {
+            mean, margin: None, ..
+        }) => amount(mean),
+        Some(Estimate {
+            mean,
+            margin: Some(margin),
+            ..
+        }) => format!("{} ± {}", amount(mean), amount(margin)),
+    });
+    (format!("{group}, {currency}"), name, cells.collect())
+}
+
 /// Returns the terminal's table, with a row for each point. To keep it narrow, only money has its confidence interval.
 pub(super) fn columns(samples: &[Sample]) -> Vec<Column> {
     let column = |group: &str, name: &'static str, cell: &dyn Fn(&Sample) -> Option<String>| -> Column {
@@ -213,25 +313,10 @@ pub(super) fn columns(samples: &[Sample]) -> Vec<Column> {
     };
     let costs = &samples[0].runs[0].costs;
     let money = |group: &str, name, figure: &str| {
-        let places = billing::currency::decimals(&costs.currency);
-        column(&format!("{group}, {}", costs.currency), name, &|sample| {
-            let estimate = sample.estimate(figure)?;
-            let margin = estimate
-                .margin
-                .map(|margin| format!(" ± {}", fixed(margin, places)));
-            Some(format!(
-                "{}{}",
-                fixed(estimate.mean, places),
-                margin.unwrap_or_default()
-            ))
-        })
+        let estimates = samples.iter().map(|sample| sample.estimate(figure));
+        money_column(group, name, &costs.currency, estimates)
     };
-    let mut columns = Vec::new();
-    for (n, coordinate) in samples[0].point.coordinates().iter().enumerate() {
-        columns.push(column("", coordinate.axis.option(), &|sample| {
-            Some(sample.point.coordinates().swap_remove(n).argument)
-        }));
-    }
+    let mut columns = setting_columns(&Vec::from_iter(samples.iter().map(|sample| sample.point)));
     let (has_auction, wait) = (samples.iter().any(Sample::has_auction), "certificate, min");
     columns.push(mean("late", "values", "late_values", 1.0, 1));
     columns.extend(has_auction.then(|| mean("missed", "bids", "missed_bids", 1.0, 1)));

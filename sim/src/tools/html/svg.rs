@@ -255,7 +255,8 @@ impl Canvas {
             if x < next_free_x {
                 continue;
             }
-            next_free_x = x + 40.0;
+            // A label with its day is twice as wide as the time alone.
+            next_free_x = x + (7.0 * to_f64(label.len() as u64)).max(40.0);
             self.add(&format!(
                 "<line x1=\"{x:.1}\" y1=\"22\" x2=\"{x:.1}\" y2=\"{bottom:.0}\" stroke=\"#e3e6eb\"/>\
                  <text x=\"{x:.1}\" y=\"{:.0}\" text-anchor=\"middle\" fill=\"#59616b\">{label}</text>",

@@ -1,0 +1,98 @@
+//! Paired differences between points that differ in one setting.
+//!
+//! Two runs with the same day and seed share their weather and their bids. Subtracting them before averaging removes that common
+//! variation, which the intervals of the two means would both contain.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use super::grid::{Axis, Coordinate};
+use super::results::{self, Sample};
+use crate::community::tables::{self, Column, Row, cell};
+
+/// A point, and the one that is subtracted from it.
+pub(super) struct Pair<'a> {
+    sample: &'a Sample<'a>,
+    baseline: &'a Sample<'a>,
+    /// The baseline's value of the setting in which they differ.
+    setting: Coordinate,
+}
+
+/// Compares each value of a setting with the first and with the previous one. Comparing all would need quadratic space.
+pub(super) fn pairs<'a>(samples: &'a [Sample<'a>]) -> Vec<Pair<'a>> {
+    let mut pairs = Vec::new();
+    for axis in 0..samples[0].point.coordinates().len() {
+        // By the values of the other settings: the first and the latest sample.
+        let mut earlier = BTreeMap::new();
+        for (n, sample) in samples.iter().enumerate() {
+            let mut others = sample.settings();
+            others.remove(axis);
+            let (first, latest) = earlier.entry(others).or_insert((n, n));
+            let mut baselines = vec![*first, std::mem::replace(latest, n)];
+            baselines.dedup();
+            pairs.extend(
+                baselines
+                    .into_iter()
+                    .filter(|other| *other != n)
+                    .map(|other| Pair {
+                        sample,
+                        baseline: &samples[other],
+                        setting: samples[other].point.coordinates().swap_remove(axis),
+                    }),
+            );
+        }
+    }
+    pairs
+}
+
+fn subtract(values: &[Option<f64>], baseline: &[Option<f64>]) -> Vec<Option<f64>> {
+    let pairs = values.iter().zip(baseline);
+    pairs
+        .map(|(value, baseline)| Some((*value)? - (*baseline)?))
+        .collect()
+}
+
+impl Pair<'_> {
+    fn rows(&self) -> Vec<Row> {
+        let (mut key, (column, value)) = (self.sample.settings(), results::setting(&self.setting));
+        key.extend([cell("setting", column), cell("baseline", value)]);
+        // The variants of a study have the same members, so all points have the same figures.
+        let figures = self.sample.figures().into_iter().zip(self.baseline.figures());
+        let rows = figures.filter_map(|(mut figure, baseline)| {
+            figure.values = subtract(&figure.values, &baseline.values);
+            self.sample.summarize(key.clone(), &figure)
+        });
+        rows.collect()
+    }
+}
+
+/// Returns differences.csv, which is empty without pairs.
+pub(super) fn csv(pairs: &[Pair]) -> io::Result<Vec<u8>> {
+    tables::csv(pairs.iter().flat_map(Pair::rows))
+}
+
+/// Returns the terminal's table of the pairs that differ in their variant, if there are any.
+pub(super) fn variant_columns(pairs: &[Pair]) -> Option<Vec<Column>> {
+    let pairs = Vec::from_iter(pairs.iter().filter(|pair| pair.setting.axis == Axis::Variant));
+    let costs = &pairs.first()?.sample.runs[0].costs;
+    let mut columns = results::setting_columns(&Vec::from_iter(pairs.iter().map(|pair| pair.sample.point)));
+    let baselines = pairs.iter().map(|pair| pair.setting.argument.clone());
+    columns.insert(1, (String::new(), "minus", baselines.collect()));
+    let figures = match costs.market {
+        Some(_) => [
+            ("welfare", "fault-free", "fault_free_welfare"),
+            ("welfare", "lost", "lost_welfare"),
+        ],
+        None => [
+            ("bills", "corrected", "corrected"),
+            ("bills", "changed for good", "changed_for_good"),
+        ],
+    };
+    for (group, name, figure) in figures {
+        let estimates = pairs.iter().map(|Pair { sample, baseline, .. }| {
+            sample.estimate_of(&subtract(&sample.column(figure), &baseline.column(figure)))
+        });
+        columns.push(results::money_column(group, name, &costs.currency, estimates));
+    }
+    Some(columns)
+}
