@@ -7,7 +7,7 @@ RATE = 0.3
 
 
 def learning(view: agent.View) -> list[agent.Order]:
-    need, expected = view.last_value, (BUY + SELL) / 2
+    need, expected = view.after_ppas(view.last_value), (BUY + SELL) / 2
     for price in view.prices.values():
         expected += RATE * (price - expected)
     margin = 0.01 * (1 + sum(fill.energy == 0 for fill in list(view.fills.values())[-4:]))

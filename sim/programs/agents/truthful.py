@@ -6,7 +6,7 @@ BUY, SELL = 0.26, 0.07  # per kWh; BUY is the supplier's price, less the grid fe
 
 
 def truthful(view: agent.View) -> list[agent.Order]:
-    need = view.last_value
+    need = view.after_ppas(view.last_value)
     return [agent.bid(need, BUY) if need > 0 else agent.offer(-need, SELL)]
 
 

@@ -6,7 +6,7 @@ BUY, SELL = 0.26, 0.07  # per kWh; BUY is the supplier's price, less the grid fe
 
 
 def zero_intelligence(view: agent.View) -> list[agent.Order]:
-    need, limit = view.last_value, view.random.uniform(SELL, BUY)
+    need, limit = view.after_ppas(view.last_value), view.random.uniform(SELL, BUY)
     return [agent.bid(need, limit) if need > 0 else agent.offer(-need, limit)]
 
 

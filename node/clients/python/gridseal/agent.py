@@ -7,24 +7,33 @@ Energy is in watt-hours, prices are in the currency per kWh, and payments in the
 
 from __future__ import annotations
 
+import contextlib
 import logging
 import math
 import os
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 
+from . import _environment
 from ._client import Client, ClientError
 from ._errors import warn
 from ._trading import simulated
 from ._trading.links import ClientLink
-from ._trading.trader import Settings, Trader
-from ._trading.view import Battery, BatteryStrategy, Fill, Order, Strategy, View, bid, check_options, offer
+from ._trading.trader import Notes, Settings, Trader
+from ._trading.view import Battery, BatteryStrategy, Fill, Order, Ppa, Strategy, View, bid, check_options, offer
 
 if TYPE_CHECKING:
     from ._study import Config, Study
     from ._trading.backtest import Backtest
 
-__all__ = ["Battery", "BatteryStrategy", "Fill", "Order", "Strategy", "View", "backtest", "bid", "offer", "run"]
+__all__ = ["Battery", "BatteryStrategy", "Fill", "Order", "Ppa", "Strategy", "View", "backtest", "bid", "offer", "run"]
+
+
+class _Default(int):
+    """A default value that can be told from the same number as an argument."""
+
+
+_NO_SEED = _Default(0)
 
 
 def run(
@@ -56,8 +65,11 @@ def run(
     if auctions is not None and auctions < 1:
         raise ValueError(f"auctions is {auctions}; expected 1 or more")
     market = market or os.environ.get("GRIDSEAL_MARKET")
+    notes = Notes(is_live=not _environment.is_simulated())
     if market and simulated.has_members():
-        simulated.run(Settings(strategy, market, auctions or math.inf, lead, history), battery, member or None, client)
+        settings = Settings(strategy, market, auctions or math.inf, lead, history, notes)
+        with contextlib.closing(notes):
+            simulated.run(settings, battery, member or None, client)
         return
     member = member or os.environ.get("GRIDSEAL_MEMBER")
     if not member:
@@ -65,8 +77,9 @@ def run(
     if battery is not None:
         logging.getLogger(__name__).warning("%s only places orders; `battery` needs a scenario or a backtest", member)
     client = client or Client()
-    settings = Settings(strategy, market or _only_market(client), auctions or math.inf, lead, history)
-    ClientLink.run(Trader(ClientLink(client), settings, member).trade())
+    settings = Settings(strategy, market or _only_market(client), auctions or math.inf, lead, history, notes)
+    with contextlib.closing(notes):
+        ClientLink.run(Trader(ClientLink(client), settings, member).trade())
 
 
 def backtest(
@@ -78,15 +91,16 @@ def backtest(
     variant: str | None = None,
     start: Any = None,
     end: Any = None,
-    seed: int = 0,
+    seed: int = _NO_SEED,
+    bid_seed: int | None = None,
     gate: str = "15m",
     grace: str = "15m",
     lead: float = 0.5,
     history: int = 96,
 ) -> Backtest:
-    """Runs strategies without a cluster, and returns the data frames `orders`, `fills`, `batteries` and `bills`.
+    """Runs strategies without a cluster, and returns `orders`, `fills`, `batteries`, `bills` and the `welfare`.
 
-    They equal those of a fault-free scenario with the same `variant`, `seed`, `gate` and `grace`, in which `run` has
+    They equal those of a fault-free scenario with the same `variant`, seeds, `gate` and `grace`, in which `run` has
     the same `lead` and `history`.
 
     Args:
@@ -96,6 +110,8 @@ def backtest(
         members: The names or patterns of the agents. The other members bid as the variant says.
         start: A local time, or the number of a quarter-hour in the meter values; by default their start.
         end: The end of the last quarter-hour, likewise.
+        seed: Seeds `view.random`.
+        bid_seed: Replaces the seed in the variant's `bids = { random = SEED }`, which the other members draw from.
     """
     # Agents in a cluster don't need pandas.
     from ._trading import backtest as offline
@@ -106,7 +122,9 @@ def backtest(
     if not strategies:
         raise ValueError("`strategy` is empty; expected a function, or functions by members' names or patterns")
     batteries: dict[int, BatteryStrategy] = {} if battery is None else setting.assign(battery, strategies)
-    return offline.run(setting, strategies, batteries, setting.window(start, end), seed)
+    session = offline.Session(setting, list(strategies), setting.window(start, end), seed, bid_seed)
+    warn([] if seed is _NO_SEED else session.seed_warnings)
+    return offline.run(session, strategies, batteries)
 
 
 def _only_market(client: Client) -> str:

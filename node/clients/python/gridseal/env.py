@@ -1,7 +1,8 @@
 """A community's market as a PettingZoo environment, in which members operate their batteries and place orders.
 
 `MarketEnv` steps through a study, and shows the coming quarter-hour's load. `AgentEnv` has the views, the gate and the
-imbalance of a cluster's market, so that a policy trained in it also runs in the simulator.
+imbalance of a cluster's market, so that a policy trained in it also runs in the simulator. `SingleAgentEnv` presents
+either as a Gymnasium environment.
 """
 
 from collections.abc import Mapping, Sequence
@@ -23,12 +24,13 @@ try:
     from pettingzoo import ParallelEnv
 
     from ._trading.environment import AgentEnv, Infos, Vector, as_strategy, features
+    from ._trading.single_agent import SingleAgentEnv
 except ModuleNotFoundError as error:
     raise ModuleNotFoundError(
         "gridseal.env needs the extra `agents`: pip install gymnasium pettingzoo", name=error.name
     ) from error
 
-__all__ = ["AgentEnv", "MarketEnv", "as_strategy", "features"]
+__all__ = ["AgentEnv", "MarketEnv", "SingleAgentEnv", "as_strategy", "features"]
 
 PPA_FIELDS = ("seller", "buyer", "delivery", "price", "at_most_wh")
 

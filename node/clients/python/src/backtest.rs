@@ -61,8 +61,16 @@ impl FinishedStudy {
         (self.0.values.first, self.0.values.end)
     }
 
-    fn backtest(&self, variant: usize, first: u64, end: u64, agents: Vec<usize>) -> PyResult<Backtest> {
-        let replay = Replay::with_cluster_market(Arc::clone(&self.0), variant, first..end).map_err(raised)?;
+    fn backtest(
+        &self,
+        variant: usize,
+        first: u64,
+        end: u64,
+        agents: Vec<usize>,
+        bid_seed: Option<u64>,
+    ) -> PyResult<Backtest> {
+        let replay =
+            Replay::with_bid_seed(Arc::clone(&self.0), variant, first..end, bid_seed).map_err(raised)?;
         study::Backtest::new(replay, agents)
             .map(Backtest)
             .map_err(invalid)
@@ -82,6 +90,10 @@ pub(crate) struct Backtest(study::Backtest);
 impl Backtest {
     fn describe(&self) -> String {
         self.0.describe().to_string()
+    }
+
+    fn has_random_bids(&self) -> bool {
+        self.0.replay().has_random_bids()
     }
 
     fn batteries(&self) -> Vec<Vec<BatteryState>> {
@@ -108,6 +120,20 @@ impl Backtest {
             (net, load, row.imbalance, row.imbalance_payment, row.bill.amount)
         };
         Ok(self.0.agents().iter().map(delivered).collect())
+    }
+
+    /// Returns what each agreement delivered in an epoch that has been delivered.
+    fn agreements(&self, epoch: u64) -> Vec<i64> {
+        self.0.replay().delivered(epoch).to_vec()
+    }
+
+    /// Returns the welfare of a finished backtest, its three parts, and the watt-hours that count at the feed-in price.
+    fn welfare(&self) -> PyResult<([i64; 4], i64)> {
+        let welfare = self.0.welfare().map_err(raised)?;
+        Ok((
+            [welfare.total(), welfare.saved, welfare.kept, welfare.stored_value],
+            welfare.unspent_wh,
+        ))
     }
 
     /// Returns the orders, the fills and the batteries' steps of a finished backtest. Each row begins with its epoch and its member.

@@ -46,7 +46,7 @@ def cluster(tmp_path_factory, command):
             operator.batch("market.setOrdersMany", [offers | {"epoch": first + n} for n in range(290)])
             operator.wait_for_epoch(first)
             flat = gridseal.Client(api, key=folder / "flat.key")
-            yield types.SimpleNamespace(flat=flat, values={now - 3: 0, now - 2: 400})
+            yield types.SimpleNamespace(flat=flat, operator=operator, values={now - 3: 0, now - 2: 400})
         finally:
             up.terminate()
 
@@ -65,6 +65,23 @@ def test_an_agent_with_its_own_key_sees_its_values_fills_and_prices(cluster, cap
     assert set(last.fills.values()) == {agent.Fill(400, 0.04, None, None)}
     assert last.prices == dict.fromkeys(last.fills, 0.1)
     assert "bid 400 Wh at 0.26; previous fill 400 Wh, payment 0.0400" in capsys.readouterr().err
+
+
+def test_an_agent_sees_its_contracts_and_their_sealed_deliveries_and_gets_their_note_once(cluster, caplog):
+    operator, epoch, views = cluster.operator, cluster.operator.epoch() - 50, []
+    operator.batch("asset.upsertMany", [{"assetId": "mill"}, {"assetId": "shop"}])
+    operator.call("market.admit", marketId="m", assets=["shop"])
+    terms = {"assetId": "mill", "partnerId": "shop", "direction": "to", "delivery": "matched", "price": 130_000}
+    operator.call("contract.add", contractId="hydro", energy=800, valid_from=epoch, **terms)
+    operator.call("contract.add", contractId="later", energy=800, valid_from=epoch + 9000, **terms)
+    for meter, drawn in [("mill", -250), ("shop", 1100)]:
+        operator.call("balancing.setSettlement", meterId=meter, epoch=epoch, drawn=drawn, label="x")
+    operator.call("balancing.sealEpoch", epoch=epoch)
+    agent.run(lambda view: views.append(view) or agent.bid(1, 0.05), member="shop", client=operator, auctions=4, lead=1)
+    assert views[-1].ppas == {"hydro": agent.Ppa("mill", "shop", "matched", 0.13, 800, None)}
+    assert views[-1].deliveries == {epoch: {"hydro": 250}}
+    assert views[-1].after_ppas(1000) == 750
+    assert caplog.text.count("is served before the market") == 1
 
 
 @pytest.mark.parametrize(
@@ -91,7 +108,7 @@ def test_an_invalid_order_fails_where_it_is_made(energy, price):
 def test_the_strategies_follow_prices_and_stay_within_the_suppliers():
     def limit(name, need, price, seed=0):
         prices = dict.fromkeys(range(50), price)
-        [order] = example(name)(types.SimpleNamespace(last_value=need, prices=prices, fills={}, random=Random(seed)))
+        [order] = example(name)(agent.View("m", 50, {47: need}, {}, prices, [], 0, 1, 9, 1, 0, Random(seed)))
         assert (order.side, order.energy) == ("bid" if need > 0 else "offer", abs(need))
         return round(order.price, 4)
 

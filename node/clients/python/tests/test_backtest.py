@@ -29,7 +29,7 @@ def market(config, battery, street):
     return config | {"battery": [battery], "market": {"kind": "uniform", "bids": {"random": 1}}}
 
 
-def simulate(folder, market, script, *, community=(), faults=(), members=AGENTS, code=0):
+def simulate(folder, market, script, *options, community=(), faults=(), members=AGENTS, code=0):
     """Runs a scenario, and returns what it prints."""
     script = f"import sys\nsys.path.append({str(Path(__file__).parent)!r})\nfrom strategies import *\n{script}"
     table = {"file": "community.toml", "day": "2016-06-09", "hours": "11:00 to 13:00", "market": "cluster"}
@@ -38,7 +38,7 @@ def simulate(folder, market, script, *, community=(), faults=(), members=AGENTS,
     (folder / "mine.py").write_text(script)
     (folder / "community.toml").write_text(tomli_w.dumps(market))
     (folder / "scenario.toml").write_text(tomli_w.dumps(scenario))
-    command = ["gridseal-sim", "scenario", "scenario.toml", "--out", "out"]
+    command = ["gridseal-sim", "scenario", "scenario.toml", "--out", "out", *options]
     done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
     assert done.returncode == code, done.stdout + done.stderr
     return done.stdout + done.stderr
@@ -72,10 +72,10 @@ def assert_energy_balances(batteries, views):
 )
 def test_three_strategies_give_the_fault_free_run_to_the_watt_hour(tmp_path, market, timing, options, agreement):
     market["ppa"][0] |= agreement
-    simulate(tmp_path, market, f"main(**{options})", community=timing | {"quarter_hour": "2s"})
+    output = simulate(tmp_path, market, f"main(**{options})", "--json", community=timing | {"quarter_hour": "2s"})
     views = {}
     strategy, battery = recording(trade, views), recording(back_the_fill, views)
-    results = agent.backtest(market, strategy, battery=battery, seed=7, **NOON, **timing, **options)
+    results = agent.backtest(market, strategy, battery=battery, seed=7, bid_seed=1, **NOON, **timing, **options)
     simulated = pickle.loads((tmp_path / "views.pickle").read_bytes())
     assert len(views) == len(simulated) == 10
     for member, own in views.items():
@@ -88,6 +88,10 @@ def test_three_strategies_give_the_fault_free_run_to_the_watt_hour(tmp_path, mar
     }.items():
         assert rows(getattr(results, name), *columns) == rows(pd.read_csv(tmp_path / f"out/{name}.csv"), *columns)
     assert results.bills["bill"].tolist() == pd.read_csv(tmp_path / "out/members.csv")["final_bill"].tolist()
+    market_totals = json.loads(output.splitlines()[0])["costs"]["market"]
+    parts = [market_totals[name]["with_faults"] / 1e6 for name in ("welfare", "saved", "kept", "stored_value")]
+    assert parts == list(results.welfare[:4])
+    assert any(sum(delivered.values()) > 0 for delivered in views["House_12"][-1]["deliveries"].values())
     assert results.fills["imbalance_wh"].min() < 0 < results.fills["imbalance_wh"].max()
     assert_energy_balances(results.batteries, views)
 
@@ -131,6 +135,20 @@ def test_a_cut_off_agent_runs_its_battery_without_its_fill_and_holds_up_nobody(t
         assert [fill.imbalance for _, fill in learnt] == [fills["imbalance_wh"][member, at] for at, _ in learnt]
     assert views["House_01"][0]["epoch"] + 4 in views["House_01"][-1]["fills"]
     assert_energy_balances(pd.read_csv(tmp_path / "out/batteries.csv"), views)
+
+
+def test_a_partition_hides_deliveries_and_the_other_party_learns_their_correction(tmp_path, market):
+    fault = {"at": "11:05 to 12:20", "do": "partition", "nodes": [1]}
+    parties, hours = ["House_01", "House_12"], {"hours": "11:00 to 13:30", "quarter_hour": "2s"}
+    output = simulate(tmp_path, market, "main()", community=hours, faults=[fault], members=parties)
+    assert output.count("is served before the market") == 1 and " times, first for House_" in output
+    seller, buyer = (pickle.loads((tmp_path / "views.pickle").read_bytes())[name] for name in parties)
+    first = buyer[0]["epoch"]
+    # Without the fault, the view for the battery at 12:00 would have the quarter-hour from 11:00.
+    [hidden] = [view for view in seller if (view["turn"], view["epoch"]) == ("battery", first + 4)]
+    assert max(hidden["deliveries"]) == first - 1
+    delivered = [view["deliveries"][first]["ppa 1"] for view in buyer if first in view["deliveries"]]
+    assert delivered[0] == 0 < delivered[-1] == -seller[-1]["deliveries"][first]["ppa 1"]
 
 
 def test_an_agent_orders_only_while_it_is_a_member(tmp_path, market):
@@ -181,6 +199,8 @@ assert post("/sim/site", {{"do": "read", "from": 0}})[0]["values"] == []
         ({"strategy": lambda _: b""}, TypeError, "returned b''; expected orders"),
         ({"strategy": {}}, ValueError, "`strategy` is empty"),
         ({"seed": 7.0}, TypeError, "seed is 7.0"),
+        ({"bid_seed": "7"}, TypeError, "bid_seed is '7'"),
+        ({"bid_seed": -1}, ValueError, "bid_seed is -1"),
         ({"strategy": lambda _: agent.bid(1, 26)}, gridseal.Refused, "takes 0.07 to 0.36"),
         ({"strategy": lambda _: [agent.bid(1, 0.2), agent.offer(1, 0.2)]}, gridseal.Refused, "crosses"),
         ({"strategy": {"*": trade, "House_01": trade}}, ValueError, "two strategies"),
@@ -241,7 +261,7 @@ def test_a_policy_from_the_environment_is_a_strategy(market):
     def policy(seen):
         return np.array([seen[3] / 2.5, np.sign(seen[3]) / 2, seen[8] - seen[3]])
 
-    env = pickle.loads(pickle.dumps(AgentEnv(market, AGENTS)))
+    env = pickle.loads(pickle.dumps(AgentEnv(market, AGENTS, bid_seed=2)))
     vectors, views = as_strategy(policy), lambda view: trade(view) if view.turn == "orders" else back_the_fill(view)
     for strategy in (vectors, views):
         (seen, infos), total = env.reset(seed=7, options=NOON), 0
@@ -249,7 +269,7 @@ def test_a_policy_from_the_environment_is_a_strategy(market):
             actions = {name: views(infos[name]["view"]) if strategy is views else policy(seen[name]) for name in seen}
             seen, rewards, _, _, infos = env.step(actions)
             total += rewards["House_01"]
-        expected = agent.backtest(market, strategy, battery=strategy, seed=7, **NOON)
+        expected = agent.backtest(market, strategy, battery=strategy, seed=7, bid_seed=2, **NOON)
         assert env.results().fills.equals(expected.fills) and expected.fills["fill_wh"].any()
         assert total == pytest.approx(-expected.bills["bill"][0])
     parallel_api_test(env, num_cycles=20)

@@ -304,6 +304,14 @@ def policies(_folder):
 PROGRAMS = (interface, studies, agents, client, frames, mechanisms, sweeps, episodes, trading, backtests, policies)
 
 
+def correct(name, results):
+    """Replaces the recorded results that were wrong."""
+    if name == "policies":
+        # The episode ends before the meter values do, so it is truncated instead of terminated.
+        results["steps"][-1][2:4] = [{"roof": False}, {"roof": True}]
+    return results
+
+
 def assert_unchanged(recorded, current, path):
     """Dictionaries may have gained keys, and a required parameter may have become optional."""
     if path.endswith(".required"):
@@ -327,7 +335,7 @@ def assert_unchanged(recorded, current, path):
 def test_a_program_gets_the_results_of_each_release(program, tmp_path):
     name, current = program.__name__, program(tmp_path)
     releases = {file.name: json.loads(file.read_text()) for file in Path(__file__).parent.glob("compat-*.json")}
-    recorded = {file: results[name] for file, results in releases.items() if name in results}
+    recorded = {file: correct(name, results[name]) for file, results in releases.items() if name in results}
     assert recorded, f"no release has results of {name}"
     for file, results in recorded.items():
         assert_unchanged(results, current, f"{file}: {name}")

@@ -4,7 +4,7 @@ import dataclasses
 import json
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from typing import Any, TypeVar
+from typing import Any, NamedTuple, TypeVar
 
 import numpy as np
 import pandas as pd
@@ -28,6 +28,23 @@ _TABLES = (
     ["charged_wh", "stored_wh", "clipped"],
 )
 _MONEY = ("price", "payment", "imbalance_payment", "bill")
+_SAME_BIDS = (
+    "`seed` only seeds `view.random`, so the members without an agent draw the same bids with every seed; "
+    "also set `bid_seed`, to the same number or to a fixed one"
+)
+
+
+class Welfare(NamedTuple):
+    """What the market is worth in the currency, compared with having none: `total` is the sum of the next three.
+
+    `unspent_wh` is the energy that `stored_value` counts at the feed-in price, because the meter values end.
+    """
+
+    total: float
+    saved: float
+    kept: float
+    stored_value: float
+    unspent_wh: int
 
 
 @dataclasses.dataclass(frozen=True, eq=False, repr=False)
@@ -42,6 +59,8 @@ class Backtest:
     """A row for each battery and epoch."""
     bills: pd.DataFrame
     """A row for each member, with its totals and the number of its clipped decisions."""
+    welfare: Welfare
+    """The community's welfare, and its parts."""
 
     def __repr__(self) -> str:
         return self.bills.to_string(index=False, max_rows=30)
@@ -126,15 +145,22 @@ class Setting:
 class Session:
     """One pass through a period. Agents are numbered by their position in `members`."""
 
-    def __init__(self, setting: Setting, members: list[int], epochs: range, seed: int) -> None:
+    def __init__(self, setting: Setting, members: list[int], epochs: range, seed: int, bid_seed: int | None) -> None:
         # The generators are seeded with text, in which 7.0 differs from a scenario's 7.
-        if isinstance(seed, bool) or not isinstance(seed, (int, np.integer)):
-            raise TypeError(f"seed is {seed!r}; expected an integer, as in a scenario")
+        for name, value in {"seed": seed, "bid_seed": 0 if bid_seed is None else bid_seed}.items():
+            if isinstance(value, bool) or not isinstance(value, (int, np.integer)):
+                raise TypeError(f"{name} is {value!r}; expected an integer, as in a scenario")
+        if bid_seed is not None and not 0 <= bid_seed < 2**64:
+            raise ValueError(f"bid_seed is {bid_seed}; expected 0 to 2**64 - 1")
         self._setting, self._members, self._epochs = setting, members, epochs
-        self._market = setting.study.backtest(setting.variant, epochs.start, epochs.stop, members)
+        self._market = setting.study.backtest(setting.variant, epochs.start, epochs.stop, members, bid_seed)
+        has_bidders = self._market.has_random_bids() and len(members) < len(setting.names)
+        # What somebody who chose `seed` must know.
+        self.seed_warnings = [_SAME_BIDS] if has_bidders and bid_seed is None else []
         description = json.loads(self._market.describe())
         self.sites = sites_of(description, seed, setting.history)
         self.owners = [agent for agent, site in enumerate(self.sites) if site.limits]
+        self._parties = [site for site in self.sites if site.has_agreements]
         self._battery_names: list[list[str]] = description["battery_names"]
         self._history = History(self.sites, epochs, setting.history)
         self._read_batteries()
@@ -161,7 +187,12 @@ class Session:
     def deliver(self, charges: Mapping[int, Charges]) -> list[int]:
         """Returns each agent's bill for the epoch, in millionths."""
         results = self._market.deliver({self._members[agent]: own for agent, own in charges.items()})
+        epoch = self._epochs[len(self._history.delivered)]
         self._history.delivered.append(results)
+        if self._parties:
+            delivered = self._market.agreements(epoch)
+            for site in self._parties:
+                site.set_deliveries(epoch, delivered)
         for site, result in zip(self.sites, results, strict=True):
             site.values.append(result[0])
             site.loads.append(result[1])
@@ -189,7 +220,9 @@ class Session:
             "energy_wh": abs(energy),
             "price": price,
         }
-        return Backtest(*map(self._frame, (orders, fills, batteries, bills)))
+        (total, saved, kept, stored_value), unspent_wh = self._market.welfare()
+        welfare = Welfare(total / MILLION, saved / MILLION, kept / MILLION, stored_value / MILLION, unspent_wh)
+        return Backtest(self._frame(orders), self._frame(fills), self._frame(batteries), self._frame(bills), welfare)
 
     def _frame(self, columns: dict[str, Any]) -> pd.DataFrame:
         columns = {name: values / MILLION if name in _MONEY else values for name, values in columns.items()}
@@ -199,12 +232,9 @@ class Session:
         return pd.DataFrame(columns)
 
 
-def run(
-    setting: Setting, strategies: dict[int, Strategy], batteries: dict[int, BatteryStrategy], epochs: range, seed: int
-) -> Backtest:
-    """Runs a period with these members' strategies."""
+def run(session: Session, strategies: dict[int, Strategy], batteries: dict[int, BatteryStrategy]) -> Backtest:
+    """Runs a session of these members with their strategies."""
     members, ordering = list(strategies), list(strategies.values())
-    session = Session(setting, members, epochs, seed)
     operating = {agent: batteries[members[agent]] for agent in session.owners if members[agent] in batteries}
     for turn, epoch in session.turns():
         if turn == "orders":

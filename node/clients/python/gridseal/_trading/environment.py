@@ -33,6 +33,14 @@ def features(view: View) -> list[float]:
     return [*time, view.last_load / 1000, *prices, fill is not None, *(wh / 1000 for wh in energy)]
 
 
+def _observation(view: View, observe: Observe, observe_ppas: bool) -> Vector:
+    observation = np.asarray(observe(view), np.float64)
+    if not observe_ppas:
+        return observation
+    delivered = sum(next(reversed(view.deliveries.values()), {}).values())
+    return np.append(observation, [delivered / 1000, view.after_ppas(view.last_load) / 1000])
+
+
 def _decision(action: Any, view: View, order_wh: float) -> Any:
     """Converts a vector from the action space. Anything else is taken to be a strategy's decision."""
     if not isinstance(action, np.ndarray):
@@ -47,10 +55,14 @@ def _decision(action: Any, view: View, order_wh: float) -> Any:
 
 
 def as_strategy(
-    policy: Callable[[Vector], ArrayLike], *, observe: Observe = features, order_wh: float = 2500
+    policy: Callable[[Vector], ArrayLike],
+    *,
+    observe: Observe = features,
+    order_wh: float = 2500,
+    observe_ppas: bool = False,
 ) -> Callable[[View], Any]:
     """Turns a policy from `AgentEnv` into a strategy for both orders and batteries. Pass the environment's options."""
-    return lambda view: _decision(np.asarray(policy(np.asarray(observe(view), np.float64))), view, order_wh)
+    return lambda view: _decision(np.asarray(policy(_observation(view, observe, observe_ppas))), view, order_wh)
 
 
 class AgentEnv(ParallelEnv[str, Vector, Any]):
@@ -60,6 +72,9 @@ class AgentEnv(ParallelEnv[str, Vector, Any]):
     would return, or a NumPy array of three numbers from -1 to 1: the energy to buy as a part of `order_wh`, the limit
     between the market's lowest and highest price, and the charge as a part of the first battery's power. The reward
     is the negative of an epoch's bill, and comes with that epoch's turn for batteries.
+
+    With `observe_ppas`, an observation ends with two more numbers, in kWh: the newest known delivery of the member's
+    agreements together, and what they would leave of its last load.
 
     The other arguments are those of `agent.backtest`. A copy starts before its first episode.
     """
@@ -77,6 +92,8 @@ class AgentEnv(ParallelEnv[str, Vector, Any]):
         history: int = 96,
         observe: Observe = features,
         order_wh: float = 2500,
+        observe_ppas: bool = False,
+        bid_seed: int | None = None,
     ) -> None:
         if not 0 < order_wh < np.inf:
             raise ValueError(f"order_wh is {order_wh}; expected the watt-hours of the largest order")
@@ -85,9 +102,12 @@ class AgentEnv(ParallelEnv[str, Vector, Any]):
         warn(self._setting.warnings)
         self._members, self._observe, self._order_wh = self._setting.members(members), observe, order_wh
         self.possible_agents = [self._setting.names[member] for member in self._members]
-        self._arguments = (study, self.possible_agents, variant, gate, grace, lead, history, observe, order_wh)
-        self._seed = -1
-        first, _ = self.reset(self._seed, options={"end": 1})
+        self._observe_ppas, self._bid_seed = observe_ppas, bid_seed
+        timing = (gate, grace, lead, history)
+        self._arguments = (study, self.possible_agents, variant, *timing, observe, order_wh, observe_ppas, bid_seed)
+        # This episode only gives the observations' shape. The user's first one has the seed 0.
+        self._seed = -2
+        first, _ = self.reset(options={"end": 1})
         self.observation_spaces = {name: Box(-np.inf, np.inf, seen.shape, np.float64) for name, seen in first.items()}
         self.action_spaces = {name: Box(-1, 1, (3,), np.float64) for name in first}
         self.agents = []
@@ -104,13 +124,16 @@ class AgentEnv(ParallelEnv[str, Vector, Any]):
         return self.action_spaces[agent]
 
     def reset(self, seed: int | None = None, options: dict[str, Any] | None = None) -> tuple[dict[str, Vector], Infos]:
-        """Starts an episode. `options` may have its `start` and `end`, and `seed` seeds `view.random`.
+        """Starts an episode. `options` may have its `start`, `end` and `bid_seed`, and `seed` seeds `view.random`.
 
         Without a seed, an episode has the next after that of the previous episode.
         """
-        self._epochs = self._setting.window((options or {}).get("start"), (options or {}).get("end"))
-        self._seed = self._seed + 1 if seed is None else seed
-        self._session = Session(self._setting, self._members, self._epochs, self._seed)
+        options = options or {}
+        epochs = self._setting.window(options.get("start"), options.get("end"))
+        chosen = self._seed + 1 if seed is None else seed
+        session = Session(self._setting, self._members, epochs, chosen, options.get("bid_seed", self._bid_seed))
+        warn([] if seed is None else session.seed_warnings)
+        self._epochs, self._seed, self._session = epochs, chosen, session
         self._turns: Iterator[tuple[Turn, int]] = self._session.turns()
         self.agents = list(self.possible_agents)
         return self._next_turn()
@@ -123,7 +146,7 @@ class AgentEnv(ParallelEnv[str, Vector, Any]):
         else:
             self._views = self._session.views(*self._turn, range(len(self._members)))
         views = dict(zip(self.possible_agents, self._views.values(), strict=True))
-        observations = {name: np.asarray(self._observe(view), np.float64) for name, view in views.items()}
+        observations = {name: _observation(view, self._observe, self._observe_ppas) for name, view in views.items()}
         return observations, {name: {"view": view} for name, view in views.items()}
 
     def step(
@@ -148,7 +171,10 @@ class AgentEnv(ParallelEnv[str, Vector, Any]):
             bills = session.deliver({agent: decided(agent, to_charges) for agent in session.owners})
         observations, infos = self._next_turn()
         rewards = {name: -bill / MILLION for name, bill in zip(names, bills, strict=True)}
-        return observations, rewards, dict.fromkeys(names, not self.agents), dict.fromkeys(names, False), infos
+        # A learner gives a terminal state no value, which would be wrong while the meter values go on.
+        is_truncated = not self.agents and self._epochs.stop < self._setting.period.stop
+        terminations = dict.fromkeys(names, not self.agents and not is_truncated)
+        return observations, rewards, terminations, dict.fromkeys(names, is_truncated), infos
 
     def results(self) -> Backtest:
         """The tables of a finished episode."""

@@ -89,6 +89,11 @@ class LazyView(View):
         return history.prices(self.epoch + horizon.cleared)
 
     @cached_property
+    def deliveries(self) -> dict[int, dict[str, int]]:
+        history, agent, horizon = self._source
+        return history.sites[agent].recent_deliveries(self.epoch + horizon.settled)
+
+    @cached_property
     def random(self) -> Random:
         history, agent, _ = self._source
         return generator(history.sites[agent].seed, self.member, self.epoch, self.turn)

@@ -61,6 +61,8 @@ class SiteTrader(Trader):
         self.prices: dict[int, float] = {}
         # The fills before this epoch can't change any more.
         self.final_until = sites.epochs.start
+        # By epoch: how many seals it had when its deliveries were read.
+        self.seal_counts: dict[int, int] = {}
 
     async def first_state(self) -> Any:
         return await self.market_state(self.sites.epochs.stop * self.sites.epoch_ms)
@@ -74,7 +76,7 @@ class SiteTrader(Trader):
         return self.known("orders", epoch)
 
     async def learn(self, link: Link, deadline: float) -> None:
-        """Reads the fills that are new or may have been corrected."""
+        """Reads the fills and the deliveries that are new or may have been corrected."""
         params = self.ids | {"from": self.final_until, "limit": min(self.settings.history + 1, 1000)}
         is_final = not self.site.has_agreements
         for row in reversed(await self.call(deadline, "market.fills", params, link)):
@@ -87,6 +89,25 @@ class SiteTrader(Trader):
                 is_final = is_final and self.agrees_with_meter(epoch)
             if is_final:
                 self.final_until = epoch + 1
+        if self.site.has_agreements:
+            await self.learn_deliveries(link, deadline)
+
+    async def learn_deliveries(self, link: Link, deadline: float) -> None:
+        """Balances are large, so it reads only those of epochs that have new seals, such as after a late value."""
+        limit = min(self.settings.history - self.sites.horizons["battery"].settled, 1000)
+        params = {"before": self.now() // self.sites.epoch_ms, "limit": limit}
+        counts = {
+            row["epoch"]: row.get("seals", 0) for row in await self.call(deadline, "balancing.epochs", params, link)
+        }
+        changed = [
+            at for at, count in counts.items() if at in self.sites.epochs and count > self.seal_counts.get(at, 0)
+        ]
+        if changed:
+            for epoch, received in (
+                await self.deliveries(range(min(changed), max(changed) + 1), deadline, link)
+            ).items():
+                self.site.set_sealed_deliveries(epoch, received)
+            self.seal_counts |= counts
 
     def agrees_with_meter(self, epoch: int) -> bool:
         """Whether a fill was settled by the site's meter value. Without agreements, no correction can follow."""
@@ -109,6 +130,7 @@ class SiteTrader(Trader):
             loads=self.site.recent(self.site.loads, metered),
             fills=fills,
             prices={at: self.prices[at] for at in shown if at in self.prices},
+            deliveries=self.site.recent_deliveries(settled),
             missed=self.missed.copy(),
             random=generator(self.site.seed, self.member, epoch, turn),
         )

@@ -2,10 +2,11 @@
 
 import datetime
 import math
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from fractions import Fraction
 from typing import Any, NamedTuple
 
+from .contracts import Agreement
 from .view import MILLION, NO_BATTERY, Battery, Turn, terms_in_view
 
 _EPOCH_SECONDS = 900
@@ -33,7 +34,7 @@ def horizons(gate_minutes: int, grace_epochs: int, lead: float) -> dict[Turn, Ho
 
 
 class Site:
-    """What a member knows without the network: the time, its tariff, its meter and its batteries."""
+    """What a member knows without the network: the time, its tariff, its agreements, its meter and its batteries."""
 
     def __init__(self, own: dict[str, Any], by_epoch: dict[int, dict[str, Any]], seed: object, history: int) -> None:
         self.member: str = own["asset"]
@@ -50,6 +51,29 @@ class Site:
         self.seed, self._by_epoch, self._history = seed, by_epoch, history
         self._batteries: dict[str, Battery] = {}
         self._battery = NO_BATTERY
+        self._agreements = [Agreement(described, self.member) for described in own["ppas"]]
+        self._deliveries: dict[int, dict[str, int]] = {}
+        self._delivering = [one for one in self._agreements if one.contract]
+        for epoch, row in enumerate(zip(*(one.past for one in self._delivering), strict=True), self.first_value):
+            self._record(epoch, (one.sign * energy for one, energy in zip(self._delivering, row, strict=True)))
+
+    def _record(self, epoch: int, received: Iterable[int]) -> None:
+        pairs = zip(self._delivering, received, strict=True)
+        self._deliveries[epoch] = {one.name: energy for one, energy in pairs if epoch in one.epochs}
+
+    def set_deliveries(self, epoch: int, delivered: Sequence[int]) -> None:
+        """Records an epoch of a backtest, given what each of the community's agreements delivered."""
+        self._record(epoch, (one.sign * delivered[one.index] for one in self._delivering))
+
+    def set_sealed_deliveries(self, epoch: int, received: Mapping[str, int]) -> None:
+        """Records an epoch of a cluster, given what the member received by contract id."""
+        by_contract = {contract.rpartition(" / ")[2]: energy for contract, energy in received.items()}
+        self._record(epoch, (by_contract.get(one.contract, 0) for one in self._delivering))
+
+    def recent_deliveries(self, settled: int) -> dict[int, dict[str, int]]:
+        """Returns the history of deliveries up to the epoch `settled`."""
+        shown = range(settled + 1 - self._history, settled + 1) if self._deliveries else ()
+        return {at: self._deliveries[at].copy() for at in shown if self._deliveries.get(at)}
 
     def set_batteries(self, states: Iterable[Sequence[Any]]) -> None:
         for (name, limits), state in zip(self.limits.items(), states, strict=True):
@@ -61,6 +85,7 @@ class Site:
         fields = self._by_epoch[epoch].copy()
         fields["member"], fields["turn"] = self.member, turn
         fields["batteries"], fields["battery"] = self._batteries.copy(), self._battery
+        fields["ppas"] = {one.name: one.terms(epoch) for one in self._agreements if epoch in one.epochs}
         return fields
 
     def recent(self, series: list[int], metered: int) -> dict[int, int]:

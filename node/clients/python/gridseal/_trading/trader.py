@@ -1,24 +1,48 @@
 """Places one member's orders in a cluster's market, gate after gate."""
 
 import datetime
+import itertools
 import logging
 import os
 import sys
 from typing import Any, NamedTuple
 
 from .._client import ClientError, NoAnswer, Refused
+from .contracts import decode_deliveries, decode_terms
 from .decisions import decide, to_orders
 from .links import Link
-from .view import MILLION, Fill, Strategy, View, generator, terms_in_view
+from .view import MILLION, Fill, Ppa, Strategy, View, generator, terms_in_view
 
 PAUSE_MS = 50
 _MAX_PAUSE_MS = 200
+# The most contracts and balances in one response.
+_CONTRACTS_PAGE = 1000
+_BALANCES_PAGE = 100
 _ALL_EPOCHS = range(sys.maxsize)
 # Refusals that say nothing about the request: the node is busy or full, or the clocks have moved.
 _TRANSIENT_STATUSES = (408, 429, 503, 507)
 _TRANSIENT_CODES = ("expired", "beyond_horizon")
 
 _log = logging.getLogger("gridseal.agent")
+
+
+class Notes:
+    """The nodes' warnings that a contract is served before the market. All orders of its parties get one."""
+
+    def __init__(self, is_live: bool) -> None:
+        # Somebody who watches a live agent can't wait for its end.
+        self._is_live, self._first, self._count = is_live, "", 0
+
+    def add(self, note: str) -> None:
+        self._first, self._count = self._first or note, self._count + 1
+        if self._is_live and self._count == 1:
+            _log.warning("%s", note)
+
+    def close(self) -> None:
+        if self._is_live and self._count > 1:
+            _log.warning("the note on contracts was given %d times", self._count)
+        elif self._count and not self._is_live:
+            _log.warning("%s%s", f"{self._count} times, first for " if self._count > 1 else "", self._first)
 
 
 class Settings(NamedTuple):
@@ -29,6 +53,7 @@ class Settings(NamedTuple):
     auctions: float
     lead: float
     history: int
+    notes: Notes
 
 
 def decode(row: dict[str, Any]) -> Fill:
@@ -128,7 +153,7 @@ class Trader:
             if sys.stderr and sys.stderr.isatty():
                 print(_describe(view, orders), file=sys.stderr)
             if "note" in response:
-                _log.warning("%s, epoch %d: %s", self.member, epoch, response["note"])
+                self.settings.notes.add(f"{self.member}, epoch {epoch}: {response['note']}")
 
     async def look_up_unknown(self, deadline: float) -> None:
         for epoch, revision in list(self.unknown.items()):
@@ -144,6 +169,9 @@ class Trader:
     async def view(self, epoch: int, deadline: int, terms: dict[str, Any]) -> View:
         clearings = (await self.call(deadline, "market.fills", self.ids | {"limit": self.settings.history}))[::-1]
         values, limits = await self.values(epoch, deadline), terms_in_view(terms)
+        ppas = await self.ppas(epoch, deadline)
+        now = self.now() // self.epoch_ms
+        sealed = await self.deliveries(range(max(now - self.settings.history, 0), now), deadline) if ppas else {}
         return View(
             member=self.member,
             epoch=epoch,
@@ -156,8 +184,28 @@ class Trader:
             time=datetime.datetime.fromtimestamp(epoch * self.epoch_ms / 1000, datetime.UTC).astimezone(),
             buy_price=limits["max_price"],
             sell_price=limits["min_price"],
+            ppas=ppas,
+            deliveries={at: dict.fromkeys(ppas, 0) | sealed[at] for at in sorted(sealed)},
             **limits,
         )
+
+    async def ppas(self, epoch: int, deadline: int) -> dict[str, Ppa]:
+        contracts = []
+        for side in ("assetId", "partnerId"):
+            params = {side: self.member, "status": "active", "epoch": epoch, "limit": _CONTRACTS_PAGE}
+            for offset in itertools.count(0, _CONTRACTS_PAGE):
+                contracts += (page := await self.call(deadline, "contract.list", params | {"offset": offset}))
+                if len(page) < _CONTRACTS_PAGE:
+                    break
+        return decode_terms(contracts, epoch)
+
+    async def deliveries(self, epochs: range, deadline: float, link: Link | None = None) -> dict[int, dict[str, int]]:
+        """Returns what the member received in those of the epochs that are sealed, by contract id."""
+        balances = []
+        for before in range(epochs.stop, epochs.start, -_BALANCES_PAGE):
+            params = {"assetId": self.member, "before": before, "n": min(before - epochs.start, _BALANCES_PAGE)}
+            balances += await self.call(deadline, "balancing.latestBalances", params, link)
+        return decode_deliveries((balance for balance in balances if balance["epoch"] in epochs), self.member)
 
     async def values(self, before: int, deadline: int) -> dict[int, int]:
         params = {"assetId": self.member, "before": before, "limit": self.settings.history}

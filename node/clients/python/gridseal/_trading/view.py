@@ -75,6 +75,31 @@ class Battery(NamedTuple):
 NO_BATTERY = Battery(0, 0, 1.0, 0, 0, 0, False)
 
 
+class Ppa(NamedTuple):
+    """The terms of a power purchase agreement in one epoch. It is served before the market.
+
+    `delivery` is "matched", "as_available", "firm" or "cfd". It delivers up to `at_most` watt-hours, and up to `share`
+    of the seller's production. Either is None if there is no such limit.
+    """
+
+    seller: str
+    buyer: str
+    delivery: str
+    price: float
+    at_most: int | None
+    share: float | None
+
+
+def _most_delivered(ppa: Ppa, is_buyer: bool, load: float) -> float:
+    """Returns the limit that the terms and one party's own net draw put on a delivery."""
+    if ppa.delivery == "cfd":
+        return 0
+    cap = math.inf if ppa.at_most is None else ppa.at_most
+    if ppa.delivery == "firm" or (ppa.delivery == "as_available" and is_buyer):
+        return cap
+    return min(cap, max(load if is_buyer else -load, 0))
+
+
 @dataclasses.dataclass(frozen=True)
 class View:
     """What a member knows when it decides for `epoch`. Histories are by epoch, oldest first, and may have gaps.
@@ -87,6 +112,9 @@ class View:
     is due on energy from the market. `loads` is like `values`, but without the batteries. `battery` is the first of
     `batteries`, or one without capacity. A real cluster knows neither tariffs nor batteries, so the supplier's prices
     are the market's limits there, and `loads` equals `values`.
+
+    `ppas` has the member's agreements that are valid in `epoch`, by name. `deliveries` has what each agreement
+    delivered to it in the epochs that are sealed, negative if it sold.
     """
 
     member: str
@@ -109,6 +137,8 @@ class View:
     loads: dict[int, int] = dataclasses.field(default_factory=dict)
     batteries: dict[str, Battery] = dataclasses.field(default_factory=dict)
     battery: Battery = NO_BATTERY
+    ppas: dict[str, Ppa] = dataclasses.field(default_factory=dict)
+    deliveries: dict[int, dict[str, int]] = dataclasses.field(default_factory=dict)
 
     @property
     def last_value(self) -> int:
@@ -120,14 +150,48 @@ class View:
         """The newest of `loads`, or 0 before the first."""
         return next(reversed(self.loads.values()), 0)
 
+    def after_ppas(self, load: float) -> float:
+        """What the agreements would leave for the market if the meter showed the net draw `load` in `epoch`.
+
+        The other parties' meters are unknown. An agreement whose newest delivery was less than its terms and this
+        member's meter allowed is expected to deliver no more than that again, and any other as much as they allow.
+        """
+        if not self.ppas:
+            return load
+        newest = max(self.deliveries, default=self.epoch)
+        delivered, earlier_load = self.deliveries.get(newest, {}), self.values.get(newest, self.last_value)
+        # Firm agreements are served first.
+        for name, ppa in sorted(self.ppas.items(), key=lambda item: item[1].delivery != "firm"):
+            is_buyer = ppa.buyer == self.member
+            energy = _most_delivered(ppa, is_buyer, load)
+            if name in delivered:
+                if abs(delivered[name]) < _most_delivered(ppa, is_buyer, earlier_load):
+                    energy = min(energy, abs(delivered[name]))
+                earlier_load -= delivered[name]
+            if energy < math.inf:
+                load -= energy if is_buyer else -energy
+        return load
+
 
 Strategy = Callable[[View], Iterable[Order] | Order | None]
 BatteryStrategy = Callable[[View], Mapping[str, float | None] | float | None]
 
 
+class _ComparableRandom(Random):
+    """Equal to a generator that would draw the same numbers, so that views with the same content are equal."""
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Random) and self.getstate() == other.getstate()
+
+    def __hash__(self) -> int:
+        # The state changes with every draw.
+        return 0
+
+
 def generator(seed: object, member: str, epoch: int, turn: Turn) -> Random:
     """Returns the generator for one decision. Without a seed it is unpredictable."""
-    return Random(None if seed is None else f"{seed} {member} {epoch}{' battery' if turn == 'battery' else ''}")
+    suffix = " battery" if turn == "battery" else ""
+    return _ComparableRandom(None if seed is None else f"{seed} {member} {epoch}{suffix}")
 
 
 def terms_in_view(terms: Mapping[str, Any]) -> dict[str, Any]:
