@@ -17,7 +17,10 @@ def test_the_experiment_gives_the_results_on_its_page(tmp_path):
     assert shown
     assert done.stdout.split()[-len(shown.split()) :] == shown.split(), done.stdout
 
-    # A uniform price leaves the market no surplus, so the members bear all of the lost welfare, up to rounding.
+    # The members' bills bear the part of the lost welfare that is neither kept by the market nor stored.
     runs, members = (pd.read_csv(tmp_path / "agents/partition-sweep" / name) for name in ("sweep.csv", "members.csv"))
-    keys = ["variant", "fault_minutes", "seed"]
-    assert ((members.groupby(keys).loss.sum() - runs.set_index(keys).lost_welfare).abs() < 0.001).all()
+    keys = ["variant", "fault_minutes", "day"]
+    runs = runs.set_index(keys)
+    elsewhere = runs.fault_free_kept - runs.kept + runs.fault_free_stored_value - runs.stored_value
+    assert ((members.groupby(keys).loss.sum() + elsewhere - runs.lost_welfare).abs() < 0.001).all()
+    assert "the meter values end" not in done.stdout
