@@ -28,7 +28,7 @@ def charts(page: Page) -> None:
         chart = page.locator(f"#{name} svg.main-svg").first
         expect(chart).to_be_visible()
         assert page.locator(f"#{name} .bars path, #{name} .sankey-link").count() > 0, f"nothing is drawn in {name}"
-    for name in ("sweep", "prices", "stored"):
+    for name in ("sweep", "prices", "stored", "loading", "unserved", "curtailed"):
         if page.locator(f"#{name}-section").is_visible():
             expect(page.locator(f"#{name} .js-line, #{name} .point, #{name} .hm image").first).to_be_attached()
 

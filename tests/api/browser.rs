@@ -69,9 +69,11 @@ fn live_trading_shows_a_cut_and_the_recovery() {
 #[ignore = "slow: run by `.ci/release sim`"]
 fn the_report_of_a_study_opens_anywhere() {
     let folder = tempfile::tempdir().expect("a folder");
-    let street = folder.path().join("street").display().to_string();
-    assert_eq!(gridseal(&["study", "--example", &street]).0, 0);
-    let (code, _, said) = gridseal(&["study", &format!("{street}/community.toml")]);
-    assert_eq!(code, 0, "{said}");
-    walk("report.py", &[&format!("{street}/results/report.html")]);
+    for name in ["street", "island"] {
+        let example = folder.path().join(name).display().to_string();
+        assert_eq!(gridseal(&["study", "--example", &example]).0, 0);
+        let (code, _, said) = gridseal(&["study", &format!("{example}/community.toml")]);
+        assert_eq!(code, 0, "{said}");
+        walk("report.py", &[&format!("{example}/results/report.html")]);
+    }
 }

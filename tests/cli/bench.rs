@@ -55,14 +55,17 @@ fn the_study_experiment_runs_every_job_at_two_sizes_and_keeps_its_files() {
         "read-wide",
         "sharing",
         "batteries",
+        "lines",
         "auction",
         "read-long",
         "read-small",
     ];
     assert_eq!(jobs, [each, each].concat(), "{report}");
+    let cut_share = rows[10]["cut_share"].as_f64().expect("the larger job with lines");
+    assert!((0.15..0.3).contains(&cut_share), "{cut_share}");
     let wide = std::fs::metadata(kept.join("20-wide/meters.csv")).expect("it is kept");
     assert_eq!(
-        (&rows[6]["values"], &rows[6]["bytes"]),
+        (&rows[7]["values"], &rows[7]["bytes"]),
         (&(25 * 192).into(), &wide.len().into())
     );
 }

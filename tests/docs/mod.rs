@@ -105,6 +105,12 @@ fn the_example_community_gets_from_its_study_to_verified_invoices() {
     Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/community/getting-started.md"));
 }
 
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
+fn the_guide_to_lines_shows_what_its_studies_print() {
+    Shell::new(&Plan::nodes(1).prepare()).run_offline(&Page::read("docs/research/lines.md"));
+}
+
 /// Has a few epochs with a contract archived.
 fn archive(cluster: &Cluster) {
     let sun = json!({"contractId": "shed", "assetId": "shed", "partnerId": "barn", "direction": "to", "energy": 60});

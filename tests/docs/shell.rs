@@ -48,6 +48,12 @@ impl<'a> Shell<'a> {
         self.run_marked(page, "", "", "settled");
     }
 
+    /// The same for examples that need no node.
+    #[track_caller]
+    pub(crate) fn run_offline(&self, page: &Page) {
+        self.run_marked(page, "", "", "true");
+    }
+
     /// The same in a cluster that `gridseal up` starts, with a short demonstration.
     #[track_caller]
     pub(crate) fn run_beside_up(&self, page: &Page) {

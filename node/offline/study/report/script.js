@@ -16,6 +16,15 @@ const category = (name) => plain(name) + (name in {} ? "\u200b" : "");
 const savingHeads = [`saving, ${data.currency}`, ...(data.tariffs_differ ? [`by trading, ${data.currency}`] : [])];
 const savingCells = (one) => [one.saving, one.saving_by_trading].slice(0, savingHeads.length).map(amount);
 
+// Unserved energy lowers a bill, so with lines it stands beside every saving.
+const hasLines = "cut" in data.variants[0];
+const cutHeads = hasLines ? ["unserved, kWh", "hours without full supply", "curtailed, kWh"] : [];
+const cutCells = ({ cut }) => (hasLines ? [number(cut.unserved, 1), number(cut.hours, 2), number(cut.curtailed, 1)] : []);
+const totalDiffers = hasLines && data.variants.some((one) => one.cut.unserved !== data.variants[0].cut.unserved);
+const differsByMember = ({ members }) => members.some((one, at) => one.cut.unserved !== data.charts[0].members[at].cut.unserved);
+const unservedDiffers = totalDiffers || (hasLines && data.charts.some(differsByMember));
+const unservedWords = (one) => `${number(one.cut.unserved, 1)} kWh unserved`;
+
 function table(target, head, rows) {
   const line = (cells, kind) => {
     const row = document.createElement("tr");
@@ -56,6 +65,7 @@ function savings(members) {
     shown.length < sorted.length ? `The ${half} of ${sorted.length} members who save most, and the ${half} who save least.` : "";
   draw("savings", [{
     type: "bar", orientation: "h", x: shown.map((member) => member.saving), y: shown.map((member) => category(member.name)),
+    ...(unservedDiffers && { text: shown.map(unservedWords), textposition: "auto", insidetextfont: { color: "#000" } }),
     marker: { color: shown.map((member) => (member.saving < 0 ? colors.to_grid : colors.traded)) },
   }], { height: 70 + 20 * shown.length, xaxis: { title: { text: plain(data.currency) } }, yaxis: { type: "category", dtick: 1 } });
 }
@@ -75,7 +85,7 @@ const priceColors = { buy_price: "#7d8ca3", sell_price: colors.to_grid, sharing_
 const priceWords = { buy_price: words.from_grid, sell_price: words.to_grid, sharing_price: "sharing", auction_price: "auction", trades_price: "trades" };
 
 // Columns of the quarter-hours as lines. Where a point stands for several quarter-hours, a bar shows their range.
-function overTime(id, lines, unit, factor, remark = "") {
+function overTime(id, lines, unit, factor, remark = "", limits = []) {
   find(`${id}-section`).hidden = lines.length === 0;
   if (lines.length === 0) return;
   const { at, length, series } = data.periods;
@@ -95,8 +105,11 @@ function overTime(id, lines, unit, factor, remark = "") {
   });
   const range = traces.length > lines.length ? " Shading spans the lowest and the highest quarter-hour." : "";
   find(`${id}-note`).textContent = (length === "quarter-hour" ? "Each quarter-hour." : `The mean per ${length}.`) + range + remark;
-  draw(id, traces, {
-    barmode: "overlay", bargap: 0, showlegend: id === "prices", xaxis: { type: "date" }, yaxis: { title: { text: unit }, rangemode: "tozero" },
+  const dashed = limits.map(([name, value, dash]) => ({
+    type: "scatter", mode: "lines", name, x: [at[0], at.at(-1)], y: [value, value], line: { color: colors.to_grid, width: 1.5, dash },
+  }));
+  draw(id, [...traces, ...dashed], {
+    barmode: "overlay", bargap: 0, showlegend: id === "prices" || limits.length > 0, xaxis: { type: "date" }, yaxis: { title: { text: unit }, rangemode: "tozero" },
   });
 }
 
@@ -110,6 +123,40 @@ function pricesAndCharge({ stored_wh, ...prices }) {
   overTime("stored", stored, "kWh in all batteries", 1e-3);
 }
 
+// The chosen line's flow between its limits. At first, the line that is full most often is chosen.
+function loading(lines) {
+  find("loading-section").hidden = lines.length === 0;
+  if (lines.length === 0) return;
+  const charted = lines.filter((line) => line.series !== null);
+  const fullest = charted.reduce((one, other) => (other.full_hours > one.full_hours ? other : one));
+  const line = charted.find(({ name }) => name === find("line").value) ?? fullest;
+  find("line").replaceChildren(...charted.map(({ name }) => new Option(name, name, false, name === line.name)));
+  const limits = [["import limit", line.import, "dash"], ["export limit", line.export && -line.export, "dot"]];
+  const omitted = charted.length < lines.length ? ` Only the ${charted.length} lines that are full most often have a chart.` : "";
+  const flow = { name: "flow", color: colors.traded, place: line.series, shape: "hv" };
+  overTime("loading", [flow], "kW", 1, ` Exports are negative.${omitted}`, limits.filter(([, limit]) => limit !== null));
+  const head = ["line", "import limit, kW", "highest import, kW", "export limit, kW", "highest export, kW", "hours at a limit"];
+  table(find("lines"), head, lines.map((one) => [
+    one.name, ...[one.import, one.peak_import, one.export, one.peak_export, one.full_hours].map((value) => number(value, 2)),
+  ]));
+}
+
+// A map of the unserved or the curtailed energy, by member and time.
+function cuts(id, map, members, color) {
+  find(`${id}-section`).hidden = !map?.members.length;
+  if (find(`${id}-section`).hidden) return;
+  const count = members.filter((member) => member.cut[id] > 0).length;
+  const period = { 0.25: "quarter-hour", 1: "hour", 24: "24 hours" }[map.hours] ?? `${map.hours / 24} days`;
+  const omitted = map.members.length < count ? ` Of ${count} members who were cut, the map has the ${map.members.length} who lost most.` : "";
+  find(`${id}-note`).textContent = `The ${id} energy per ${period}.${omitted}`;
+  draw(id, [{
+    type: "heatmap", x: map.at, y: map.members.map((member) => category(members[member].name)), ygap: 2, hoverongaps: false,
+    z: map.wh.map((row) => row.map((wh) => (wh === 0 ? null : wh / 1000))), zmin: 0, zmax: Math.max(...map.wh.map((row) => Math.max(...row))) / 1000,
+    colorscale: [[0, "#fbe3b8"], [1, color]], colorbar: { thickness: 10, outlinewidth: 0, title: { text: "kWh", side: "right" } },
+    hovertemplate: "%{y}, %{x}: %{z} kWh<extra></extra>",
+  }], { height: 120 + 20 * map.members.length, xaxis: { type: "date" }, yaxis: { type: "category", dtick: 1, showgrid: false, autorange: "reversed" } });
+}
+
 // Figures that only some studies have: the column, its heading, and its decimals.
 const extras = [
   ["shapley_distance", `distance from fair bills, ${data.currency}`, data.decimals], ["coalitions_better_alone", "coalitions better alone", 0],
@@ -118,8 +165,11 @@ const extras = [
 
 const swept = data.variants.filter((one) => one.sweep?.values.length);
 const hundredfold = (value) => (value === null ? null : 100 * value);
+const cutFigures = cutHeads.map((name, at) => [name, (one) => one.cut[["unserved", "hours", "curtailed"][at]]]);
 const figures = [
+  ...(unservedDiffers ? cutFigures : []),
   [`saving, ${data.currency}`, (one) => one.saving],
+  ...(unservedDiffers ? [] : cutFigures),
   ...(data.tariffs_differ ? [[`saving by trading, ${data.currency}`, (one) => one.saving_by_trading]] : []),
   [`all bills, ${data.currency}`, (one) => one.bill],
   ["self-sufficiency, %", (one) => hundredfold(one.self_sufficiency)], ["self-consumption, %", (one) => hundredfold(one.self_consumption)],
@@ -180,6 +230,7 @@ function sweep() {
   const fixed = others.map(({ path, values }) => [path, values[chosen(path, values)]]);
   const result = (variants, ...position) => of(variants.find((one) => [...position, ...fixed].every(([path, value]) => sweptValue(one, path) === value)));
   find("sweep-note").textContent = others.length ? "The map shows the two keys with the most values, at the chosen values of the others." : "";
+  if (unservedDiffers && figure.endsWith(`, ${data.currency}`)) find("sweep-note").append(" These variants leave different energy unserved, which lowers their bills.");
   const labels = (key) => key.values.map((value) => (key.numeric ? parseFloat(value) : category(value)));
   if (!y) {
     draw("sweep", shown.map(({ name, variants }, place) => ({
@@ -210,7 +261,7 @@ function ranking(place) {
   const shown = places.map((at) => data.variants[at]);
   draw("ranking", [{
     type: "bar", orientation: "h", x: shown.map((one) => one.saving), y: shown.map((one) => category(one.name)),
-    text: shown.map((one) => amount(one.saving)), insidetextfont: { color: "#000" },
+    text: shown.map((one) => amount(one.saving) + (unservedDiffers ? ` (${unservedWords(one)})` : "")), insidetextfont: { color: "#000" },
     marker: { color: places.map((at) => (at === place ? colors.traded : colors.from_grid)) },
   }], { height: 70 + 32 * shown.length, xaxis: { title: { text: plain(data.currency) } }, yaxis: { type: "category", autorange: "reversed" } });
 }
@@ -231,6 +282,9 @@ function show(place) {
   course("days", chart.days, "kWh per day", chart.days.at.length < 8 ? { type: "category" } : {});
   pricesAndCharge(chart.over_time);
   const members = chart.members;
+  loading(chart.lines?.lines ?? []);
+  cuts("unserved", chart.lines?.unserved, members, colors.to_grid);
+  cuts("curtailed", chart.lines?.curtailed, members, "#b87400");
   savings(members);
   const before = data.charts[0].members;
   const bar = (name, list, color) => ({
@@ -244,15 +298,20 @@ function show(place) {
     barmode: "group", xaxis: { type: "category" }, yaxis: { title: { text: plain(data.currency) } },
   });
   const fairness = [["fair bill", shapley], ["its standard error", shapley_error]].filter(([, values]) => values);
-  const head = ["member", `bill, ${data.currency}`, ...fairness.map(([name]) => `${name}, ${data.currency}`), ...savingHeads];
-  find("members").classList.toggle("stacked", Boolean(shapley));
+  const head = ["member", `bill, ${data.currency}`, ...fairness.map(([name]) => `${name}, ${data.currency}`), ...savingHeads, ...cutHeads];
+  find("members").classList.toggle("stacked", Boolean(shapley) || hasLines);
   table(find("members"), head, members.map((member, at) => [
-    member.name, amount(member.bill), ...fairness.map(([, values]) => amount(values[at])), ...savingCells(member),
+    member.name, amount(member.bill), ...fairness.map(([, values]) => amount(values[at])), ...savingCells(member), ...cutCells(member),
   ]));
 }
 
 // The ways of trading that save most; those that differ by less than the currency's minor unit are equal.
 function best() {
+  if (totalDiffers) {
+    const [baseline, least] = [data.variants[0], data.variants[data.headline]];
+    return ` Of the variants, “${least.name}” leaves the least energy unserved: ${number(least.cut.unserved, 1)} kWh, against`
+      + ` ${number(baseline.cut.unserved, 1)} kWh with “${baseline.name}”. Nobody pays for unserved energy, so the lowest bills need not be the best.`;
+  }
   const rounded = (one) => Math.round(10 ** data.decimals * one.saving);
   const most = Math.max(...data.variants.map(rounded));
   if (most <= 0) return "";
@@ -269,12 +328,12 @@ find("no-co2").hidden = has_co2;
 table(
   find("variants"),
   [
-    "", `all bills, ${data.currency}`, ...savingHeads, "self-sufficiency", "self-consumption", "from members, kWh",
+    "", `all bills, ${data.currency}`, ...savingHeads, ...cutHeads, "self-sufficiency", "self-consumption", "from members, kWh",
     "from the grid, kWh", "to the grid, kWh", ...(has_co2 ? ["CO₂, kg"] : []), ...(has_matching ? ["24/7 score"] : []),
     ...extras.map(([, name]) => name),
   ],
   data.variants.map((one) => [
-    one.name, amount(one.bill), ...savingCells(one), percent(one.self_sufficiency), percent(one.self_consumption),
+    one.name, amount(one.bill), ...savingCells(one), ...cutCells(one), percent(one.self_sufficiency), percent(one.self_consumption),
     number(one.traded), number(one.from_grid), number(one.to_grid), ...(has_co2 ? [number(one.co2_kg)] : []),
     ...(has_matching ? [percent(one.details.matching_hourly ?? null)] : []),
     ...extras.map(([key, , digits]) => number(one.details[key] ?? null, digits)),
@@ -294,6 +353,7 @@ for (const { variant } of data.charts) choice.add(new Option(data.variants[varia
 choice.value = data.headline;
 const again = () => show(Number(choice.value));
 choice.addEventListener("change", again);
+find("line").addEventListener("change", again);
 dark.addEventListener("change", again);
 dark.addEventListener("change", sweep);
 // Charts are as wide as the window, and paper isn't.

@@ -8,7 +8,7 @@ use crate::details::Details;
 use crate::details::ratio;
 use crate::input::community::timed::Pricing;
 use crate::input::community::{Community, SharingPrice};
-use crate::input::meter_values::abbreviate;
+use crate::input::error::abbreviate;
 use crate::input::price_rule::PriceRule;
 use crate::trade::{self, Inputs};
 use crate::{Error, Outcome, Study};
@@ -32,6 +32,14 @@ pub struct Indicators {
     pub saving: i64,
     /// Against no trading with the variant's own tariffs and batteries.
     pub saving_by_trading: i64,
+    /// Use that the lines could not supply. It lowers the bill, so a saving says little without it.
+    pub unserved: i64,
+    /// Production that the lines could not take.
+    pub curtailed: i64,
+    /// The quarter-hours with unserved energy, added up over the members.
+    short_quarters: u64,
+    /// Whether the unserved energy differs from that without trading.
+    is_cut_by_trading: bool,
 }
 
 impl Indicators {
@@ -45,6 +53,11 @@ impl Indicators {
         ratio((self.made - self.unused).max(0), self.made)
     }
 
+    /// The hours in which a member was not fully supplied.
+    pub(crate) fn unserved_hours(&self) -> f64 {
+        self.short_quarters as f64 / 4.0
+    }
+
     fn plus(self, other: &Self) -> Self {
         Self {
             used: self.used + other.used,
@@ -55,6 +68,10 @@ impl Indicators {
             supplied: self.supplied + other.supplied,
             saving: self.saving + other.saving,
             saving_by_trading: self.saving_by_trading + other.saving_by_trading,
+            unserved: self.unserved + other.unserved,
+            curtailed: self.curtailed + other.curtailed,
+            short_quarters: self.short_quarters + other.short_quarters,
+            is_cut_by_trading: self.is_cut_by_trading || other.is_cut_by_trading,
         }
     }
 }
@@ -76,12 +93,23 @@ impl Study {
             .any(|(variant, _)| !variant.community.terms.batteries.is_empty())
     }
 
+    /// Whether any variant has lines.
+    pub(crate) fn has_lines(&self) -> bool {
+        self.variants
+            .iter()
+            .any(|(variant, _)| variant.community.has_lines())
+    }
+
     /// Computes the indicators. This simulates each further set of tariffs and roofs without trading.
     pub fn assess(&self) -> Result<Assessment<'_>, Error> {
         let (baseline, before) = &self.variants[0];
         let inputs = Inputs::new(&baseline.community, &self.values)?;
-        let bills = |outcome: &Outcome| outcome.accounts.iter().map(|account| account.bill).collect();
-        let mut untraded: Vec<(&Community, Vec<i64>)> = vec![(&baseline.community, bills(before))];
+        // By member: the bill, and the unserved energy.
+        let bills = |outcome: &Outcome, details: &Details| {
+            let accounts = outcome.accounts.iter().enumerate();
+            Vec::from_iter(accounts.map(|(member, account)| (account.bill, details.cut(member)[0])))
+        };
+        let mut untraded: Vec<(&Community, Vec<(i64, i64)>)> = Vec::new();
         let mut assessment = Assessment {
             study: self,
             members: Vec::new(),
@@ -94,6 +122,9 @@ impl Study {
                 // The caller has assembled the study.
                 None => Arc::new(trade::run(community, &inputs)?.1),
             };
+            if untraded.is_empty() {
+                untraded.push((community, bills(before, &details)));
+            }
             let covered = &details.coverage;
             let car_use = |member: usize| details.car_use.get(member).copied().unwrap_or(0);
             let known = untraded
@@ -101,8 +132,8 @@ impl Study {
                 .position(|(other, _)| other.is_same_without_trading(community));
             let tariffs = known.unwrap_or(untraded.len());
             if known.is_none() {
-                let (untraded_outcome, _) = trade::run(&community.without_trading(), &inputs)?;
-                untraded.push((community, bills(&untraded_outcome)));
+                let (untraded_outcome, untraded_details) = trade::run(&community.without_trading(), &inputs)?;
+                untraded.push((community, bills(&untraded_outcome, &untraded_details)));
             }
             let members = outcome
                 .accounts
@@ -112,12 +143,18 @@ impl Study {
                     used: account.used + car_use(member).max(0),
                     made: account.made,
                     // What a car feeds back of its initial charge is nobody's production.
-                    uncovered: covered.remainders[member][0] - car_use(member).min(0),
-                    unused: covered.remainders[member][1],
+                    uncovered: covered.remainders[member][0] - car_use(member).min(0)
+                        + details.cut(member)[0],
+                    unused: covered.remainders[member][1] + details.cut(member)[1],
                     covered: covered.covered[member],
                     supplied: covered.supplied[member],
                     saving: before.accounts[member].bill - account.bill,
-                    saving_by_trading: untraded[tariffs].1[member] - account.bill,
+                    saving_by_trading: untraded[tariffs].1[member].0 - account.bill,
+                    unserved: details.cut(member)[0],
+                    curtailed: details.cut(member)[1],
+                    short_quarters: (details.lines.as_ref())
+                        .map_or(0, |lines| lines.short_quarters[member].into()),
+                    is_cut_by_trading: untraded[tariffs].1[member].1 != details.cut(member)[0],
                 });
             assessment.members.push(members.collect());
             assessment.details.push(details);
@@ -139,6 +176,22 @@ impl Assessment<'_> {
             .fold(Indicators::default(), Indicators::plus)
     }
 
+    /// Whether any variant has lines.
+    #[doc(hidden)]
+    pub fn has_lines(&self) -> bool {
+        self.study.has_lines()
+    }
+
+    /// Returns the hours in which any member was not fully supplied under a variant.
+    #[doc(hidden)]
+    pub fn unserved_hours(&self, variant: usize) -> f64 {
+        let quarters = self.details[variant]
+            .lines
+            .iter()
+            .flat_map(|lines| &lines.quarters);
+        quarters.filter(|[unserved, _]| *unserved > 0).count() as f64 / 4.0
+    }
+
     /// Whether any saving is partly due to other tariffs or batteries than the baseline's.
     pub fn tariffs_differ(&self) -> bool {
         let mut all = self.members.iter().flatten();
@@ -153,12 +206,26 @@ impl Assessment<'_> {
     /// Like [`Self::warnings`], for a range of variants.
     pub fn warnings_of(&self, range: Range<usize>) -> Vec<String> {
         let mut affected = BTreeMap::<&str, Vec<&str>>::new();
-        let variants = self.study.variants.iter().zip(&self.details);
-        for ((variant, _), details) in variants.take(range.end).skip(range.start) {
+        let has_lines = self.has_lines();
+        let variants = self.study.variants.iter().zip(&self.details).zip(&self.members);
+        for (((variant, _), details), members) in variants.take(range.end).skip(range.start) {
             let community = &variant.community;
             let charge =
                 |details: &Details, member: usize| details.car_charge.get(member).copied().unwrap_or(0);
             let checks = [
+                (
+                    (members.iter().zip(&self.members[0]))
+                        .any(|(own, before)| own.unserved != before.unserved),
+                    "`saving` compares bills with different unserved energy, which nobody pays for; read it together with `unserved_wh`",
+                ),
+                (
+                    members.iter().any(|own| own.is_cut_by_trading),
+                    "`saving_by_trading` compares bills with different unserved energy, because trading changes the batteries' schedules",
+                ),
+                (
+                    !has_lines && community.terms.batteries.iter().any(|block| block.shared),
+                    "`shared` has no effect without a [[line]]; to plan a battery for all members, write control = \"community\"",
+                ),
                 (
                     (0..community.member.len())
                         .any(|member| charge(details, member) != charge(&self.details[0], member)),
@@ -265,6 +332,11 @@ impl Assessment<'_> {
         } else if self.tariffs_differ() {
             let note = "Savings include the effect of changed tariffs; the saving by trading compares with no trading under the \
                         variant's own tariffs";
+            notes.push(note.to_owned());
+        }
+        if self.has_lines() {
+            let note = "The baseline has the lines of the file as written, so savings also include the effect of changed lines. Behind a \
+                        full line, the grid stands for whoever buys and resells the energy that members don't trade";
             notes.push(note.to_owned());
         }
         if self.compares_k_in_range() {

@@ -1,5 +1,7 @@
 //! The results of a variant that [`crate::Outcome`] has no fields for.
 
+use std::sync::Arc;
+
 use serde_json::{Map, Value};
 
 use crate::table::Columns;
@@ -16,6 +18,7 @@ pub(crate) struct Details {
     pub(crate) car_use: Vec<i64>,
     /// By member, if there are batteries: the watt-hours in its cars at the end, less those at the start.
     pub(crate) car_charge: Vec<i64>,
+    pub(crate) lines: Option<LineResults>,
     /// The checksum of what a mechanism sees.
     pub(crate) mechanism_inputs: u64,
     /// If own trades or orders leave imbalance: its watt-hours, and the first epoch and member with any.
@@ -32,6 +35,51 @@ pub(crate) struct Details {
     pub(crate) warnings: Vec<String>,
     /// The report's script finds this as `details` of the variant.
     pub(crate) report: Map<String, Value>,
+}
+
+impl Details {
+    /// Returns a member's unserved and curtailed watt-hours.
+    pub(crate) fn cut(&self, member: usize) -> [i64; 2] {
+        self.lines.as_ref().map_or([0; 2], |lines| lines.members[member])
+    }
+}
+
+/// What a variant's lines carried and cut, in watt-hours. Each pair has the unserved energy, and then the curtailed energy.
+#[derive(Debug)]
+pub(crate) struct LineResults {
+    pub(crate) lines: Vec<LineLimits>,
+    /// By quarter-hour and line: towards the members, or away from them if negative.
+    pub(crate) flows: Arc<Vec<i64>>,
+    pub(crate) members: Vec<[i64; 2]>,
+    /// By member: the number of quarter-hours with unserved energy.
+    pub(crate) short_quarters: Vec<u32>,
+    pub(crate) quarters: Vec<[i64; 2]>,
+    pub(crate) maps: [CutMap; 2],
+}
+
+impl LineResults {
+    /// Returns a line's flow in each quarter-hour.
+    pub(crate) fn flows_of(&self, line: usize) -> impl Iterator<Item = i64> {
+        self.flows.iter().copied().skip(line).step_by(self.lines.len())
+    }
+}
+
+/// A line's name, and the most watt-hours that it can import and export in a quarter-hour.
+#[derive(Debug)]
+pub(crate) struct LineLimits {
+    pub(crate) name: String,
+    pub(crate) import: Option<i64>,
+    pub(crate) export: Option<i64>,
+}
+
+/// When the members who lost most were cut.
+#[derive(Debug)]
+pub(crate) struct CutMap {
+    /// The quarter-hours in a period.
+    pub(crate) period: usize,
+    pub(crate) members: Vec<usize>,
+    /// By each of these members, and by period.
+    pub(crate) energy: Vec<Vec<i64>>,
 }
 
 /// Watt-hours that one member produced and another used, over a period.

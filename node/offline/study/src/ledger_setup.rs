@@ -220,6 +220,7 @@ pub(crate) fn inexpressible(community: &Community) -> Option<String> {
             .batteries
             .first()
             .map(|block| format!("the battery {:?}", block.name)))
+        .or(community.has_lines().then(|| "lines".to_owned()))
         .or(co2.map(|_| "a series as `grid_co2`".to_owned()))
         .or(community.terms.market.as_ref().map(|_| "an auction".to_owned()))
         .or(community

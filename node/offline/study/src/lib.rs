@@ -106,6 +106,13 @@ pub const EXAMPLE: [(&str, &str); 2] = [
     ("street.csv", include_str!("../example/street.csv")),
 ];
 
+/// Like [`EXAMPLE`], for a village of eight of those houses without a grid.
+#[doc(hidden)]
+pub const ISLAND_EXAMPLE: [(&str, &str); 2] = [
+    ("community.toml", include_str!("../example/island.toml")),
+    EXAMPLE[1],
+];
+
 /// A community's meter values and the outcome of each variant.
 pub struct Study {
     /// The variants, [`BASELINE`] first.

@@ -149,6 +149,8 @@ impl PreparedStudy {
         let mut values = values(described)?;
         let epochs = values.epochs();
         limits::check_rows(variants.len(), &epochs)?;
+        let lines = variants.iter().map(|variant| variant.community.terms.lines.len());
+        limits::check_line_rows(lines.sum(), &epochs)?;
         if described.terms.results.member_quarters {
             limits::check_member_rows(variants.len(), described.member.len(), &epochs)?;
         }
@@ -262,10 +264,13 @@ impl PreparedStudy {
             }
             variant.community.details = Some(Arc::new(details));
             variants.push((variant, outcome));
-            // Of the later variants, only the one that saves most has charts.
-            let currency = &variants[0].0.community.currency;
-            let saving = |index: usize| variants[index].1.rounded_saving(&variants[0].1, currency);
-            let other = match index > 1 && saving(index) > saving(headline) {
+            // Of the later variants, only the best has charts.
+            let rank = |index: usize| {
+                let (variant, outcome) = &variants[index];
+                let details = variant.community.details.as_ref();
+                details.map(|details| outcome.rank(details, &variants[0].1, &variant.community.currency))
+            };
+            let other = match index > 1 && rank(index) > rank(headline) {
                 true => std::mem::replace(&mut headline, index),
                 false => index,
             };

@@ -360,6 +360,18 @@ fn with_timed_terms(rng: &mut Rng, mut text: String) -> String {
     text
 }
 
+/// Puts random terms behind a root that carries at most 500 Wh, with A and B on a lane that carries at most 400 Wh.
+pub fn with_lines(rng: &mut Rng, text: &str) -> String {
+    let shared = format!("name = 'b'\nshared = {}\n", rng.chance(60));
+    let [import, export, lane] = [2_000, 2_000, 1_600].map(|most| rng.between(4, most));
+    format!(
+        "{}[[line]]\nname = 'root'\nimport = '{import} W'\nexport = '{export} W'\nbatteries_first = {}\n\
+         [[line]]\nname = 'lane'\nparent = 'root'\nmembers = ['A', 'B']\nimport = '{lane} W'\nexport = '{lane} W'\n",
+        text.replace("name = 'b'\n", &shared),
+        rng.chance(30)
+    )
+}
+
 pub fn run(text: &str, files: &[(&str, String)]) -> (Study, tempfile::TempDir) {
     let files: Vec<(&str, &str)> = files.iter().map(|(name, text)| (*name, &**text)).collect();
     study(text, &files).unwrap_or_else(|error| panic!("{error}\n{text}"))
@@ -367,19 +379,28 @@ pub fn run(text: &str, files: &[(&str, String)]) -> (Study, tempfile::TempDir) {
 
 #[test]
 fn any_terms_are_sealed_exactly_and_the_bills_follow_from_the_seals() {
-    certify_random_terms(0..6);
+    certify_random_terms(0..6, false);
+}
+
+#[test]
+fn a_study_with_lines_is_certified_with_its_cut_values() {
+    certify_random_terms(0..6, true);
 }
 
 #[test]
 #[ignore = "slow: run by `.ci/release sim`"]
 fn any_terms_are_sealed_exactly_for_many_seeds() {
     let seeds = std::env::var("GRIDSEAL_SEEDS").map_or(40, |seeds| seeds.parse().expect("a number"));
-    certify_random_terms(6..seeds);
+    certify_random_terms(6..seeds, false);
+    certify_random_terms(6..seeds, true);
 }
 
-fn certify_random_terms(seeds: std::ops::Range<u64>) {
+fn certify_random_terms(seeds: std::ops::Range<u64>, has_lines: bool) {
     for seed in seeds {
         let (mut text, files) = draw(&mut Rng(seed), LENGTH);
+        if has_lines {
+            text = with_lines(&mut Rng(seed), &text);
+        }
         if seed % 3 == 0 {
             // It changes how ties are broken.
             text += "[operation]\nfrom = '2026-06-01'";

@@ -17,6 +17,7 @@ mod invoices;
 mod keys;
 mod laws;
 mod limits;
+mod lines;
 mod names;
 mod operation;
 mod overlaps;

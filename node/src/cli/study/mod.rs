@@ -26,7 +26,8 @@ pub(super) struct Command {
     /// The community's file.
     #[arg(value_name = "COMMUNITY.toml", required_unless_present = "example")]
     file: Option<PathBuf>,
-    /// Write an example to start from into this folder: a street of twenty houses, and a week of their meters.
+    /// Write an example to start from into this folder: a street of twenty houses, and a week of their meters. A folder named
+    /// `island` gets a village without a grid instead.
     #[arg(long, value_name = "DIR", conflicts_with = "file")]
     example: Option<PathBuf>,
     /// Where the results go; by default `results` beside the community's file.
@@ -118,6 +119,8 @@ fn compared(study: &Study, assessment: &Assessment) -> String {
         |part: Option<f64>| part.map_or_else(|| "–".to_owned(), |part| format!("{:.1}", part * 100.0));
     // The column "saved by trading" is shown only if it can differ from "saved".
     let columns = if assessment.tariffs_differ() { 8 } else { 7 };
+    // Unserved energy lowers a bill, so it stands beside the saving.
+    let cut_columns = if assessment.has_lines() { 3 } else { 0 };
     let row = |(place, (variant, outcome)): (usize, &(study::Variant, study::Outcome))| {
         let (all, figures) = (sum(&outcome.accounts), assessment.total(place));
         let mut row = vec![
@@ -131,6 +134,12 @@ fn compared(study: &Study, assessment: &Assessment) -> String {
             money(figures.saving_by_trading),
         ];
         row.truncate(columns);
+        let cuts = [
+            format!("{:.1}", figures.unserved as f64 / 1e3),
+            format!("{:.2}", assessment.unserved_hours(place)),
+            format!("{:.1}", figures.curtailed as f64 / 1e3),
+        ];
+        row.splice(3..3, cuts.into_iter().take(cut_columns));
         row
     };
     let rows: Vec<Vec<String>> = study.variants.iter().enumerate().map(row).collect();
@@ -145,17 +154,20 @@ fn compared(study: &Study, assessment: &Assessment) -> String {
         "self-consumed, %",
         "saved by trading",
     ];
-    table::render(
-        &head[..columns],
-        &[false, true, true, true, true, true, true, true],
-        &rows,
-    )
+    let cuts = ["unserved, kWh", "for hours", "curtailed, kWh"];
+    let head = [&head[..3], &cuts[..cut_columns], &head[3..columns]].concat();
+    let is_number = Vec::from_iter((0..head.len()).map(|column| column > 0));
+    table::render(&head, &is_number, &rows)
 }
 
 /// Writes the example's files, and fails if one of them exists.
 fn example(folder: &Path) -> Result<(), Failure> {
     let failed = |path: &Path, error: &std::io::Error| Failure::Usage(format!("{}: {error}", path.display()));
-    let paths = study::EXAMPLE.map(|(name, _)| folder.join(name));
+    let (files, what) = match folder.file_name().is_some_and(|name| name == "island") {
+        true => (study::ISLAND_EXAMPLE, "a village of eight houses without a grid"),
+        false => (study::EXAMPLE, "a street of twenty houses"),
+    };
+    let paths = files.map(|(name, _)| folder.join(name));
     if let Some(there) = paths.iter().find(|path| path.exists()) {
         return Err(Failure::Usage(format!(
             "{} already exists and was not changed: name another folder",
@@ -163,11 +175,11 @@ fn example(folder: &Path) -> Result<(), Failure> {
         )));
     }
     std::fs::create_dir_all(folder).map_err(|error| failed(folder, &error))?;
-    for (path, (_, text)) in paths.iter().zip(study::EXAMPLE) {
+    for (path, (_, text)) in paths.iter().zip(files) {
         std::fs::write(path, text).map_err(|error| failed(path, &error))?;
     }
     let file = paths[0].display().to_string();
     let next = as_called(&format!("gridseal study {}", quoted(&file)));
-    outln!("{file} describes a street of twenty houses. Change it as you like, then: {next}");
+    outln!("{file} describes {what}. Change it as you like, then: {next}");
     Ok(())
 }

@@ -205,6 +205,43 @@ impl Battery {
         }
     }
 
+    /// [`Operation::allows`] for a step that begins with `state`.
+    #[doc(hidden)]
+    pub fn allows(&self, step: usize, state: i64, energy: i64) -> bool {
+        let after = self.checked_step(step, state, energy);
+        after.is_ok_and(|state| match self.status(step) {
+            Status::Plugged { floor } => state >= floor,
+            Status::Away { .. } => true,
+        })
+    }
+
+    /// [`Operation::apply`] for a step that begins with `state`. Returns the energy at the terminals, and the state afterwards.
+    #[doc(hidden)]
+    #[inline]
+    pub fn step_from(&self, step: usize, state: i64, wanted: i64) -> (i64, i64) {
+        self.towards(
+            step,
+            state,
+            state + self.change(wanted.clamp(-self.power, self.power)),
+        )
+    }
+
+    #[inline]
+    fn towards(&self, step: usize, state: i64, target: i64) -> (i64, i64) {
+        match self.status(step) {
+            Status::Away { drain, .. } => (0, state - drain),
+            Status::Plugged { floor } => {
+                let change = target.max(floor).min(self.capacity) - state;
+                let change = change.max(-self.max_fall).min(self.max_rise);
+                let energy = self.terminals(change);
+                (
+                    energy,
+                    state + if change >= 0 { change } else { self.change(energy) },
+                )
+            }
+        }
+    }
+
     /// The change of state that `energy` at the terminals causes.
     #[inline]
     pub(super) fn change(&self, energy: i64) -> i64 {
@@ -253,11 +290,7 @@ impl Operation {
     /// Whether `energy` Wh at the terminals are within all limits in the next step.
     #[doc(hidden)]
     pub fn allows(&self, energy: i64) -> bool {
-        let after = self.battery.checked_step(self.step, self.state, energy);
-        after.is_ok_and(|state| match self.battery.status(self.step) {
-            Status::Plugged { floor } => state >= floor,
-            Status::Away { .. } => true,
-        })
+        self.battery.allows(self.step, self.state, energy)
     }
 
     /// Takes one step with `wanted` Wh at the terminals, clipped to what is possible, and returns the energy at the terminals.
@@ -271,25 +304,8 @@ impl Operation {
     /// Takes one step towards the state `target`. A discharge stops short of it by what would not yield a whole Wh.
     #[inline]
     pub(super) fn move_to(&mut self, target: i64) -> i32 {
-        let battery = &self.battery;
-        let status = battery.status(self.step);
-        self.step += 1;
-        match status {
-            Status::Away { drain, .. } => {
-                self.state -= drain;
-                0
-            }
-            Status::Plugged { floor } => {
-                let change = target.max(floor).min(battery.capacity) - self.state;
-                let change = change.max(-battery.max_fall).min(battery.max_rise);
-                let energy = battery.terminals(change);
-                self.state += if change >= 0 {
-                    change
-                } else {
-                    battery.change(energy)
-                };
-                energy as i32
-            }
-        }
+        let (energy, state) = self.battery.towards(self.step, self.state, target);
+        (self.step, self.state) = (self.step + 1, state);
+        energy as i32
     }
 }

@@ -24,6 +24,10 @@ pub(crate) const SERIES: usize = 100;
 const BATTERY_STEPS: u64 = 100_000_000;
 /// Different batteries that the community controls × quarter-hours: 32 bytes and about 8 µs each.
 const JOINT_BATTERY_STEPS: u64 = 4_000_000;
+/// The `[[line]]` blocks of one variant.
+pub(crate) const LINES: usize = 2_000;
+/// The lines of all variants × quarter-hours, the rows of the `line_quarters` table: 8 bytes each.
+const LINE_ROWS: u64 = 100_000_000;
 /// Entries of a car's `trips`.
 pub(crate) const TRIPS: usize = 100;
 /// Members × quarter-hours of all schedule files.
@@ -50,6 +54,19 @@ pub(crate) fn check_member_rows(
         MEMBER_ROWS / 1_000_000
     );
     Err(CommunityError::about("member_quarters", message))
+}
+
+pub(crate) fn check_line_rows(lines: usize, epochs: &Range<u64>) -> Result<(), CommunityError> {
+    let quarters = epochs.end.saturating_sub(epochs.start);
+    if quarters.saturating_mul(lines as u64) <= LINE_ROWS {
+        return Ok(());
+    }
+    let message = format!(
+        "{lines} lines in all variants × {quarters} quarter-hours exceed the limit of {} million. Compare fewer variants, or study \
+         a shorter period",
+        LINE_ROWS / 1_000_000
+    );
+    Err(CommunityError::about("line", message).at("line"))
 }
 
 pub(crate) fn check_batteries(count: usize, epochs: &Range<u64>) -> Result<(), CommunityError> {

@@ -8,6 +8,7 @@ use meters::{Clock, Coverage};
 
 use crate::input::community::{Community, Member};
 use crate::input::deduplication::Deduplicator;
+use crate::input::error::abbreviate;
 use crate::input::meter_values::{self, MeterValues};
 use crate::input::timeline::Timeline;
 use crate::input::{limits, sources};
@@ -170,7 +171,7 @@ impl MeterTable {
         values.add_warnings(&assignment.warnings);
         if !unassigned.is_empty() {
             let ids: Vec<&str> = unassigned.into_iter().collect();
-            let ids = meter_values::abbreviate(&ids, 5);
+            let ids = abbreviate(&ids, 5);
             values.add_warnings(&[format!("meters that belong to no member: {ids}")]);
         }
         values.read_series(community, folder)?;
@@ -219,7 +220,7 @@ impl MeterTable {
         let ids: Vec<&str> = self.ids.iter().map(String::as_str).collect();
         let message = format!(
             "the table of meter values has no rows for {member}'s meter {id}; `meters` must list its ids: {}",
-            meter_values::abbreviate(&ids, NAMED)
+            abbreviate(&ids, NAMED)
         );
         CommunityError::about(id, message)
     }

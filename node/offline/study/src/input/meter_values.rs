@@ -10,6 +10,7 @@ use meters::{Clock, Coverage};
 use crate::input::community::assignment::{Assignment, meters_of};
 use crate::input::community::{Community, Member};
 use crate::input::deduplication::{Conflict, Deduplicator, FileValues, Origin};
+use crate::input::error::abbreviate;
 use crate::input::market_files::MarketFiles;
 use crate::input::schedule::Schedules;
 use crate::input::series::Series;
@@ -366,15 +367,6 @@ fn name_of(path: &Path) -> String {
         .unwrap_or_default()
         .to_string_lossy()
         .into_owned()
-}
-
-/// Lists the first `most` ids and counts the rest.
-pub(crate) fn abbreviate(ids: &[&str], most: usize) -> String {
-    let named = ids[..ids.len().min(most)].join(", ");
-    match ids.len().saturating_sub(most) {
-        0 => named,
-        more => format!("{named} and {more} more"),
-    }
 }
 
 /// Returns the error for a meter that is in no file. It lists the unassigned ids, or else all.

@@ -38,7 +38,7 @@ pub const BASELINE: &str = "no community";
 pub(crate) const AS_AGREED: &str = "as agreed";
 
 /// What a variant or a sweep can remove with `false`.
-const REMOVABLE: [&str; 7] = [
+const REMOVABLE: [&str; 8] = [
     "sharing",
     "market",
     "trades",
@@ -46,6 +46,7 @@ const REMOVABLE: [&str; 7] = [
     "random_ppa",
     "ppa",
     "battery",
+    "line",
 ];
 
 /// Reads a community's file: the baseline, the community as described, and its variants.

@@ -4,7 +4,7 @@ use jiff::tz::TimeZone;
 
 use crate::input::community::operation::OperationBlock;
 use crate::input::community::period::Period;
-use crate::input::meter_values::abbreviate;
+use crate::input::error::abbreviate;
 use crate::input::quantity::{Factor, SUSPECT_PRICE_RATIO, WHOLE};
 use crate::input::timeline;
 use crate::{Community, CommunityError, PriceRule, SharingPrice};
@@ -62,6 +62,11 @@ pub(super) fn no_hypotheticals(community: &Community) -> Result<(), CommunityErr
             !terms.batteries.is_empty(),
             "battery",
             "a real battery is already in the meter values",
+        ),
+        (
+            community.has_lines(),
+            "line",
+            "measured values already include every cut",
         ),
         (
             terms.market.is_some(),

@@ -9,7 +9,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::{used_series, used_trades};
+use super::{line_quarters, used_series, used_trades};
 use crate::digest::{self, Hasher};
 use crate::input::community::trades::USED_TABLE;
 use crate::input::sources::InputFile;
@@ -100,6 +100,9 @@ impl Manifest {
         if study.variants[0].0.community.terms.results.member_quarters && !manifest.epochs.is_empty() {
             manifest.add_table(folder, "member_quarters")?;
         }
+        if study.has_lines() {
+            manifest.add_table(folder, line_quarters::NAME)?;
+        }
         if used_trades::exists(study) {
             manifest.add_table(folder, USED_TABLE)?;
         }
@@ -185,6 +188,7 @@ pub(crate) fn remove(folder: &Path) -> Result<(), Error> {
             _ => {}
         }
     }
+    crate::table::remove(folder, line_quarters::NAME)?;
     crate::table::remove(folder, BILLS)
 }
 

@@ -5,6 +5,7 @@
 use std::ops::Range;
 use std::path::Path;
 
+use super::tables::cut_columns;
 use crate::input::tariff::Prices;
 use crate::table::{self, Column, Columns, Sink};
 use crate::trade::{Inputs, Market};
@@ -84,6 +85,13 @@ fn part(study: &Study, variant: &Variant, market: &mut Market, epochs: Range<u64
         ("buy_price", price(|prices| prices.buy)),
         ("sell_price", price(|prices| prices.sell)),
     ];
+    if study.has_lines() {
+        let row = |epoch| (0..community.member.len()).map(move |member| (epoch, member));
+        let cuts = epochs.clone().flat_map(row);
+        columns.extend(cut_columns(
+            cuts.map(|(epoch, member)| market.batteries.cut(epoch, member)),
+        ));
+    }
     if study.has_batteries() {
         columns.extend(market.batteries.member_quarters(epochs, community.member.len()));
     }

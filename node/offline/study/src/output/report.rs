@@ -11,6 +11,7 @@ use serde::Serialize;
 use serde_json::{Map, Value, json};
 use sorting::{CollectMap as _, SharedSort as _};
 
+use super::report_lines;
 use super::report_periods::Periods;
 use super::tables::quarter_prices;
 use crate::details::{CHARTED, Details};
@@ -71,12 +72,12 @@ fn data(assessment: &Assessment) -> Result<Value, Error> {
         .iter()
         .enumerate()
         .map(|(index, (variant, outcome))| {
-            totals(
-                variant,
-                outcome,
-                &assessment.total(index),
-                &assessment.details[index],
-            )
+            let indicators = assessment.total(index);
+            let mut totals = totals(variant, outcome, &indicators, &assessment.details[index]);
+            if study.has_lines() {
+                totals["cut"] = cut(&indicators, assessment.unserved_hours(index));
+            }
+            totals
         })
         .collect();
     let inputs = Inputs::new(community, &study.values)?;
@@ -112,23 +113,31 @@ fn data(assessment: &Assessment) -> Result<Value, Error> {
         let members = members
             .zip(assessment.members(index))
             .map(|((member, account), indicators)| {
-                json!({
+                let mut row = json!({
                     "name": member.name, "bill": money(account.bill), "saving": money(indicators.saving),
                     "saving_by_trading": money(indicators.saving_by_trading),
-                })
+                });
+                if study.has_lines() {
+                    row["cut"] = cut(indicators, indicators.unserved_hours());
+                }
+                row
             });
         Ok(json!({
             "variant": index, "over_time": over_time, "fairness": fairness(&details.members),
             "flows": flows(variant, outcome), "days": time_series(by_day, false), "day": time_series(by_time, true),
             "members": members.collect::<Vec<_>>(),
+            "lines": details.lines.as_ref().map(|lines| report_lines::data(lines, &times, &mut periods)),
         }))
     };
-    let saving = |index: &usize| {
-        study.variants[*index]
-            .1
-            .rounded_saving(&study.variants[0].1, &community.currency)
+    let rank = |index: &usize| {
+        let (_, outcome) = &study.variants[*index];
+        outcome.rank(
+            &assessment.details[*index],
+            &study.variants[0].1,
+            &community.currency,
+        )
     };
-    let headline = (1..study.variants.len()).rev().max_by_key(saving).unwrap_or(0);
+    let headline = (1..study.variants.len()).rev().max_by_key(rank).unwrap_or(0);
     let charts = (0..study.variants.len())
         .filter(|index| *index < CHARTED || *index == headline)
         .map(chart);
@@ -180,6 +189,10 @@ fn totals(variant: &Variant, outcome: &Outcome, indicators: &Indicators, details
         "self_sufficiency": indicators.self_sufficiency(), "self_consumption": indicators.self_consumption(),
         "bill": money(all.bill), "saving": money(indicators.saving), "saving_by_trading": money(indicators.saving_by_trading),
     })
+}
+
+fn cut(indicators: &Indicators, hours: f64) -> Value {
+    json!({ "unserved": kwh(indicators.unserved), "curtailed": kwh(indicators.curtailed), "hours": hours })
 }
 
 /// Converts sums by time to kWh; if `mean`, averages over the days.

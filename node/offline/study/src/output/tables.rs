@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use super::used_trades;
+use super::{line_quarters, used_trades};
 use crate::details::Details;
 use crate::indicators::{gini, jain, sum};
 use crate::input::tariff::{PriceTable, Prices};
@@ -33,6 +33,15 @@ pub(super) fn emit(assessment: &Assessment, sink: &mut Sink) -> Result<(), Error
             .ok()?;
         let mut columns = quarters(study, variant, outcome);
         columns.extend(quarter_prices(variant, &prices));
+        if study.has_lines() {
+            let cut = |step: usize| {
+                details
+                    .lines
+                    .as_ref()
+                    .map_or([0; 2], |lines| lines.quarters[step])
+            };
+            columns.extend(cut_columns((0..outcome.quarters.len()).map(cut)));
+        }
         let mut own = further.clone();
         append(&mut own, &details.quarters, outcome.quarters.len());
         columns.extend(own);
@@ -41,6 +50,7 @@ pub(super) fn emit(assessment: &Assessment, sink: &mut Sink) -> Result<(), Error
     sink("quarters", &mut parts)?;
     failure?;
     sink("flows", &mut [flows(study)].into_iter())?;
+    line_quarters::emit(assessment, sink)?;
     used_trades::emit(study, sink)
 }
 
@@ -122,6 +132,22 @@ fn accounts(accounts: &[Account], indicators: &[Indicators], of: &[&Variant]) ->
     ]
 }
 
+/// Returns the columns of unserved and of curtailed energy.
+pub(super) fn cut_columns(rows: impl Iterator<Item = [i64; 2]>) -> Columns {
+    let (unserved, curtailed) = rows.map(<(i64, i64)>::from).unzip();
+    vec![
+        ("unserved_wh", Column::Whole(unserved)),
+        ("curtailed_wh", Column::Whole(curtailed)),
+    ]
+}
+
+/// The columns about lines in both tables. They follow `saving`, which must not be read without them.
+fn cuts(indicators: &[Indicators], hours: impl Iterator<Item = f64>) -> Columns {
+    let mut columns = cut_columns(indicators.iter().map(|one| [one.unserved, one.curtailed]));
+    columns.push(("unserved_hours", Column::Real(hours.map(Some).collect())));
+    columns
+}
+
 /// The columns about trading in both tables.
 fn trading(indicators: &[Indicators]) -> Columns {
     let whole = |of: fn(&Indicators) -> i64| Column::Whole(indicators.iter().map(of).collect());
@@ -179,6 +205,10 @@ fn variants(assessment: &Assessment) -> Columns {
                 .collect(),
         ),
     ));
+    if study.has_lines() {
+        let hours = (0..indicators.len()).map(|variant| assessment.unserved_hours(variant));
+        columns.extend(cuts(&indicators, hours));
+    }
     columns.push((
         "saving_gini",
         Column::Real(savings.iter().map(|savings| gini(savings)).collect()),
@@ -215,6 +245,12 @@ fn members(assessment: &Assessment) -> Columns {
     ));
     let savings = indicators.iter().map(|indicators| money(indicators.saving));
     columns.push(("saving", Column::Real(savings.collect())));
+    if assessment.has_lines() {
+        columns.extend(cuts(
+            &indicators,
+            indicators.iter().map(Indicators::unserved_hours),
+        ));
+    }
     columns.extend(trading(&indicators));
     let count = assessment.study.variants[0].1.accounts.len();
     columns.extend(further(assessment, |details| &details.members, count));

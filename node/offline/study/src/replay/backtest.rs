@@ -95,6 +95,11 @@ impl Backtest {
         self.sites.batteries(member)
     }
 
+    /// Returns a member's unserved and curtailed watt-hours in an epoch that has been delivered.
+    pub fn cut(&self, epoch: u64, member: usize) -> [i64; 2] {
+        self.sites.cut(epoch, member)
+    }
+
     /// Returns the results of a cleared epoch, by member.
     pub fn rows(&self, epoch: u64) -> &[BacktestRow] {
         &self.rows[self.replay.index(epoch)]

@@ -18,7 +18,6 @@ pub type Decisions = BTreeMap<usize, Vec<Option<i64>>>;
 /// The batteries of a replay, which advance one epoch at a time. Every method must be given that same replay.
 pub struct Sites {
     storage: Storage,
-    epoch: u64,
 }
 
 fn reading(member: &MemberEnergy) -> (i64, i64) {
@@ -38,6 +37,17 @@ impl Replay {
     #[doc(hidden)]
     pub fn net_draw(&self, epoch: u64, member: usize) -> (i64, i64) {
         reading(&self.energy[self.index(epoch)].members[member])
+    }
+
+    /// Like [`Sites::cuts`], for the study's batteries.
+    #[doc(hidden)]
+    pub fn cuts_in_study(&self) -> Option<Vec<[i64; 2]>> {
+        self.add_up_cuts(|epoch, member| self.market.batteries.cut(epoch, member))
+    }
+
+    fn add_up_cuts(&self, cut: impl Fn(u64, usize) -> [i64; 2]) -> Option<Vec<[i64; 2]>> {
+        let sums = |member| [0, 1].map(|side| self.epochs().map(|epoch| cut(epoch, member)[side]).sum());
+        (self.study.has_lines()).then(|| (0..self.community().member.len()).map(sums).collect())
     }
 
     /// Returns the number of a member's batteries.
@@ -69,12 +79,12 @@ impl Sites {
     pub fn new(replay: &Replay) -> Result<Self, Error> {
         let epoch = replay.epochs.start;
         let storage = Storage::new(replay.market.clone(), replay.community(), epoch)?;
-        Ok(Self { storage, epoch })
+        Ok(Self { storage })
     }
 
     /// Returns the epoch of the next step.
     pub fn epoch(&self) -> u64 {
-        self.epoch
+        self.storage.epoch()
     }
 
     /// Returns a member's batteries before the next step.
@@ -82,28 +92,43 @@ impl Sites {
         self.storage.states(member)
     }
 
+    /// Returns a member's unserved and curtailed watt-hours in an epoch before the next step.
+    pub fn cut(&self, epoch: u64, member: usize) -> [i64; 2] {
+        self.storage.cut(epoch, member)
+    }
+
+    /// Returns each member's sums of those over the period, which must be over. `None` unless some variant of the study has
+    /// lines, so that all variants have the same columns.
+    pub fn cuts(&self, replay: &Replay) -> Option<Vec<[i64; 2]>> {
+        replay.add_up_cuts(|epoch, member| self.cut(epoch, member))
+    }
+
     /// Operates the batteries for an epoch of the period, and returns their steps by member. The replay's meter values and agreements
     /// follow, but its orders don't, since their gate has passed.
     pub fn step(&mut self, replay: &mut Replay, decisions: &Decisions) -> Vec<Vec<BatteryStep>> {
-        let steps = self
-            .storage
-            .step(|member, battery| *decisions.get(&member)?.get(battery)?);
+        let epoch = self.epoch();
+        let steps = self.storage.step(&replay.study.values, |member, battery| {
+            *decisions.get(&member)?.get(battery)?
+        });
         if self.storage.is_overridden() {
-            let (index, epochs) = (replay.index(self.epoch), self.epoch..self.epoch + 1);
+            let (index, epochs) = (replay.index(epoch), epoch..epoch + 1);
             let mut energy = self
                 .storage
                 .energy(replay.community(), &replay.study.values, epochs);
             replay.energy[index] = energy.remove(0);
         }
-        self.epoch += 1;
         steps
     }
 
-    /// Returns how much more the charges are worth than those without agents, as [`Storage::value_over`] does.
-    pub(super) fn stored_value(&self, replay: &Replay) -> Result<(i64, i64), Error> {
+    /// Returns how much more the charges are worth than those without agents, as [`Storage::value_over`] does, and how much more
+    /// energy is unserved from the start of the period until that comparison ends.
+    pub(super) fn stored_value(&self, replay: &Replay) -> Result<(i64, i64, i64), Error> {
         let (community, values) = (replay.community(), &replay.study.values);
-        let without_agents = Storage::new(replay.market.clone(), community, self.epoch)?;
-        Ok((self.storage.clone()).value_over(without_agents, community, values, self.epoch))
+        let mut without_agents = Storage::new(replay.market.clone(), community, self.epoch())?;
+        let mut own = self.storage.clone();
+        let (value, unspent_wh) = own.value_over(&mut without_agents, community, values);
+        let [own, others] = [own, without_agents].map(|storage| storage.unserved_since(replay.epochs.start));
+        Ok((value, unspent_wh, own - others))
     }
 
     /// Describes what doesn't depend on the run: the local time, the tariffs, and these members' batteries, agreements and earlier values.
@@ -111,7 +136,7 @@ impl Sites {
         let (community, values, table) = (replay.community(), &replay.study.values, replay.market.prices());
         let (first, clock) = (replay.epochs.start, Clock::of(community.time_zone.as_deref()));
         let earlier = first.saturating_sub(Self::PAST_EPOCHS).max(values.first)..first;
-        let past: Vec<Energy> = self.storage.energy(community, values, earlier);
+        let past: Vec<Energy> = self.storage.energy(community, values, earlier.clone());
         let utc_offset = |epoch: u64| {
             let local = clock.at(epoch).duration_since(date(1970, 1, 1).at(0, 0, 0, 0));
             local.as_secs() - epoch.cast_signed() * 900
@@ -129,10 +154,12 @@ impl Sites {
             let has_agreements = agreements.iter().any(|pair| pair.0 == member || pair.1 == member);
             let batteries = Vec::from_iter(replay.batteries_of(member).map(battery));
             let readings = Vec::from_iter(past.iter().map(|energy| reading(&energy.members[member])));
+            let cuts = (community.has_lines())
+                .then(|| Vec::from_iter(earlier.clone().map(|epoch| self.cut(epoch, member))));
             json!({
                 "asset": replay.member_asset(member), "trading": [start, end], "tariff": table.tariff_of[member],
                 "has_agreements": has_agreements, "batteries": batteries, "past": readings,
-                "ppas": replay.describe_agreements(member, &past),
+                "ppas": replay.describe_agreements(member, &past), "past_cuts": cuts,
             })
         };
         json!({

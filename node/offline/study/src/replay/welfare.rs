@@ -19,6 +19,9 @@ pub struct Welfare {
     pub stored_value: i64,
     /// The watt-hours in `stored_value` that count at the feed-in price, because the meter values end before they are used.
     pub unspent_wh: i64,
+    /// How much more energy is unserved than without a market, in the period and while `stored_value` is measured. Nobody pays for
+    /// that energy, so it inflates the welfare.
+    pub extra_unserved_wh: i64,
 }
 
 impl Welfare {
@@ -37,12 +40,13 @@ impl Welfare {
             // The market passes this energy from buyers to sellers, and settles only the rest with the supplier.
             surplus + cost(buyers.min(sellers), buy - sell)
         });
-        let (stored_value, unspent_wh) = sites.stored_value(replay)?;
+        let (stored_value, unspent_wh, extra_unserved_wh) = sites.stored_value(replay)?;
         Ok(Self {
             saved,
             kept: kept.sum(),
             stored_value,
             unspent_wh,
+            extra_unserved_wh,
         })
     }
 

@@ -18,7 +18,8 @@ struct Tally {
     /// In this hour so far.
     hour_used: i64,
     hour_supply: i64,
-    /// In the hours that have ended: own and contracted production, and the part of it that matched the use.
+    /// In the hours that have ended: the use that was served, own and contracted production, and the part of it that matched the use.
+    served: i64,
     supply: i64,
     matched: i64,
 }
@@ -62,6 +63,7 @@ impl Matching {
             tally.hour_used += member.used;
             tally.hour_supply += (member.made - std::mem::take(&mut tally.sold)).max(0);
             if ends_hour {
+                tally.served += tally.hour_used;
                 tally.supply += tally.hour_supply;
                 tally.matched += tally.hour_supply.min(tally.hour_used);
                 (tally.hour_used, tally.hour_supply) = (0, 0);
@@ -72,6 +74,7 @@ impl Matching {
     /// Adds a later period. Both must consist of whole hours.
     pub(super) fn add(&mut self, later: &Self) {
         for (own, later) in self.members.iter_mut().zip(&later.members) {
+            own.served += later.served;
             own.supply += later.supply;
             own.matched += later.matched;
         }
@@ -82,7 +85,7 @@ impl Matching {
         let members = || self.members.iter().zip(accounts);
         let hourly: Vec<i64> = members().map(|(tally, _)| tally.matched).collect();
         let period: Vec<i64> = members()
-            .map(|(tally, account)| tally.supply.min(account.used))
+            .map(|(tally, _)| tally.supply.min(tally.served))
             .collect();
         let used = accounts.iter().map(|account| account.used).sum();
         for (name, matched) in [("matching_hourly", hourly), ("matching_period", period)] {

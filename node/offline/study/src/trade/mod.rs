@@ -10,6 +10,7 @@ mod batteries;
 mod bill_sharing;
 mod coverage;
 pub(crate) mod fairness;
+mod lines;
 mod magnitude;
 mod market;
 mod matching;
@@ -64,6 +65,18 @@ impl<'a> Inputs<'a> {
 
     /// Returns the market of a variant, before its first quarter-hour.
     pub(crate) fn market(&self, community: &Community) -> Result<Market, CommunityError> {
+        let mut market = self.market_without_lines(community)?;
+        if let Some(tree) = community.tree()? {
+            market.batteries =
+                (self.last_plan).within(tree, market.batteries, community, self.values, &self.timeline)?;
+            let energy = self.energy + market.batteries.throughput();
+            magnitude::check(community, self.values, market.prices(), energy)?;
+        }
+        Ok(market)
+    }
+
+    /// Plans are made and chosen without the lines, under which a lower bill may only mean more unserved energy.
+    fn market_without_lines(&self, community: &Community) -> Result<Market, CommunityError> {
         let prices = self.prices(community)?;
         magnitude::check(community, self.values, &prices, self.energy)?;
         let batteries = self.last_plan.of(community, self.values, &prices)?;

@@ -1,5 +1,9 @@
 //! The outcome of one variant: totals per member, per quarter-hour and per agreement.
 
+use std::cmp::Reverse;
+
+use crate::details::Details;
+
 /// What one member's quarter-hours add up to. Energy in watt-hours, money in millionths of the currency.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Account {
@@ -95,10 +99,13 @@ impl Account {
 }
 
 impl Outcome {
-    /// Returns the saving in the currency's minor unit, by which the report ranks variants.
-    pub(crate) fn rounded_saving(&self, baseline: &Self, currency: &str) -> i64 {
+    /// Returns what the report ranks variants by: the least unserved energy, since darkness is no saving, and then the saving in
+    /// the currency's minor unit.
+    pub(crate) fn rank(&self, details: &Details, baseline: &Self, currency: &str) -> (Reverse<i64>, i64) {
         let unit = 10_i64.pow(6 - billing::currency::decimals(currency));
-        (baseline.bill() - self.bill() + unit / 2).div_euclid(unit)
+        let unserved = (0..self.accounts.len()).map(|member| details.cut(member)[0]);
+        let saving = (baseline.bill() - self.bill() + unit / 2).div_euclid(unit);
+        (Reverse(unserved.sum()), saving)
     }
 
     /// Returns the sum of all bills.

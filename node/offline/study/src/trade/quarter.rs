@@ -62,7 +62,7 @@ impl Quarter {
 /// A member's position in a quarter-hour, in watt-hours.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Position {
-    /// As metered, after any scaling.
+    /// As metered, after any scaling, and without what lines cut.
     pub(super) used: i64,
     pub(super) made: i64,
     /// Produced or discharged, and not used in the house.

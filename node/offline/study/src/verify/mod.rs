@@ -98,7 +98,14 @@ impl Results {
                 ));
             }
         }
-        for table in ["variants", "members", "quarters", "flows", "member_quarters"] {
+        for table in [
+            "variants",
+            "members",
+            "quarters",
+            "flows",
+            "member_quarters",
+            "line_quarters",
+        ] {
             for name in ["csv", "parquet"].map(|extension| format!("{table}.{extension}")) {
                 if !self.manifest.files.contains_key(&name) && self.folder.join(&name).exists() {
                     return Err(format!(

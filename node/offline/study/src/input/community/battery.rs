@@ -33,6 +33,9 @@ pub(crate) struct BatteryBlock {
     pub(crate) trips: Option<Vec<TripBlock>>,
     pub(crate) initial: Option<WattHours>,
     pub(crate) feeds_back: Option<bool>,
+    /// Whether it also serves its neighbours when a line is full.
+    #[serde(default)]
+    pub(crate) shared: bool,
 }
 
 /// What decides when a battery charges.
@@ -65,7 +68,7 @@ impl TryFrom<Value> for Control {
     }
 }
 
-fn watts<'de, D: Deserializer<'de>>(deserializer: D) -> Result<i64, D::Error> {
+pub(super) fn watts<'de, D: Deserializer<'de>>(deserializer: D) -> Result<i64, D::Error> {
     let value = Value::deserialize(deserializer)?;
     // A power has the number of the energy of one hour.
     let hour = value.as_str().map(|text| format!("{text}h"));

@@ -32,6 +32,7 @@ impl Community {
         }
         self.check_sharing_prices()?;
         self.check_market()?;
+        self.check_lines()?;
         self.check_fairness()?;
         self.check_shares_of_production()
     }

@@ -8,6 +8,7 @@ use super::assignment::Meter;
 use super::battery::BatteryBlock;
 use super::fairness::FairnessBlock;
 use super::layouts::FilesBlock;
+use super::lines::LineBlock;
 use super::market::MarketBlock;
 use super::operation::{Contact, OperationBlock};
 use super::period::{ALWAYS, Day, Period, Times};
@@ -39,6 +40,8 @@ pub(super) struct CommunityFile {
     member: Vec<MemberBlock>,
     #[serde(default)]
     battery: Vec<BatteryBlock>,
+    #[serde(default)]
+    line: Vec<LineBlock>,
     #[serde(default)]
     ppa: Vec<AgreementBlock>,
     random_ppa: Option<RandomAgreements>,
@@ -143,6 +146,7 @@ impl From<CommunityFile> for Community {
                 grid_co2: file.grid_co2,
                 tariffs: file.tariff,
                 batteries: file.battery,
+                lines: file.line,
                 members: file.member.iter().map(member_terms).collect(),
                 agreements: file.ppa.iter().map(agreement_terms).collect(),
                 meter_dates,

@@ -11,6 +11,7 @@ pub(crate) mod fairness;
 mod file;
 pub(crate) mod keys;
 mod layouts;
+pub(crate) mod lines;
 pub(crate) mod market;
 pub(crate) mod operation;
 pub(crate) mod period;
@@ -311,6 +312,11 @@ impl Community {
 
     /// Whether both communities have the same bills without trading.
     pub(crate) fn is_same_without_trading(&self, other: &Self) -> bool {
+        self.is_same_without_trading_and_lines(other) && self.terms.lines == other.terms.lines
+    }
+
+    /// Whether they would have if neither had lines.
+    pub(crate) fn is_same_without_trading_and_lines(&self, other: &Self) -> bool {
         let [own, others] = [self, other].map(|one| {
             one.members()
                 .map(|(member, terms)| (&member.tariff, terms.scale_production))

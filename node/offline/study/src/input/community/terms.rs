@@ -9,6 +9,7 @@ use serde::Deserialize;
 
 use super::battery::{BatteryBlock, Control};
 use super::fairness::FairnessBlock;
+use super::lines::LineBlock;
 use super::market::{Bids, Forecast, MarketBlock};
 use super::operation::{Contact, OperationBlock};
 use super::period::{Period, Times};
@@ -62,6 +63,7 @@ pub(crate) struct Terms {
     /// The complete tariffs. The simulation uses these, not [`super::Tariff`].
     pub(crate) tariffs: Vec<TariffBlock>,
     pub(crate) batteries: Vec<BatteryBlock>,
+    pub(crate) lines: Vec<LineBlock>,
     pub(crate) members: Vec<MemberTerms>,
     /// The dates of the meters that have any, by member and place in its `meters`.
     pub(crate) meter_dates: BTreeMap<(usize, usize), Range<DateTime>>,

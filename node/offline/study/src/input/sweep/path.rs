@@ -3,7 +3,7 @@
 use toml::{Table, Value};
 
 /// Top-level keys that a sweep may change.
-const SWEPT: [&str; 9] = [
+const SWEPT: [&str; 10] = [
     "sharing",
     "tariff",
     "ppa",
@@ -13,9 +13,10 @@ const SWEPT: [&str; 9] = [
     "battery",
     "market",
     "trades",
+    "line",
 ];
 /// Lists of blocks.
-const BLOCKS: [&str; 4] = ["tariff", "ppa", "member", "battery"];
+const BLOCKS: [&str; 5] = ["tariff", "ppa", "member", "battery", "line"];
 
 /// Why a path set nothing.
 pub(super) enum Miss {

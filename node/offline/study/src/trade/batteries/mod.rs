@@ -1,7 +1,10 @@
 //! The stage after metering: batteries and cars change their owners' need and surplus (docs/research/batteries.md).
 //!
-//! All schedules are planned before trading begins, so quarter-hours stay independent and can be traded in parallel.
+//! All schedules are planned before trading begins, so quarter-hours stay independent and can be traded in parallel. With lines,
+//! `dispatch` then goes through the whole period once, and the plan also has what they cut.
 
+mod cuts;
+pub(super) mod dispatch;
 pub(super) mod operated;
 mod planning;
 mod reach;
@@ -16,8 +19,10 @@ use crate::CommunityError;
 use crate::details::Details;
 use crate::input::community::Community;
 use crate::input::community::battery::Control;
+use crate::input::community::lines::Tree;
 use crate::input::meter_values::MeterValues;
 use crate::input::tariff::{PriceTable, cost};
+use crate::input::timeline::Timeline;
 use crate::table::{Column, Columns};
 
 /// One member's battery.
@@ -51,11 +56,16 @@ pub(crate) struct Plan {
     is_nonconvex: bool,
     /// The watt-hours by which rounding has changed schedules from files.
     adjusted: u64,
+    /// Present if the schedules are within the limits of lines.
+    limited: Option<dispatch::Limited>,
 }
 
 /// The latest plan, which the next variant uses if it differs only in how members trade.
 #[derive(Default)]
-pub(super) struct LastPlan(Mutex<Option<(Community, Arc<Plan>)>>);
+pub(super) struct LastPlan {
+    unlimited: Mutex<Option<(Community, Arc<Plan>)>>,
+    limited: Mutex<Option<(Community, Arc<Plan>)>>,
+}
 
 impl LastPlan {
     pub(super) fn of(
@@ -67,9 +77,9 @@ impl LastPlan {
         if community.terms.batteries.is_empty() {
             return Ok(Arc::default());
         }
-        let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last = self.unlimited.lock().unwrap_or_else(PoisonError::into_inner);
         let fits = |(other, _): &(Community, _)| {
-            other.is_same_without_trading(community)
+            other.is_same_without_trading_and_lines(community)
                 && other.terms.members == community.terms.members
                 && planning::reach(other) == planning::reach(community)
         };
@@ -77,6 +87,27 @@ impl LastPlan {
         let plan = match last.take().filter(fits) {
             Some((_, plan)) => plan,
             None => Arc::new(planning::plan(community, values, prices)?),
+        };
+        *last = Some((community.clone(), Arc::clone(&plan)));
+        Ok(plan)
+    }
+
+    /// Returns what the community's lines make of a plan that ignores them.
+    pub(super) fn within(
+        &self,
+        tree: Tree,
+        unlimited: Arc<Plan>,
+        community: &Community,
+        values: &MeterValues,
+        timeline: &Timeline,
+    ) -> Result<Arc<Plan>, CommunityError> {
+        let mut last = self.limited.lock().unwrap_or_else(PoisonError::into_inner);
+        let fits = |(other, plan): &(Community, Arc<Plan>)| {
+            other.is_same_without_trading(community) && plan.is_made_of(&unlimited)
+        };
+        let plan = match last.take().filter(fits) {
+            Some((_, plan)) => plan,
+            None => Arc::new(Plan::within(tree, unlimited, community, values, timeline)?),
         };
         *last = Some((community.clone(), Arc::clone(&plan)));
         Ok(plan)
@@ -138,9 +169,9 @@ impl Plan {
         self.units.iter().map(|unit| i128::from(of(unit))).sum()
     }
 
-    /// Adds charging to the owners' need, and discharging to their surplus.
+    /// Adds charging to the owners' need, and discharging to their surplus, and takes out what the lines cut.
     pub(super) fn apply(&self, quarter: &mut Quarter, totals: &mut Totals) {
-        if self.units.is_empty() {
+        if self.units.is_empty() && !self.has_lines() {
             return;
         }
         let (step, grid_co2) = (self.step(quarter.epoch), quarter.table.co2.at(quarter.epoch));
@@ -150,6 +181,7 @@ impl Plan {
             (member.needs, member.offers) = (net.max(0), (-net).max(0));
             member.co2 = cost(member.needs, grid_co2);
         }
+        self.apply_cuts(quarter);
         if let Some(own_use) = totals.coverage.own_use.last_mut() {
             *own_use = quarter
                 .members
@@ -172,6 +204,7 @@ impl Plan {
 
     /// Adds the batteries' columns and notes to the results.
     pub(super) fn report(&self, community: &Community, details: &mut Details) {
+        self.report_lines(details);
         let Some(steps) = self.units.first().map(|unit| unit.schedule.len()) else {
             return;
         };
@@ -216,7 +249,7 @@ impl Plan {
         {
             note("What stationary batteries hold at the end (`stored_wh`) is no part of the savings");
         }
-        if self.is_joint {
+        if self.is_joint && !self.has_lines() {
             note(
                 "The battery control `community` treats the members as one customer, without fees on shared energy; `battery_gap` is the \
                   most that better schedules could save that customer",

@@ -71,6 +71,13 @@ impl Plan {
         unit.schedule[step].into()
     }
 
+    /// Takes a battery's next step as the schedule has it, and returns its watt-hours.
+    pub(in crate::trade) fn keep_to(&self, battery: &mut Operated) -> i64 {
+        let energy = self.planned(battery);
+        battery.operation.apply(energy);
+        energy
+    }
+
     /// Returns the owners of a block's batteries, with their schedules.
     pub(in crate::trade) fn schedules(&self, block: usize) -> impl Iterator<Item = (usize, &[i32])> {
         let units = self.units.iter().filter(move |unit| unit.block == block);

@@ -14,6 +14,7 @@ use std::sync::Arc;
 
 use market::auction::{Order, Side};
 
+use super::batteries::dispatch::Dispatcher;
 use super::batteries::operated::Operated;
 use super::magnitude::Bound;
 use super::outcome::Account;
@@ -96,6 +97,7 @@ struct Run {
     bills: Vec<i64>,
     orders: Vec<(u64, Order)>,
     bound: Bound,
+    dispatcher: Dispatcher,
 }
 
 /// A community's market under the control of agents. The other members act as the community file says.
@@ -103,6 +105,8 @@ pub struct SteppedMarket {
     community: Community,
     values: MeterValues,
     agents: Vec<Agent>,
+    /// By member: its index among the agents.
+    agent_of: Vec<Option<usize>>,
     start: Run,
     run: Run,
 }
@@ -148,8 +152,14 @@ impl SteppedMarket {
             batteries,
             bills: vec![0; community.member.len()],
             orders: Vec::new(),
+            dispatcher: Dispatcher::default(),
         };
+        let mut agent_of = vec![None; community.member.len()];
+        for (agent, member) in members.into_iter().enumerate() {
+            agent_of[member] = Some(agent);
+        }
         Ok(Self {
+            agent_of,
             run: start.clone(),
             start,
             community,
@@ -222,15 +232,27 @@ impl SteppedMarket {
         }
         let (row, run) = (self.row(self.run.epoch), &mut self.run);
         let plan = Arc::make_mut(&mut run.market.batteries);
-        run.batteries
-            .iter()
-            .flatten()
-            .for_each(|battery| plan.pause(battery));
+        if plan.has_lines() {
+            let idle = |member: usize, _| self.agent_of[member].map(|_| 0);
+            plan.dispatch(&mut run.dispatcher, run.epoch, &row, idle);
+        } else {
+            (run.batteries.iter().flatten()).for_each(|battery| plan.pause(battery));
+        }
         let members = run.market.preview(run.epoch, &row);
         self.agents
             .iter()
             .map(|agent| [members[agent.member].bought, members[agent.member].sold])
             .collect()
+    }
+
+    /// Returns each agent's unserved and curtailed watt-hours in the quarter-hour that was traded last, or zeros before the first.
+    #[doc(hidden)]
+    pub fn last_cuts(&self) -> Vec<[i64; 2]> {
+        let cut = |agent: &Agent| match self.run.epoch > self.run.window.start {
+            true => self.run.market.batteries.cut(self.run.epoch - 1, agent.member),
+            false => [0; 2],
+        };
+        self.agents.iter().map(cut).collect()
     }
 
     /// Whether the last quarter-hour has been traded.
@@ -282,10 +304,15 @@ impl SteppedMarket {
         let (epoch, orders) = (self.run.epoch, self.orders(actions));
         let (row, run) = (self.row(epoch), &mut self.run);
         let plan = Arc::make_mut(&mut run.market.batteries);
+        let wanted = |member: usize, battery: usize| Some(actions[self.agent_of[member]?].batteries[battery]);
+        plan.dispatch(&mut run.dispatcher, epoch, &row, wanted);
         let operate = |(batteries, action): (&mut Vec<Operated>, &Action)| {
             let wishes = batteries.iter_mut().zip(&action.batteries);
             wishes
-                .map(|(battery, wanted)| plan.follow(battery, *wanted))
+                .map(|(battery, wanted)| match plan.has_lines() {
+                    true => plan.keep_to(battery),
+                    false => plan.follow(battery, *wanted),
+                })
                 .collect()
         };
         let charged: Vec<Vec<i64>> = run.batteries.iter_mut().zip(actions).map(operate).collect();

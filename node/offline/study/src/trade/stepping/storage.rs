@@ -12,6 +12,7 @@ use crate::input::community::battery::Control;
 use crate::input::meter_values::MeterValues;
 use crate::input::tariff::cost;
 use crate::trade::Market;
+use crate::trade::batteries::dispatch::Dispatcher;
 use crate::trade::batteries::operated::Operated;
 use crate::trade::observation::{Energy, observe_market};
 
@@ -25,7 +26,7 @@ pub struct BatteryStep {
     pub charged_wh: i64,
     /// The state of charge afterwards.
     pub stored_wh: i64,
-    /// Whether the decision was beyond the battery's limits.
+    /// Whether the decision was beyond the battery's limits, or was changed by the lines.
     pub clipped: bool,
 }
 
@@ -38,6 +39,9 @@ pub(crate) struct Storage {
     market: Market,
     /// By member: each battery, and whether it has ever been given a decision.
     batteries: Vec<Vec<(Operated, bool)>>,
+    /// Of the next step.
+    epoch: u64,
+    dispatcher: Dispatcher,
 }
 
 impl Storage {
@@ -55,7 +59,12 @@ impl Storage {
             }
             batteries.push(own);
         }
-        Ok(Self { market, batteries })
+        Ok(Self {
+            market,
+            batteries,
+            epoch,
+            dispatcher: Dispatcher::default(),
+        })
     }
 
     /// Returns a member's batteries before the next step, in the order of the community file.
@@ -69,18 +78,43 @@ impl Storage {
     }
 
     /// Takes the next step, and returns it by member. `decision` is given a member and the index of one of its batteries.
-    pub(crate) fn step(&mut self, decision: impl Fn(usize, usize) -> Option<i64>) -> Vec<Vec<BatteryStep>> {
+    pub(crate) fn step(
+        &mut self,
+        values: &MeterValues,
+        decision: impl Fn(usize, usize) -> Option<i64>,
+    ) -> Vec<Vec<BatteryStep>> {
+        for (member, batteries) in self.batteries.iter_mut().enumerate() {
+            for (index, (_, is_overridden)) in batteries.iter_mut().enumerate() {
+                *is_overridden |= decision(member, index).is_some();
+            }
+        }
+        // Behind a line, one decision can change what every battery does from then on.
+        let has_lines = self.market.batteries.has_lines();
+        if has_lines && self.is_overridden() {
+            let mut row = Vec::new();
+            values.block(self.epoch, 1, &mut row);
+            Arc::make_mut(&mut self.market.batteries).dispatch(
+                &mut self.dispatcher,
+                self.epoch,
+                &row,
+                &decision,
+            );
+        }
+        self.epoch += 1;
         let mut steps = vec![Vec::new(); self.batteries.len()];
         for (member, batteries) in self.batteries.iter_mut().enumerate() {
             for (index, (battery, is_overridden)) in batteries.iter_mut().enumerate() {
                 let (wanted_wh, planned) = (decision(member, index), self.market.batteries.planned(battery));
-                let clipped = wanted_wh.is_some_and(|wanted| !battery.operation.allows(wanted));
-                *is_overridden |= wanted_wh.is_some();
-                let charged_wh = if *is_overridden {
+                let is_changed = |wanted: i64| {
+                    planned != wanted && planned != i64::from(battery.operation.clone().apply(wanted))
+                };
+                let clipped = wanted_wh.is_some_and(|wanted| {
+                    !battery.operation.allows(wanted) || (has_lines && is_changed(wanted))
+                });
+                let charged_wh = if *is_overridden && !has_lines {
                     Arc::make_mut(&mut self.market.batteries).follow(battery, wanted_wh.unwrap_or(planned))
                 } else {
-                    battery.operation.apply(planned);
-                    planned
+                    self.market.batteries.keep_to(battery)
                 };
                 steps[member].push(BatteryStep {
                     wanted_wh,
@@ -94,11 +128,17 @@ impl Storage {
     }
 
     /// Takes the next step without agents. `own-use` decides from the actual charge, and other controls follow their schedule.
-    fn follow_controls(&mut self, community: &Community, row: &[(u32, u32)]) {
-        let mut wishes = Vec::new();
+    fn follow_controls(&mut self, community: &Community, values: &MeterValues) {
+        if self.market.batteries.has_lines() {
+            // That is what batteries behind lines do anyway.
+            self.step(values, |_, _| None);
+            return;
+        }
+        let (mut wishes, mut row) = (Vec::new(), Vec::new());
+        values.block(self.epoch, 1, &mut row);
         for ((batteries, terms), (used, made)) in self.batteries.iter().zip(&community.terms.members).zip(row)
         {
-            let mut net = i64::from(*used) - terms.scale_production.of(i64::from(*made));
+            let mut net = i64::from(used) - terms.scale_production.of(i64::from(made));
             let mut as_planned = Vec::from_iter(batteries.iter().map(|(battery, _)| battery).enumerate());
             as_planned.shared_sort_by_key(|(_, battery)| battery.unit);
             let mut own = vec![0; batteries.len()];
@@ -111,7 +151,7 @@ impl Storage {
             }
             wishes.push(own);
         }
-        self.step(|member, index| Some(wishes[member][index]));
+        self.step(values, |member, index| Some(wishes[member][index]));
     }
 
     /// Returns each battery's member and state of charge.
@@ -123,26 +163,23 @@ impl Storage {
         })
     }
 
-    /// Returns how much more these charges are worth than those of `other`, when both are before the epoch `from`.
+    /// Returns how much more these charges are worth than those of `other`, which is before the same epoch.
     ///
     /// Both go on without agents until their charges meet, because their bills are the same from then on. If the meter values end
     /// first, the rest counts at the last feed-in price. The second result is that rest in watt-hours, added up without signs.
     pub(crate) fn value_over(
-        mut self,
-        mut other: Self,
+        &mut self,
+        other: &mut Self,
         community: &Community,
         values: &MeterValues,
-        from: u64,
     ) -> (i64, i64) {
-        let (mut end, mut row) = (from, Vec::new());
-        while end < values.end && !self.charges().eq(other.charges()) {
-            values.block(end, 1, &mut row);
-            self.follow_controls(community, &row);
-            other.follow_controls(community, &row);
-            end += 1;
+        let from = self.epoch;
+        while self.epoch < values.end && !self.charges().eq(other.charges()) {
+            self.follow_controls(community, values);
+            other.follow_controls(community, values);
         }
-        let bill = |storage: &mut Self| storage.market.run(values, from..end).outcome.bill();
-        let (mut value, mut unspent_wh) = (bill(&mut other) - bill(&mut self), 0);
+        let bill = |storage: &mut Self| storage.market.run(values, from..storage.epoch).outcome.bill();
+        let (mut value, mut unspent_wh) = (bill(other) - bill(self), 0);
         for ((member, own), (_, others)) in self.charges().zip(other.charges()) {
             value += cost(
                 own - others,
@@ -151,6 +188,22 @@ impl Storage {
             unspent_wh += (own - others).abs();
         }
         (value, unspent_wh)
+    }
+
+    /// Returns the epoch of the next step.
+    pub(crate) fn epoch(&self) -> u64 {
+        self.epoch
+    }
+
+    /// Returns a member's unserved and curtailed watt-hours in an epoch that is over.
+    pub(crate) fn cut(&self, epoch: u64, member: usize) -> [i64; 2] {
+        self.market.batteries.cut(epoch, member)
+    }
+
+    /// Returns all members' unserved watt-hours since an epoch.
+    pub(crate) fn unserved_since(&self, first: u64) -> i64 {
+        let of = |epoch: u64| (0..self.batteries.len()).map(move |member| self.cut(epoch, member)[0]);
+        (first..self.epoch).flat_map(of).sum()
     }
 
     /// Whether any battery may have left its planned schedule.

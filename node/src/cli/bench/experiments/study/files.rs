@@ -15,6 +15,8 @@ const ZONE: &str = "Europe/Vienna";
 const START: i64 = 1_767_222_000;
 /// One in this many homes has solar panels.
 const ROOFS: u32 = 4;
+/// The homes on a line.
+const LINE_HOMES: usize = 20;
 /// Quarter-hours in a small file.
 const MONTH: u32 = 30 * 96;
 
@@ -148,6 +150,17 @@ impl Town {
     pub(super) fn single_member(self) -> String {
         let meters: Vec<String> = (0..self.homes).map(name).collect();
         format!("{}[[member]]\nname = 'all'\nmeters = {meters:?}\n", head())
+    }
+
+    /// Lines of twenty homes each, of which the first is the root. The evenings, a fifth of the day, overload all of them.
+    pub(super) fn lines(self) -> String {
+        let root = format!("[[line]]\nname = 'root'\nimport = '{} W'\n", 290 * self.homes);
+        let others = Vec::from_iter((0..self.homes).skip(LINE_HOMES).map(name));
+        let lanes = others.chunks(LINE_HOMES).enumerate().map(|(number, homes)| {
+            let watts = 310 * homes.len();
+            format!("[[line]]\nname = 'lane {number}'\nparent = 'root'\nmembers = {homes:?}\nimport = '{watts} W'\n")
+        });
+        std::iter::once(root).chain(lanes).collect()
     }
 
     /// A community of all homes that shares by demand, with `more` blocks.

@@ -22,12 +22,14 @@ const RATIO: u32 = 10;
 const PAUSE: Duration = Duration::from_millis(10);
 const BATTERIES: &str = "[[battery]]\nname = 'home'\nmembers = ['House*']\ncapacity = '6.4 kWh'\npower = '5 kW'\n\
                          efficiency = '95 %'\ncontrol = 'own-bill'\n";
+/// The job that adds lines to the batteries.
+const LINES: &str = "lines";
 const AUCTION: &str = "[market]\nkind = 'uniform'\nbids = { random = 7 }\n";
 
 /// The options of this experiment.
 #[derive(Debug, Clone, Args)]
 pub(super) struct StudyOptions {
-    /// Time studies of this many homes (by default 1 000) and of a tenth: reading three shapes of files, sharing, batteries, an auction.
+    /// Time studies of this many homes (by default 1 000) and of a tenth: reading three shapes of files, sharing, batteries, lines, an auction.
     #[arg(long = "study", value_name = "HOMES", num_args = 0..=1, default_missing_value = "1000", value_parser = clap::value_parser!(u32).range(10..=10_000))]
     pub(super) homes: Option<u32>,
     /// The days that those studies cover.
@@ -87,7 +89,13 @@ pub(super) async fn run(
                     json!({"job": job.name, "homes": homes, "values": town.values(), "bytes": bytes});
                 match measure(program, &folder, &job, totals).await {
                     Ok(Cost { seconds, peak_rss }) => {
-                        lines.push(format!("{label}: {seconds:6.2} s, {:>4} MiB", peak_rss >> 20));
+                        let mut line = format!("{label}: {seconds:6.2} s, {:>4} MiB", peak_rss >> 20);
+                        if job.name == LINES {
+                            let share = cut_share(&folder.join(LINES))?;
+                            line += &format!(", load is cut in {:.0} % of the steps", 100.0 * share);
+                            row["cut_share"] = share.into();
+                        }
+                        lines.push(line);
                         (row["seconds"], row["peak_rss_bytes"]) = (seconds.into(), peak_rss.into());
                     }
                     Err(Failure::Refused(message)) if job.is_optional => {
@@ -118,6 +126,7 @@ fn jobs(town: Town, shape: Shape) -> Vec<Job> {
             read("read-wide"),
             job("sharing", town.community(""), false),
             job("batteries", town.community(BATTERIES), true),
+            job(LINES, town.community(&(town.lines() + BATTERIES)), true),
             job("auction", town.community(AUCTION), true),
         ],
         Shape::Long => vec![read("read-long")],
@@ -185,6 +194,17 @@ async fn time(command: &mut Command, program: &Path) -> Result<Cost, Failure> {
         Some(2) => Err(Failure::Refused(message)),
         _ => Err(broken(program, &format!("{}: {message}", output.status))),
     }
+}
+
+/// Returns the share of the steps in which load was cut, over all variants. The generated names need no quotes.
+fn cut_share(results: &Path) -> Result<f64, Failure> {
+    let path = results.join("quarters.csv");
+    let table = std::fs::read_to_string(&path).map_err(|error| broken(&path, &error))?;
+    let mut rows = table.lines();
+    let index = (rows.next()).and_then(|head| head.split(',').position(|name| name == "unserved_wh"));
+    let index = index.ok_or_else(|| broken(&path, &"the column `unserved_wh` is missing"))?;
+    let cut = rows.clone().filter(|row| row.split(',').nth(index) != Some("0"));
+    Ok(cut.count() as f64 / rows.count() as f64)
 }
 
 /// Adds up a column of `members.csv` over the baseline's rows. The generated names need no quotes.

@@ -1,0 +1,301 @@
+//! Operates all batteries within the limits of the lines, one step after another (docs/reference/study-lines.md).
+//!
+//! Studies, backtests, environments and scenarios all take their steps through [`Plan::dispatch`].
+
+use std::sync::Arc;
+
+use market::battery::Battery;
+use meters::Clock;
+use sorting::SharedSort as _;
+
+use super::cuts::{Cuts, split};
+use super::{Plan, Unit, trips};
+use crate::CommunityError;
+use crate::details::Details;
+use crate::input::community::Community;
+use crate::input::community::battery::Control;
+use crate::input::community::lines::Tree;
+use crate::input::limits;
+use crate::input::meter_values::MeterValues;
+use crate::input::quantity::Factor;
+use crate::input::tariff::cost;
+use crate::input::timeline::Timeline;
+use crate::trade::lines::{self, Solver};
+use crate::trade::quarter::Quarter;
+
+/// Quarter-hours of meter values that are fetched at once.
+const BLOCK: usize = 16;
+
+/// What a battery wishes for if no agent decides.
+enum Wish {
+    /// `own-use`, as this battery would do it. A car's also aims at the charge that it should end the study with.
+    Balance(Battery),
+    FullPower,
+    Schedule,
+}
+
+/// The batteries of a `[[battery]]` block.
+struct Kind {
+    battery: Battery,
+    initial: i64,
+    wish: Wish,
+    is_shared: bool,
+}
+
+/// What is the same in every step.
+struct Model {
+    tree: Tree,
+    /// The plan without lines, which has the same units.
+    unlimited: Arc<Plan>,
+    /// By block.
+    kinds: Vec<Kind>,
+    /// By member.
+    scales: Vec<Factor>,
+    /// The units, with each member's in the order of the file.
+    order: Vec<usize>,
+    /// By unit: its index in `order`, and among its member's batteries.
+    places: Vec<(usize, usize)>,
+}
+
+/// What a plan within lines has besides its schedules.
+#[derive(Clone)]
+pub(super) struct Limited {
+    model: Arc<Model>,
+    cuts: Cuts,
+    /// By step and line, without agents.
+    flows: Arc<Vec<i64>>,
+}
+
+/// The buffers of [`Plan::dispatch`].
+#[derive(Clone, Default)]
+pub(in crate::trade) struct Dispatcher {
+    solver: Solver,
+    loads: Vec<i64>,
+    /// In the model's `order`.
+    batteries: Vec<lines::Battery>,
+    /// By unit: the state before the step, the wish, and the state that the wish leads to.
+    steps: Vec<[i64; 3]>,
+}
+
+impl Model {
+    fn new(
+        tree: Tree,
+        unlimited: Arc<Plan>,
+        community: &Community,
+        timeline: &Timeline,
+    ) -> Result<Self, CommunityError> {
+        let (clock, mut kinds) = (Clock::of(community.time_zone.as_deref()), Vec::new());
+        for block in &community.terms.batteries {
+            kinds.push(Kind {
+                // The charge at the end of the study is only a wish: no trip needs it, so it is never unserved.
+                battery: trips::battery(block, false, timeline, &clock)?,
+                initial: block.initial_charge(),
+                wish: match block.control {
+                    Control::OwnUse => Wish::Balance(trips::battery(block, true, timeline, &clock)?),
+                    Control::OnArrival => Wish::FullPower,
+                    _ => Wish::Schedule,
+                },
+                is_shared: block.shared,
+            });
+        }
+        let units = &unlimited.units;
+        let (mut order, mut places) = (Vec::from_iter(0..units.len()), vec![(0, 0); units.len()]);
+        order.shared_sort_by_key(|unit| (units[*unit].member, units[*unit].block));
+        for (place, &unit) in order.iter().enumerate() {
+            let first = units.partition_point(|other| other.member < units[unit].member);
+            places[unit] = (place, place - first);
+        }
+        Ok(Self {
+            scales: community
+                .members()
+                .map(|(_, terms)| terms.scale_production)
+                .collect(),
+            tree,
+            unlimited,
+            kinds,
+            order,
+            places,
+        })
+    }
+}
+
+impl Plan {
+    /// Returns what the lines make of a plan that ignores them, over the whole period.
+    pub(super) fn within(
+        tree: Tree,
+        unlimited: Arc<Self>,
+        community: &Community,
+        values: &MeterValues,
+        timeline: &Timeline,
+    ) -> Result<Self, CommunityError> {
+        let (steps, members) = (values.epochs().count(), community.member.len());
+        limits::check_line_rows(tree.lines.len(), &values.epochs())?;
+        let mut flows = Vec::with_capacity(steps * tree.lines.len());
+        let blank = |unit: &Unit| Unit {
+            block: unit.block,
+            member: unit.member,
+            schedule: vec![0; steps],
+            states: vec![0; steps],
+        };
+        let mut plan = Self {
+            first: values.first,
+            units: unlimited.units.iter().map(blank).collect(),
+            gap: None,
+            is_joint: unlimited.is_joint,
+            is_restricted: unlimited.is_restricted,
+            fallback: None,
+            is_nonconvex: unlimited.is_nonconvex,
+            adjusted: unlimited.adjusted,
+            limited: Some(Limited {
+                model: Arc::new(Model::new(tree, unlimited, community, timeline)?),
+                cuts: Cuts::new(members, steps),
+                flows: Arc::default(),
+            }),
+        };
+        let (mut dispatcher, mut block) = (Dispatcher::default(), Vec::new());
+        for first in values.epochs().step_by(BLOCK) {
+            values.block(first, (first..values.end).take(BLOCK).count(), &mut block);
+            for (epoch, row) in (first..).zip(block.chunks(members)) {
+                plan.dispatch(&mut dispatcher, epoch, row, |_, _| None);
+                flows.extend_from_slice(&dispatcher.solver.flows);
+            }
+        }
+        if let Some(limited) = &mut plan.limited {
+            limited.flows = Arc::new(flows);
+        }
+        Ok(plan)
+    }
+
+    pub(crate) fn has_lines(&self) -> bool {
+        self.limited.is_some()
+    }
+
+    /// Whether [`Self::within`] made this plan of that one.
+    pub(super) fn is_made_of(&self, unlimited: &Arc<Self>) -> bool {
+        let own = self.limited.as_ref().map(|limited| &limited.model.unlimited);
+        own.is_some_and(|own| {
+            Arc::ptr_eq(own, unlimited) || (own.units.is_empty() && unlimited.units.is_empty())
+        })
+    }
+
+    /// Replaces an epoch of a plan with lines, starting from the charges that the plan has before it. `row` has the epoch's meter
+    /// values, and `decision` is given a member and the index of one of its batteries.
+    pub(in crate::trade) fn dispatch(
+        &mut self,
+        dispatcher: &mut Dispatcher,
+        epoch: u64,
+        row: &[(u32, u32)],
+        decision: impl Fn(usize, usize) -> Option<i64>,
+    ) {
+        let step = self.step(epoch);
+        let Some(Limited { model, cuts, .. }) = &mut self.limited else {
+            return;
+        };
+        let Dispatcher {
+            solver,
+            loads,
+            batteries,
+            steps,
+        } = dispatcher;
+        let load =
+            |((used, made), scale): (&(u32, u32), &Factor)| i64::from(*used) - scale.of(i64::from(*made));
+        loads.clear();
+        loads.extend(row.iter().zip(&model.scales).map(load));
+        steps.clear();
+        let (mut owner, mut net) = (usize::MAX, 0);
+        for (index, unit) in self.units.iter().enumerate() {
+            // As in planning, each battery sees its owner's load with the batteries before it.
+            if std::mem::replace(&mut owner, unit.member) != unit.member {
+                net = loads[unit.member];
+            }
+            let kind = &model.kinds[unit.block];
+            let state = step
+                .checked_sub(1)
+                .map_or(kind.initial, |last| unit.states[last].into());
+            let (wish, after) = match (decision(unit.member, model.places[index].1), &kind.wish) {
+                (Some(wanted), _) => kind.battery.step_from(step, state, wanted),
+                (None, Wish::Balance(battery)) => battery.step_from(step, state, -net),
+                (None, Wish::FullPower) => kind.battery.step_from(step, state, i64::MAX),
+                (None, Wish::Schedule) => {
+                    let planned = model.unlimited.units[index].schedule[step].into();
+                    let (rounded, after) = kind.battery.step_from(step, state, planned);
+                    let is_exact = rounded != planned && kind.battery.allows(step, state, planned);
+                    (if is_exact { planned } else { rounded }, after)
+                }
+            };
+            net += wish;
+            steps.push([state, wish, after]);
+        }
+        let kind = |unit: usize| &model.kinds[model.unlimited.units[unit].block];
+        batteries.clear();
+        batteries.extend(model.order.iter().map(|&unit| lines::Battery {
+            member: self.units[unit].member,
+            is_shared: kind(unit).is_shared,
+            energy: steps[unit][1],
+        }));
+        solver.step(&model.tree, epoch, loads, batteries, |place| {
+            let unit = model.order[place];
+            [i64::MIN, i64::MAX].map(|wanted| kind(unit).battery.step_from(step, steps[unit][0], wanted).0)
+        });
+        for (index, (unit, &[state, wish, mut after])) in self.units.iter_mut().zip(&*steps).enumerate() {
+            let energy = batteries[model.places[index].0].energy;
+            if energy != wish {
+                // The battery takes exactly this energy. Rounding it would lead to the same state, but overload the line.
+                (_, after) = kind(index).battery.step_from(step, state, energy);
+            }
+            // The largest power and capacity fit.
+            (unit.schedule[step], unit.states[step]) = (energy as i32, after as i32);
+        }
+        cuts.set(step, &solver.cuts);
+    }
+
+    /// Returns a member's unserved and curtailed watt-hours in an epoch.
+    pub(crate) fn cut(&self, epoch: u64, member: usize) -> [i64; 2] {
+        let row = self
+            .limited
+            .as_ref()
+            .map(|limited| limited.cuts.at(self.step(epoch)));
+        split(row.and_then(|row| row.get(member)).copied().unwrap_or(0))
+    }
+
+    /// Takes the cuts out of positions that include the batteries.
+    pub(super) fn apply_cuts(&self, quarter: &mut Quarter) {
+        let Some(limited) = &self.limited else {
+            return;
+        };
+        let step = self.step(quarter.epoch);
+        let (cuts, grid_co2) = (limited.cuts.at(step), quarter.table.co2.at(quarter.epoch));
+        let mut units = self.units.iter().peekable();
+        for (index, (member, cut)) in quarter.members.iter_mut().zip(cuts).enumerate() {
+            let own = std::iter::from_fn(|| units.next_if(|unit| unit.member == index));
+            // Whatever still charges while load is cut is a car before a trip, and is cut first.
+            let charged: i64 = own.map(|unit| i64::from(unit.schedule[step].max(0))).sum();
+            let [unserved, curtailed] = split(*cut);
+            member.used -= (unserved - charged).max(0);
+            member.needs -= unserved;
+            member.made -= curtailed;
+            member.offers -= curtailed;
+            member.co2 = cost(member.needs, grid_co2);
+        }
+    }
+
+    /// Adds the lines' results and warnings.
+    pub(super) fn report_lines(&self, details: &mut Details) {
+        let Some(Limited { model, cuts, flows }) = &self.limited else {
+            return;
+        };
+        details.lines = Some(cuts.results(&model.tree, flows));
+        let pairs = self.units.iter().zip(&model.unlimited.units);
+        let scheduled = pairs.filter(|(unit, _)| matches!(model.kinds[unit.block].wish, Wish::Schedule));
+        let steps = scheduled.flat_map(|(unit, planned)| unit.schedule.iter().zip(&planned.schedule));
+        let departed: u64 = steps
+            .map(|(own, planned)| u64::from(own.abs_diff(*planned)))
+            .sum();
+        if departed > 0 {
+            details.warnings.push(format!(
+                "the lines made batteries depart from their schedules by {departed} Wh in all; `own-bill`, `community` and given \
+                 schedules don't plan for lines"
+            ));
+        }
+    }
+}

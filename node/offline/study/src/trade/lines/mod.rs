@@ -1,0 +1,447 @@
+//! Keeps one step within the limits of a tree of lines (docs/reference/study-lines.md). [`Solver::step`] is a pure function.
+//!
+//! The six stages in which members give way lie on one axis, from curtailing everything to serving nothing, and what the members
+//! wish for is in the middle. A point on it is a [`Level`]. A line's flow falls as the level rises, and is linear between the levels
+//! at which a stage ends or a lower line becomes full. So each line has a range of levels that it can carry, and takes the one that
+//! is nearest to its parent's. Levels are exact fractions. Only the last pass rounds, and it moves no member and no line by a whole
+//! watt-hour, so the limits, which are whole numbers, still hold.
+
+#[cfg(test)]
+mod tests;
+
+use std::cmp::Ordering;
+use std::ops::Range;
+
+use crate::input::community::lines::Tree;
+
+/// The stages, in the order of falling flow. Against exports, members pass through the first three backwards.
+const CURTAIL: usize = 0;
+const CHARGE_MORE: usize = 1;
+const DISCHARGE_LESS: usize = 2;
+const CHARGE_LESS: usize = 3;
+const DISCHARGE_MORE: usize = 4;
+const SHED_LOAD: usize = 5;
+const STAGES: usize = 6;
+
+/// A battery in one step.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Battery {
+    pub(super) member: usize,
+    /// Whether it also gives way beyond the point at which its owner's meter shows zero.
+    pub(super) is_shared: bool,
+    /// The watt-hours that it charges, or discharges if negative: its wish before the step, and its assignment afterwards.
+    pub(super) energy: i64,
+}
+
+/// A stage, and the fraction `part / whole` of it that has been passed.
+#[derive(Clone, Copy, Debug)]
+struct Level {
+    stage: usize,
+    part: i64,
+    whole: i64,
+}
+
+impl Level {
+    const WISHES: Self = Self::start_of(CHARGE_LESS);
+
+    const fn start_of(stage: usize) -> Self {
+        Self {
+            stage,
+            part: 0,
+            whole: 1,
+        }
+    }
+
+    const fn end_of(stage: usize) -> Self {
+        Self {
+            stage,
+            part: 1,
+            whole: 1,
+        }
+    }
+
+    /// Returns the fraction of an amount, rounded down, and whether that is exact.
+    fn of(self, amount: i64) -> (i64, bool) {
+        if let Some(product) = amount.checked_mul(self.part) {
+            return (product / self.whole, product % self.whole == 0);
+        }
+        let (product, whole) = (i128::from(amount) * i128::from(self.part), i128::from(self.whole));
+        ((product / whole) as i64, product % whole == 0)
+    }
+}
+
+impl Ord for Level {
+    fn cmp(&self, other: &Self) -> Ordering {
+        let key = |one: &Self, by: &Self| (one.stage, i128::from(one.part) * i128::from(by.whole));
+        key(self, other).cmp(&key(other, self))
+    }
+}
+
+impl PartialOrd for Level {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl PartialEq for Level {
+    fn eq(&self, other: &Self) -> bool {
+        self.cmp(other).is_eq()
+    }
+}
+
+impl Eq for Level {}
+
+/// A flow that falls by `fall` over a whole stage, from `start`.
+#[derive(Clone, Copy, Default)]
+struct Linear {
+    start: i64,
+    fall: i64,
+}
+
+impl Linear {
+    /// Compares the flow at a level with an amount.
+    fn compare(self, level: Level, amount: i64) -> Ordering {
+        let excess = (i128::from(self.start) - i128::from(amount)) * i128::from(level.whole);
+        excess.cmp(&(i128::from(self.fall) * i128::from(level.part)))
+    }
+}
+
+/// What the solver knows about a line.
+#[derive(Clone, Copy)]
+struct LineState {
+    /// At the start of each stage and at the end of the last: the flow of its own members, and that with the lower lines.
+    own: [i64; STAGES + 1],
+    all: [i64; STAGES + 1],
+    /// The lowest and the highest level that it can carry.
+    range: [Level; 2],
+    level: Level,
+    /// Whether its level is its parent's.
+    inherits: bool,
+    /// What its members, and the lines that inherit its level, can give in that level's stage.
+    room: i64,
+    /// The part of `room` that the level has passed.
+    passed: i64,
+}
+
+impl LineState {
+    const EMPTY: Self = Self {
+        own: [0; STAGES + 1],
+        all: [0; STAGES + 1],
+        range: [Level::start_of(CURTAIL), Level::end_of(SHED_LOAD)],
+        level: Level::WISHES,
+        inherits: false,
+        room: 0,
+        passed: 0,
+    };
+}
+
+/// What the solver knows about a member.
+#[derive(Clone, Default)]
+struct MemberState {
+    batteries: Range<usize>,
+    /// What it can give in each stage.
+    rooms: [i64; STAGES],
+    /// The part of its room in its line's stage that the level has passed.
+    passed: i64,
+}
+
+/// Who can take a remainder.
+#[derive(Clone, Copy)]
+enum Taker {
+    Member(usize),
+    Line(usize),
+}
+
+/// The results of the latest step, and buffers. No step depends on an earlier one.
+#[derive(Clone, Default)]
+pub(super) struct Solver {
+    /// By line: the watt-hours towards the members, or away from them if negative.
+    pub(super) flows: Vec<i64>,
+    /// By member: its unserved watt-hours, or its curtailed ones if negative. Empty if the lines carry all wishes.
+    pub(super) cuts: Vec<i64>,
+    /// By member: what its meter shows.
+    meters: Vec<i64>,
+    members: Vec<MemberState>,
+    /// By battery: what it can give in each stage.
+    battery_rooms: Vec<[i64; STAGES]>,
+    lines: Vec<LineState>,
+    pieces: Vec<Linear>,
+    bends: Vec<Level>,
+    takers: Vec<Taker>,
+}
+
+impl Solver {
+    /// Assigns the batteries their energy, and sets [`Self::flows`] and [`Self::cuts`].
+    ///
+    /// `loads` has each member's use minus production. `batteries` are sorted by member, and give way in that order. `range`
+    /// returns the least and the most that the battery with an index can charge, and is called only if a limit binds.
+    pub(super) fn step(
+        &mut self,
+        tree: &Tree,
+        epoch: u64,
+        loads: &[i64],
+        batteries: &mut [Battery],
+        range: impl Fn(usize) -> [i64; 2],
+    ) {
+        self.cuts.clear();
+        self.meters.clear();
+        self.meters.extend_from_slice(loads);
+        for battery in &*batteries {
+            self.meters[battery.member] += battery.energy;
+        }
+        self.add_up_flows(tree);
+        let mut flows = tree.lines.iter().zip(&self.flows);
+        let fits = flows.all(|(line, flow)| (-line.export..=line.import).contains(flow));
+        if fits && !(tree.batteries_first && self.flows[0] > 0) {
+            return;
+        }
+        self.find_rooms(batteries, range);
+        self.find_ranges(tree);
+        self.choose_levels(tree);
+        self.cuts.resize(loads.len(), 0);
+        for (index, line) in tree.lines.iter().enumerate() {
+            let level = self.lines[index].level;
+            if level != Level::WISHES {
+                self.apportion(tree, index, epoch);
+                for member in &line.members {
+                    self.give_way(*member, level.stage, batteries);
+                }
+            }
+        }
+        self.add_up_flows(tree);
+    }
+
+    fn add_up_flows(&mut self, tree: &Tree) {
+        self.flows.clear();
+        self.flows.resize(tree.lines.len(), 0);
+        for (index, line) in tree.lines.iter().enumerate().rev() {
+            self.flows[index] += line
+                .members
+                .iter()
+                .map(|member| self.meters[*member])
+                .sum::<i64>();
+            if index > 0 {
+                self.flows[line.parent] += self.flows[index];
+            }
+        }
+    }
+
+    /// Finds what each member and battery can give in each stage.
+    fn find_rooms(&mut self, batteries: &[Battery], range: impl Fn(usize) -> [i64; 2]) {
+        self.battery_rooms.clear();
+        for (index, battery) in batteries.iter().enumerate() {
+            let ([least, most], wish) = (range(index), battery.energy);
+            let mut rooms = [0; STAGES];
+            rooms[CHARGE_MORE] = (most - wish.max(0)).max(0);
+            rooms[DISCHARGE_LESS] = (-wish).max(0);
+            rooms[CHARGE_LESS] = (wish - least.max(0)).max(0);
+            rooms[DISCHARGE_MORE] = (wish.min(0) - least).max(0);
+            self.battery_rooms.push(rooms);
+        }
+        self.members.clear();
+        let mut first = 0;
+        for (member, meter) in self.meters.iter().enumerate() {
+            let count = batteries[first..]
+                .iter()
+                .take_while(|one| one.member == member)
+                .count();
+            let (own, mut rooms) = (first..first + count, [0; STAGES]);
+            for (mut excess, stages, cut) in [
+                (*meter, [CHARGE_LESS, DISCHARGE_MORE], SHED_LOAD),
+                (-meter, [DISCHARGE_LESS, CHARGE_MORE], CURTAIL),
+            ] {
+                for stage in stages {
+                    for battery in own.clone() {
+                        let room = &mut self.battery_rooms[battery][stage];
+                        if !batteries[battery].is_shared {
+                            *room = excess.clamp(0, *room);
+                        }
+                        rooms[stage] += *room;
+                        excess -= *room;
+                    }
+                }
+                rooms[cut] = excess.max(0);
+            }
+            first = own.end;
+            self.members.push(MemberState {
+                batteries: own,
+                rooms,
+                passed: 0,
+            });
+        }
+    }
+
+    /// Finds the levels at which each line is full, from the leaves upwards.
+    fn find_ranges(&mut self, tree: &Tree) {
+        self.lines.clear();
+        self.lines.resize(tree.lines.len(), LineState::EMPTY);
+        self.pieces.resize(tree.lines.len(), Linear::default());
+        for (index, line) in tree.lines.iter().enumerate().rev() {
+            let (mut wished, mut rooms) = (0, [0; STAGES]);
+            for &member in &line.members {
+                wished += self.meters[member];
+                for (sum, room) in rooms.iter_mut().zip(self.members[member].rooms) {
+                    *sum += room;
+                }
+            }
+            let state = &mut self.lines[index];
+            state.own[0] = wished + rooms[..CHARGE_LESS].iter().sum::<i64>();
+            for (stage, room) in rooms.into_iter().enumerate() {
+                state.own[stage + 1] = state.own[stage] - room;
+            }
+            for (all, own) in state.all.iter_mut().zip(state.own) {
+                *all += own;
+            }
+            let all = state.all;
+            if all[0] > line.import {
+                self.lines[index].range[0] = self.search(tree, index, line.import);
+            }
+            if all[STAGES] < -line.export {
+                self.lines[index].range[1] = self.search(tree, index, -line.export);
+            }
+            if index > 0 {
+                for (sum, flow) in self.lines[line.parent].all.iter_mut().zip(all) {
+                    *sum += flow.clamp(-line.export, line.import);
+                }
+            }
+        }
+    }
+
+    /// Returns the lowest level at which a line's flow is `target`. There is one if the target is between the flows at both ends.
+    fn search(&mut self, tree: &Tree, line: usize, target: i64) -> Level {
+        let Some(stage) = self.lines[line].all.iter().rposition(|flow| *flow > target) else {
+            return Level::start_of(CURTAIL);
+        };
+        let (mut low, mut high) = (Level::start_of(stage), Level::end_of(stage));
+        let mut bends = std::mem::take(&mut self.bends);
+        let below = self.lines[line + 1..tree.lines[line].end].iter();
+        bends.clear();
+        bends.extend(
+            below
+                .flat_map(|state| state.range)
+                .filter(|bend| low < *bend && *bend < high),
+        );
+        bends.sort_unstable();
+        let passed =
+            bends.partition_point(|bend| self.piece(tree, line, *bend).compare(*bend, target).is_gt());
+        low = bends[..passed].last().copied().unwrap_or(low);
+        high = bends.get(passed).copied().unwrap_or(high);
+        self.bends = bends;
+        // The mediant of two fractions lies strictly between them, where the flow is linear.
+        let between = Level {
+            stage,
+            part: low.part + high.part,
+            whole: low.whole + high.whole,
+        };
+        let piece = self.piece(tree, line, between);
+        Level {
+            stage,
+            part: piece.start - target,
+            whole: piece.fall,
+        }
+    }
+
+    /// Returns a line's flow around a level, with each lower line clamped to its limits.
+    fn piece(&mut self, tree: &Tree, line: usize, level: Level) -> Linear {
+        let end = tree.lines[line].end;
+        for (piece, state) in self.pieces[line..end].iter_mut().zip(&self.lines[line..end]) {
+            piece.start = state.own[level.stage];
+            piece.fall = piece.start - state.own[level.stage + 1];
+        }
+        for index in (line + 1..end).rev() {
+            let (lower, piece) = (&tree.lines[index], self.pieces[index]);
+            let (start, fall) = if piece.compare(level, lower.import).is_gt() {
+                (lower.import, 0)
+            } else if piece.compare(level, -lower.export).is_lt() {
+                (-lower.export, 0)
+            } else {
+                (piece.start, piece.fall)
+            };
+            self.pieces[lower.parent].start += start;
+            self.pieces[lower.parent].fall += fall;
+        }
+        self.pieces[line]
+    }
+
+    /// Gives each line the level in its range that is nearest to its parent's, and adds up the room at those levels.
+    fn choose_levels(&mut self, tree: &Tree) {
+        let mut first = Level::WISHES;
+        if tree.batteries_first && self.lines[0].all[CHARGE_LESS] > 0 {
+            first = self.search(tree, 0, 0).min(Level::end_of(DISCHARGE_MORE));
+        }
+        for (index, line) in tree.lines.iter().enumerate() {
+            let above = if index == 0 {
+                first
+            } else {
+                self.lines[line.parent].level
+            };
+            let state = &mut self.lines[index];
+            state.level = above.max(state.range[0]).min(state.range[1]);
+            state.inherits = index > 0 && state.level == above;
+            state.room = state.own[state.level.stage] - state.own[state.level.stage + 1];
+        }
+        for (index, line) in tree.lines.iter().enumerate().rev() {
+            let state = self.lines[index];
+            match state.inherits {
+                true => self.lines[line.parent].room += state.room,
+                // Such a level lies at the end of a stage or gives a whole flow, so this is exact.
+                false => self.lines[index].passed = state.level.of(state.room).0,
+            }
+        }
+    }
+
+    /// Divides a line's `passed` among its members and the lines that inherit its level.
+    fn apportion(&mut self, tree: &Tree, index: usize, epoch: u64) {
+        let (line, state) = (&tree.lines[index], self.lines[index]);
+        let (takers, mut left) = (&mut self.takers, state.passed);
+        takers.clear();
+        let mut round_down = |room: i64, taker: Taker| {
+            let (part, is_exact) = state.level.of(room);
+            left -= part;
+            if !is_exact {
+                takers.push(taker);
+            }
+            part
+        };
+        for &member in &line.members {
+            let own = &mut self.members[member];
+            own.passed = round_down(own.rooms[state.level.stage], Taker::Member(member));
+        }
+        let mut child = index + 1;
+        while child < line.end {
+            let lower = &mut self.lines[child];
+            if lower.inherits {
+                lower.passed = round_down(lower.room, Taker::Line(child));
+            }
+            child = tree.lines[child].end;
+        }
+        let first = epoch.checked_rem(takers.len() as u64).unwrap_or(0) as usize;
+        let turns = takers[first..].iter().chain(&takers[..first]);
+        for (taker, _) in turns.zip(0..left) {
+            match *taker {
+                Taker::Member(member) => self.members[member].passed += 1,
+                Taker::Line(lower) => self.lines[lower].passed += 1,
+            }
+        }
+    }
+
+    /// Takes a member from its wishes through the stages up to `last`.
+    fn give_way(&mut self, member: usize, last: usize, batteries: &mut [Battery]) {
+        let own = &self.members[member];
+        let (stages, sign, in_last) = match last >= CHARGE_LESS {
+            true => (CHARGE_LESS..last + 1, 1, own.passed),
+            false => (last..CHARGE_LESS, -1, own.rooms[last] - own.passed),
+        };
+        for stage in stages {
+            let mut amount = if stage == last { in_last } else { own.rooms[stage] };
+            self.meters[member] -= sign * amount;
+            for battery in own.batteries.clone() {
+                let part = amount.min(self.battery_rooms[battery][stage]);
+                batteries[battery].energy -= sign * part;
+                amount -= part;
+            }
+            // Batteries have no room in the two outer stages, and all of it in the others.
+            self.cuts[member] += sign * amount;
+        }
+    }
+}
