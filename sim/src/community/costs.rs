@@ -59,6 +59,11 @@ pub(super) struct MemberCosts {
     pub(super) fault_free: MemberBill,
     pub(super) first_seal: MemberBill,
     pub(super) corrected: MemberBill,
+    /// In a study with lines: the use that they could not supply, and the production that they could not take.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) unserved_wh: Option<Both<i64>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) curtailed_wh: Option<Both<i64>>,
     /// By epoch: the seconds from its end until the member's node had the certificate of a seal with the member's values.
     #[serde(skip)]
     pub(super) waits_s: Vec<u64>,
@@ -166,6 +171,8 @@ struct Billed {
     fault_free: Bills,
     first: Bills,
     corrected: Bills,
+    /// By member, in a study with lines: the unserved and the curtailed watt-hours.
+    cuts: Both<Option<Vec<[i64; 2]>>>,
     /// By epoch: the members whose bids missed the gate.
     missed: BTreeMap<u64, Vec<usize>>,
     /// With the cluster's market: its totals, and each epoch's auction.
@@ -180,6 +187,11 @@ impl Billed {
             corrected: check(&replay, &seals(epochs, |sealed| &sealed.last), missed.is_empty())?,
             first: replay.bills(&seals(epochs, |sealed| &sealed.first))?,
             fault_free: replay.bills_in_study().clone(),
+            // Only agents can change what the lines cut.
+            cuts: Both {
+                fault_free: replay.cuts_in_study(),
+                with_faults: replay.cuts_in_study(),
+            },
             missed,
             market: None,
         })
@@ -210,6 +222,7 @@ impl Billed {
             Vec::from_iter((0..auction.members.len()).filter(|n| auction.members[*n].missed))
         };
         Ok(Billed {
+            cuts: runs.map(|run| run.cuts.clone()),
             fault_free: runs.fault_free.bills,
             first,
             corrected: runs.with_faults.bills,
@@ -254,6 +267,7 @@ impl Costs {
             fault_free,
             first,
             corrected,
+            cuts,
             missed,
             market,
         } = match &scenario.market {
@@ -286,6 +300,12 @@ impl Costs {
                 })?;
                 waits_s.push(clock.to_community(at_ms.saturating_sub(clock.start_ms(epoch + 1))) / 1_000);
             }
+            let cut = |side: usize| {
+                Some(Both {
+                    fault_free: cuts.fault_free.as_ref()?[n][side],
+                    with_faults: cuts.with_faults.as_ref()?[n][side],
+                })
+            };
             members.push(MemberCosts {
                 name: member.name.clone(),
                 node,
@@ -303,6 +323,8 @@ impl Costs {
                 fault_free: fault_free.members[n],
                 first_seal: first.members[n],
                 corrected: corrected.members[n],
+                unserved_wh: cut(0),
+                curtailed_wh: cut(1),
                 mean_wait_s: mean(waits_s.iter().copied()),
                 longest_wait_s: waits_s.iter().copied().max().unwrap_or(0),
                 waits_s,

@@ -98,7 +98,13 @@ impl RunningSites {
         let ended = Vec::from_iter((from.max(clock.epochs().start)..sites.epoch()).filter(has_ended));
         let site = |&member: &usize| {
             let values = Vec::from_iter(ended.iter().map(|epoch| replay.net_draw(*epoch, member)));
-            json!({"values": values, "batteries": sites.batteries(member)})
+            let mut site = json!({"values": values, "batteries": sites.batteries(member)});
+            if replay.community().has_lines() {
+                site["cuts"] = json!(Vec::from_iter(
+                    ended.iter().map(|epoch| sites.cut(*epoch, member))
+                ));
+            }
+            site
         };
         Value::Array(members.iter().map(site).collect())
     }

@@ -147,6 +147,7 @@ pub(super) fn summary(costs: &Costs) -> Vec<String> {
         (None, true) => "In the end, every bill equals the fault-free one.".to_owned(),
         (None, false) => format!("In the end, the faults cost {losers} {lost} and saved {winners} {won}."),
     });
+    lines.extend(unserved_summary(costs));
     let longest = members.iter().map(|member| member.longest_wait_s).max();
     lines.push(format!(
         "The longest wait for a certificate was {} min.",
@@ -158,6 +159,30 @@ pub(super) fn summary(costs: &Costs) -> Vec<String> {
             .iter()
             .flat_map(|totals| market_summary(totals, costs)),
     );
+    lines
+}
+
+/// Returns what a reader of the bills and the welfare must know about unserved energy.
+fn unserved_summary(costs: &Costs) -> Vec<String> {
+    let unserved = || costs.members.iter().filter_map(|member| member.unserved_wh);
+    let with_faults: i64 = unserved().map(|wh| wh.with_faults).sum();
+    let mut lines = Vec::new();
+    if unserved().any(|wh| wh.fault_free != wh.with_faults) {
+        lines.push(format!(
+            "The bills compare different unserved energy, which nobody pays for: {} kWh with faults, and {} kWh without.",
+            kwh(with_faults),
+            kwh(unserved().map(|wh| wh.fault_free).sum())
+        ));
+    } else if with_faults > 0 {
+        lines.push(format!(
+            "The lines left {} kWh unserved, with and without faults.",
+            kwh(with_faults)
+        ));
+    }
+    let extra = costs.market.map(|totals| totals.extra_unserved_wh);
+    if extra.is_some_and(|wh| wh.fault_free != 0 || wh.with_faults != 0) {
+        lines.push("The welfare compares different unserved energy than without a market, and counts darkness as a gain.".to_owned());
+    }
     lines
 }
 
@@ -216,9 +241,16 @@ pub(super) fn market_columns(totals: &Totals, currency: &str) -> Vec<Column> {
             totals.imbalance_wh.map(|wh| kwh(*wh)),
         ),
         amounts("welfare", totals.welfare),
+    ];
+    if let Some(unserved) = totals.unserved_wh {
+        let extra = totals.extra_unserved_wh.map(|wh| signed(kwh(*wh)));
+        rows.push(("unserved beyond no market, kWh".to_owned(), extra));
+        rows.push(("unserved, kWh".to_owned(), unserved.map(|wh| kwh(*wh))));
+    }
+    rows.extend([
         amounts("members save", totals.saved),
         amounts("market keeps", totals.kept),
-    ];
+    ]);
     rows.extend(has_batteries.then(|| amounts("stored value", totals.stored_value)));
     let percent = |share: &Option<i64>| share.map_or("none".to_owned(), |share| decimal(share, 10_000, 1));
     rows.push(("efficiency, %".to_owned(), totals.efficiency.map(percent)));
@@ -282,6 +314,15 @@ pub(super) fn columns(costs: &Costs) -> Vec<Column> {
         column(&bill, "fault-free", &|m| money(m.fault_free.amount)),
         column(&bill, "first seal", &|m| money(m.first_seal.amount)),
         column(&bill, "final", &|m| money(m.corrected.amount)),
+    ]);
+    if costs.members.iter().any(|member| member.unserved_wh.is_some()) {
+        let unserved = |m: &MemberCosts| m.unserved_wh.unwrap_or_default();
+        columns.extend([
+            column("unserved, kWh", "fault-free", &|m| kwh(unserved(m).fault_free)),
+            column("unserved, kWh", "final", &|m| kwh(unserved(m).with_faults)),
+        ]);
+    }
+    columns.extend([
         column("corrections", "bill", &|m| signed(money(m.correction()))),
         column("corrections", "traded kWh", &|m| {
             signed(kwh(m.traded_correction()))
@@ -382,6 +423,12 @@ pub(super) fn member_row(member: &MemberCosts) -> Row {
             .map(|count| cell("unanswered_orders", count)),
     );
     row.extend(member.agent.map(|agent| cell("agent", agent)));
+    for (name, wh) in [
+        ("unserved_wh", member.unserved_wh),
+        ("curtailed_wh", member.curtailed_wh),
+    ] {
+        row.extend(wh.into_iter().flat_map(|wh| cells(name, wh)));
+    }
     row
 }
 

@@ -43,9 +43,12 @@ class Results:
     """Present with `member_quarters = true` in `[results]`."""
     used_trades: pd.DataFrame | None = None
     """Present if any variant has `trades`."""
+    line_quarters: pd.DataFrame | None = None
+    """Present if any variant has lines."""
 
     def __repr__(self) -> str:
-        return self.variants[["variant", "bill", "saving", "self_sufficiency"]].to_string(index=False, max_rows=30)
+        shown = self.variants.filter(["variant", "bill", "saving", "unserved_wh", "self_sufficiency"])
+        return shown.to_string(index=False, max_rows=30)
 
 
 class Study:

@@ -127,12 +127,19 @@ impl Backtest {
         self.0.replay().delivered(epoch).to_vec()
     }
 
-    /// Returns the welfare of a finished backtest, its three parts, and the watt-hours that count at the feed-in price.
-    fn welfare(&self) -> PyResult<([i64; 4], i64)> {
+    /// Returns each member's unserved and curtailed watt-hours in an epoch that has been delivered.
+    fn cuts(&self, epoch: u64) -> Vec<[i64; 2]> {
+        let members = 0..self.0.replay().community().member.len();
+        members.map(|member| self.0.cut(epoch, member)).collect()
+    }
+
+    /// Returns the welfare of a finished backtest and its three parts, the watt-hours that count at the feed-in price, and those
+    /// that are unserved beyond the run without a market.
+    fn welfare(&self) -> PyResult<([i64; 4], [i64; 2])> {
         let welfare = self.0.welfare().map_err(raised)?;
         Ok((
             [welfare.total(), welfare.saved, welfare.kept, welfare.stored_value],
-            welfare.unspent_wh,
+            [welfare.unspent_wh, welfare.extra_unserved_wh],
         ))
     }
 

@@ -70,13 +70,28 @@ impl Market {
             let [bought, sold] = ranges.agreements;
             observed.extend([amount("ppa_bought_wh", bought), amount("ppa_sold_wh", sold)]);
         }
+        let power: i64 = agent.batteries.iter().map(|(_, power)| power).sum();
+        if self.market.community().has_lines() {
+            observed.extend([
+                amount("last_unserved_wh", ranges.used + power),
+                amount("last_curtailed_wh", ranges.made),
+            ]);
+            settled.extend(["unserved_wh", "curtailed_wh"].map(str::to_owned));
+        }
         if let Some((lowest, highest)) = self.prices {
-            let power: i64 = agent.batteries.iter().map(|(_, power)| power).sum();
             let most = (agent.largest_net + power) as f64;
             actions.push(("order_wh".to_owned(), -most, most));
             actions.push(("order_price".to_owned(), currency(lowest), currency(highest)));
         }
         (agent.name.clone(), actions, observed, settled)
+    }
+
+    /// Returns each agent's unserved and curtailed watt-hours in the last step, and nothing without lines.
+    fn last_cuts(&self) -> Vec<[i64; 2]> {
+        match self.market.community().has_lines() {
+            true => self.market.last_cuts(),
+            false => Vec::new(),
+        }
     }
 
     fn actions(&self, numbers: Vec<f64>) -> PyResult<Vec<Action>> {
@@ -194,6 +209,7 @@ impl Market {
     fn observe<'py>(&mut self, py: Python<'py>) -> PyResult<Buffer<'py>> {
         let mut numbers = Vec::new();
         let agreed = self.observes_agreements.then(|| self.market.preview_agreements());
+        let cuts = self.last_cuts();
         for (agent, seen) in self.market.observe().into_iter().enumerate() {
             numbers.extend([seen.quarter_of_day as f64 / 4.0, seen.weekday.into()]);
             numbers.extend([
@@ -211,6 +227,7 @@ impl Market {
             if let Some(agreed) = &agreed {
                 numbers.extend(agreed[agent].map(|energy| energy as f64));
             }
+            numbers.extend(cuts.get(agent).into_iter().flatten().map(|energy| *energy as f64));
         }
         buffer(py, numbers, f64::to_ne_bytes)
     }
@@ -219,7 +236,9 @@ impl Market {
     fn step<'py>(&mut self, py: Python<'py>, actions: PyBuffer<f64>) -> PyResult<Buffer<'py>> {
         let actions = self.actions(actions.to_vec(py)?)?;
         let mut numbers = Vec::new();
-        for settlement in self.market.step(&actions).map_err(raised)? {
+        let settlements = self.market.step(&actions).map_err(raised)?;
+        let mut cuts = self.last_cuts().into_iter();
+        for settlement in settlements {
             let account = settlement.account;
             numbers.push(currency(account.bill));
             let energy = [account.bought, account.sold, account.from_grid, account.to_grid];
@@ -227,6 +246,7 @@ impl Market {
                 energy
                     .into_iter()
                     .chain(settlement.batteries)
+                    .chain(cuts.next().into_iter().flatten())
                     .map(|amount| amount as f64),
             );
         }

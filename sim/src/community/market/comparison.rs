@@ -40,6 +40,8 @@ pub(crate) struct Run<'a> {
     /// By the newest seals.
     pub(crate) bills: Bills,
     welfare: Welfare,
+    /// By member, in a study with lines: the unserved and the curtailed watt-hours.
+    pub(crate) cuts: Option<Vec<[i64; 2]>>,
     /// What the members would owe for the run's own meter values without any fill.
     owed_without_fills: i64,
     /// The largest gains from trade that those meter values allow.
@@ -68,6 +70,7 @@ impl<'a> Run<'a> {
         let saved = replay.bills_without_market()?.owed() - bills.owed();
         Ok(Run {
             welfare: Welfare::new(replay, sites, saved, auctions).map_err(|error| error.to_string())?,
+            cuts: sites.cuts(replay),
             owed_without_fills: replay.bills_with_market(seals, &[])?.owed(),
             attainable_gains: replay.attainable_gains(seals)?,
             clearings,
@@ -122,6 +125,12 @@ pub(crate) struct Totals {
     pub(crate) stored_value: Both<i64>,
     /// The energy in that which counts at the feed-in price, because the meter values end.
     pub(crate) unspent_wh: Both<i64>,
+    /// In a study with lines: the energy that they could not supply.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) unserved_wh: Option<Both<i64>>,
+    /// How much more energy is unserved than in the run without a market that the welfare compares with.
+    #[serde(default)]
+    pub(crate) extra_unserved_wh: Both<i64>,
     /// Allocative efficiency in millionths: the realised share of the gains from trade that the run's meter values allow, if any.
     pub(crate) efficiency: Both<Option<i64>>,
     /// The agents' decisions that exceeded a battery's limits.
@@ -290,6 +299,9 @@ impl Totals {
             kept: runs.map(|run| run.welfare.kept),
             stored_value: runs.map(|run| run.welfare.stored_value),
             unspent_wh: runs.map(|run| run.welfare.unspent_wh),
+            unserved_wh: (runs.with_faults.cuts.as_ref())
+                .map(|_| runs.map(|run| run.cuts.iter().flatten().map(|[unserved, _]| unserved).sum())),
+            extra_unserved_wh: runs.map(|run| run.welfare.extra_unserved_wh),
             efficiency: runs.map(Run::efficiency),
             clipped_decisions: runs.map(Run::clipped_decisions),
             final_stored_wh: runs.map(Run::final_stored_wh),

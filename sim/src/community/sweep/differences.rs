@@ -94,5 +94,17 @@ pub(super) fn variant_columns(pairs: &[Pair]) -> Option<Vec<Column>> {
         });
         columns.push(results::money_column(group, name, &costs.currency, estimates));
     }
+    for (name, figure) in results::UNSERVED
+        .into_iter()
+        .filter(|_| costs.has_unserved_column())
+    {
+        let cells = pairs.iter().map(|Pair { sample, baseline, .. }| {
+            let estimate = sample.estimate_of(&subtract(&sample.column(figure), &baseline.column(figure)));
+            estimate.map_or("unknown".to_owned(), |estimate| {
+                results::fixed(estimate.mean / 1e3, 2)
+            })
+        });
+        columns.push(("unserved, kWh".to_owned(), name, cells.collect()));
+    }
     Some(columns)
 }

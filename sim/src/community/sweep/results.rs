@@ -20,6 +20,19 @@ pub(super) struct Costs {
     members: Vec<MemberCosts>,
 }
 
+/// The terminal's columns of unserved energy, which stand beside those of the welfare, and their figures.
+pub(super) const UNSERVED: [(&str, &str); 3] = [
+    ("fault-free", "fault_free_unserved_wh"),
+    ("beyond no market", "fault_free_extra_unserved_wh"),
+    ("added by faults", "added_unserved_wh"),
+];
+
+impl Costs {
+    pub(super) fn has_unserved_column(&self) -> bool {
+        self.market.is_some_and(|totals| totals.unserved_wh.is_some())
+    }
+}
+
 pub(super) struct Run {
     pub(super) repetition: Repetition,
     pub(super) counts: BTreeMap<String, u64>,
@@ -141,6 +154,11 @@ impl Sample<'_> {
                 row.extend(cells(name, part.map(|amount| exact(*amount))));
             }
             row.extend(cells("unspent_wh", market.unspent_wh));
+            if let Some(unserved) = market.unserved_wh {
+                row.extend(cells("unserved_wh", unserved));
+                row.extend(cells("extra_unserved_wh", market.extra_unserved_wh));
+                row.push(self.effect("added_unserved_wh", unserved.with_faults - unserved.fault_free));
+            }
         }
         row.extend(run.day());
         row
@@ -242,7 +260,7 @@ impl Sample<'_> {
 }
 
 /// Formats a number that has no sign if it rounds to zero.
-fn fixed(value: f64, places: u32) -> String {
+pub(super) fn fixed(value: f64, places: u32) -> String {
     tables::decimal((value * 1e6).round() as i64, 1_000_000, places)
 }
 
@@ -337,6 +355,9 @@ pub(super) fn columns(samples: &[Sample]) -> Vec<Column> {
             money("welfare", "fault-free", "fault_free_welfare"),
             money("welfare", "lost", "lost_welfare"),
         ]);
+    }
+    if costs.has_unserved_column() {
+        columns.extend(UNSERVED.map(|(name, figure)| mean("unserved, kWh", name, figure, 1e3, 2)));
     }
     columns
 }

@@ -10,7 +10,7 @@ import numpy as np
 import pandas as pd
 
 from .. import _native
-from .._errors import StudyError
+from .._errors import StudyError, warn
 from .._frames import to_epoch, to_times
 from .._study import Config, Study
 from .decisions import Charges, Orders, decide, to_charges, to_orders
@@ -28,6 +28,11 @@ _TABLES = (
     ["charged_wh", "stored_wh", "clipped"],
 )
 _MONEY = ("price", "payment", "imbalance_payment", "bill")
+_CUTS = ["unserved_wh", "curtailed_wh"]
+_DARKNESS = (
+    "`welfare` compares different unserved energy than without a market, and counts darkness as a gain; "
+    "read it together with `welfare.extra_unserved_wh`"
+)
 _SAME_BIDS = (
     "`seed` only seeds `view.random`, so the members without an agent draw the same bids with every seed; "
     "also set `bid_seed`, to the same number or to a fixed one"
@@ -38,6 +43,7 @@ class Welfare(NamedTuple):
     """What the market is worth in the currency, compared with having none: `total` is the sum of the next three.
 
     `unspent_wh` is the energy that `stored_value` counts at the feed-in price, because the meter values end.
+    `extra_unserved_wh` is how much more energy the lines leave unserved than without a market. Nobody pays for it.
     """
 
     total: float
@@ -45,6 +51,7 @@ class Welfare(NamedTuple):
     kept: float
     stored_value: float
     unspent_wh: int
+    extra_unserved_wh: int
 
 
 @dataclasses.dataclass(frozen=True, eq=False, repr=False)
@@ -161,6 +168,7 @@ class Session:
         self.sites = sites_of(description, seed, setting.history)
         self.owners = [agent for agent, site in enumerate(self.sites) if site.limits]
         self._parties = [site for site in self.sites if site.has_agreements]
+        self._has_lines = any(site.has_lines for site in self.sites)
         self._battery_names: list[list[str]] = description["battery_names"]
         self._history = History(self.sites, epochs, setting.history)
         self._read_batteries()
@@ -193,6 +201,10 @@ class Session:
             delivered = self._market.agreements(epoch)
             for site in self._parties:
                 site.set_deliveries(epoch, delivered)
+        if self._has_lines:
+            cuts = self._market.cuts(epoch)
+            for site, member in zip(self.sites, self._members, strict=True):
+                site.add_cuts([cuts[member]])
         for site, result in zip(self.sites, results, strict=True):
             site.values.append(result[0])
             site.loads.append(result[1])
@@ -210,7 +222,10 @@ class Session:
         orders, fills, batteries = map(_columns, _TABLES, self._market.tables())
         members = np.arange(len(self._setting.names))
         bills: dict[str, Any] = {"member": members, "agent": np.isin(members, self._members)}
-        bills |= {name: fills[name].reshape(-1, len(members)).sum(axis=0) for name in _BILLS}
+        if self._has_lines:
+            cuts = np.concatenate([self._market.cuts(epoch) for epoch in self._epochs])
+            fills |= dict(zip(_CUTS, cuts.T, strict=True))
+        bills |= {name: fills[name].reshape(-1, len(members)).sum(axis=0) for name in _BILLS + _CUTS if name in fills}
         batteries["clipped"] = batteries["clipped"] > 0
         bills["clipped"] = np.bincount(batteries["member"][batteries["clipped"]], minlength=len(members))
         batteries["battery"] = [name for names in self._battery_names for name in names] * len(self._epochs)
@@ -220,8 +235,9 @@ class Session:
             "energy_wh": abs(energy),
             "price": price,
         }
-        (total, saved, kept, stored_value), unspent_wh = self._market.welfare()
-        welfare = Welfare(total / MILLION, saved / MILLION, kept / MILLION, stored_value / MILLION, unspent_wh)
+        (total, saved, kept, stored_value), energies = self._market.welfare()
+        welfare = Welfare(total / MILLION, saved / MILLION, kept / MILLION, stored_value / MILLION, *energies)
+        warn([_DARKNESS] if welfare.extra_unserved_wh else [])
         return Backtest(self._frame(orders), self._frame(fills), self._frame(batteries), self._frame(bills), welfare)
 
     def _frame(self, columns: dict[str, Any]) -> pd.DataFrame:

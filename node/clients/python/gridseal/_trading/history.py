@@ -79,6 +79,16 @@ class LazyView(View):
         return history.sites[agent].recent(history.sites[agent].loads, self.epoch + horizon.metered)
 
     @cached_property
+    def unserved(self) -> dict[int, int]:
+        history, agent, horizon = self._source
+        return history.sites[agent].recent(history.sites[agent].unserved, self.epoch + horizon.metered)
+
+    @cached_property
+    def curtailed(self) -> dict[int, int]:
+        history, agent, horizon = self._source
+        return history.sites[agent].recent(history.sites[agent].curtailed, self.epoch + horizon.metered)
+
+    @cached_property
     def fills(self) -> dict[int, Fill]:
         history, agent, horizon = self._source
         return history.fills(agent, self.epoch + horizon.cleared, self.epoch + horizon.settled)

@@ -47,6 +47,7 @@ class Sites:
         for site, state in zip(self.all, states, strict=True):
             site.values += [net for net, _ in state["values"]]
             site.loads += [load for _, load in state["values"]]
+            site.add_cuts(state.get("cuts", ()))
             site.set_batteries(state["batteries"])
         self._read_in, self._unread = phase, self._unread + len(states[0]["values"])
 
@@ -128,6 +129,8 @@ class SiteTrader(Trader):
             **self.site.fields(turn, epoch),
             values=self.site.recent(self.site.values, metered),
             loads=self.site.recent(self.site.loads, metered),
+            unserved=self.site.recent(self.site.unserved, metered),
+            curtailed=self.site.recent(self.site.curtailed, metered),
             fills=fills,
             prices={at: self.prices[at] for at in shown if at in self.prices},
             deliveries=self.site.recent_deliveries(settled),

@@ -43,6 +43,11 @@ class Site:
         # The net draw with and without the batteries, in each epoch from `first_value` on.
         self.values: list[int] = [net for net, _ in own["past"]]
         self.loads: list[int] = [load for _, load in own["past"]]
+        # What the lines cut in the same epochs. Without lines, these stay empty.
+        self.has_lines: bool = own["past_cuts"] is not None
+        self.unserved: list[int] = []
+        self.curtailed: list[int] = []
+        self.add_cuts(own["past_cuts"] or ())
         self.first_value = min(by_epoch) - len(self.values)
         self.limits = {
             battery["name"]: (battery["capacity"], battery["power"], battery["efficiency"] / MILLION)
@@ -75,6 +80,12 @@ class Site:
         shown = range(settled + 1 - self._history, settled + 1) if self._deliveries else ()
         return {at: self._deliveries[at].copy() for at in shown if self._deliveries.get(at)}
 
+    def add_cuts(self, cuts: Iterable[Sequence[int]]) -> None:
+        """Records the unserved and the curtailed energy of the next epochs."""
+        for unserved, curtailed in cuts:
+            self.unserved.append(unserved)
+            self.curtailed.append(curtailed)
+
     def set_batteries(self, states: Iterable[Sequence[Any]]) -> None:
         for (name, limits), state in zip(self.limits.items(), states, strict=True):
             self._batteries[name] = Battery(*limits, *state)
@@ -89,7 +100,7 @@ class Site:
         return fields
 
     def recent(self, series: list[int], metered: int) -> dict[int, int]:
-        """Returns the history of `values` or `loads` up to the epoch `metered`."""
+        """Returns the history of a series like `values`, up to the epoch `metered`."""
         stop = max(metered + 1 - self.first_value, 0)
         start = max(stop - self._history, 0)
         return dict(enumerate(series[start:stop], self.first_value + start))

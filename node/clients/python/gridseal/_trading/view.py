@@ -115,6 +115,9 @@ class View:
 
     `ppas` has the member's agreements that are valid in `epoch`, by name. `deliveries` has what each agreement
     delivered to it in the epochs that are sealed, negative if it sold.
+
+    In a community with lines, `unserved` and `curtailed` have what the member lost in the epochs of `values`, which
+    like `loads` show what was left after those cuts.
     """
 
     member: str
@@ -139,6 +142,8 @@ class View:
     battery: Battery = NO_BATTERY
     ppas: dict[str, Ppa] = dataclasses.field(default_factory=dict)
     deliveries: dict[int, dict[str, int]] = dataclasses.field(default_factory=dict)
+    unserved: dict[int, int] = dataclasses.field(default_factory=dict)
+    curtailed: dict[int, int] = dataclasses.field(default_factory=dict)
 
     @property
     def last_value(self) -> int:
