@@ -17,8 +17,8 @@ from gridseal.env import AgentEnv, MarketEnv
 
 Config = dict[str, Any]
 AGENTS = ["House_01", "House_08", "House_12"]
-EVENING = {"start": "2016-06-09 16:00", "end": "2016-06-09 18:00"}
-TIMING = {"hours": "16:00 to 18:00", "quarter_hour": "2s"}
+EVENING = {"start": "2016-06-09 18:00", "end": "2016-06-09 20:00"}
+TIMING = {"hours": "18:00 to 20:00", "quarter_hour": "2s"}
 CUTS = ["unserved_wh", "curtailed_wh"]
 
 
@@ -72,7 +72,7 @@ def test_an_islands_backtest_equals_its_fault_free_run(tmp_path: Path, island: C
 
 
 def test_an_island_trades_under_a_partition_and_reports_what_was_unserved(tmp_path: Path, island: Config) -> None:
-    fault = {"at": "16:10 to 17:20", "do": "partition", "nodes": [1]}
+    fault = {"at": "18:10 to 19:20", "do": "partition", "nodes": [1]}
     output = simulate(tmp_path, island, "main()", community=TIMING, faults=[fault], members=AGENTS)
     assert "missed the auction's gate" in output and "unserved beyond no market, kWh" in output
     members = pd.read_csv(tmp_path / "out/members.csv")
