@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use futures::future::{BoxFuture, try_join};
+use futures::future::{BoxFuture, try_join3};
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use tokio::time::timeout;
 
@@ -19,6 +19,15 @@ use crate::transport::{Query, is_quorum};
 /// The maximum time that a shutdown looks for a successor, and then waits for it. The other nodes may be shutting down too.
 const SHUTDOWN_SEARCH: Duration = Duration::from_secs(2);
 const SHUTDOWN_HANDOVER: Duration = Duration::from_secs(3);
+
+/// The links that a successor needs with a majority.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Reach {
+    /// It can dial them, which wins an election.
+    Outbound,
+    /// They can also dial it, and so forward their clients' requests.
+    TwoWay,
+}
 
 impl Replica {
     /// On the leader: transfers leadership to `to`, or to any voter, and returns the new leader. The successor must have all
@@ -32,7 +41,18 @@ impl Replica {
             if to == Some(status.id) {
                 return Ok(status.id);
             }
-            let successor = self.find_successor(&status, to).await;
+            let successor = self.find_successor(&status, to, Reach::Outbound).await;
+            self.hand_over(successor.map_err(ChangeError::Refused)?).await
+        })
+    }
+
+    /// Like [`Replica::transfer_leader`], to any voter that has two-way links with a majority. Such a successor has no reason to hand
+    /// back, whatever links this node has.
+    #[doc(hidden)]
+    pub fn transfer_to_diallable_voter(&self) -> BoxFuture<'_, Result<u64, ChangeError>> {
+        Box::pin(async move {
+            let status = self.leader_status()?;
+            let successor = self.find_successor(&status, None, Reach::TwoWay).await;
             self.hand_over(successor.map_err(ChangeError::Refused)?).await
         })
     }
@@ -45,7 +65,11 @@ impl Replica {
     /// Tries to transfer leadership. If that fails, the others elect a leader once this node is gone.
     pub(super) async fn hand_over_before_shutdown(&self) {
         let Ok(status) = self.leader_status() else { return };
-        let found = timeout(SHUTDOWN_SEARCH, self.find_successor(&status, None)).await;
+        let found = timeout(
+            SHUTDOWN_SEARCH,
+            self.find_successor(&status, None, Reach::Outbound),
+        )
+        .await;
         // If the search times out, try the most up-to-date voter anyway, rather than leave the others to an election timeout.
         if let Some(successor) = found.map_or_else(|_| self.status().likely_successor(), Result::ok) {
             let _ = timeout(SHUTDOWN_HANDOVER, self.hand_over(successor)).await;
@@ -63,7 +87,7 @@ impl Replica {
     }
 
     /// The first voter that passes the check, or why each failed it. With `to`, only that one is checked.
-    async fn find_successor(&self, status: &Status, to: Option<u64>) -> Result<u64, String> {
+    async fn find_successor(&self, status: &Status, to: Option<u64>, reach: Reach) -> Result<u64, String> {
         let mut candidates: BTreeSet<u64> = status.voters.iter().flatten().copied().collect();
         candidates.retain(|node| *node != status.id && to.is_none_or(|to| to == *node));
         if candidates.is_empty() {
@@ -73,10 +97,18 @@ impl Replica {
             });
         }
         let check = |node| async move {
-            (
-                node,
-                try_join(self.check_links(status, node), self.check_log(status, node)).await,
-            )
+            let two_way = async {
+                match reach {
+                    Reach::Outbound => Ok(()),
+                    Reach::TwoWay => self.check_two_way_links(status, node).await,
+                }
+            };
+            let checks = try_join3(
+                self.check_links(status, node),
+                two_way,
+                self.check_log(status, node),
+            );
+            (node, checks.await)
         };
         let mut checks: FuturesUnordered<_> = candidates.into_iter().map(check).collect();
         let mut reasons = Vec::new();
@@ -109,6 +141,21 @@ impl Replica {
             }
             // An older build doesn't report its links, and must still be able to take over during an upgrade.
             Ok(_) => Ok(()),
+        }
+    }
+
+    async fn check_two_way_links(&self, status: &Status, node: u64) -> Result<(), String> {
+        let survey = self.survey();
+        let mut answer = survey
+            .ask(node, Query::TwoWayMajority(status.voters.clone()))
+            .await;
+        if matches!(answer, Ok(None)) {
+            // This older query is slower, because it waits for the broken links too.
+            answer = survey.ask(node, Query::TwoWayLinks).await;
+        }
+        match answer {
+            Ok(Some(report)) if is_quorum(&status.voters, &report.reached) => Ok(()),
+            _ => Err("reports no two-way links with a majority".into()),
         }
     }
 

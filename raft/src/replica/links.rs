@@ -2,7 +2,7 @@
 
 use futures::future::BoxFuture;
 
-use super::Replica;
+use super::{Replica, successor};
 use crate::transport::{Query, Survey};
 
 /// The state of the link between a node and a working leader.
@@ -57,23 +57,17 @@ impl Replica {
         })
     }
 
-    /// A voter that has two-way links with all members that this node has, and with more. Leadership that only moves to such a voter
-    /// can't move in a cycle. Members of older builds don't report their links, so there is none while such a member responds.
+    /// A neighbour that has two-way links with more voters than this node, or that is a step towards such a voter. Leadership that only
+    /// moves to such a node can't move in a cycle. Beside a member of release 0.5.0, it must have all of this node's links and more.
     pub fn better_connected_voter(&self) -> BoxFuture<'_, Option<u64>> {
         Box::pin(async move {
-            let (survey, status, query) = (self.survey(), self.status(), Query::TwoWayLinks);
-            let reports = survey.ask_all(&query).await;
-            // Test this node's links last. Otherwise a member that has just restarted would make the others look better connected.
-            let own = survey.answer(status.id, query).await.reached;
-            let mut best = None;
-            for (node, report) in reports {
-                let report = report?;
-                let is_better = report.reached.is_superset(&own) && report.reached != own;
-                if is_better && report.can_lead && status.voters.iter().all(|set| set.contains(&node)) {
-                    best = best.max(Some((report.reached.len(), status.matched.get(&node), node)));
-                }
-            }
-            best.map(|(.., node)| node)
+            let known = self.survey().nearby_links().await?;
+            let status = self.status();
+            let best = successor::best(status.id, &status.voters, &known).into_iter();
+            let chosen = best.max_by_key(|node| status.matched.get(node).copied())?;
+            // A member that has started or stopped during the survey would make the others look better connected.
+            let own = self.survey().own_links().await;
+            (known.get(&status.id) == Some(&own)).then_some(chosen)
         })
     }
 }

@@ -21,6 +21,7 @@ mod handover;
 mod lease_gate;
 mod links;
 mod membership;
+mod successor;
 mod supervisor;
 
 use std::collections::BTreeMap;

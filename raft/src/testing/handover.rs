@@ -81,7 +81,7 @@ async fn an_undiallable_leader_stays_and_is_elected_again_if_its_successor_fails
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_voter_is_better_connected_only_if_it_reaches_a_superset_of_the_leaders_peers() {
+async fn a_voter_is_better_connected_if_it_reaches_more_voters() {
     let links = Links::default();
     let replicas = group(&links, 5).await;
     assert_eq!(replicas[0].better_connected_voter().await, None);
@@ -89,6 +89,38 @@ async fn a_voter_is_better_connected_only_if_it_reaches_a_superset_of_the_leader
     assert_eq!(replicas[0].better_connected_voter().await, Some(3));
     cut(&links, &[(2, 3)]);
     assert_eq!(replicas[0].better_connected_voter().await, None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_neighbour_is_a_step_towards_a_better_connected_voter_that_is_fit() {
+    let links = Links::default();
+    let replicas = group(&links, 5).await;
+    // Only node 4 reaches four nodes, and the way to it leads through node 2 or 3.
+    cut(&links, &[(1, 4), (1, 5), (2, 3), (2, 5), (3, 5)]);
+    replicas[4].set_disk_hung(true);
+    assert_eq!(replicas[0].better_connected_voter().await, None);
+    replicas[4].set_disk_hung(false);
+    let step = replicas[0].better_connected_voter().await;
+    assert!(matches!(step, Some(2 | 3)), "{step:?}");
+    assert_eq!(replicas[1].better_connected_voter().await, Some(4));
+    assert_eq!(replicas[3].better_connected_voter().await, None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_undiallable_leader_needs_only_one_link_to_a_successor_that_can_be_dialled() {
+    let links = Links::default();
+    let replicas = group(&links, 3).await;
+    cut(&links, &[(1, 2)]);
+    let undiallable = async {
+        // The old leader may not hear of its successor.
+        let result = replicas[0].transfer_to_diallable_voter().await;
+        assert!(
+            matches!(result, Ok(3) | Err(ChangeError::Unknown(_))),
+            "{result:?}"
+        );
+        write(&[&replicas[2]], "taken over").await;
+    };
+    links.network.refusing("node1", undiallable).await;
 }
 
 #[tokio::test(start_paused = true)]

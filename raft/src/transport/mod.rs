@@ -21,8 +21,8 @@
 //! append    vote · optional prev log id · optional committed log id · count u32 ·
 //!           count × (entry head · payload length u32 · payload)
 //!   answer  0 · optional matching log id   or   1 · conflicting log id   or   2 · higher vote
-//! control   1 vote, 2 pre-vote, 3 transfer or 6 survey · postcard; 4 probe; 5 keys   answer: 0 · postcard, or 1 · error text
-//!           (sent right behind the hello)
+//! control   1 vote, 2 pre-vote, 3 transfer, 6 survey or 7 links · postcard; 4 probe; 5 keys   (sent right behind the hello)
+//!   answer  0 · postcard, or 1 · error text; a build that doesn't know the request closes the connection
 //! snapshot  1 begin · vote · body length u64 · body crc u32 · postcard meta
 //!           4 list · postcard attachments                      answer: 0 · postcard indexes of those wanted, or 1 · …
 //!           5 file · postcard index                            one wanted; its chunks and an end follow
@@ -105,7 +105,7 @@ pub use rejection::Rejection;
 pub(crate) use rejection::Rejections;
 pub(crate) use server::{Server, serve};
 pub(crate) use snapshot::install::Installer;
-pub(crate) use survey::{LastHeard, Query, Survey, is_quorum};
+pub(crate) use survey::{LastHeard, Links, Query, Survey, is_quorum};
 
 /// How far a node takes part in Raft. Only a node in `quarantine` passes through the stages before the last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -18,7 +18,7 @@ use super::hello::Lane;
 use super::key_lookup::{self, KEYS};
 use super::quarantine::{self, PROBE};
 use super::snapshot::install::Installer;
-use super::survey::{SURVEY, Survey};
+use super::survey::{LINKS, SURVEY, Survey};
 use super::{Context, Stage, append, attachment, call, fork_check, leader_failure, wire, within};
 use crate::applier::Applier;
 use crate::codec;
@@ -127,19 +127,23 @@ impl Server {
 
     async fn answer(&self, kind: u8, content: Bytes, from: u64) -> io::Result<[Bytes; 2]> {
         let malformed = |e: postcard::Error| io::Error::new(io::ErrorKind::InvalidData, e);
+        let survey = Survey {
+            context: &self.context,
+            raft: &self.raft,
+        };
         let answer = match kind {
             PROBE => wire::good(codec::encode_postcard(
                 &quarantine::answer(&self.context, &self.raft, from).await,
             )),
             SURVEY => {
-                let survey = Survey {
-                    context: &self.context,
-                    raft: &self.raft,
-                };
                 let query = postcard::from_bytes(&content).map_err(malformed)?;
                 wire::good(codec::encode_postcard(
                     &Box::pin(survey.answer(from, query)).await,
                 ))
+            }
+            LINKS => {
+                let node = postcard::from_bytes(&content).map_err(malformed)?;
+                wire::good(codec::encode_postcard(&Box::pin(survey.answer_links(node)).await))
             }
             KEYS => key_lookup::answer(&self.context),
             _ if self.context.stage() < Stage::Voting => wire::failed("this node is in quarantine"),

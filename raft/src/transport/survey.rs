@@ -1,4 +1,4 @@
-//! Asks a peer which leader it hears and which members it reaches.
+//! Asks a peer which leader it hears, which members it reaches, and which members those reach.
 //!
 //! Every query opens a new connection, as a vote request does: an established one may outlive a port forwarding. A peer asks others
 //! only simpler queries than the one it answers, so the nesting ends.
@@ -8,6 +8,7 @@ use std::io;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
+use futures::future::{join, join_all};
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use openraft::async_runtime::WatchReceiver;
 use openraft::{Instant as _, Raft, ServerState};
@@ -24,6 +25,8 @@ use crate::types::{TypeConfig, Vote};
 
 /// The control lane's request kind for a [`Query`].
 pub(super) const SURVEY: u8 = 6;
+/// Its request kind for the [`Links`] of a member, which the peer asks unless it is that member. Releases up to 0.5.0 don't know it.
+pub(super) const LINKS: u8 = 7;
 
 /// Selects the members that a peer lists in [`Report::reached`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -36,6 +39,8 @@ pub(crate) enum Query {
     Majority(Vec<BTreeSet<u64>>),
     /// Those that it can dial and that can dial it.
     TwoWayLinks,
+    /// Like `Majority`, of those that can also dial it. Releases up to 0.5.0 don't know it.
+    TwoWayMajority(Vec<BTreeSet<u64>>),
 }
 
 /// The response to a [`Query`].
@@ -47,6 +52,17 @@ pub(crate) struct Report {
     pub(crate) leader: Option<Leadership>,
     /// Always includes the peer itself.
     pub(crate) reached: BTreeSet<u64>,
+}
+
+/// A member's links.
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Links {
+    /// The member itself, and those that it can dial and that can dial it.
+    pub(crate) two_way: BTreeSet<u64>,
+    /// Those among them that could lead. The others have a hung disk or an alarm, or are in quarantine, so they don't sign either.
+    /// `None` if the member's build doesn't report them.
+    pub(crate) fit: Option<BTreeSet<u64>>,
+    pub(crate) can_lead: bool,
 }
 
 /// A leader and its term. Later terms compare greater.
@@ -112,32 +128,118 @@ impl Survey<'_> {
         others.map(|(node, addr)| (*node, addr.0.clone())).collect()
     }
 
-    /// Queries a member. `None` if it accepts the connection and closes it without a response, as builds without surveys do.
-    pub(crate) async fn ask(self, peer: u64, query: Query) -> io::Result<Option<Report>> {
+    /// Sends a request to a member. `None` if it accepts the connection and closes it without a response, as a build does that doesn't
+    /// know the request.
+    ///
+    /// Some requests make the peer query further nodes. Each such level adds a dial and a response to the `steps` of the timeout.
+    async fn request(self, peer: u64, kind: u8, body: &[u8], steps: u32) -> io::Result<Option<Bytes>> {
         let addr = self.peers().remove(&peer).ok_or(io::ErrorKind::NotFound)?;
-        let request = Bytes::from([&[SURVEY], &codec::encode_postcard(&query)[..]].concat());
+        let request = Bytes::from([&[kind], body].concat());
         let mut frames = dial_with(self.context, peer, &addr, Lane::Control, request).await?;
-        // Some queries make the peer query further nodes. Each such level adds a dial and a response to the timeout.
-        let steps = match query {
-            Query::State => 1,
-            Query::DialBack | Query::Majority(_) => 3,
-            Query::TwoWayLinks => 5,
-        };
         let deadline = steps * self.context.config.timing.connect;
         match within(deadline, "waiting for the response", frames.next()).await {
-            Ok(frame) => {
-                let body = wire::open(frame).map_err(io::Error::other)?;
-                postcard::from_bytes(&body).map(Some).map_err(io::Error::other)
-            }
+            Ok(frame) => wire::open(frame).map(Some).map_err(io::Error::other),
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Ok(None),
             Err(error) => Err(error),
         }
     }
 
+    /// Queries a member. `None` if its build doesn't know the query.
+    pub(crate) async fn ask(self, peer: u64, query: Query) -> io::Result<Option<Report>> {
+        let steps = match query {
+            Query::State => 1,
+            Query::DialBack | Query::Majority(_) => 3,
+            Query::TwoWayLinks | Query::TwoWayMajority(_) => 5,
+        };
+        let body = self
+            .request(peer, SURVEY, &codec::encode_postcard(&query), steps)
+            .await?;
+        body.map(|body| postcard::from_bytes(&body).map_err(io::Error::other))
+            .transpose()
+    }
+
+    /// Asks `peer` for the links of `node`. `None` if the build of either doesn't know the request, or if `peer` can't reach `node`.
+    async fn ask_links(self, peer: u64, node: u64) -> io::Result<Option<Links>> {
+        let steps = if peer == node { 5 } else { 7 };
+        let body = self
+            .request(peer, LINKS, &codec::encode_postcard(&node), steps)
+            .await?;
+        body.map_or(Ok(None), |body| {
+            postcard::from_bytes(&body).map_err(io::Error::other)
+        })
+    }
+
+    /// Answers a request for the links of `node`.
+    pub(super) async fn answer_links(self, node: u64) -> Option<Links> {
+        match node == self.context.identity.node {
+            true => Some(self.own_links().await),
+            false => self.ask_links(node, node).await.ok()?,
+        }
+    }
+
+    /// Tests this node's links.
+    pub(crate) async fn own_links(self) -> Links {
+        let me = self.context.identity.node;
+        let mut can_lead = BTreeMap::new();
+        for (peer, report) in self.ask_all(&Query::DialBack).await {
+            if let Some(report) = report.filter(|report| report.reached.contains(&me)) {
+                can_lead.insert(peer, report.can_lead);
+            }
+        }
+        can_lead.insert(me, self.can_lead());
+        let fit = can_lead.iter().filter(|(_, can_lead)| **can_lead);
+        Links {
+            two_way: can_lead.keys().copied().collect(),
+            fit: Some(fit.map(|(node, _)| *node).collect()),
+            can_lead: self.can_lead(),
+        }
+    }
+
+    /// The links of this node, of the members that it reaches, and of those that its neighbours reach. `None` if it reaches a member
+    /// whose build has no surveys, because nobody can tell who is linked to that member.
+    pub(crate) async fn nearby_links(self) -> Option<BTreeMap<u64, Links>> {
+        let me = self.context.identity.node;
+        let ask = |peer| async move {
+            if let Some(links) = self.ask_links(peer, peer).await.ok()? {
+                return Some((peer, Some(links)));
+            }
+            let report = self.ask(peer, Query::TwoWayLinks).await.ok()?;
+            let links = report.map(|report| Links {
+                two_way: report.reached,
+                fit: None,
+                can_lead: report.can_lead,
+            });
+            Some((peer, links))
+        };
+        let (own, reached) = join(self.own_links(), join_all(self.peers().into_keys().map(ask))).await;
+        let mut known = BTreeMap::new();
+        for (peer, links) in reached.into_iter().flatten() {
+            known.insert(peer, links?);
+        }
+        // By node: a neighbour that reaches it.
+        let mut relays = BTreeMap::new();
+        for (&peer, links) in known.iter().filter(|(peer, _)| own.two_way.contains(peer)) {
+            for &node in links.fit.iter().flatten() {
+                if node != me && !known.contains_key(&node) {
+                    relays.insert(node, peer);
+                }
+            }
+        }
+        let relay = |(node, peer)| async move { Some((node, self.ask_links(peer, node).await.ok()??)) };
+        known.extend(
+            join_all(relays.into_iter().map(relay))
+                .await
+                .into_iter()
+                .flatten(),
+        );
+        known.insert(me, own);
+        Some(known)
+    }
+
     /// Queries all other members, and returns the responses of those that were reached.
     pub(crate) async fn ask_all(self, query: &Query) -> BTreeMap<u64, Option<Report>> {
         let ask = |peer| async move { Some((peer, self.ask(peer, query.clone()).await.ok()?)) };
-        let responses = futures::future::join_all(self.peers().into_keys().map(ask)).await;
+        let responses = join_all(self.peers().into_keys().map(ask)).await;
         responses.into_iter().flatten().collect()
     }
 
@@ -148,35 +250,38 @@ impl Survey<'_> {
         match query {
             Query::State => {}
             Query::DialBack => reached.extend(self.ask(from, Query::State).await.is_ok().then_some(from)),
-            Query::Majority(voters) => {
+            Query::Majority(ref voters) | Query::TwoWayMajority(ref voters) => {
+                let is_two_way = matches!(query, Query::TwoWayMajority(_));
                 let ask = |peer| async move {
-                    let report = self.ask(peer, Query::State).await.ok()?;
-                    report.is_none_or(|report| report.can_vote).then_some(peer)
+                    let simpler = if is_two_way { Query::DialBack } else { Query::State };
+                    let counts = match self.ask(peer, simpler).await.ok()? {
+                        Some(report) => report.can_vote && (!is_two_way || report.reached.contains(&me)),
+                        None => !is_two_way,
+                    };
+                    counts.then_some(peer)
                 };
                 let mut asked: FuturesUnordered<_> = self.peers().into_keys().map(ask).collect();
-                while !is_quorum(&voters, &reached)
+                while !is_quorum(voters, &reached)
                     && let Some(voter) = asked.next().await
                 {
                     reached.extend(voter);
                 }
             }
-            Query::TwoWayLinks => {
-                for (peer, report) in self.ask_all(&Query::DialBack).await {
-                    reached.extend(
-                        report
-                            .is_some_and(|report| report.reached.contains(&me))
-                            .then_some(peer),
-                    );
-                }
-            }
+            Query::TwoWayLinks => reached = self.own_links().await.two_way,
         }
-        let stage = self.context.stage();
-        let can_store = !self.context.disk_hung.load(Ordering::Relaxed);
         Report {
-            can_vote: can_store && stage >= Stage::Voting,
-            can_lead: can_store && stage >= Stage::Campaigning && !*self.context.withheld.borrow(),
+            can_vote: self.can_store() && self.context.stage() >= Stage::Voting,
+            can_lead: self.can_lead(),
             leader: self.live_leader(),
             reached,
         }
+    }
+
+    fn can_store(self) -> bool {
+        !self.context.disk_hung.load(Ordering::Relaxed)
+    }
+
+    fn can_lead(self) -> bool {
+        self.can_store() && self.context.stage() >= Stage::Campaigning && !*self.context.withheld.borrow()
     }
 }

@@ -1,8 +1,8 @@
 //! Makes a leader resign if it can dial its followers, but they can't dial it.
 //!
 //! Raft needs only the leader's connections, so such a leader would stay in office while no follower could forward a request. Every
-//! member probes every other regularly. A follower that answers but never calls therefore can't get through. If no other voter could
-//! win an election, the leader stays, and serves at least its own clients.
+//! member probes every other regularly. A follower that answers but never calls therefore can't get through. If no voter that the
+//! leader reaches has two-way links with a majority, it stays, and serves at least its own clients.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -13,7 +13,6 @@ use parking_lot::Mutex;
 use raft::{ChangeError, Role, Status};
 use tokio::time::{Instant, sleep};
 
-use super::membership_check::has_majority;
 use super::peer_prober::probe;
 use super::{Gateway, cadence};
 
@@ -68,15 +67,10 @@ impl Gateway {
                 status.id
             );
             self.inner.notices.set(TOPIC, Some(notice));
-            // The transfer can't check the links of an older build, so don't count on this node's vote.
-            let can_elect =
-                |others: &BTreeSet<NodeId>| status.voters.iter().all(|set| has_majority(set, others));
-            if self.voters_answer(&status, can_elect).await {
-                match self.replica().transfer_leader(None).await {
-                    // This node may not hear of its successor.
-                    Ok(_) | Err(ChangeError::Unknown(_)) => tracing::warn!("gave up leadership"),
-                    Err(error) => tracing::debug!(%error, "can't hand leadership over"),
-                }
+            match self.replica().transfer_to_diallable_voter().await {
+                // This node may not hear of its successor.
+                Ok(_) | Err(ChangeError::Unknown(_)) => tracing::warn!("gave up leadership"),
+                Err(error) => tracing::debug!(%error, "can't hand leadership over"),
             }
         }
     }

@@ -1,0 +1,218 @@
+//! Decides whether a leader that lacks links should hand over, and to whom.
+//!
+//! Nodes don't relay, so a leader collects signatures only from the voters that it has two-way links with. Leadership therefore climbs
+//! towards the voter with the most such links, if necessary through a neighbour that is no better than the leader itself.
+//!
+//! # Leadership never moves in a cycle
+//!
+//! A node's [`Rank`] depends only on the links and on which nodes are fit, not on who asks, and every handover raises it. That includes
+//! the handovers of releases up to 0.5.0, which choose a node with all of the leader's links and more. A leader that can't compute its own
+//! rank, because a neighbour runs such a release, follows their rule.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::transport::{Links, is_quorum};
+
+/// How well placed a node is to lead. The fields are compared in their order.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    /// The largest number of `signers` among this node and its own signers.
+    best_nearby: usize,
+    /// The number of fit voters that it has two-way links with, itself included.
+    signers: usize,
+    /// The number of members that it has two-way links with, whether or not they vote.
+    members: usize,
+}
+
+/// The best successors of `leader`, which are equally good. There are none if it should keep leading.
+///
+/// `known` has the links of the leader, of its neighbours, and of theirs, as far as they were reported.
+pub(super) fn best(leader: u64, voters: &[BTreeSet<u64>], known: &BTreeMap<u64, Links>) -> Vec<u64> {
+    let Some(own) = known.get(&leader) else {
+        return Vec::new();
+    };
+    let signers = |node: u64| -> Option<Vec<u64>> {
+        let fit = known.get(&node)?.fit.as_ref()?.iter().copied();
+        Some(Vec::from_iter(
+            fit.filter(|node| voters.iter().any(|set| set.contains(node))),
+        ))
+    };
+    // Missing reports can only make a rank too low. That is harmless for a successor, but not for the leader.
+    let rank = |node: u64| {
+        let near = signers(node).unwrap_or_default();
+        let counts = near.iter().filter_map(|other| Some(signers(*other)?.len()));
+        Rank {
+            best_nearby: counts.max().unwrap_or(0),
+            signers: near.len(),
+            members: known.get(&node).map_or(0, |links| links.two_way.len()),
+        }
+    };
+    let is_ranked = signers(leader).is_some_and(|near| near.iter().all(|node| signers(*node).is_some()));
+    let own_rank = rank(leader);
+    let mut better = BTreeMap::<Rank, Vec<u64>>::new();
+    for (&node, links) in known.iter().filter(|(node, _)| own.two_way.contains(node)) {
+        let is_voter = voters.iter().all(|set| set.contains(&node));
+        if !is_voter || !links.can_lead || !is_quorum(voters, &links.two_way) {
+            continue;
+        }
+        if is_ranked {
+            // The next step may never come, so this one must not lose signers.
+            let rank = rank(node);
+            if rank > own_rank && rank.signers >= own_rank.signers {
+                better.entry(rank).or_default().push(node);
+            }
+        } else if links.two_way.is_superset(&own.two_way) && links.two_way != own.two_way {
+            let rank = Rank {
+                members: links.two_way.len(),
+                ..Rank::default()
+            };
+            better.entry(rank).or_default().push(node);
+        }
+    }
+    better.pop_last().map(|(_, nodes)| nodes).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A cluster without nodes. Its members are numbered from 1.
+    #[derive(Debug)]
+    struct Model {
+        /// Each member with those that it has two-way links with, itself included.
+        stars: BTreeMap<u64, BTreeSet<u64>>,
+        voters: BTreeSet<u64>,
+        /// A member whose disk hangs.
+        unfit: Option<u64>,
+        /// The members from this one on run release 0.5.0.
+        first_old: u64,
+    }
+
+    /// Every graph of two-way links.
+    fn graphs(members: u64) -> impl Iterator<Item = BTreeMap<u64, BTreeSet<u64>>> {
+        let pairs = Vec::from_iter((1..=members).flat_map(|a| (1..a).map(move |b| (a, b))));
+        (0..1u32 << pairs.len()).map(move |bits| {
+            let mut stars = BTreeMap::from_iter((1..=members).map(|node| (node, BTreeSet::from([node]))));
+            for (_, &(a, b)) in pairs.iter().enumerate().filter(|(bit, _)| bits >> bit & 1 == 1) {
+                stars.entry(a).or_default().insert(b);
+                stars.entry(b).or_default().insert(a);
+            }
+            stars
+        })
+    }
+
+    impl Model {
+        fn fit(&self, node: u64) -> BTreeSet<u64> {
+            let star = self.stars[&node].iter().copied();
+            star.filter(|other| self.unfit != Some(*other)).collect()
+        }
+
+        fn can_win(&self, node: u64) -> bool {
+            self.unfit != Some(node) && is_quorum(std::slice::from_ref(&self.voters), &self.fit(node))
+        }
+
+        /// What a survey tells `leader`. An old member reports only to a neighbour, and passes on no question.
+        fn survey(&self, leader: u64) -> BTreeMap<u64, Links> {
+            let is_new = |node: &u64| *node < self.first_old;
+            let near = &self.stars[&leader];
+            let further = near.iter().filter(|node| is_new(node));
+            let further = further.flat_map(|node| &self.stars[node]);
+            let links = |&node: &u64| {
+                let links = Links {
+                    two_way: self.stars[&node].clone(),
+                    fit: is_new(&node).then(|| self.fit(node)),
+                    can_lead: self.unfit != Some(node),
+                };
+                (node, links)
+            };
+            let reporting = BTreeSet::from_iter(near.iter().chain(further.filter(|node| is_new(node))));
+            reporting.into_iter().map(links).collect()
+        }
+
+        /// Every node that `leader` may choose.
+        fn successors(&self, leader: u64) -> Vec<u64> {
+            if leader < self.first_old {
+                return best(leader, std::slice::from_ref(&self.voters), &self.survey(leader));
+            }
+            let own = &self.stars[&leader];
+            let has_more = |node: &u64| self.stars[node].is_superset(own) && self.stars[node] != *own;
+            let voters = self.voters.iter().copied();
+            Vec::from_iter(voters.filter(|node| self.unfit != Some(*node)).filter(has_more))
+        }
+
+        /// The nodes at which leadership may be after this many handovers from any voter.
+        fn after(&self, handovers: usize) -> BTreeSet<u64> {
+            let moves = BTreeMap::from_iter(self.voters.iter().map(|node| (*node, self.successors(*node))));
+            (0..handovers).fold(self.voters.clone(), |leaders, _| {
+                leaders.iter().flat_map(|node| &moves[node]).copied().collect()
+            })
+        }
+
+        /// Whether `leader` reaches a signing quorum after at most this many handovers, whichever successors are chosen.
+        fn certifies(&self, leader: u64, quorum: usize, handovers: usize) -> bool {
+            let successors = self.successors(leader);
+            let certifies = |next: &u64| self.can_win(*next) && self.certifies(*next, quorum, handovers - 1);
+            self.fit(leader).len() >= quorum
+                || (handovers > 0 && !successors.is_empty() && successors.iter().all(certifies))
+        }
+    }
+
+    #[test]
+    fn two_handovers_reach_a_signing_quorum_wherever_some_voter_has_one() {
+        let mut needed_both = 0;
+        for (voters, quorum) in [(3, 2), (4, 3), (5, 4)] {
+            for (stars, unfit) in graphs(voters).flat_map(|stars| [(stars.clone(), None), (stars, Some(2))]) {
+                let model = Model {
+                    stars,
+                    voters: (1..=voters).collect(),
+                    unfit,
+                    first_old: u64::MAX,
+                };
+                let has_quorum = |node| model.unfit != Some(node) && model.fit(node).len() >= quorum;
+                // Every graph occurs under every naming, so one leader stands for all.
+                if model.can_win(1) && (1..=voters).any(has_quorum) {
+                    assert!(model.certifies(1, quorum, 2), "{model:?}");
+                    needed_both += usize::from(!model.certifies(1, quorum, 1));
+                }
+                for successor in model.successors(1) {
+                    assert!(model.fit(successor).len() >= model.fit(1).len(), "{model:?}");
+                }
+            }
+        }
+        assert!(needed_both > 0, "some graphs need the look ahead");
+    }
+
+    #[test]
+    fn leadership_never_moves_in_a_cycle_whichever_members_run_the_old_rule() {
+        // The last combination has a learner.
+        for (members, voters) in [(3, 3), (4, 4), (5, 5), (5, 4)] {
+            for stars in graphs(members) {
+                let mut model = Model {
+                    stars,
+                    voters: (1..=voters).collect(),
+                    unfit: None,
+                    first_old: 0,
+                };
+                for first_old in 2..=members + 1 {
+                    for unfit in [None, Some(1), Some(members)] {
+                        (model.first_old, model.unfit) = (first_old, unfit);
+                        // Only a cycle allows as many handovers as there are voters.
+                        assert_eq!(model.after(model.voters.len()), BTreeSet::new(), "{model:?}");
+                    }
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn a_leader_with_an_old_neighbour_still_hands_over_to_a_node_with_all_its_links_and_more() {
+        let stars = [(1, vec![1, 3]), (2, vec![2, 3]), (3, vec![1, 2, 3])];
+        let model = Model {
+            stars: stars.map(|(node, star)| (node, BTreeSet::from_iter(star))).into(),
+            voters: [1, 2, 3].into(),
+            unfit: None,
+            first_old: 3,
+        };
+        assert_eq!(model.successors(1), [3]);
+    }
+}
