@@ -8,7 +8,7 @@ use clap::{Args, Parser, Subcommand};
 use crate::support::history_file;
 use crate::tools::findings::Detail;
 use crate::tools::{bench, shrink};
-use crate::{chaos, commands, community, examples, explore_scenario, mutants};
+use crate::{chaos, commands, community, examples, exhaust, explore_scenario, mutants};
 
 /// Stops mimalloc from returning free memory to the system after 10 ms: requesting it again would take a seventh of a run's time.
 /// A process runs only one seed, so its memory doesn't accumulate.
@@ -95,6 +95,8 @@ enum Command {
     Disaster(WithHistory<commands::DisasterArgs>),
     /// Runs a scenario file or generated faults with many seeds, on all cores, and reports the failures.
     Explore(explore_scenario::Arguments),
+    /// Holds every small topology of links until the cluster has settled, on all cores, and checks that it makes the promised progress.
+    Exhaust(exhaust::Arguments),
     /// Minimizes a failing seed or case, writes it to a file and prints its timeline.
     Shrink(shrink::ShrinkArgs),
     /// Runs a case file and prints its timeline.
@@ -124,6 +126,7 @@ fn execute(command: Command) -> std::io::Result<bool> {
             Some(file) => explore_scenario::run(file, &args.explore),
             None => commands::explore(&args.explore),
         },
+        Command::Exhaust(args) => exhaust::run(&args),
         Command::Shrink(args) => commands::shrink(&args),
         Command::Replay(args) => {
             args.run(|given| commands::replay_with(&given.args, &given.settings, given.detail()))

@@ -1,7 +1,7 @@
 //! A deterministic simulator: runs the production node code under faults in virtual time and checks its guarantees.
 //!
 //! Each module uses only those listed after it:
-//! - [`commands`], [`examples`], `explore_scenario`, [`community`]: the command line, and scenarios in which a study's community trades.
+//! - [`commands`], [`examples`], `exhaust`, `explore_scenario`, [`community`]: the command line, and scenarios in which a study's community trades.
 //! - [`tools`], [`chaos`]: seed exploration, shrinking, reports, and tests with real processes.
 //! - [`harness`]: runs one case and feeds the [`checkers`], which are a separate crate.
 //! - [`case`], [`mutants`]: scenario files, the result of a run, and the planted bugs.
@@ -28,6 +28,7 @@ pub mod commands;
 pub mod community;
 pub mod env;
 pub mod examples;
+mod exhaust;
 mod explore_scenario;
 pub mod faults;
 pub mod harness;

@@ -4,6 +4,7 @@ mod community;
 mod compat;
 mod determinism;
 mod evidence;
+mod exhaust;
 mod own_scenarios;
 mod programs;
 mod promises;

@@ -6,6 +6,7 @@ pub(crate) mod agreement;
 pub(crate) mod assessment;
 pub mod expect;
 mod forger;
+mod frozen;
 pub(crate) mod guarantees;
 mod read;
 pub(crate) mod related;

@@ -49,6 +49,7 @@ struct Raw {
     nodes: Option<Spanned<u64>>,
     clients: Option<Spanned<u64>>,
     duration: Option<Spanned<DurationText>>,
+    probes_from: Option<Spanned<DurationText>>,
     #[serde(default)]
     rough: bool,
     #[serde(default)]
@@ -139,7 +140,11 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
     let defaults = Case::default();
     let nodes = in_range(raw.nodes.as_ref(), "nodes", defaults.nodes, 9)?;
     let clients = match &raw.clients {
-        Some(clients) if *clients.get_ref() == 0 && !raw.programs.is_empty() => 0,
+        Some(clients)
+            if *clients.get_ref() == 0 && (!raw.programs.is_empty() || raw.probes_from.is_some()) =>
+        {
+            0
+        }
         clients => in_range(clients.as_ref(), "clients", defaults.clients, 64)?,
     };
     let rules = in_range(raw.rules.as_ref(), "rules", 0, NEWEST.into())?;
@@ -169,6 +174,17 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
                 error_at(duration.span().start, what)
             })?,
     };
+    if let Some(from) = &raw.probes_from {
+        let text = &from.get_ref().0;
+        let from_ms = read_duration(text).ok().filter(|ms| *ms < duration_ms);
+        let what = || {
+            format!(
+                "`probes_from` is `{text}`; expected a time before `duration`, {}",
+                duration(duration_ms)
+            )
+        };
+        mix.probes_from_ms = Some(from_ms.ok_or_else(|| error_at(from.span().start, what()))?);
+    }
     let corrupt =
         read_corrupt(&raw.corrupt, nodes, Misbehaviour::Books).map_err(|(at, what)| error_at(at, what))?;
     let is_no_forger =
@@ -196,7 +212,15 @@ pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
             true => Err("a program needs a development cluster; remove `parties`".to_owned()),
             false => table.get_ref().read(Path::new(file), &programs, known),
         };
-        programs.push(program.map_err(|what| error_at(table.span().start, what))?);
+        let program = program.map_err(|what| error_at(table.span().start, what))?;
+        if program.start_ms >= Some(duration_ms) {
+            let what = format!(
+                "the program's `start` is too late; expected a time before `duration`, {}",
+                duration(duration_ms)
+            );
+            return Err(error_at(table.span().start, what));
+        }
+        programs.push(program);
     }
     let mut timed = Vec::new();
     for step in &raw.faults {
@@ -310,6 +334,11 @@ mod tests {
                 "title = \"x\"\nmute = [\"first\"]",
                 2,
                 "expected the form `c1-17`",
+            ),
+            (
+                "title = \"x\"\nprobes_from = \"30s\"",
+                2,
+                "expected a time before `duration`, 30s",
             ),
             ("title = \"x\"\nduration = 30", 2, "expected a duration such as"),
             (

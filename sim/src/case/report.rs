@@ -3,13 +3,28 @@
 use std::collections::BTreeMap;
 
 use checkers::Violation;
+use checkers::consensus::lasting::Period;
 use checkers::evidence::Evidence;
+use serde::ser::SerializeMap as _;
 use serde::{Serialize, Serializer};
 
 use crate::env::world::{AMID_CHANGE, World};
 use crate::faults::timeline::{Event, EventKind, Timeline};
 use crate::program::ProgramReport;
 use crate::support::trace::{self, Origin};
+
+/// For writes and for certificates: the counters of the lasting situations in which they were promised, and of those among them in which
+/// they were seen to go on.
+pub(crate) const PROMISE_COUNTERS: [(&str, &str); 2] = [
+    (
+        "writes were promised under lasting conditions",
+        "promised writes went on",
+    ),
+    (
+        "certificates were promised under lasting conditions",
+        "promised certificates went on",
+    ),
+];
 
 /// The result of a run.
 #[derive(Clone, Debug, Serialize)]
@@ -39,8 +54,8 @@ pub struct Report {
     /// How often the code of each planted bug was reached, whether or not it was enabled. Empty in a build without planted bugs.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub bugs: BTreeMap<&'static str, u64>,
-    /// The events that the text and HTML reports show. Only the programs' reports are serialized.
-    #[serde(flatten, serialize_with = "serialize_programs")]
+    /// The events that the text and HTML reports show. Only the programs' reports and the lasting situations are serialized.
+    #[serde(flatten, serialize_with = "serialize_timeline")]
     pub timeline: Timeline,
     /// The last lines of the trace.
     #[serde(skip)]
@@ -125,6 +140,20 @@ impl Report {
         }
     }
 
+    /// Adds the situations that lasted long enough for the promises of progress.
+    pub(crate) fn add_lasting(&mut self, periods: Vec<Period>) {
+        for period in periods {
+            for (progress, (promised, went_on)) in [period.writes, period.certificates]
+                .into_iter()
+                .zip(PROMISE_COUNTERS)
+            {
+                self.count(promised, progress.promised.into());
+                self.count(went_on, (progress.promised && progress.went_on).into());
+            }
+            self.add_event(EventKind::Lasting(Box::new(period)));
+        }
+    }
+
     /// The exit code and output of each of the scenario's programs.
     pub fn programs(&self) -> impl Iterator<Item = &ProgramReport> {
         programs(&self.timeline)
@@ -186,9 +215,20 @@ fn programs(timeline: &Timeline) -> impl Iterator<Item = &ProgramReport> {
     })
 }
 
-fn serialize_programs<S: Serializer>(timeline: &Timeline, serializer: S) -> Result<S::Ok, S::Error> {
+fn serialize_timeline<S: Serializer>(timeline: &Timeline, serializer: S) -> Result<S::Ok, S::Error> {
     let programs = Vec::from_iter(programs(timeline));
-    serializer.collect_map((!programs.is_empty()).then_some(("programs", programs)))
+    let lasting = Vec::from_iter(timeline.events.iter().filter_map(|event| match &event.what {
+        EventKind::Lasting(period) => Some(period),
+        _ => None,
+    }));
+    let mut map = serializer.serialize_map(None)?;
+    if !programs.is_empty() {
+        map.serialize_entry("programs", &programs)?;
+    }
+    if !lasting.is_empty() {
+        map.serialize_entry("lasting", &lasting)?;
+    }
+    map.end()
 }
 
 #[expect(clippy::cast_precision_loss, reason = "display only")]

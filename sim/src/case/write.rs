@@ -28,6 +28,10 @@ impl Case {
             line(format_args!("rules = {rules}"));
         }
         line(format_args!("duration = \"{}\"", duration(self.duration_ms)));
+        // Shrinking may have ended the case before its probes begin.
+        if let Some(from_ms) = self.mix.probes_from_ms.filter(|ms| *ms < self.duration_ms) {
+            line(format_args!("probes_from = \"{}\"", duration(from_ms)));
+        }
         for (name, set) in [
             ("rough", self.rough),
             ("drawn", self.drawn),

@@ -218,6 +218,7 @@ fn simulate(
         observer.watch.distrust_signer(*node);
     }
     observer.origin_ms = origin_ms;
+    observer.dishonest = case.corrupt.keys().copied().collect();
     let (leader_view, client_state) = (Arc::clone(&view), (Rc::new(scenario.clone()), Rc::clone(shared)));
     let (change_view, key_setup, cluster_id) = (Arc::clone(&view), setup.clone(), setup.id());
     let mut world = World::new(Setup {

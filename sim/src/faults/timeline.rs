@@ -7,6 +7,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use checkers::consensus::lasting::Period;
 use checkers::evidence::Evidence;
 
 use crate::faults::Fault;
@@ -101,6 +102,9 @@ pub enum EventKind {
     Topology(Box<Topology>),
     /// An API call of a user's program has finished; its `key` is the program's name. A write is also an [`EventKind::Attempt`].
     ProgramCall(Attempt),
+    /// At the end of the run: a period in which the nodes and their links stayed as they were.
+    #[doc(hidden)]
+    Lasting(Box<Period>),
 }
 
 /// Which nodes vote, and which can work together, whatever the nodes believe.
@@ -387,6 +391,15 @@ pub(crate) fn update_cut_off(cursor: &mut usize, nodes: &mut BTreeSet<u64>) {
                 _ => continue,
             };
         }
+    });
+}
+
+/// Passes the events from `cursor` on to `read`, and advances `cursor` past them.
+pub(crate) fn read_new(cursor: &mut usize, read: impl FnMut(&Event)) {
+    CURRENT.with_borrow(|current| {
+        let Some(timeline) = current else { return };
+        let from = std::mem::replace(cursor, timeline.events.len());
+        timeline.events.iter().skip(from).for_each(read);
     });
 }
 

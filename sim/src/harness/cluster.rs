@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use checkers::Violation;
 use checkers::wording::short;
-use ledger::{Digest, Genesis, NodeId, Timestamp};
+use ledger::{Digest, Genesis, NodeId, PublicKey, Timestamp};
 use parking_lot::Mutex;
 use server::backend::NodeStatus;
 use server::base::config::Cluster;
@@ -49,6 +49,8 @@ pub struct ClusterView {
     applied: BTreeMap<u64, u64>,
     /// The boot number and gateway of each node's latest process.
     gateways: BTreeMap<u64, (u64, Gateway)>,
+    /// The key that each node's latest process signs with.
+    signing_keys: BTreeMap<u64, PublicKey>,
     /// The detection state of each node with a corrupt ledger.
     divergences: BTreeMap<u64, Divergence>,
     /// The violations found so far.
@@ -157,6 +159,11 @@ impl ClusterView {
     /// The boot number of the process that [`Self::gateway`] belongs to.
     pub fn life(&self, node: u64) -> u64 {
         self.gateways.get(&node).map_or(0, |(boot, _)| *boot)
+    }
+
+    /// The key that a node's latest process signs with, which may not be the registered one.
+    pub(crate) fn signing_key(&self, node: u64) -> Option<&PublicKey> {
+        self.signing_keys.get(&node)
     }
 
     /// The newest version of the rules that is in force on any node.
@@ -385,6 +392,7 @@ async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
         }
         view.leaders.remove(&id);
         view.gateways.remove(&id);
+        view.signing_keys.insert(id, public(&config.node_key));
     }
     let synced = machine.disk.synced();
     let seams = Seams {

@@ -131,6 +131,7 @@ impl<'a> Run<'a> {
         if case.is_wide_area() {
             observer.grace_ms = WIDE_AREA_GRACE_MS;
         }
+        observer.dishonest = corrupt.keys().copied().collect();
         for node in false_signers {
             if case.is_forger(node) {
                 observer.forgers.insert(node);
@@ -284,6 +285,7 @@ impl<'a> Run<'a> {
         self.world.miss_armed();
         let mut report = Report::new(self.case.seed, &self.world);
         report.add_programs(self.programs.finish(self.world.now_ms()));
+        report.add_lasting(self.observer.lasting_periods());
         self.dishonest.add_to(&mut report);
         report.count("rules", self.view.lock().rules());
         for service in self.case.mix.services().filter(|_| !self.case.parties) {

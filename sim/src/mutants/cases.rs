@@ -21,6 +21,8 @@ pub(super) const CASES: &[(&str, &[&str])] = &[
     ("isolated-leader", &["stale-leader-read", "truncation-not-persisted"]),
     ("blackout", &["truncation-below-commit"]),
     ("cornered-leader", &["cornered-leader-talks-on"]),
+    ("undiallable-leader-lacks-a-link", &["handover-needs-the-leaders-links"]),
+    ("three-cut-links", &["successor-needs-all-links"]),
     ("failed-sync", &["sync-error-ignored"]),
     ("removal", &["removed-still-listens"]),
     ("clock-jump", &["leaders-clock-trusted"]),

@@ -79,6 +79,8 @@ pub const MUTANTS: &[Mutant] = &[
     mutant(0, "handover-to-a-loser", &[EXPECTATION], "a leader hands over to a node that can't dial a majority"),
     mutant(0, "handover-to-a-dead-node", &[EXPECTATION], "a leader hands over without checking its successor"),
     mutant(0, "unlinked-leader-stays", &[EXPECTATION], "a leader that lacks a link doesn't hand over to a node that has all"),
+    mutant(0, "handover-needs-the-leaders-links", &["majority progress"], "an undiallable leader hands over only if it reaches a majority without itself"),
+    mutant(0, "successor-needs-all-links", &["certificate progress"], "a leader hands over only to a node that has all of its links and more"),
     mutant(0, "broken-link-unnamed", &[EXPECTATION], "a follower takes a broken link to the leader for a lost majority"),
     mutant(0, "wan-timed-as-lan", &[EXPECTATION], "distant sites use the timeouts of a local network"),
     mutant(1, "snapshot-without-nonces", &["replay"], "a snapshot omits the nonce table"),

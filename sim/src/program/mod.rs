@@ -79,7 +79,7 @@ impl Programs {
         }
     }
 
-    /// Gives each program its turn, after a step of the world, and returns their failures. They start once there is a leader.
+    /// Gives each program its turn, after a step of the world, and returns their failures. They start once there is a leader, or at their own `start`.
     ///
     /// # Errors
     /// A program can't be started.
@@ -90,7 +90,8 @@ impl Programs {
     ) -> io::Result<Vec<Violation>> {
         let (at_ms, mut failures) = (world.now_ms(), Vec::new());
         for (position, (spec, state)) in self.programs.iter_mut().enumerate() {
-            if matches!(state, State::NotStarted) && (at_ms >= LATEST_START_MS || has_leader()) {
+            let is_due = || at_ms >= spec.start_ms.unwrap_or(0) && (at_ms >= LATEST_START_MS || has_leader());
+            if matches!(state, State::NotStarted) && is_due() {
                 *state = State::Running(Box::new(start(spec, position, &self.cluster, world)?));
             }
             let State::Running(running) = state else { continue };

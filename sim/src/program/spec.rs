@@ -24,6 +24,8 @@ pub struct ProgramSpec {
     pub(super) directory: PathBuf,
     /// The node whose side of a partition it shares.
     pub(super) site: Option<u64>,
+    /// The virtual time before which it doesn't start.
+    pub(crate) start_ms: Option<u64>,
     /// The virtual time after which a request without a timeout of its own is abandoned.
     pub(super) timeout_ms: u64,
     /// The real time for which it may keep virtual time from advancing.
@@ -50,6 +52,7 @@ pub(crate) struct ProgramTable {
     pub(crate) site: Option<u64>,
     #[serde(alias = "members")]
     member: Option<Members>,
+    start: Option<DurationText>,
     timeout: Option<DurationText>,
     patience: Option<DurationText>,
 }
@@ -98,6 +101,9 @@ impl ProgramTable {
         if self.command.first().is_none_or(String::is_empty) {
             return Err("`command` is empty; expected a list such as [\"sh\", \"client.sh\"]".to_owned());
         }
+        if self.start.is_some() && community.is_some() {
+            return Err("a community's programs start before its first gate; remove `start`".to_owned());
+        }
         if earlier.len() == MAX_PROGRAMS {
             return Err(format!("too many programs; expected at most {MAX_PROGRAMS}"));
         }
@@ -114,11 +120,16 @@ impl ProgramTable {
         let file = std::path::absolute(file).map_err(|error| format!("{}: {error}", file.display()))?;
         let mut directory = file.parent().unwrap_or(&file).to_owned();
         directory.extend(&self.directory);
+        let start = self
+            .start
+            .as_ref()
+            .map(|start| read_limit("start", Some(start), 0));
         Ok(ProgramSpec {
             name,
             command: self.command.clone(),
             directory,
             site: self.site,
+            start_ms: start.transpose()?,
             timeout_ms: read_limit("timeout", self.timeout.as_ref(), default_timeout_ms)?,
             patience_ms: read_limit("patience", self.patience.as_ref(), DEFAULT_PATIENCE_MS)?,
             community,
@@ -141,6 +152,11 @@ fn shell_words(words: &[String]) -> String {
 }
 
 impl ProgramSpec {
+    /// The node whose side of a partition it shares.
+    pub(crate) fn site(&self) -> Option<u64> {
+        self.site
+    }
+
     /// The command, as it would be typed in a shell.
     pub(super) fn command_line(&self) -> String {
         shell_words(&self.command)
@@ -159,6 +175,9 @@ impl ProgramSpec {
         if let Some(site) = self.site {
             // Writing to a string can't fail.
             let _ = write!(text, "\nsite = {site}");
+        }
+        if let Some(start_ms) = self.start_ms {
+            let _ = write!(text, "\nstart = \"{}\"", duration(start_ms));
         }
         text
     }

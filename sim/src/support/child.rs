@@ -8,6 +8,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use checkers::consensus::lasting::Period;
 use parking_lot::Mutex;
 use serde::Deserialize;
 
@@ -89,6 +90,8 @@ pub(crate) struct CaseOutcome {
     expectations: Vec<Judgement>,
     #[serde(default)]
     pub(crate) programs: Vec<ProgramOutcome>,
+    #[serde(default)]
+    pub(crate) lasting: Vec<Period>,
 }
 
 impl CaseOutcome {
@@ -192,6 +195,7 @@ pub(crate) fn run_case(program: &Path, args: &[OsString], limit: Duration) -> io
         costs: None,
         expectations: Vec::new(),
         programs: Vec::new(),
+        lasting: Vec::new(),
     })
 }
 

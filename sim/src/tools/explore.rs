@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use serde::Serialize;
 use sorting::SharedSort as _;
 
+use crate::case::report::PROMISE_COUNTERS;
 use crate::faults::syntax;
 use crate::support::child::{self, Outcome};
 use crate::support::program;
@@ -31,7 +32,7 @@ pub struct ExploreArgs {
     /// Number of nodes; by default 3 to 7, chosen by each seed.
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..=9))]
     pub nodes: Option<u64>,
-    /// Virtual seconds until the last fault ends.
+    /// Virtual seconds of changing faults.
     #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     pub virtual_s: u64,
     /// Timeout of one run, in real seconds.
@@ -166,6 +167,13 @@ impl fmt::Display for Exploration {
         writeln!(f, "  per state reached: {}", list(&self.states))?;
         let traded = self.states.get(checkers::coverage::TRADED).unwrap_or(&0);
         writeln!(f, "  in which a market cleared with fills: {traded}")?;
+        for (promised, went_on) in PROMISE_COUNTERS.into_iter().filter(|_| !self.disasters) {
+            let [with_promise, checked] = [promised, went_on].map(|name| self.states.get(name).unwrap_or(&0));
+            writeln!(
+                f,
+                "  in which {promised}: {with_promise}, and seen to go on: {checked}"
+            )?;
+        }
         if !self.unreached.is_empty() {
             let heading = if self.seeds < FULL_COVERAGE_SEEDS {
                 "not yet reached"

@@ -65,7 +65,8 @@ impl ShrinkArgs {
                         true => Case::of_parties(seed, self.nodes, self.virtual_s * 1_000),
                         false => Case::of_seed(seed, nodes, self.virtual_s * 1_000),
                     }
-                })
+                }
+                .with_frozen_phase())
             }
         }
     }

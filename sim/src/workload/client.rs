@@ -38,7 +38,7 @@ pub(super) struct Client {
     pub(super) load: Arc<Options>,
     /// The nodes that this client avoids.
     pub(super) distrusted: BTreeSet<u64>,
-    /// The only node that this client uses until the faults end, if it is a stand-in.
+    /// The only node that this client uses until the faults end, if it is a stand-in or a probe.
     pub(super) home: Option<u64>,
     pub(super) community: Arc<Community>,
     pub(super) history: Arc<Mutex<History>>,
@@ -64,10 +64,13 @@ struct Sent {
 
 impl Client {
     /// The epoch that the built-in clients work on. Without any it never advances, so the final checks seal and read no unused epochs.
+    /// For the same reason it stands still while only probes work.
     pub(super) fn epoch(&self) -> u64 {
+        let (now_ms, busy_until_ms) = (self.time.now_ms(), self.load.busy_until_ms());
+        let probed_ms = now_ms.min(self.load.until_ms).saturating_sub(busy_until_ms);
         match self.load.clients {
             0 => FIRST_EPOCH,
-            _ => FIRST_EPOCH + self.time.now_ms() / EPOCH_EVERY_MS,
+            _ => FIRST_EPOCH + (now_ms - probed_ms) / EPOCH_EVERY_MS,
         }
     }
 

@@ -76,6 +76,8 @@ pub struct Mix {
     pub(crate) generated_logs: bool,
     /// Whether the final checks may cut power, keep a node down and leave the cluster idle, as those of random seeds do.
     pub(crate) thorough: bool,
+    /// The virtual time at which probes replace the other clients, if they do.
+    pub(crate) probes_from_ms: Option<u64>,
 }
 
 /// An index into [`KINDS`].
@@ -90,6 +92,7 @@ impl Default for Mix {
             rules: None,
             generated_logs: false,
             thorough: false,
+            probes_from_ms: None,
         }
     }
 }

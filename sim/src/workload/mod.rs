@@ -18,6 +18,7 @@ pub mod http;
 mod mix;
 mod operations;
 pub mod parties;
+mod probes;
 mod readiness;
 pub(crate) mod rest;
 pub mod roster;
@@ -111,6 +112,13 @@ pub struct Options {
     pub orders: Option<Vec<(u64, Fault)>>,
     /// The current membership.
     pub roster: roster::Shared,
+}
+
+impl Options {
+    /// The virtual time at which the ordinary clients and the services stop. Only probes work from then until the faults end.
+    fn busy_until_ms(&self) -> u64 {
+        self.until_ms.min(self.mix.probes_from_ms.unwrap_or(u64::MAX))
+    }
 }
 
 /// The program of the clients' machine, which runs all clients in one process.
@@ -312,18 +320,42 @@ impl Workload {
         futures::join!(
             futures::future::join_all(clients),
             self.run_stand_ins(&activity),
-            adversary.work(load.until_ms),
-            self.client("balancer").probe_readiness(load.until_ms),
+            self.run_probes(),
+            adversary.work(load.busy_until_ms()),
+            self.client("balancer").probe_readiness(load.busy_until_ms()),
             admin_work
         );
+        // The probes' last turns come before the faults end.
+        if load.mix.probes_from_ms.is_some() {
+            tokio::time::sleep(Duration::from_millis(
+                load.until_ms.saturating_sub(self.time.now_ms()),
+            ))
+            .await;
+        }
         Ok(admin)
     }
 
-    /// Runs a stand-in for each node that is or will be a member, unless its disk or ledger is faulty. A single node needs none.
+    /// The nodes that are or will be members.
+    fn all_nodes(&self) -> BTreeSet<u64> {
+        let joiners = crate::faults::joiners(self.load.orders.as_deref().unwrap_or_default());
+        (1..=self.load.nodes).chain(joiners).collect()
+    }
+
+    /// If the run has probes, runs one for each node, unless its disk or ledger is faulty.
+    async fn run_probes(&self) {
+        let Some(from_ms) = self.load.mix.probes_from_ms else {
+            return;
+        };
+        let probes = (&self.all_nodes() - &self.load.excused).into_iter().map(|node| {
+            let client = self.client(&format!("c{}", probes::FIRST_NUMBER + node));
+            client.probe(node, from_ms)
+        });
+        futures::future::join_all(probes).await;
+    }
+
+    /// Runs a stand-in for each node, unless its disk or ledger is faulty. A single node needs none.
     async fn run_stand_ins(&self, activity: &Activity) {
-        let load = &self.load;
-        let joiners = crate::faults::joiners(load.orders.as_deref().unwrap_or_default());
-        let nodes: BTreeSet<u64> = (1..=load.nodes).chain(joiners).collect();
+        let (load, nodes) = (&self.load, self.all_nodes());
         let sound = nodes
             .difference(&load.excused)
             .filter(|_| nodes.len() > 1 && load.clients > 0);

@@ -48,7 +48,7 @@ impl Client {
     /// Works at `node` until the faults end. All stand-ins together are about as fast as the stalled clients would be.
     pub(super) async fn stand_in(mut self, node: u64, activity: &Activity) {
         self.home = Some(node);
-        while self.time.now_ms() < self.load.until_ms {
+        while self.time.now_ms() < self.load.busy_until_ms() {
             let is_member = self.load.roster.lock().members.contains(&node);
             if is_member && self.rng.below(self.load.nodes) < activity.stalled() {
                 self.perform_operation().await;

@@ -2,8 +2,12 @@
 
 pub mod agreement;
 pub mod isolation;
+#[doc(hidden)]
+pub mod lasting;
 pub mod progress;
 pub mod raft;
 pub mod recovery;
 pub mod replay;
+#[doc(hidden)]
+pub mod situation;
 pub mod states;

@@ -35,6 +35,7 @@ pub(crate) const CHECKERS: &[&str] = &[
     "billing",
     "bills",
     "books",
+    "certificate progress",
     "certificate soundness",
     "certificates",
     "conservation",

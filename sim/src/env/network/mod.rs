@@ -10,6 +10,7 @@
 //!
 //! Not modelled: congestion control, DNS (an address is `ip:port`, one IP per machine), and shutting down the read half.
 
+mod grade;
 mod handle;
 mod lines;
 mod link;

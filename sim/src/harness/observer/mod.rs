@@ -4,6 +4,7 @@ mod blocks;
 mod changes;
 mod connectivity;
 mod hung_disks;
+mod lasting;
 mod rest;
 mod topology;
 
@@ -39,6 +40,7 @@ use self::blocks::Blocks;
 use self::changes::Changes;
 use self::connectivity::{Connectivity, Debounce, connected, largest_majority};
 use self::hung_disks::HungDisks;
+use self::lasting::LastingWatch;
 use self::topology::TopologyLog;
 
 /// How long Raft's membership may take to match the ledger's once all faults and admin orders have ended.
@@ -60,6 +62,9 @@ pub struct Observer {
     pub(crate) grace_ms: u64,
     /// Nodes that forge their snapshots. A majority that includes one may be unable to catch up.
     pub(crate) forgers: BTreeSet<u64>,
+    /// Nodes that misbehave in any way.
+    pub(crate) dishonest: BTreeSet<u64>,
+    lasting: LastingWatch,
     stable: Debounce<Option<Vec<u64>>>,
     serving: Debounce<Option<Vec<u64>>>,
     quiet: Debounce<bool>,
@@ -119,6 +124,8 @@ impl Observer {
             origin_ms: EPOCH_MS,
             grace_ms: 0,
             forgers: BTreeSet::new(),
+            dishonest: BTreeSet::new(),
+            lasting: LastingWatch::default(),
             stable: Debounce::default(),
             serving: Debounce::default(),
             quiet: Debounce::default(),
@@ -370,6 +377,7 @@ impl Observer {
             self.hung_disks
                 .look(world, cluster_view, &mut self.watch, self.grace_ms);
             self.check_time(world, cluster_view, &statuses, newest);
+            self.check_lasting(world, cluster_view);
         }
     }
 
@@ -452,6 +460,7 @@ impl Observer {
         let mut evidence = Evidence::default();
         self.blocks.add_evidence(&mut evidence);
         evidence.merge(of_monitor);
+        self.lasting.checker.add_evidence(&mut evidence);
         let healthy = self
             .applied
             .keys()

@@ -52,7 +52,7 @@ impl Client {
 
     /// Performs operations until the faults end, and notes in `began_ms` when each begins.
     pub(super) async fn work(mut self, began_ms: &Cell<u64>) {
-        while self.time.now_ms() < self.load.until_ms {
+        while self.time.now_ms() < self.load.busy_until_ms() {
             began_ms.set(self.time.now_ms());
             self.perform_operation().await;
         }

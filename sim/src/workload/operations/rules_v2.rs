@@ -16,7 +16,7 @@ const GROUPS: [&str; 3] = ["east", "west", "district"];
 impl Client {
     /// Adopts newer rules before any other request. Retries until the nodes have announced support for them.
     pub(in crate::workload) async fn start_with_rules_v2(&mut self) {
-        while self.time.now_ms() < self.load.until_ms / 2 && self.adopt().await != Outcome::Done {
+        while self.time.now_ms() < self.load.busy_until_ms() / 2 && self.adopt().await != Outcome::Done {
             self.pause(100..=500).await;
         }
     }

@@ -108,9 +108,10 @@ async fn run(
                 services,
             )
             .with_key(key);
-            let remaining = Duration::from_millis(load.until_ms.saturating_sub(time.now_ms()));
+            let until = |at_ms: u64| Duration::from_millis(at_ms.saturating_sub(time.now_ms()));
             // Its work never ends by itself.
-            let _ = tokio::time::timeout(remaining, trader.work()).await;
+            let _ = tokio::time::timeout(until(load.busy_until_ms()), trader.work()).await;
+            tokio::time::sleep(until(load.until_ms)).await;
             trader.finish().await;
         }
         Ok::<(), String>(())

@@ -94,7 +94,7 @@ impl Client {
     }
 
     pub(super) async fn work(mut self) {
-        while self.time.now_ms() < self.load.until_ms {
+        while self.time.now_ms() < self.load.busy_until_ms() {
             let party = self.party();
             match self.rng.below(100) {
                 0..20 => self.meter(party).await,

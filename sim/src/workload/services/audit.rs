@@ -28,7 +28,7 @@ const NEVER_EVICT: EvictionPolicy = EvictionPolicy {
 impl Client {
     /// Makes one audit at a random time. An audit costs as much as a node's whole run.
     pub(super) async fn audit_amid_faults(mut self) {
-        self.pause(0..=self.load.until_ms).await;
+        self.pause(0..=self.load.busy_until_ms()).await;
         while !self.audit().await {
             self.pause(100..=1_000).await;
         }

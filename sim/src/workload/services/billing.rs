@@ -85,7 +85,7 @@ impl Biller {
 
     /// Spreads the steps over the time of the faults.
     pub(super) async fn work(&mut self) {
-        let max_pause_ms = self.client.load.until_ms / 5;
+        let max_pause_ms = self.client.load.busy_until_ms() / 5;
         while !self.steps.is_empty() {
             self.client.pause(0..=max_pause_ms).await;
             while self.attempt_step().await.is_none() {

@@ -71,7 +71,7 @@ impl Forwarder {
 
     /// Spreads the messages over the time of the faults.
     pub(super) async fn work(&mut self) {
-        let (max_pause_ms, mut is_cut_off) = (self.client.load.until_ms / 10 + 1, false);
+        let (max_pause_ms, mut is_cut_off) = (self.client.load.busy_until_ms() / 10 + 1, false);
         loop {
             self.client.pause(1..=max_pause_ms).await;
             self.receive();

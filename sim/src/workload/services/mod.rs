@@ -56,7 +56,7 @@ impl Workload {
                 run(forwarder.as_mut().map(Forwarder::work)),
             )
         };
-        let remaining = Duration::from_millis(self.load.until_ms.saturating_sub(self.time.now_ms()));
+        let remaining = Duration::from_millis(self.load.busy_until_ms().saturating_sub(self.time.now_ms()));
         // Most of the clients never end by themselves. An interrupted request has an unknown outcome.
         let _ = tokio::time::timeout(remaining, all).await;
         (biller, trader, forwarder)

@@ -1,0 +1,428 @@
+//! Progress in a lasting [`Situation`]: writes and certificates resume where they are promised, and leadership comes to rest.
+//!
+//! Every deadline starts again with each change. [`super::progress`] also checks the writes of the built-in clients amid changes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::raft::Finding;
+use super::situation::{Situation, WRITES_MS, certificates_ms};
+use crate::evidence::Evidence;
+use crate::wording::nodes;
+
+/// The checker of the promise about writes.
+const WRITES: &str = "majority progress";
+/// The checker of the promise about certificates.
+const CERTIFICATES: &str = "certificate progress";
+
+/// How long a seal may take to be certified once the cluster has settled.
+const SEAL_MS: u64 = 10_000;
+/// Writes count as stopped if one fails that was sent this long after the last acknowledgement.
+const SILENCE_MS: u64 = 10_000;
+/// The time limits are multiplied by this under wide-area timing, in which each test of a cut link takes five seconds.
+const WIDE_AREA_FACTOR: u64 = 3;
+/// How often a node may take over. The second time may follow a handover that failed, because a voter didn't know yet that its disk hangs.
+const MAX_TAKEOVERS: usize = 2;
+
+/// What the cluster has reached at one moment.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Sample {
+    /// The time in milliseconds.
+    pub at_ms: u64,
+    /// The leader of the newest term.
+    pub leader: Option<u64>,
+    /// The log index of the newest block on any node.
+    pub newest_block: Option<u64>,
+    /// The log index of the newest certified block on any node.
+    pub certified: Option<u64>,
+}
+
+/// How a write ended, unless it was refused for a reason of its own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Ending {
+    /// The node acknowledged it.
+    Acknowledged,
+    /// The node reported that it couldn't get it committed.
+    GivenUp,
+    /// No response came. That proves nothing against the node, because the client itself may be cut off.
+    Unanswered,
+}
+
+/// One request of a client.
+#[derive(Clone, Copy, Debug)]
+pub struct Write {
+    /// The node that it was sent to.
+    pub node: u64,
+    /// When the request was sent.
+    pub sent_ms: u64,
+    /// When the client stopped waiting.
+    pub ended_ms: u64,
+    /// How it ended.
+    pub ending: Ending,
+}
+
+/// What became of one of the two promises.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Progress {
+    /// Whether the promise's condition was met.
+    pub promised: bool,
+    /// Whether there was progress, and no sign that it had stopped again.
+    pub went_on: bool,
+}
+
+/// A situation that lasted beyond the time limits of both promises, or until one was broken.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Period {
+    /// When the situation began.
+    pub from_ms: u64,
+    /// When it was last seen.
+    pub until_ms: u64,
+    /// The leaders, in their order.
+    pub leaders: Vec<u64>,
+    /// The promise about writes.
+    pub writes: Progress,
+    /// The promise about certificates.
+    pub certificates: Progress,
+}
+
+/// The present situation, and what has happened in it.
+#[derive(Default)]
+struct Current {
+    situation: Situation,
+    since_ms: u64,
+    seen_ms: u64,
+    leaders: Vec<u64>,
+    acknowledged_ms: Option<u64>,
+    /// Whether a write has failed that was sent long after the last acknowledgement.
+    has_stalled: bool,
+    /// The nodes that have given up on such a write, and when the latest was sent.
+    failing: BTreeMap<u64, u64>,
+    /// The blocks of this period that aren't certified yet, and when each appeared.
+    uncertified: BTreeMap<u64, u64>,
+    has_certified: bool,
+    /// The checkers that have reported a violation.
+    reported: BTreeSet<&'static str>,
+}
+
+/// Checks both promises in every situation.
+#[derive(Default)]
+pub struct Lasting {
+    /// Whether the cluster has the timing for distant sites.
+    pub is_wide_area: bool,
+    current: Current,
+    newest_block: Option<u64>,
+    periods: Vec<Period>,
+    writes_checked: u64,
+    blocks_checked: u64,
+}
+
+impl Lasting {
+    /// Whether this is still the situation.
+    pub fn is_in(&self, situation: &Situation) -> bool {
+        self.current.situation == *situation
+    }
+
+    /// Begins a new period, which owes nothing for the blocks that exist by now.
+    pub fn begin(&mut self, situation: Situation, sample: Sample) {
+        self.periods.extend(self.period());
+        self.newest_block = self.newest_block.max(sample.newest_block);
+        self.current = Current {
+            situation,
+            since_ms: sample.at_ms,
+            seen_ms: sample.at_ms,
+            ..Current::default()
+        };
+    }
+
+    /// Records a write that has ended. Call it in chronological order.
+    pub fn note(&mut self, write: Write) {
+        let is_due = write.ended_ms >= self.current.since_ms + self.scaled(WRITES_MS);
+        let now = &mut self.current;
+        if write.sent_ms < now.since_ms {
+            return;
+        }
+        if write.ending == Ending::Acknowledged {
+            (now.acknowledged_ms, now.has_stalled) = (Some(write.ended_ms), false);
+            now.failing.clear();
+            self.writes_checked += u64::from(is_due && now.situation.promises_writes());
+        } else if write.sent_ms >= now.acknowledged_ms.unwrap_or(now.since_ms) + SILENCE_MS {
+            now.has_stalled = true;
+            if write.ending == Ending::GivenUp {
+                now.failing.insert(write.node, write.sent_ms);
+            }
+        }
+    }
+
+    /// Checks the present period. Call it in chronological order.
+    pub fn look(&mut self, sample: Sample) -> Vec<Finding> {
+        let now = &mut self.current;
+        now.seen_ms = sample.at_ms;
+        now.leaders
+            .extend(sample.leader.filter(|leader| now.leaders.last() != Some(leader)));
+        if sample.newest_block > self.newest_block {
+            self.newest_block = sample.newest_block;
+            now.uncertified
+                .extend(sample.newest_block.map(|index| (index, sample.at_ms)));
+        }
+        let before = now.uncertified.len();
+        now.uncertified.retain(|index, _| Some(*index) > sample.certified);
+        let certified = before - now.uncertified.len();
+        now.has_certified |= certified > 0;
+        if certified > 0 && self.promises_certificates() {
+            self.blocks_checked += certified as u64;
+        }
+        let findings = [
+            (WRITES, self.stalled_writes()),
+            (CERTIFICATES, self.overdue_certificate()),
+            ("liveness", self.cycle()),
+        ];
+        let findings = findings
+            .into_iter()
+            .filter_map(|(checker, what)| Some((checker, what?)));
+        findings
+            .filter(|(checker, _)| self.current.reported.insert(checker))
+            .collect()
+    }
+
+    /// The periods so far.
+    pub fn periods(&self) -> Vec<Period> {
+        self.periods.iter().cloned().chain(self.period()).collect()
+    }
+
+    /// Adds what was examined.
+    pub fn add_evidence(&self, evidence: &mut Evidence) {
+        let writes = "write(s) acknowledged in a lasting topology";
+        evidence.add(WRITES, self.writes_checked, writes);
+        evidence.add(CERTIFICATES, self.blocks_checked, "block(s) certified in time");
+    }
+
+    fn scaled(&self, ms: u64) -> u64 {
+        ms * if self.is_wide_area { WIDE_AREA_FACTOR } else { 1 }
+    }
+
+    /// How long after the last change, and how long after its creation, a block may be uncertified. The later time applies.
+    fn certificate_limits_ms(&self) -> (u64, u64) {
+        let situation = &self.current.situation;
+        let (change_ms, seal_ms) = match situation.is_transparent() {
+            true => (certificates_ms(situation.voters.len()), SEAL_MS),
+            // Slow disks and retransmissions delay every step, so allow the longest limit for both.
+            false => (certificates_ms(usize::MAX), certificates_ms(usize::MAX)),
+        };
+        (self.scaled(change_ms), self.scaled(seal_ms))
+    }
+
+    fn promises_certificates(&self) -> bool {
+        let now = &self.current;
+        // Without a linked majority, there may be no leader, or an unhealthy one that no other node can replace.
+        let is_led = now
+            .leaders
+            .last()
+            .is_some_and(|node| now.situation.is_healthy(*node));
+        now.situation.promises_certificates()
+            && (now.situation.promises_writes() || (is_led && now.acknowledged_ms.is_some()))
+    }
+
+    /// Some nodes of a linked majority may lack their link to the leader, so only a failure on all of them is a violation.
+    fn stalled_writes(&self) -> Option<String> {
+        let now = &self.current;
+        let due_ms = now.since_ms + self.scaled(WRITES_MS);
+        let is_failing = |node| now.failing.get(&node).is_some_and(|sent_ms| *sent_ms >= due_ms);
+        (now.situation.is_transparent() && now.situation.has_linked_majority(is_failing)).then(|| {
+            format!(
+                "a healthy majority has been linked since {} ms, but no write was acknowledged after {} ms; {} gave up on writes",
+                now.since_ms,
+                now.acknowledged_ms.unwrap_or(now.since_ms),
+                nodes(now.failing.keys())
+            )
+        })
+    }
+
+    fn overdue_certificate(&self) -> Option<String> {
+        let now = &self.current;
+        let (index, made_ms) = now.uncertified.first_key_value()?;
+        let (change_ms, seal_ms) = self.certificate_limits_ms();
+        let is_overdue = now.seen_ms >= (now.since_ms + change_ms).max(made_ms + seal_ms);
+        (is_overdue && self.promises_certificates()).then(|| {
+            format!(
+                "block {index} was made at {made_ms} ms and is still not certified under the leader {}, although a healthy voter has \
+                 had links to a signing quorum since {} ms",
+                nodes(now.leaders.last()),
+                now.since_ms
+            )
+        })
+    }
+
+    fn cycle(&self) -> Option<String> {
+        let now = &self.current;
+        let (leader, successors) = (now.leaders.last()?, &now.leaders[1..]);
+        let takeovers = successors.iter().filter(|node| *node == leader).count();
+        (takeovers > MAX_TAKEOVERS && now.situation.is_transparent() && !now.situation.voters.is_empty()).then(|| {
+            format!(
+                "leadership moves in a cycle, although nothing has changed since {} ms: the leaders were {}",
+                now.since_ms,
+                nodes(&now.leaders)
+            )
+        })
+    }
+
+    fn period(&self) -> Option<Period> {
+        let now = &self.current;
+        let (change_ms, seal_ms) = self.certificate_limits_ms();
+        let is_long = now.seen_ms >= now.since_ms + change_ms || !now.reported.is_empty();
+        let is_waiting = |made_ms: &u64| now.seen_ms >= made_ms + seal_ms;
+        (is_long && !now.situation.voters.is_empty()).then(|| Period {
+            from_ms: now.since_ms,
+            until_ms: now.seen_ms,
+            leaders: now.leaders.clone(),
+            writes: Progress {
+                promised: now.situation.promises_writes(),
+                went_on: now.acknowledged_ms.is_some() && !now.has_stalled,
+            },
+            certificates: Progress {
+                promised: self.promises_certificates(),
+                went_on: now.has_certified && !now.uncertified.values().any(is_waiting),
+            },
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Ending::{Acknowledged, GivenUp, Unanswered};
+    use super::*;
+    use crate::consensus::situation::Condition;
+
+    const THREE_CUTS: [(u64, u64); 3] = [(1, 4), (1, 5), (2, 3)];
+
+    /// A checker whose situation begins at 1 s, when block 10 is not yet certified.
+    fn begun(situation: Situation) -> Lasting {
+        let mut lasting = Lasting::default();
+        lasting.begin(situation, sample(1_000, 10, 5));
+        lasting
+    }
+
+    fn sample(at_ms: u64, newest_block: u64, certified: u64) -> Sample {
+        Sample {
+            at_ms,
+            leader: Some(1),
+            newest_block: Some(newest_block),
+            certified: Some(certified),
+        }
+    }
+
+    fn write(node: u64, sent_ms: u64, ending: Ending) -> Write {
+        Write {
+            node,
+            sent_ms,
+            ended_ms: sent_ms + 1_000,
+            ending,
+        }
+    }
+
+    fn broken(lasting: &mut Lasting, sample: Sample) -> Vec<&'static str> {
+        Vec::from_iter(lasting.look(sample).into_iter().map(|(checker, _)| checker))
+    }
+
+    #[test]
+    fn a_new_block_is_due_after_the_limit_of_the_change_or_its_own_whichever_is_later() {
+        for (made_ms, is_wide_area, due_ms) in [
+            (2_000, false, 36_000),
+            (50_000, false, 60_000),
+            (2_000, true, 106_000),
+        ] {
+            let mut lasting = begun(Situation::with(5, &THREE_CUTS, &[]));
+            lasting.is_wide_area = is_wide_area;
+            assert!(broken(&mut lasting, sample(made_ms - 1, 10, 5)).is_empty());
+            assert!(broken(&mut lasting, sample(made_ms, 20, 5)).is_empty());
+            assert!(broken(&mut lasting, sample(due_ms - 1, 30, 10)).is_empty());
+            assert_eq!(broken(&mut lasting, sample(due_ms, 30, 10)), [CERTIFICATES]);
+            assert!(
+                broken(&mut lasting, sample(due_ms + 1, 30, 10)).is_empty(),
+                "only once"
+            );
+            let certificates = lasting.periods()[0].certificates;
+            assert!(certificates.promised && !certificates.went_on);
+        }
+    }
+
+    #[test]
+    fn certified_blocks_are_evidence_and_a_change_forgives_the_others() {
+        let situation = Situation::with(5, &THREE_CUTS, &[]);
+        let mut lasting = begun(situation.clone());
+        lasting.look(sample(2_000, 20, 5));
+        assert!(broken(&mut lasting, sample(40_000, 30, 20)).is_empty());
+        lasting.begin(situation, sample(41_000, 30, 20));
+        assert!(broken(&mut lasting, sample(99_000, 30, 20)).is_empty());
+        let went_on = lasting
+            .periods()
+            .into_iter()
+            .map(|period| period.certificates.went_on);
+        assert_eq!(Vec::from_iter(went_on), [true, false]);
+        let mut evidence = Evidence::default();
+        lasting.add_evidence(&mut evidence);
+        assert_eq!(
+            evidence.describe(CERTIFICATES).as_deref(),
+            Ok("1 block certified in time")
+        );
+    }
+
+    #[test]
+    fn without_a_linked_majority_certificates_need_a_healthy_leader_that_acknowledges() {
+        let star = [(3, 4), (3, 5), (4, 5), (1, 3), (1, 4), (1, 5)];
+        for (leader, ending, is_due) in [
+            (2, Acknowledged, true),
+            (2, GivenUp, false),
+            (1, Acknowledged, false),
+        ] {
+            let mut lasting = begun(Situation::with(5, &star, &[(1, Condition::Hung)]));
+            let led = |at_ms| Sample {
+                leader: Some(leader),
+                ..sample(at_ms, 20, 5)
+            };
+            lasting.note(write(2, 1_000, ending));
+            lasting.look(led(2_000));
+            assert_eq!(!broken(&mut lasting, led(40_000)).is_empty(), is_due, "{leader}");
+        }
+    }
+
+    #[test]
+    fn writes_have_stopped_once_a_whole_linked_majority_gives_up_after_the_limit() {
+        let mut lasting = begun(Situation::with(3, &[(1, 3)], &[(1, Condition::Unreachable)]));
+        for (write, expected) in [
+            (write(2, 15_999, GivenUp), &[][..]),
+            (write(3, 16_000, GivenUp), &[]),
+            (write(3, 17_000, Acknowledged), &[]),
+            (write(2, 27_999, GivenUp), &[]),
+            (write(3, 28_000, GivenUp), &[]),
+            (write(2, 28_000, Unanswered), &[]),
+            (write(2, 28_000, GivenUp), &[WRITES]),
+        ] {
+            lasting.note(write);
+            assert_eq!(
+                broken(&mut lasting, sample(write.ended_ms, 10, 5)),
+                expected,
+                "{write:?}"
+            );
+        }
+        let writes = lasting.periods()[0].writes;
+        assert!(writes.promised && !writes.went_on);
+    }
+
+    #[test]
+    fn a_third_takeover_by_the_same_node_is_a_cycle() {
+        let mut lasting = begun(Situation::with(5, &THREE_CUTS, &[]));
+        let findings = [1, 2, 2, 1, 2, 1, 2].map(|leader| {
+            let leader = Some(leader);
+            broken(
+                &mut lasting,
+                Sample {
+                    leader,
+                    ..sample(2_000, 10, 5)
+                },
+            )
+            .len()
+        });
+        assert_eq!(findings, [0, 0, 0, 0, 0, 0, 1]);
+    }
+}

@@ -1,0 +1,188 @@
+//! What the guarantees promise about progress while the nodes and their links stay as they are.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::oracle::book::quorum;
+
+/// How long writes may take to resume.
+pub const WRITES_MS: u64 = 15_000;
+/// The largest number of voters for which certificates are promised.
+const MAX_CERTIFYING_VOTERS: usize = 5;
+
+/// How long after the last change certificates may take to resume. With five voters, a leader that commits may lack a signing quorum,
+/// and two handovers may be needed. With fewer, a majority is a quorum.
+pub fn certificates_ms(voters: usize) -> u64 {
+    if voters < MAX_CERTIFYING_VOTERS {
+        20_000
+    } else {
+        35_000
+    }
+}
+
+/// The state of a voter.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Condition {
+    /// It runs, is honest, accepts connections and has a sound disk.
+    Healthy,
+    /// Its peers get no response, because it is down, paused, undiallable or incompatible.
+    Unreachable,
+    /// Its disk hangs, which it tells its peers.
+    Hung,
+    /// It may answer like a healthy node and yet not sign: it is dishonest, or its key or its disk is in doubt.
+    Doubtful,
+}
+
+/// The quality of a link that is not cut. Later values are worse.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Grade {
+    /// A test of the link always succeeds.
+    #[default]
+    Good,
+    /// It is supported, but a test of it may time out.
+    Lossy,
+    /// It is beyond the network that the cluster's timing is made for.
+    Unsupported,
+}
+
+/// The voters and their links, whatever the nodes believe.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Situation {
+    /// Empty while no promise can be judged, as during a change of voters.
+    pub voters: BTreeMap<u64, Condition>,
+    /// The pairs of voters, the lower id first, whose link is cut in at least one direction.
+    pub cuts: BTreeSet<(u64, u64)>,
+    /// The grade of the worst link between two voters.
+    pub network: Grade,
+}
+
+impl Situation {
+    /// Whether a voter is healthy.
+    pub fn is_healthy(&self, node: u64) -> bool {
+        self.voters.get(&node) == Some(&Condition::Healthy)
+    }
+
+    /// Whether a leader that tests the links learns the truth about them, and about who will sign.
+    pub fn is_transparent(&self) -> bool {
+        self.network == Grade::Good && self.voters.values().all(|is| *is != Condition::Doubtful)
+    }
+
+    /// Whether writes are promised.
+    pub fn promises_writes(&self) -> bool {
+        self.network != Grade::Unsupported && self.has_linked_majority(|_| true)
+    }
+
+    /// Whether a majority of the voters are healthy, `included` and all linked to each other.
+    pub fn has_linked_majority(&self, included: impl Fn(u64) -> bool) -> bool {
+        let nodes = self.voters.keys().copied();
+        let nodes = Vec::from_iter(nodes.filter(|node| self.is_healthy(*node) && included(*node)));
+        self.has_clique(&nodes, self.voters.len() / 2 + 1)
+    }
+
+    /// Whether certificates are promised, provided that a healthy leader acknowledges writes.
+    pub fn promises_certificates(&self) -> bool {
+        let count = self.voters.len();
+        let certifies = |node: u64| {
+            let signers = self.star(node).filter(|other| self.is_healthy(*other));
+            signers.count() >= quorum(count)
+        };
+        let could_stay_leader = |(node, is): &(&u64, &Condition)| {
+            let reached = self.star(**node);
+            let reached = reached.filter(|other| self.voters[other] != Condition::Unreachable);
+            matches!(is, Condition::Healthy | Condition::Doubtful) && 2 * reached.count() > count
+        };
+        // A leader that can be misled is held to the promise only if it doesn't matter who leads.
+        let any_leader_certifies = || {
+            let mut leaders = self.voters.iter().filter(could_stay_leader);
+            self.promises_writes() && leaders.all(|(node, _)| certifies(*node))
+        };
+        let mut voters = self.voters.keys().copied();
+        count <= MAX_CERTIFYING_VOTERS
+            && voters.any(|node| self.is_healthy(node) && certifies(node))
+            && (self.is_transparent() || any_leader_certifies())
+    }
+
+    fn is_linked(&self, a: u64, b: u64) -> bool {
+        !self.cuts.contains(&(a.min(b), a.max(b)))
+    }
+
+    /// A voter and those to which its link isn't cut.
+    fn star(&self, node: u64) -> impl Iterator<Item = u64> {
+        let voters = self.voters.keys().copied();
+        voters.filter(move |other| self.is_linked(node, *other))
+    }
+
+    /// Whether `size` of these nodes are all linked to each other.
+    fn has_clique(&self, nodes: &[u64], size: usize) -> bool {
+        let begins_one = |(position, first): (usize, &u64)| {
+            let later = nodes[position + 1..].iter().copied();
+            let linked = Vec::from_iter(later.filter(|node| self.is_linked(*first, *node)));
+            self.has_clique(&linked, size - 1)
+        };
+        size == 0 || nodes.iter().enumerate().any(begins_one)
+    }
+}
+
+#[cfg(test)]
+impl Situation {
+    /// Healthy voters with good links, except for these.
+    pub(super) fn with(voters: u64, cuts: &[(u64, u64)], unhealthy: &[(u64, Condition)]) -> Situation {
+        let healthy = (1..=voters).map(|node| (node, Condition::Healthy));
+        Situation {
+            voters: healthy.chain(unhealthy.iter().copied()).collect(),
+            cuts: cuts.iter().copied().collect(),
+            network: Grade::Good,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Condition::{Doubtful, Hung, Unreachable};
+    use super::*;
+
+    fn promises(situation: &Situation) -> (bool, bool) {
+        (situation.promises_writes(), situation.promises_certificates())
+    }
+
+    #[test]
+    fn writes_need_a_healthy_clique_and_certificates_a_healthy_star() {
+        let ring = [(1, 3), (1, 4), (2, 4), (2, 5), (3, 5)];
+        let star = [(2, 3), (2, 4), (3, 4)];
+        for (situation, expected) in [
+            (Situation::with(1, &[], &[]), (true, true)),
+            (Situation::with(3, &[(1, 3)], &[(1, Unreachable)]), (true, true)),
+            (Situation::with(3, &[(2, 3)], &[(1, Hung)]), (false, false)),
+            (Situation::with(4, &star, &[]), (false, true)),
+            (Situation::with(4, &star, &[(1, Hung)]), (false, false)),
+            (Situation::with(5, &ring, &[]), (false, false)),
+            (Situation::with(5, &[(1, 4), (1, 5), (2, 3)], &[]), (true, true)),
+            (
+                Situation::with(5, &[], &[(1, Hung), (2, Unreachable)]),
+                (true, false),
+            ),
+            (Situation::with(6, &[], &[]), (true, false)),
+            (Situation::default(), (false, false)),
+        ] {
+            assert_eq!(promises(&situation), expected, "{situation:?}");
+        }
+    }
+
+    #[test]
+    fn a_leader_that_can_be_misled_must_certify_only_if_every_leader_would() {
+        let with_doubt = |cuts| promises(&Situation::with(5, cuts, &[(5, Doubtful)]));
+        assert_eq!(with_doubt(&[]), (true, true));
+        assert_eq!(with_doubt(&[(1, 5), (2, 5), (3, 5)]), (true, true));
+        // Nodes 1 and 2 each reach four nodes, of which only three sign.
+        assert_eq!(with_doubt(&[(1, 2)]), (true, false));
+
+        let over = |network, cuts| {
+            promises(&Situation {
+                network,
+                ..Situation::with(5, cuts, &[])
+            })
+        };
+        assert_eq!(over(Grade::Lossy, &[(1, 2)]), (true, true));
+        assert_eq!(over(Grade::Lossy, &[(1, 2), (1, 3)]), (true, false));
+        assert_eq!(over(Grade::Unsupported, &[]), (false, false));
+    }
+}

@@ -1,0 +1,136 @@
+//! `sim exhaust`: holds every small topology until the cluster has had time to settle, one child process each.
+//!
+//! Each run is an ordinary scenario with the ordinary checkers, so a failure can be replayed and shrunk like any other.
+
+mod page;
+mod scenario;
+mod summary;
+mod topology;
+
+use std::ffi::OsString;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::Args;
+use parking_lot::Mutex;
+use server::outln;
+
+use self::scenario::Template;
+use self::summary::{Run, Summary};
+use self::topology::Topology;
+use crate::support::child;
+use crate::support::output::{can_write, write_error};
+
+/// Arguments of `sim exhaust`.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct Arguments {
+    /// A scenario whose workload or program runs in every topology. Without one, each node is probed with a few writes and seals.
+    file: Option<PathBuf>,
+    /// Number of voters, from 3 to 5; by default the scenario's.
+    #[arg(long, required_unless_present = "file", value_parser = clap::value_parser!(u64).range(3..=5))]
+    nodes: Option<u64>,
+    /// Also tries each topology with one node that is dead, paused or undiallable, or whose disk hangs.
+    #[arg(long)]
+    node_faults: bool,
+    /// Runs only these topologies, named as in the report, such as `cut12-cut13,cut12-hung1`.
+    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    only: Vec<String>,
+    /// The seed of every run; by default the scenario's, or else 1.
+    #[arg(long)]
+    seed: Option<u64>,
+    /// Writes an HTML page that draws each topology with its result to this file.
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
+    /// The folder to which each failing topology is written as a scenario.
+    #[arg(long, value_name = "FOLDER", default_value = "failed-topologies")]
+    out: PathBuf,
+    /// Number of parallel runs; by default one per core.
+    #[arg(long, default_value_t = child::cores(), value_parser = clap::value_parser!(u64).range(1..=256))]
+    jobs: u64,
+    /// Timeout of one run, in real seconds.
+    #[arg(long, default_value_t = 600)]
+    limit_s: u64,
+    /// Enables the named planted bug. Needs the build that `gridseal-sim mutants` makes.
+    #[arg(long)]
+    plant: Option<String>,
+    /// Prints one JSON object.
+    #[arg(long)]
+    json: bool,
+}
+
+impl Arguments {
+    fn topologies(&self, voters: u64) -> io::Result<Vec<Topology>> {
+        let mut topologies = Topology::all(voters, self.node_faults || !self.only.is_empty());
+        let is_known = |name: &String| topologies.iter().any(|topology| topology.name() == *name);
+        if let Some(name) = self.only.iter().find(|name| !is_known(name)) {
+            let what = format!(
+                "--only: `{name}` is not a topology of {voters} voters; expected a name from the report, such as `intact` or `cut12`. \
+                 Of the topologies that differ only in the followers' numbers, just one has a name"
+            );
+            return Err(io::Error::new(io::ErrorKind::InvalidInput, what));
+        }
+        topologies.retain(|topology| self.only.is_empty() || self.only.contains(&topology.name()));
+        Ok(topologies)
+    }
+
+    /// Runs one topology from a file in `drafts`, and keeps its scenario if it fails.
+    fn run_one(&self, template: &Template, topology: Topology, drafts: &Path) -> io::Result<Run> {
+        let name = format!("{}-voters-{}.toml", topology.voters, topology.name());
+        let (draft, text) = (drafts.join(&name), template.scenario(&topology).to_toml());
+        std::fs::write(&draft, &text).map_err(|error| write_error(&draft, &error))?;
+        let mut arguments = vec![OsString::from("replay"), draft.into()];
+        arguments.extend(self.plant.iter().flat_map(|bug| ["--plant".into(), bug.into()]));
+        let limit = Duration::from_secs(self.limit_s);
+        let outcome = child::run_case(&std::env::current_exe()?, &arguments, limit)?;
+        if let Some(refusal) = outcome.outcome.refusal() {
+            return Err(io::Error::other(format!(
+                "the run of `{}` {refusal}",
+                topology.name()
+            )));
+        }
+        let run = Run::new(template, topology, outcome, self.out.join(name));
+        if let Some((_, file)) = &run.failure {
+            let written = std::fs::create_dir_all(&self.out).and_then(|()| std::fs::write(file, text));
+            written.map_err(|error| write_error(file, &error))?;
+        }
+        Ok(run)
+    }
+}
+
+/// Runs all topologies, prints the summary, and returns whether all passed. Progress goes to standard error.
+pub(crate) fn run(args: &Arguments) -> io::Result<bool> {
+    let template = Template::new(args.file.as_deref(), args.nodes, args.seed)?;
+    let topologies = args.topologies(template.case().nodes)?;
+    can_write(args.html.as_deref())?;
+    if args.out.exists() && !args.out.is_dir() {
+        let what = format!("--out: {} is a file; expected a folder", args.out.display());
+        return Err(io::Error::new(io::ErrorKind::InvalidInput, what));
+    }
+    // The child processes' own announcements are not shown.
+    template.case().programs().for_each(crate::program::announce);
+    let drafts = tempfile::Builder::new().prefix("gridseal-exhaust-").tempdir()?;
+    let (total, counts) = (topologies.len(), Mutex::new((0, 0)));
+    let show = |(done, failed): (usize, usize)| eprint!("\r{done} of {total} topologies, {failed} failed ");
+    show((0, 0));
+    let runs = child::each(topologies, usize::try_from(args.jobs).unwrap_or(1), |topology| {
+        let run = args.run_one(&template, topology, drafts.path())?;
+        let mut counts = counts.lock();
+        *counts = (counts.0 + 1, counts.1 + usize::from(run.failure.is_some()));
+        show(*counts);
+        Ok(run)
+    });
+    eprintln!();
+    let summary = Summary {
+        template: &template,
+        runs: runs?,
+    };
+    match args.json {
+        true => outln!("{}", summary.to_json()),
+        false => outln!("{summary}"),
+    }
+    if let Some(path) = &args.html {
+        std::fs::write(path, page::render(&summary)).map_err(|error| write_error(path, &error))?;
+    }
+    Ok(summary.is_ok())
+}

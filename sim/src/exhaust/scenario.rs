@@ -1,0 +1,160 @@
+//! Turns a topology into an ordinary scenario.
+
+use std::io;
+use std::path::Path;
+
+use checkers::consensus::situation::certificates_ms;
+
+use super::topology::{LEADER, NodeFault, Topology};
+use crate::case::{self, Case, Expect};
+use crate::community;
+use crate::faults::Fault;
+
+/// The clients without a user's scenario. The seed draws a cluster without automatic sealing, whose final checks are short.
+const PROBES_ONLY: &str =
+    "title = 'Probes'\nseed = 1\nclients = 0\nrules = 5\nprobes_from = '0s'\nworkload = { settle = 1 }";
+
+/// When a topology begins. By then the clients have created their assets, and [`LEADER`] has taken over.
+const START_MS: u64 = 3_000;
+/// The same if the clients create the hundreds of assets of the operation `week`.
+const START_WITH_WEEK_MS: u64 = 12_000;
+/// When programs start within a topology. The checkers have noticed it by then.
+const PROGRAM_DELAY_MS: u64 = 200;
+/// How long a topology outlasts the time limits of the promises, so that the checkers see them pass.
+const MARGIN_MS: u64 = 1_000;
+
+/// What all runs share.
+pub(super) struct Template {
+    /// A case without faults and expectations.
+    case: Case,
+    /// Whether it comes from a user's file.
+    pub(super) is_users: bool,
+    /// Whether that file has faults or expectations, which were dropped.
+    pub(super) has_dropped: bool,
+}
+
+impl Template {
+    /// Reads the user's scenario, if there is one. `nodes` and `seed` replace its own.
+    pub(super) fn new(file: Option<&Path>, nodes: Option<u64>, seed: Option<u64>) -> io::Result<Template> {
+        let invalid = |what: String| {
+            let file = file.unwrap_or(Path::new("")).display();
+            io::Error::new(io::ErrorKind::InvalidInput, format!("{file}: {what}"))
+        };
+        let given = match file {
+            Some(file) if community::is_scenario(file) => {
+                let what = "a scenario with a [community] can't be run in every topology; expected one with a [workload] or a [[program]]";
+                return Err(invalid(what.to_owned()));
+            }
+            Some(file) => case::load(file),
+            None => case::parse("the built-in scenario", PROBES_ONLY),
+        };
+        let given = given.map_err(io::Error::other)?;
+        let nodes = nodes.unwrap_or(given.nodes);
+        if !(3..=5).contains(&nodes) {
+            return Err(invalid(format!(
+                "`nodes` is {nodes}; expected 3 to 5, or the option --nodes"
+            )));
+        }
+        let mut sites = given.programs().filter_map(|program| program.site());
+        if let Some(site) = sites.find(|site| *site > nodes) {
+            return Err(invalid(format!(
+                "a program's `site` is {site}; expected a node from 1 to {nodes}"
+            )));
+        }
+        let programs = given.expect.iter().filter(|expect| expect.program().is_some());
+        let case = Case {
+            title: given.title.clone(),
+            seed: seed.unwrap_or(given.seed),
+            nodes,
+            clients: given.clients,
+            duration_ms: given.duration_ms,
+            parties: given.parties,
+            mix: given.mix,
+            mute: given.mute.clone(),
+            expect: programs.cloned().collect(),
+            ..Case::default()
+        };
+        let has_faults = !given.steps.is_empty()
+            || !given.corrupt.is_empty()
+            || given.drawn
+            || given.rough
+            || given.lying_disks;
+        Ok(Template {
+            has_dropped: has_faults || given.sentences().next().is_some(),
+            is_users: file.is_some(),
+            case,
+        })
+    }
+
+    pub(super) fn case(&self) -> &Case {
+        &self.case
+    }
+
+    /// When each topology begins and ends.
+    pub(super) fn held_ms(&self) -> (u64, u64) {
+        let start_ms = match self.case.mix["week"] {
+            0 => START_MS,
+            _ => START_WITH_WEEK_MS,
+        };
+        let settled_ms = certificates_ms(self.case.nodes as usize) + MARGIN_MS;
+        let own_ms = if self.is_users { self.case.duration_ms } else { 0 };
+        (start_ms, start_ms + settled_ms.max(own_ms))
+    }
+
+    /// The scenario that holds one topology, and then heals it.
+    pub(super) fn scenario(&self, topology: &Topology) -> Case {
+        let (start_ms, end_ms) = self.held_ms();
+        let mut case = self.case.clone();
+        let mut faults = Vec::from_iter(topology.cuts().map(|(a, b)| Fault::Cut(a, b)));
+        faults.extend(topology.one_way().map(|(from, to)| Fault::OneWay(from, to)));
+        faults.extend(topology.fault.map(|(fault, node)| match fault {
+            NodeFault::Dead => Fault::crash(node, None),
+            NodeFault::Paused => Fault::Pause(node, end_ms - start_ms),
+            NodeFault::Undiallable => Fault::Undiallable(node),
+            NodeFault::Hung => Fault::HangDisk(node),
+        }));
+        case.steps = vec![(start_ms / 2, Fault::Transfer(LEADER))];
+        case.steps
+            .extend(faults.iter().map(|fault| (start_ms, fault.clone())));
+        case.duration_ms = end_ms;
+        if case.has_programs() {
+            // A program must end by `duration`. One that waits out the partition gets all of its own time afterwards.
+            case.duration_ms += self.case.duration_ms;
+            case.steps.extend(
+                faults
+                    .iter()
+                    .filter_map(Fault::undone_by)
+                    .map(|end| (end_ms, end)),
+            );
+        }
+        for expect in &mut case.expect {
+            if let Expect::Program(program) = expect {
+                program.start_ms = Some(start_ms + PROGRAM_DELAY_MS + program.start_ms.unwrap_or(0));
+            }
+        }
+        case.expect.insert(0, Expect::Leads(LEADER, start_ms - 1));
+        case.title = format!("{} in the topology {}", self.case.title, topology.name());
+        case
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_topology_is_written_as_a_scenario_that_reads_back_the_same() {
+        let with_program = Path::new(concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/programs/retry/scenario.toml"
+        ));
+        for file in [None, Some(with_program)] {
+            let template = Template::new(file, Some(3), None).expect("a valid scenario");
+            assert_eq!(template.has_dropped, file.is_some());
+            for topology in Topology::all(3, true) {
+                let case = template.scenario(&topology);
+                assert_eq!(case::parse("failed.toml", &case.to_toml()), Ok(case));
+            }
+        }
+    }
+}

@@ -1,0 +1,234 @@
+//! The result of each topology, and their summary.
+
+use std::fmt;
+use std::path::PathBuf;
+
+use checkers::consensus::lasting::{Period, Progress};
+use checkers::wording::counted;
+use serde_json::{Value, json};
+
+use super::scenario::Template;
+use super::topology::Topology;
+use crate::faults::duration::duration;
+use crate::support::child::CaseOutcome;
+use crate::support::program;
+
+/// What became of writes or of certificates in one topology.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Course {
+    AsPromised,
+    /// They were promised, but the run failed first, or its clients gave no evidence.
+    NotShown,
+    Anyway,
+    NotPromised,
+}
+
+impl Course {
+    const ALL: [Course; 4] = [
+        Course::AsPromised,
+        Course::NotShown,
+        Course::Anyway,
+        Course::NotPromised,
+    ];
+
+    fn of(progress: Progress) -> Course {
+        match (progress.promised, progress.went_on) {
+            (true, true) => Course::AsPromised,
+            (true, false) => Course::NotShown,
+            (false, true) => Course::Anyway,
+            (false, false) => Course::NotPromised,
+        }
+    }
+
+    pub(super) fn label(self) -> &'static str {
+        match self {
+            Course::AsPromised => "went on, as promised",
+            Course::NotShown => "promised, but not seen",
+            Course::Anyway => "went on without a promise",
+            Course::NotPromised => "neither promised nor seen",
+        }
+    }
+}
+
+/// The result of one topology.
+pub(super) struct Run {
+    pub(super) topology: Topology,
+    /// What the checkers saw while it was held. `None` if the run ended early.
+    pub(super) period: Option<Period>,
+    /// Why the run failed, and the file that repeats it.
+    pub(super) failure: Option<(String, PathBuf)>,
+}
+
+impl Run {
+    /// Judges a child's report. `file` is where the scenario is to be written if it failed.
+    pub(super) fn new(template: &Template, topology: Topology, outcome: CaseOutcome, file: PathBuf) -> Run {
+        let (start_ms, end_ms) = template.held_ms();
+        let mut periods = outcome.lasting.into_iter();
+        let period = periods.find(|period| period.from_ms < end_ms && period.until_ms > start_ms);
+        let violation = outcome.outcome.violations.first();
+        let violation = violation.map(|found| format!("{}: {}", found.checker, found.what));
+        // A user's clients needn't write or seal, but the probes do.
+        let unchecked = match &period {
+            _ if template.is_users => None,
+            None => Some("the cluster kept changing, so the promises were not checked"),
+            Some(period) => [period.writes, period.certificates]
+                .map(Course::of)
+                .contains(&Course::NotShown)
+                .then_some("the probes saw no progress where it is promised"),
+        };
+        let failure = violation
+            .or(outcome.unmet.into_iter().next())
+            .or(unchecked.map(str::to_owned));
+        Run {
+            topology,
+            period,
+            failure: failure.map(|why| (why, file)),
+        }
+    }
+
+    /// The courses of writes and of certificates.
+    pub(super) fn courses(&self) -> Option<[Course; 2]> {
+        let period = self.period.as_ref()?;
+        Some([period.writes, period.certificates].map(Course::of))
+    }
+
+    fn to_json(&self) -> Value {
+        let (topology, period) = (&self.topology, self.period.as_ref());
+        json!({
+            "name": topology.name(),
+            "blocked": topology.blocked,
+            "fault": topology.fault.map(|(fault, node)| json!({"node": node, "is": fault})),
+            "ok": self.failure.is_none(),
+            "why": self.failure.as_ref().map(|(why, _)| why),
+            "file": self.failure.as_ref().map(|(_, file)| file.display().to_string()),
+            "leaders": period.map(|period| &period.leaders),
+            "writes": period.map(|period| period.writes),
+            "certificates": period.map(|period| period.certificates),
+        })
+    }
+}
+
+/// The results of all topologies.
+pub(super) struct Summary<'a> {
+    pub(super) template: &'a Template,
+    pub(super) runs: Vec<Run>,
+}
+
+impl Summary<'_> {
+    pub(super) fn is_ok(&self) -> bool {
+        self.failures().next().is_none()
+    }
+
+    pub(super) fn failures(&self) -> impl Iterator<Item = (&Topology, &str, &PathBuf)> {
+        self.runs.iter().filter_map(|run| {
+            let (why, file) = run.failure.as_ref()?;
+            Some((&run.topology, why.as_str(), file))
+        })
+    }
+
+    pub(super) fn title(&self) -> String {
+        let case = self.template.case();
+        let topologies = counted(self.runs.len() as u64, "topolog(ies)");
+        match self.template.is_users {
+            true => format!("{}: {topologies} of {} voters", case.title, case.nodes),
+            false => format!("{topologies} of {} voters", case.nodes),
+        }
+    }
+
+    /// Sentences that say what was run, and what was left out.
+    pub(super) fn notes(&self) -> Vec<String> {
+        let (case, (start_ms, end_ms)) = (self.template.case(), self.template.held_ms());
+        let count = |has: fn(&Topology) -> bool| self.runs.iter().filter(|run| has(&run.topology)).count();
+        let faulty = count(|topology| topology.fault.is_some());
+        let one_way = count(|topology| topology.fault.is_none() && topology.one_way().count() > 0);
+        let mut notes = vec![format!(
+            "Each began with node 1 as the leader, lasted {}, and was then healed. The seed was {}.",
+            duration(end_ms - start_ms),
+            case.seed
+        )];
+        if one_way + faulty > 0 {
+            let kinds = [
+                (
+                    self.runs.len() - one_way - faulty,
+                    "with links that work both ways or not at all",
+                ),
+                (one_way, "with one-way links"),
+                (faulty, "with a faulty node"),
+            ];
+            let kinds = kinds.iter().filter(|(count, _)| *count > 0);
+            let kinds = kinds.map(|(count, kind)| format!("{count} {kind}"));
+            notes.push(format!("There were {}.", checkers::wording::list(kinds)));
+        }
+        if case.has_programs() {
+            notes.push(
+                "The nodes were taken as interchangeable. A program that treats them differently may fail under another numbering."
+                    .to_owned(),
+            );
+        }
+        if self.template.has_dropped {
+            notes.push("The scenario's own faults and expectations were left out.".to_owned());
+        }
+        notes
+    }
+
+    /// How many topologies had each course, for writes and for certificates. Rows of zeros are left out.
+    pub(super) fn table(&self) -> Vec<(&'static str, [usize; 2])> {
+        let courses = Vec::from_iter(self.runs.iter().filter_map(Run::courses));
+        let counts =
+            |course| [0, 1].map(|column| courses.iter().filter(|both| both[column] == course).count());
+        let mut rows = Vec::from(Course::ALL.map(|course| (course.label(), counts(course))));
+        rows.push(("not checked", [self.runs.len() - courses.len(); 2]));
+        rows.retain(|(_, counts)| *counts != [0, 0]);
+        rows
+    }
+
+    pub(super) fn verdict(&self) -> String {
+        let all = counted(self.runs.len() as u64, "topolog(ies)");
+        match self.failures().count() {
+            0 => format!("PASSED: no guarantee violated in {all}"),
+            failed => format!("FAILED: {failed} of {all}"),
+        }
+    }
+
+    pub(super) fn to_json(&self) -> Value {
+        let column = |column: usize| {
+            let rows = self.table().into_iter();
+            Value::from_iter(rows.map(|(label, counts)| (label, counts[column])))
+        };
+        json!({
+            "ok": self.is_ok(),
+            "verdict": self.verdict(),
+            "nodes": self.template.case().nodes,
+            "seed": self.template.case().seed,
+            "notes": self.notes(),
+            "writes": column(0),
+            "certificates": column(1),
+            "topologies": Value::from_iter(self.runs.iter().map(Run::to_json)),
+        })
+    }
+}
+
+impl fmt::Display for Summary<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        /// How many failures are described. The page and the JSON have all.
+        const MAX_FAILURES: usize = 10;
+        writeln!(f, "{}\n{}\n", self.title(), self.notes().join("\n"))?;
+        writeln!(f, "  {:26}{:>8}{:>14}", "", "writes", "certificates")?;
+        for (label, [writes, certificates]) in self.table() {
+            writeln!(f, "  {label:26}{writes:>8}{certificates:>14}")?;
+        }
+        writeln!(f)?;
+        for (topology, why, _) in self.failures().take(MAX_FAILURES) {
+            writeln!(f, "  ✗ {}: {why}", topology.name())?;
+        }
+        if let Some((_, _, file)) = self.failures().next() {
+            writeln!(
+                f,
+                "\nEach failure was written as a scenario. `{} scenario {}` repeats the first.",
+                program::name(),
+                program::quoted(&file.display().to_string())
+            )?;
+        }
+        f.write_str(&self.verdict())
+    }
+}

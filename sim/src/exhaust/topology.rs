@@ -1,0 +1,186 @@
+//! Lists every small topology once, up to a renaming of the followers.
+
+use std::collections::BTreeSet;
+
+use serde::Serialize;
+use sorting::SharedSort as _;
+
+/// The node that leads when a topology begins.
+pub(super) const LEADER: u64 = 1;
+/// The largest number of voters for which links that work in one direction only are listed too.
+const MAX_ONE_WAY_VOTERS: u64 = 3;
+
+/// A lasting fault of one node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum NodeFault {
+    Dead,
+    Paused,
+    Undiallable,
+    Hung,
+}
+
+impl NodeFault {
+    const ALL: [NodeFault; 4] = [
+        NodeFault::Dead,
+        NodeFault::Paused,
+        NodeFault::Undiallable,
+        NodeFault::Hung,
+    ];
+
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            NodeFault::Dead => "dead",
+            NodeFault::Paused => "paused",
+            NodeFault::Undiallable => "undiallable",
+            NodeFault::Hung => "hung",
+        }
+    }
+
+    /// Whether the node does nothing, so that its links don't matter.
+    pub(super) fn is_silent(self) -> bool {
+        matches!(self, NodeFault::Dead | NodeFault::Paused)
+    }
+}
+
+/// The links that work among the voters `1..=voters`, and at most one faulty node.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Topology {
+    pub(super) voters: u64,
+    pub(super) fault: Option<(NodeFault, u64)>,
+    /// The directions in which nothing passes, as `(from, to)`.
+    pub(super) blocked: BTreeSet<(u64, u64)>,
+}
+
+impl Topology {
+    /// All topologies, the simplest first.
+    pub(super) fn all(voters: u64, with_node_faults: bool) -> Vec<Topology> {
+        let pairs = Vec::from_iter((1..=voters).flat_map(|a| (a + 1..=voters).map(move |b| (a, b))));
+        // The directions in each group are blocked together.
+        let groups: Vec<Vec<(u64, u64)>> = match voters <= MAX_ONE_WAY_VOTERS {
+            true => pairs
+                .iter()
+                .flat_map(|&(a, b)| [vec![(a, b)], vec![(b, a)]])
+                .collect(),
+            false => pairs.iter().map(|&(a, b)| vec![(a, b), (b, a)]).collect(),
+        };
+        let mut faults = vec![None];
+        if with_node_faults {
+            let on_either_role = |fault| [Some((fault, LEADER)), Some((fault, LEADER + 1))];
+            faults.extend(NodeFault::ALL.into_iter().flat_map(on_either_role));
+        }
+        let namings = namings(voters);
+        let (mut all, mut seen) = (Vec::new(), BTreeSet::new());
+        for fault in faults {
+            let silent = fault.filter(|(fault, _)| fault.is_silent()).map(|(_, node)| node);
+            for bits in 0..1u32 << groups.len() {
+                let chosen = groups.iter().enumerate().filter(|(bit, _)| bits >> bit & 1 == 1);
+                let blocked = chosen.flat_map(|(_, group)| group).copied();
+                let matters = |&(a, b): &(u64, u64)| silent != Some(a) && silent != Some(b);
+                let topology = Topology {
+                    voters,
+                    fault,
+                    blocked: blocked.filter(matters).collect(),
+                };
+                if !seen.contains(&topology) {
+                    seen.extend(namings.iter().map(|naming| topology.renamed(naming)));
+                    all.push(topology);
+                }
+            }
+        }
+        all.shared_sort_by_key(|topology| {
+            (
+                topology.fault,
+                topology.one_way().count() > 0,
+                topology.blocked.len(),
+            )
+        });
+        all
+    }
+
+    fn renamed(&self, naming: &[u64]) -> Topology {
+        let name = |node: u64| naming[node as usize - 1];
+        Topology {
+            voters: self.voters,
+            fault: self.fault.map(|(fault, node)| (fault, name(node))),
+            blocked: self.blocked.iter().map(|&(a, b)| (name(a), name(b))).collect(),
+        }
+    }
+
+    /// The links that are blocked in both directions, each with the lower id first.
+    pub(super) fn cuts(&self) -> impl Iterator<Item = (u64, u64)> {
+        let blocked = self.blocked.iter().copied();
+        blocked.filter(|&(a, b)| a < b && self.blocked.contains(&(b, a)))
+    }
+
+    /// The blocked directions whose opposite works.
+    pub(super) fn one_way(&self) -> impl Iterator<Item = (u64, u64)> {
+        let blocked = self.blocked.iter().copied();
+        blocked.filter(|&(from, to)| !self.blocked.contains(&(to, from)))
+    }
+
+    /// A name such as `cut13-oneway21-hung2`, which is also part of a file name.
+    pub(super) fn name(&self) -> String {
+        let mut parts = Vec::from_iter(self.cuts().map(|(a, b)| format!("cut{a}{b}")));
+        parts.extend(self.one_way().map(|(from, to)| format!("oneway{from}{to}")));
+        parts.extend(self.fault.map(|(fault, node)| format!("{}{node}", fault.name())));
+        match parts.is_empty() {
+            true => "intact".to_owned(),
+            false => parts.join("-"),
+        }
+    }
+}
+
+/// Every renaming that leaves the leader its name, as the list of the new names of nodes 1, 2 and so on.
+fn namings(voters: u64) -> Vec<Vec<u64>> {
+    (LEADER + 1..=voters).fold(vec![vec![LEADER]], |shorter, name| {
+        let insertions = shorter.iter().flat_map(|naming| {
+            (1..=naming.len()).map(move |at| [&naming[..at], &[name], &naming[at..]].concat())
+        });
+        insertions.collect()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The expected numbers follow from Burnside's lemma.
+    #[test]
+    fn each_topology_is_listed_once_up_to_renaming() {
+        for (voters, two_way, links_only, with_faults) in
+            [(3, 6, 36, 250), (4, 20, 20, 160), (5, 90, 90, 812)]
+        {
+            let all = Topology::all(voters, false);
+            let symmetric = all.iter().filter(|topology| topology.one_way().count() == 0);
+            assert_eq!((symmetric.count(), all.len()), (two_way, links_only));
+            assert_eq!(all[0].name(), "intact");
+
+            let all = Topology::all(voters, true);
+            let names = BTreeSet::from_iter(all.iter().map(Topology::name));
+            assert_eq!((all.len(), names.len()), (with_faults, with_faults));
+        }
+    }
+
+    #[test]
+    fn the_links_of_a_dead_or_paused_node_are_ignored() {
+        let with = |fault| {
+            let all = Topology::all(4, true).into_iter();
+            Vec::from_iter(
+                all.filter(|topology| topology.fault == Some(fault))
+                    .map(|topology| topology.name()),
+            )
+        };
+        assert_eq!(
+            with((NodeFault::Dead, LEADER)),
+            [
+                "dead1",
+                "cut23-dead1",
+                "cut23-cut24-dead1",
+                "cut23-cut24-cut34-dead1"
+            ]
+        );
+        assert_eq!(with((NodeFault::Paused, 2)).len(), 6);
+        assert_eq!(with((NodeFault::Hung, 2)).len(), 40);
+    }
+}
