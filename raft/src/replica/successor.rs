@@ -93,7 +93,7 @@ mod tests {
         let pairs = Vec::from_iter((1..=members).flat_map(|a| (1..a).map(move |b| (a, b))));
         (0..1u32 << pairs.len()).map(move |bits| {
             let mut stars = BTreeMap::from_iter((1..=members).map(|node| (node, BTreeSet::from([node]))));
-            for (_, &(a, b)) in pairs.iter().enumerate().filter(|(bit, _)| bits >> bit & 1 == 1) {
+            for (_, &(a, b)) in pairs.iter().enumerate().filter(|(bit, _)| (bits >> bit) & 1 == 1) {
                 stars.entry(a).or_default().insert(b);
                 stars.entry(b).or_default().insert(a);
             }

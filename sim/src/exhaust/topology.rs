@@ -74,7 +74,10 @@ impl Topology {
         for fault in faults {
             let silent = fault.filter(|(fault, _)| fault.is_silent()).map(|(_, node)| node);
             for bits in 0..1u32 << groups.len() {
-                let chosen = groups.iter().enumerate().filter(|(bit, _)| bits >> bit & 1 == 1);
+                let chosen = groups
+                    .iter()
+                    .enumerate()
+                    .filter(|(bit, _)| (bits >> bit) & 1 == 1);
                 let blocked = chosen.flat_map(|(_, group)| group).copied();
                 let matters = |&(a, b): &(u64, u64)| silent != Some(a) && silent != Some(b);
                 let topology = Topology {
