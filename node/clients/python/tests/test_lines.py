@@ -91,7 +91,7 @@ def test_welfare_that_rests_on_darkness_comes_with_a_warning(island: Config) -> 
     assert any(infos["House_02"]["view"].unserved.values())
 
 
-@pytest.mark.filterwarnings("ignore:.*(unserved energy|depart from their schedules)")
+@pytest.mark.filterwarnings("ignore:.*(unserved energy|no meter backs)")
 def test_the_market_environment_shows_the_cuts_and_its_saved_study_repeats_them(tmp_path: Path, island: Config) -> None:
     env = MarketEnv(gridseal.Study(island), ["House_01"])
     env.reset()
