@@ -6,7 +6,6 @@ pub(crate) mod booking;
 mod broken_times;
 mod day_columns;
 mod header;
-mod houses;
 mod lookahead;
 pub(crate) mod register;
 pub(crate) mod row;

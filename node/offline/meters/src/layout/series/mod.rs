@@ -1,21 +1,25 @@
 //! Classifies numeric columns by their headings.
 
-use std::collections::BTreeMap;
+mod direction;
+mod not_energy;
 
 use super::candidate::Candidate;
 use super::descriptors::{Descriptors, describing};
 use super::title::Title;
 use super::{Notes, day_rows};
-use crate::base::decision::{Assumption, Point, Reason};
+use crate::base::decision::{Point, Reason};
 use crate::base::energy::{Flow, Unit};
 use crate::base::error::Error;
 use crate::base::number::{DecimalMark, is_number, split_unit};
 use crate::base::timestamp::ParsedTime;
-use crate::heading::exclusions::Exclusion;
+use crate::heading::Heading;
 use crate::heading::quantity::Quantity;
 use crate::heading::rank::Rank;
-use crate::heading::{Heading, measurement};
 use crate::options::{Column, Values};
+pub(super) use direction::find_signs;
+use direction::{infer_drawn, stated_sign};
+use not_energy::other;
+pub(super) use not_energy::{has_measurement_unit, may_count};
 
 /// A column of values.
 #[derive(Clone, Debug, Default)]
@@ -216,12 +220,6 @@ pub(super) fn series(
     (found, unknown)
 }
 
-/// Whether a column that is skipped by default may have energy that the meter counted.
-pub(super) fn may_count(heading: &Heading) -> bool {
-    heading.is_battery() && heading.is_at_grid() && !heading.is_measurement
-        || heading.is_derived() && heading.may_be_heater()
-}
-
 /// All columns that a layout might list as values, whichever it does list.
 pub(super) fn possible(
     table: &Candidate<'_>,
@@ -242,74 +240,6 @@ pub(super) fn possible(
         .filter(is_possible)
         .map(|column| describe(table, *column, (descriptors, numbers), title))
         .collect()
-}
-
-/// Whether a row of units, a column of units or its own cells have a column in volts, amperes or the like.
-pub(super) fn has_measurement_unit(
-    table: &Candidate<'_>,
-    column: usize,
-    numbers: &[usize],
-    descriptors: &Descriptors,
-    title: &Title,
-) -> bool {
-    let are_all = |column: usize, is: fn(&str) -> bool| {
-        table.cells(column).next().is_some() && table.cells(column).all(is)
-    };
-    let ends_in_unit = |cell: &str| {
-        measurement::is_unit(cell.trim_start_matches(|c: char| c.is_ascii_digit() || " +-.,".contains(c)))
-    };
-    let own_unit = describing(&descriptors.units, column, numbers).filter(|_| descriptors.units.len() > 1);
-    title.is_measurement(column) && table.headings[column].unit().is_none()
-        || own_unit.is_some_and(|unit| are_all(unit, measurement::is_unit))
-        || are_all(column, ends_in_unit)
-}
-
-/// Why a column of numbers is certainly no metered electricity.
-fn other(
-    table: &Candidate<'_>,
-    column: usize,
-    numbers: &[usize],
-    descriptors: &Descriptors,
-    title: &Title,
-) -> Option<&'static str> {
-    let heading = &table.headings[column];
-    let is_row_number = || {
-        let numbers = table.numbers(column);
-        let head = &numbers[..table.sample.head];
-        head.len() >= 4
-            && head
-                .windows(2)
-                .all(|pair| pair[0].is_some() && pair[0].map(|number| number + 1.0) == pair[1])
-    };
-    let own_unit = describing(&descriptors.units, column, numbers).filter(|_| descriptors.units.len() > 1);
-    let is_foreign = |text: &str| Heading::read(&format!("({text})")).is_derived();
-    let has_foreign_unit = own_unit
-        .map(|unit| table.texts(unit))
-        .is_some_and(|texts| !texts.is_empty() && texts.into_iter().all(is_foreign));
-    let is_plain = heading.unit().is_none() && heading.flow().is_none() && !heading.is_amount();
-    heading.foreign.map(Exclusion::text).or_else(|| match () {
-        () if title.is_total(column) => Some("sum of other columns"),
-        () if heading.is_only_price()
-            && numbers
-                .iter()
-                .any(|other| table.headings[*other].unit().is_some()) =>
-        {
-            Some(Exclusion::Price.text())
-        }
-        () if has_foreign_unit || has_measurement_unit(table, column, numbers, descriptors, title) => {
-            Some("its unit is not one of active energy")
-        }
-        () if is_plain && numbers.len() > 1 && is_row_number() => Some("row number"),
-        () if is_plain
-            && heading.is_identifier()
-            && heading.meter.is_none()
-            && heading.label.chars().all(|c| !c.is_ascii_digit())
-            && !table.has_fractions(column) =>
-        {
-            Some("an id or a part of the date")
-        }
-        () => None,
-    })
 }
 
 /// What layout, title and heading say of a column.
@@ -387,53 +317,6 @@ fn describe(
     }
 }
 
-/// Whether a column's positive numbers are fed in, if the layout says what its signs mean.
-fn stated_sign(table: &Candidate<'_>, column: usize) -> Option<bool> {
-    let name = &table.names[column];
-    let negative = table.given.negative_flow(name).map(|flow| flow == Flow::Drawn);
-    negative.or(table.given.inverted.contains(name).then_some(true))
-}
-
-/// A column is drawn if its counterpart is fed in: `Electricity 1` beside `Electricity 1 Returned`, `Lieferung` beside `Einspeisung`.
-fn infer_drawn(table: &Candidate<'_>, all: &mut [Series], notes: &mut Notes) {
-    let heading = |one: &Series| &table.headings[one.column];
-    let is_exported =
-        |one: &&Series| one.quantity == Some(Quantity::Exported) && !heading(one).is_ambiguous();
-    let (mut by_meter, mut by_topic) = (BTreeMap::new(), BTreeMap::new());
-    for one in all.iter().filter(is_exported) {
-        by_meter.entry(one.meter.clone()).or_insert(one.column);
-        by_topic
-            .entry((one.meter.clone(), heading(one).topic()))
-            .or_insert(one.column);
-    }
-    let has_drawn = all
-        .iter()
-        .any(|one| one.quantity.map(Quantity::flow) == Some(Flow::Drawn));
-    for one in all.iter_mut().filter(|one| !one.is_listed && !has_drawn) {
-        let own = heading(one);
-        let is_plain =
-            own.flow().is_none() && (own.is_electricity() || own.is_energy()) && !own.has_other_unit;
-        let counterpart = match own.is_ambiguous() {
-            true => by_meter.get(&one.meter),
-            false => by_topic
-                .get(&(one.meter.clone(), own.subject()))
-                .filter(|_| is_plain),
-        };
-        if let Some(other) = counterpart {
-            (one.flow, one.quantity) = (Some(Flow::Drawn), Some(Quantity::Imported));
-            notes.decide(Assumption::inferred(
-                table.point([one.column]),
-                format!(
-                    "{} is drawn, since {} is fed in",
-                    table.name(one.column),
-                    table.name(*other)
-                ),
-                "--layout FILE with `columns`",
-            ));
-        }
-    }
-}
-
 /// Whether a column's heading says nothing known, and so is the name of a house or a member.
 pub(super) fn is_name(table: &Candidate<'_>, one: &Series) -> bool {
     let heading = &table.headings[one.column];
@@ -455,43 +338,6 @@ pub(super) fn name_meters(table: &Candidate<'_>, series: &mut [Series]) {
                 }
                 .clone(),
             );
-        }
-    }
-}
-
-/// A fed-in column with numbers of both signs is a balance: its sign says which way the energy flowed.
-pub(super) fn find_signs(table: &Candidate<'_>, series: &mut [Series], notes: &mut Notes) {
-    for one in series.iter_mut().filter(|one| one.flow == Some(Flow::FedIn)) {
-        if table.given.negative_flow(&table.names[one.column]).is_some()
-            || !table
-                .cells(one.column)
-                .any(|cell| cell.trim_start().starts_with(['-', '\u{2212}']))
-        {
-            continue;
-        }
-        let numbers = table.numbers(one.column);
-        let sum = |sign: f64| {
-            numbers
-                .iter()
-                .flatten()
-                .map(|number| (number * sign).max(0.0))
-                .sum::<f64>()
-        };
-        let (positive, negative) = (sum(1.0), sum(-1.0));
-        if positive > 0.0 && negative > 0.0 {
-            // Production may be written negative, with a little standby consumption at night.
-            let is_positive = one.quantity != Some(Quantity::Made) || negative < 20.0 * positive;
-            one.positive_is_fed_in = Some(is_positive);
-            if is_positive {
-                notes.decide(
-                    Assumption::inferred(
-                        table.point([one.column]),
-                        format!("negative values of {} are drawn", table.name(one.column)),
-                        "--flow drawn",
-                    )
-                    .because(Reason::Stated.only_if(one.is_flow_stated)),
-                );
-            }
         }
     }
 }

@@ -1,22 +1,26 @@
 //! Checks the [`Balance`] of houses that have their consumption, production, import and export in separate rows.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use super::{Amount, Booking};
+use crate::base::decision::Point;
 use crate::base::energy::{EPOCH_SECONDS, Energy, Flow};
+use crate::base::error::Error;
 use crate::heading::rank::Rank;
 use crate::output::balance::{Balance, Slack};
+use crate::output::report::Report;
 
 /// An import or export that was dropped for the house's consumption or production.
 pub(super) struct Dropped {
     /// See [`Houses::number`].
-    pub(super) house: usize,
-    pub(super) span: (i64, i64),
-    pub(super) flow: Flow,
-    pub(super) rank: Rank,
-    pub(super) source: usize,
-    pub(super) energy: Energy,
+    house: usize,
+    span: (i64, i64),
+    flow: Flow,
+    rank: Rank,
+    source: usize,
+    energy: Energy,
     /// The watt-hours that were booked instead.
-    pub(super) booked: f64,
+    booked: f64,
 }
 
 #[derive(Default)]
@@ -65,9 +69,38 @@ impl Houses {
     }
 
     /// The meters whose rows don't balance.
-    pub(super) fn unbalanced(&self) -> impl Iterator<Item = (&str, &Balance)> {
+    fn unbalanced(&self) -> impl Iterator<Item = (&str, &Balance)> {
         let all = self.numbers.iter();
         all.map(|(meter, number)| (meter.as_str(), &self.balances[*number]))
             .filter(|(_, balance)| !balance.holds())
+    }
+}
+
+impl Booking<'_, '_> {
+    pub(super) fn dropped_at_grid(&mut self, source: usize, amount: &Amount) -> Option<Dropped> {
+        let entry = &self.entries[source];
+        Some(Dropped {
+            house: entry.house?,
+            span: amount.span,
+            flow: entry.source.flow,
+            rank: entry.source.rank,
+            source,
+            energy: amount.energy,
+            booked: self.booked_instead(source, amount)?,
+        })
+    }
+
+    /// Asks if a house's consumption and production were booked, although its import and export differ from them.
+    pub(super) fn check_houses(&self, report: &mut Report) -> Result<(), Error> {
+        for (meter, balance) in self.houses.iter().flat_map(Houses::unbalanced) {
+            let names = [false, true].map(|is_at_grid| {
+                let sources = self.entries.iter().map(|entry| &entry.source);
+                let pair = sources.filter(|one| one.meter == meter && one.rank.is_other_pair == is_at_grid);
+                Vec::from_iter(pair.map(|one| one.register.clone()).collect::<BTreeSet<_>>())
+            });
+            let advice = "--layout FILE with `registers` that ignore the others".to_owned();
+            balance.ask(names, Point::Registers, advice, report)?;
+        }
+        Ok(())
     }
 }

@@ -1,0 +1,94 @@
+//! The direction of a column's numbers, where its signs or another column show it.
+
+use std::collections::BTreeMap;
+
+use super::Series;
+use crate::base::decision::{Assumption, Reason};
+use crate::base::energy::Flow;
+use crate::heading::quantity::Quantity;
+use crate::layout::Notes;
+use crate::layout::candidate::Candidate;
+
+/// Whether a column's positive numbers are fed in, if the layout says what its signs mean.
+pub(super) fn stated_sign(table: &Candidate<'_>, column: usize) -> Option<bool> {
+    let name = &table.names[column];
+    let negative = table.given.negative_flow(name).map(|flow| flow == Flow::Drawn);
+    negative.or(table.given.inverted.contains(name).then_some(true))
+}
+
+/// A column is drawn if its counterpart is fed in: `Electricity 1` beside `Electricity 1 Returned`, `Lieferung` beside `Einspeisung`.
+pub(super) fn infer_drawn(table: &Candidate<'_>, all: &mut [Series], notes: &mut Notes) {
+    let heading = |one: &Series| &table.headings[one.column];
+    let is_exported =
+        |one: &&Series| one.quantity == Some(Quantity::Exported) && !heading(one).is_ambiguous();
+    let (mut by_meter, mut by_topic) = (BTreeMap::new(), BTreeMap::new());
+    for one in all.iter().filter(is_exported) {
+        by_meter.entry(one.meter.clone()).or_insert(one.column);
+        by_topic
+            .entry((one.meter.clone(), heading(one).topic()))
+            .or_insert(one.column);
+    }
+    let has_drawn = all
+        .iter()
+        .any(|one| one.quantity.map(Quantity::flow) == Some(Flow::Drawn));
+    for one in all.iter_mut().filter(|one| !one.is_listed && !has_drawn) {
+        let own = heading(one);
+        let is_plain =
+            own.flow().is_none() && (own.is_electricity() || own.is_energy()) && !own.has_other_unit;
+        let counterpart = match own.is_ambiguous() {
+            true => by_meter.get(&one.meter),
+            false => by_topic
+                .get(&(one.meter.clone(), own.subject()))
+                .filter(|_| is_plain),
+        };
+        if let Some(other) = counterpart {
+            (one.flow, one.quantity) = (Some(Flow::Drawn), Some(Quantity::Imported));
+            notes.decide(Assumption::inferred(
+                table.point([one.column]),
+                format!(
+                    "{} is drawn, since {} is fed in",
+                    table.name(one.column),
+                    table.name(*other)
+                ),
+                "--layout FILE with `columns`",
+            ));
+        }
+    }
+}
+
+/// A fed-in column with numbers of both signs is a balance: its sign says which way the energy flowed.
+pub(in crate::layout) fn find_signs(table: &Candidate<'_>, series: &mut [Series], notes: &mut Notes) {
+    for one in series.iter_mut().filter(|one| one.flow == Some(Flow::FedIn)) {
+        if table.given.negative_flow(&table.names[one.column]).is_some()
+            || !table
+                .cells(one.column)
+                .any(|cell| cell.trim_start().starts_with(['-', '\u{2212}']))
+        {
+            continue;
+        }
+        let numbers = table.numbers(one.column);
+        let sum = |sign: f64| {
+            numbers
+                .iter()
+                .flatten()
+                .map(|number| (number * sign).max(0.0))
+                .sum::<f64>()
+        };
+        let (positive, negative) = (sum(1.0), sum(-1.0));
+        if positive > 0.0 && negative > 0.0 {
+            // Production may be written negative, with a little standby consumption at night.
+            let is_positive = one.quantity != Some(Quantity::Made) || negative < 20.0 * positive;
+            one.positive_is_fed_in = Some(is_positive);
+            if is_positive {
+                notes.decide(
+                    Assumption::inferred(
+                        table.point([one.column]),
+                        format!("negative values of {} are drawn", table.name(one.column)),
+                        "--flow drawn",
+                    )
+                    .because(Reason::Stated.only_if(one.is_flow_stated)),
+                );
+            }
+        }
+    }
+}

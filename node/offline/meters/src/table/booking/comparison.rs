@@ -1,0 +1,149 @@
+//! Checks that what was booked contains the readings that were dropped for it.
+
+use super::{Amount, Booking, ignoring, point};
+use crate::base::decision::{Assumption, Point};
+use crate::base::energy::{EPOCH_SECONDS, Energy, Flow};
+use crate::base::error::Error;
+use crate::heading::rank::{Form, Rank};
+use crate::layout::Excess;
+use crate::output::report::Report;
+
+/// Readings of fewer seconds, and meters with more sources in one direction, would take too long to compare.
+const SHORTEST_COMPARED: i64 = 300;
+const MOST_COMPARED: usize = 32;
+/// In watt-hours: an amount may be rounded to hundredths of a kilowatt-hour, and a counter to whole ones.
+const SLACK: [f64; 2] = [5.0, 1_000.0];
+
+impl Booking<'_, '_> {
+    /// Whether one source is a tariff or phase of another, and must not exceed it.
+    pub(super) fn is_part_of(&self, part: usize, total: usize) -> bool {
+        let (part, total) = (&self.entries[part].source, &self.entries[total].source);
+        Rank {
+            is_part: false,
+            ..part.rank
+        } == total.rank
+            && part.is_compared
+            && total.is_compared
+    }
+
+    /// Asks if the parts that were dropped for a total exceed it in any interval. Each is the total, the source and its amount.
+    pub(super) fn check_parts(&mut self, mut parts: Vec<(usize, usize, &Amount)>) {
+        let key = |(total, _, amount): &(usize, usize, &Amount)| (*total, amount.span);
+        parts.sort_by_key(|part| (key(part), part.1));
+        parts.dedup_by_key(|part| (key(part), part.1));
+        let digit = Energy::last_digit(parts.iter().map(|part| part.2.energy));
+        for same in parts.chunk_by(|a, b| key(a) == key(b)) {
+            let (total, part, amount) = same[0];
+            let (total, part) = (&self.entries[total], &self.entries[part].source);
+            let sum = same.iter().map(|part| part.2.energy.lossy()).sum::<f64>().abs();
+            let slack = sum / 50.0 + digit * same.len() as f64 / 2.0;
+            let is_momentary = part.rank.form == Form::Power && amount.span.1 - amount.span.0 < EPOCH_SECONDS;
+            if !is_momentary
+                && self
+                    .into
+                    .count(total.series, amount.span)
+                    .is_some_and(|(_, whole)| sum > whole.abs() + slack)
+            {
+                let question = format!(
+                    "line {}: {} is less than its parts, such as {}",
+                    amount.line, total.source.name, part.name
+                );
+                self.error.get_or_insert(
+                    Error::ask(point(&total.source, part), question, ignoring(&total.source))
+                        .provided("If it is right, ignore its parts in a layout; if they are right"),
+                );
+                return;
+            }
+        }
+    }
+
+    /// Compares a dropped reading with the same measure in another form, or with the counter of its total.
+    pub(super) fn check_excess(
+        &mut self,
+        source: usize,
+        better: usize,
+        amount: &Amount,
+        report: &mut Report,
+    ) {
+        let entry = &self.entries[source];
+        let Some(mut excess) = entry.excess else { return };
+        let (rank, seconds) = (entry.source.rank, amount.span.1 - amount.span.0);
+        let is_power = rank.form == Form::Power;
+        let measure = |rank: Rank| (rank.is_daily, rank.measure, rank.is_other_pair);
+        // The power of more than an hour is its peak.
+        if measure(rank) != measure(self.entries[better].source.rank)
+            || seconds < SHORTEST_COMPARED
+            || is_power && seconds > 3_600
+            || self.groups[entry.group].len() > MOST_COMPARED
+        {
+            return;
+        }
+        let omitted = match entry.source.flow {
+            Flow::Drawn => amount.energy.lossy(),
+            Flow::FedIn => -amount.energy.lossy(),
+        };
+        let Some(booked) = self.booked_instead(source, amount) else {
+            self.entries[source].excess = Some(Excess::default());
+            return;
+        };
+        let is_contained = excess.add([omitted, booked], seconds as f64 / 3_600.0, is_power, SLACK);
+        self.entries[source].excess = is_contained.then_some(excess);
+        if !is_contained {
+            self.report_excess(source, better, amount.line, report);
+        }
+    }
+
+    /// The watt-hours of all better sources in a reading's span; `None` if one of them covers only a part of it.
+    pub(super) fn booked_instead(&mut self, source: usize, amount: &Amount) -> Option<f64> {
+        let (own, mut sum) = (&self.entries[source], 0.0);
+        for other in &self.groups[own.group] {
+            let other = &self.entries[*other];
+            if other.source.rank < own.source.rank && amount.epochs().any(|epoch| other.booked.has(epoch)) {
+                sum += self.into.count(other.series, amount.span)?.1.abs();
+            }
+        }
+        Some(sum)
+    }
+
+    /// Asks which of two sources is right. If no layout could tell them apart, the choice is listed as assumed.
+    #[cold]
+    fn report_excess(&mut self, source: usize, better: usize, line: u64, report: &mut Report) {
+        let (omitted, taken) = (&self.entries[source].source, &self.entries[better].source);
+        let differ = |own: &str, other: &str| own != other && !own.is_empty() && !other.is_empty();
+        let (key, names) = if differ(&omitted.register, &taken.register) {
+            ("registers", [&omitted.register, &taken.register])
+        } else if differ(&omitted.heading, &taken.heading) {
+            ("columns", [&omitted.heading, &taken.heading])
+        } else {
+            let what = format!(
+                "{} is right, although {} has more energy in the hours up to line {line}",
+                taken.name, omitted.name
+            );
+            return report.decide(Assumption::inferred(
+                Point::Other,
+                what,
+                "a file without the wrong rows",
+            ));
+        };
+        let [without_omitted, without_taken] =
+            names.map(|name| format!("{key} = {{ {} = \"ignore\" }}", toml::Value::from(name.as_str())));
+        // Power that is too high is more likely a peak than a sign of missing energy.
+        let (condition, rarer, likelier) = match omitted.rank.form {
+            Form::Power => (
+                "the former is the true mean power",
+                without_taken,
+                without_omitted,
+            ),
+            _ => ("the latter is right", without_omitted, without_taken),
+        };
+        let question = format!(
+            "line {line}: {} seems to be counted in {}, but has more energy in the hours up to this row",
+            omitted.name, taken.name
+        );
+        let answer = format!("--layout FILE with {likelier}");
+        self.error.get_or_insert(
+            Error::ask(point(omitted, taken), question, answer)
+                .provided(format!("If {condition}, use a layout with {rarer}; otherwise")),
+        );
+    }
+}
