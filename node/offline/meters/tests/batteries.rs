@@ -44,12 +44,17 @@ fn table(unit: &str, rows: usize, cell: impl Fn(usize, usize) -> String) -> Vec<
     format!("Start;{heading}\n{}", (0..rows).map(line).collect::<String>()).into_bytes()
 }
 
+/// A table with a row for each quantity.
+fn typed(heading: &str, rows: usize, cell: impl Fn(usize, usize) -> String) -> Vec<u8> {
+    let line = |at: usize| format!("{};{};{}\n", clock(at / 4), NAMES[at % 4], cell(at / 4, at % 4));
+    let lines: String = (0..4 * rows).map(line).collect();
+    format!("Start;Type;{heading}\n{lines}").into_bytes()
+}
+
 /// The ways to write the same house, each with the layout that it needs.
 fn forms(rows: &[[i64; 4]]) -> Vec<(&'static str, Vec<u8>, &'static str)> {
     let (count, own) = (rows.len(), |at: usize, column: usize| rows[at][column]);
     let reading = |at: usize, column: usize| 5_000_000 + (0..at).map(|at| own(at, column)).sum::<i64>();
-    let typed =
-        (0..4 * count).map(|at| format!("{};{};{}\n", clock(at / 4), NAMES[at % 4], own(at / 4, at % 4)));
     let unless_idle = |at, column| match own(at, column) {
         0 if column > 1 && own(at, 5 - column) > 0 => String::new(),
         energy => energy.to_string(),
@@ -75,7 +80,7 @@ fn forms(rows: &[[i64; 4]]) -> Vec<(&'static str, Vec<u8>, &'static str)> {
         ),
         (
             "rows",
-            format!("Start;Type;Value (Wh)\n{}", typed.collect::<String>()).into_bytes(),
+            typed("Value (Wh)", count, |at, column| own(at, column).to_string()),
             "",
         ),
     ]
@@ -113,6 +118,64 @@ fn a_battery_is_a_question_whose_answer_gives_what_the_meter_counted() {
             );
         }
     }
+}
+
+#[test]
+fn the_first_draft_of_a_file_without_a_unit_asks_about_the_battery() {
+    let rows = house(192, 4_500, 0);
+    let file = typed("Value", rows.len(), |at, column| {
+        format!("{:.3}", rows[at][column] as f64 / 1e3)
+    });
+    let draft = read_or_draft("a.csv", &file, SURE).map(|read| read.totals());
+    let draft = draft.expect_err("a question");
+    assert!(
+        draft.contains(" of 192 intervals, as in a house with a battery"),
+        "{draft}"
+    );
+    let layout = answer(&draft, &[AT_GRID[0], AT_GRID[1], ("unit", "'kWh'")]);
+    assert_eq!(read("a.csv", &file, &layout).totals(), sums(&rows, 2));
+}
+
+#[test]
+fn a_battery_that_leaves_nothing_to_the_grid_is_a_question() {
+    let rows = house(192, 0, 0);
+    let cell = |at: usize, column: usize| (rows[at][column] * i64::from(column < 2)).to_string();
+    for file in [
+        table("Wh", rows.len(), cell),
+        typed("Value (Wh)", rows.len(), cell),
+    ] {
+        let draft = read_or_draft("a.csv", &file, SURE).map(|read| read.totals());
+        let draft = draft.expect_err("a question");
+        assert!(draft.contains("as in a house with a battery"), "{draft}");
+    }
+}
+
+#[test]
+fn an_inverter_that_measures_only_its_production_has_no_balance() {
+    let rows = house(192, 0, 0);
+    let cell = |at: usize, column: usize| (rows[at][column] * i64::from(column == 1)).to_string();
+    for file in [
+        table("Wh", rows.len(), cell),
+        typed("Value (Wh)", rows.len(), cell),
+    ] {
+        let read = try_read("a.csv", &file, SURE).expect("no battery");
+        assert_eq!(read.totals(), (0, sums(&rows, 0).1));
+    }
+}
+
+#[test]
+fn powers_in_rows_may_be_rounded_to_a_tenth_of_a_kilowatt() {
+    let rows = house(192, 0, 0);
+    let file = typed("Value (kW)", rows.len(), |at, column| {
+        format!("{:.1}", rows[at][column] as f64 / 250.0)
+    });
+    let layout = format!("{SURE}decimal = 'point'");
+    let (used, made) = try_read("a.csv", &file, &layout).expect("no battery").totals();
+    let exact = sums(&rows, 0);
+    assert!(
+        (used - exact.0).abs() < 500 && (made - exact.1).abs() < 500,
+        "{used} and {made}"
+    );
 }
 
 #[test]

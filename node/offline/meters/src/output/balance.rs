@@ -1,6 +1,6 @@
 //! Checks that a house's consumption less its production is what its meter counted. A battery makes the two differ.
 
-use crate::base::decision::{Assumption, Point, kilowatt_hours};
+use crate::base::decision::{Assumption, Point};
 use crate::base::error::Error;
 use crate::output::report::Report;
 
@@ -24,6 +24,10 @@ pub(crate) struct Slack {
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Balance {
     rows: u64,
+    /// The rows that added to `unexplained`.
+    unbalanced_rows: u64,
+    /// Whether anything but the production was ever measured. An inverter without a meter writes 0 for the rest.
+    has_meter: bool,
     /// The consumption and production in all rows, and the largest value.
     energy: f64,
     peak: f64,
@@ -38,16 +42,18 @@ impl Balance {
     pub(crate) fn add(&mut self, house: [f64; 2], grid: [f64; 2], slack: Slack) {
         let difference = (house[0] - house[1]) - (grid[0] - grid[1]);
         self.rows += 1;
+        self.has_meter |= house[0].abs() + grid[0].abs() + grid[1].abs() > 0.0;
         self.energy += house[0].abs() + house[1].abs();
         self.peak = house.into_iter().chain(grid).fold(self.peak, f64::max);
         self.pending += (difference.abs() - slack.rounding).max(0.0).copysign(difference);
         let excess = (self.pending.abs() - slack.counters - slack.lag * self.peak).max(0.0);
         self.pending -= excess.copysign(self.pending);
         self.unexplained += excess;
+        self.unbalanced_rows += u64::from(excess > 0.0);
     }
 
     pub(crate) fn holds(&self) -> bool {
-        self.unexplained <= self.energy * TOLERANCE
+        !self.has_meter || self.unexplained <= self.energy * TOLERANCE
     }
 
     /// Asks which pair to take, for a balance that doesn't hold. `house` and `grid` are the names of the two pairs.
@@ -65,9 +71,10 @@ impl Balance {
             report.decide(Assumption::guess(point, what).risking(self.unexplained.round() as i64));
             return Ok(());
         }
+        // It names no energy, because a draft may have made up the unit.
         let finding = format!(
-            "{own} don't balance with {metered} by {}, as in a house with a battery. To read what the meter counted, take only {metered}",
-            kilowatt_hours(self.unexplained)
+            "{own} don't balance with {metered} in {} of {} intervals, as in a house with a battery. To read what the meter counted, take only {metered}",
+            self.unbalanced_rows, self.rows
         );
         Err(Error::ask(point, finding, advice))
     }

@@ -23,6 +23,19 @@ pub(super) struct Dropped {
     booked: f64,
 }
 
+/// The watt-hours to which the file has rounded these amounts, up to 1 kWh. It is their greatest common divisor, which also fits
+/// powers, and a unit that a draft has made up.
+fn resolution(dropped: &[Dropped]) -> f64 {
+    let mut divisor = 0_i128;
+    for one in dropped {
+        let mut rest = one.energy.0.abs();
+        while rest != 0 {
+            (divisor, rest) = (rest, divisor % rest);
+        }
+    }
+    Energy(divisor).lossy().min(1_000.0)
+}
+
 #[derive(Default)]
 pub(super) struct Houses {
     numbers: BTreeMap<String, usize>,
@@ -43,7 +56,7 @@ impl Houses {
         let key = |one: &Dropped| (one.house, one.span, one.rank, one.source);
         dropped.sort_unstable_by_key(key);
         dropped.dedup_by_key(|one| key(one));
-        let digit = Energy::last_digit(dropped.iter().map(|one| one.energy));
+        let digit = resolution(&dropped);
         for same in dropped.chunk_by(|a, b| (a.house, a.span) == (b.house, b.span)) {
             // Tariffs add up, unless their total is there too.
             let side = |flow: Flow| {
