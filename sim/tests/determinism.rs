@@ -11,12 +11,16 @@ use sim::support::child;
 /// The simulator that was built with the tests.
 const SIM: &str = env!("CARGO_BIN_EXE_sim");
 
+/// The virtual seconds of a quick run, and of one that is long enough to end with frozen faults.
+const QUICK: &str = "4";
+const FROZEN: &str = "10";
+
 /// Runs a seed with the simulator binary `sim` and returns the digest of its trace.
-fn trace(sim: &str, command: &str, seed: u64) -> String {
+fn trace(sim: &str, command: &str, seed: u64, virtual_s: &str) -> String {
     let seed = seed.to_string();
     let args = command
         .split(' ')
-        .chain(["--seed", &seed, "--virtual-s", "4", "--json"]);
+        .chain(["--seed", &seed, "--virtual-s", virtual_s, "--json"]);
     let out = Command::new(sim).args(args).output().expect("sim runs");
     let report: serde_json::Value = serde_json::from_slice(&out.stdout).expect("one JSON object");
     report["trace"].as_str().expect("a trace").to_owned()
@@ -45,7 +49,7 @@ fn a_seed_gives_the_same_trace_twice_in_one_process() {
 
 #[test]
 fn a_seed_gives_the_same_trace_in_two_processes_and_other_seeds_differ() {
-    compare([SIM, SIM], 2, 1);
+    compare([SIM, SIM], 2, 1, QUICK);
 }
 
 #[test]
@@ -53,26 +57,27 @@ fn a_seed_gives_the_same_trace_in_two_processes_and_other_seeds_differ() {
 fn the_optimised_simulator_matches_this_build_and_repeats_many_seeds() {
     let optimised =
         &*std::env::var("GRIDSEAL_SIM_BINARY").expect("GRIDSEAL_SIM_BINARY names the optimised simulator");
-    compare([SIM, optimised], 1, 1);
-    compare([optimised, optimised], 24, 12);
+    compare([SIM, optimised], 1, 1, QUICK);
+    compare([optimised, optimised], 24, 12, QUICK);
+    compare([optimised, optimised], 0, 3, FROZEN);
 }
 
 #[test]
 #[ignore = "needs the simulator that `.ci/release planted` builds"]
 fn planted_bugs_change_no_trace_while_disabled() {
     let with_bugs = concat!(env!("CARGO_MANIFEST_DIR"), "/../target/mutants/debug/sim");
-    compare([SIM, with_bugs], 1, 2);
+    compare([SIM, with_bugs], 1, 2, QUICK);
 }
 
 /// Asserts that both simulators give the same trace for each seed, and that no two seeds share a trace. It runs `replicas` seeds with
 /// Raft only, and `product` seeds with the whole product, once with one party and once with three.
-fn compare(sims: [&str; 2], replicas: u64, product: u64) {
+fn compare(sims: [&str; 2], replicas: u64, product: u64, virtual_s: &str) {
     let seeds = (0..replicas).map(|seed| ("raft", seed));
     let seeds = seeds.chain((0..product).map(|seed| ("run", seed)));
     // TLS session keys don't come from the seed, so this checks that they don't affect the trace.
     let seeds = seeds.chain((0..product).map(|seed| ("run --parties", seed)));
     let traces = child::each(seeds, 2, |(command, seed)| {
-        let [first, second] = sims.map(|sim| trace(sim, command, seed));
+        let [first, second] = sims.map(|sim| trace(sim, command, seed, virtual_s));
         assert_eq!(first, second, "{command} --seed {seed}");
         Ok(first)
     });

@@ -114,12 +114,14 @@ fn a_fault_that_is_longer_than_the_scenario_ends_with_it() {
 #[test]
 fn beyond_the_supported_network_progress_is_not_checked() {
     let result = run(&scenario("round-trip", "by = '10s'", 2)).unwrap_or_else(|failure| panic!("{failure}"));
-    let mut guarantees = result["guarantees"].as_array().expect("a list").iter();
-    let progress = guarantees.find(|guarantee| guarantee["what"] == "majority progress");
-    assert_eq!(
-        progress.expect("the guarantee")["why"],
-        "not checked: the network was worse than GridSeal supports"
-    );
+    for checker in ["majority progress", "certificate progress"] {
+        let mut guarantees = result["guarantees"].as_array().expect("a list").iter();
+        let progress = guarantees.find(|guarantee| guarantee["what"] == checker);
+        assert_eq!(
+            progress.expect(checker)["why"],
+            "not checked: the network was worse than GridSeal supports"
+        );
+    }
 }
 
 /// `GRIDSEAL_FAULTS` selects some of the faults by name.

@@ -7,12 +7,17 @@ use crate::support::rng::{PerMillion, Rng};
 
 /// The length of the phase: the longest time limit of a promise, and time for restarts and orders that were under way.
 const FROZEN_MS: u64 = 45_000;
+/// A shorter case is meant to be quick, and would spend most of its time in the phase, so it gets none.
+const MIN_DURATION_MS: u64 = 10_000;
 
 impl Case {
     /// Keeps the faults that are in force at the end for [`FROZEN_MS`] more, with probes in place of the other clients. Half of the seeds
     /// also cut a few links then, because partial partitions are rare otherwise.
     pub(crate) fn with_frozen_phase(mut self) -> Case {
         let from_ms = self.duration_ms;
+        if from_ms < MIN_DURATION_MS {
+            return self;
+        }
         for (at_ms, fault) in &mut self.steps {
             if *at_ms >= from_ms {
                 *at_ms += FROZEN_MS;
@@ -42,6 +47,14 @@ impl Case {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_short_case_has_no_frozen_phase() {
+        let short = Case::of_seed(1, 5, 9_000);
+        assert_eq!(short.clone().with_frozen_phase(), short);
+        let longer = Case::of_seed(1, 5, 10_000).with_frozen_phase();
+        assert_eq!(longer.duration_ms, 55_000);
+    }
 
     #[test]
     fn no_fault_begins_or_is_ended_in_the_frozen_phase_and_the_case_round_trips() {

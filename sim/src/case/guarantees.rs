@@ -37,7 +37,7 @@ impl<'a> Guarantees<'a> {
             return Verdict::wrong(first.what.clone());
         }
         // The checker's evidence would be from the time before or after the fault that the scenario is about.
-        if checker == "majority progress" && self.had_unsupported_line() {
+        if matches!(checker, "majority progress" | "certificate progress") && self.had_unsupported_line() {
             return Verdict::NotChecked("the network was worse than GridSeal supports".into());
         }
         match (

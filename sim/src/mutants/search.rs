@@ -16,8 +16,8 @@ use super::cases;
 use super::list::{EXPECTATION, Mutant};
 use crate::support::child::{self, Outcome};
 
-/// The timeout of one run. A run of 30 virtual seconds takes a few real seconds on an idle machine.
-const RUN_TIMEOUT: Duration = Duration::from_secs(150);
+/// The timeout of one run. A seed with large requests takes over a minute in a debug build.
+const RUN_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The result of the search for one bug.
 #[derive(Clone, Debug, Serialize)]

@@ -33,11 +33,11 @@ impl SimNet {
         });
         let lines = state.lines.values.iter();
         let lines = lines.filter(|((machine, _), _)| machines.contains(machine));
-        // These are the limits that the docs give for `network = "wan"`. The value 0 restores the default.
+        // The value 0 restores the default.
         let of_lines = lines.map(|((_, property), value)| match (property, value) {
-            (_, 0) | (LineProperty::RoundTrip, ..=300) => Grade::Good,
-            (LineProperty::PacketLoss, ..=10_000) | (LineProperty::Bandwidth, 2_000_000..) => Grade::Lossy,
-            _ => Grade::Unsupported,
+            _ if !property.is_supported(*value) => Grade::Unsupported,
+            (_, 0) | (LineProperty::RoundTrip, _) => Grade::Good,
+            _ => Grade::Lossy,
         });
         of_links.chain(of_lines).max().unwrap_or_default()
     }
