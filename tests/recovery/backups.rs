@@ -164,3 +164,17 @@ fn a_backup_leaves_out_a_wrong_cluster_file_and_is_then_restored_like_an_old_one
     fs::write(cluster.file(), right).expect("written");
     assert_says(recover(), 0, &["Generation 1"]);
 }
+
+#[test]
+fn a_backup_leaves_out_a_cluster_file_that_lacks_a_voter() {
+    let cluster = Plan::nodes(3).start();
+    let whole = fs::read_to_string(cluster.file()).expect("the cluster file");
+    let (two, _) = whole.rsplit_once("[[node]]").expect("three nodes");
+    fs::write(cluster.file(), two).expect("written");
+    assert_says(
+        backup(&cluster, "friday", &[]),
+        0,
+        &["gets no cluster file", "the file lacks node 3"],
+    );
+    assert!(!cluster.path("friday/cluster.toml").exists());
+}

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use clap::Args;
 use ledger::{Genesis, NodeId};
+use protocol::response::node::certificate::named;
 use protocol::response::node::status::Status;
 use raft::FileDisk;
 use raft::offline::{self, Image};
@@ -74,7 +75,13 @@ impl Backup {
             self.accept_stale(&format!("{why}, so node {node} may lack acknowledged writes"))?;
         }
         let goal = goal.ok();
-        let cluster_text = cluster_text((&cluster, file.as_deref()), &genesis, goal.is_some())?;
+        let voters = match (running.values().max_by_key(|status| status.applied), &file) {
+            (Some(status), _) => status.voters.clone(),
+            // A disk may also be that of a removed node, so it counts only against the file that nobody chose.
+            (None, None) => Vec::from_iter(local_nodes::disks(&self.place.data).into_keys()),
+            (None, Some(_)) => Vec::new(),
+        };
+        let cluster_text = cluster_text((&cluster, file.as_deref()), &genesis, &voters, goal.is_some())?;
 
         let staging = Staging::create(&self.to)?;
         let image = copy(&disk, &staging.path, goal).await?;
@@ -197,13 +204,18 @@ impl Backup {
     }
 }
 
-/// The text of the cluster file, unless it may be another cluster's. `is_confirmed` means that its nodes, or all their disks, were found.
+/// The text of the cluster file, unless it may be another cluster's, or a recovery with it would revoke some of the `voters`.
+/// `is_confirmed` means that its nodes, or all their disks, were found.
 fn cluster_text(
     (cluster, file): (&Cluster, Option<&Path>),
     genesis: &Genesis,
+    voters: &[NodeId],
     is_confirmed: bool,
 ) -> Result<Option<Vec<u8>>, Failure> {
-    let doubt = match (fixed_settings::contradiction(cluster, genesis), file) {
+    let mut unlisted = voters.to_vec();
+    unlisted.retain(|node| cluster.node(*node).is_none());
+    let lack = (!unlisted.is_empty()).then(|| format!("the file lacks {}", named(&unlisted)));
+    let doubt = match (fixed_settings::contradiction(cluster, genesis).or(lack), file) {
         (Some(why), _) => format!("{} doesn't describe this cluster: {why}", cluster.source),
         (None, Some(file)) => return fs::read(file).map(Some).map_err(at(file)),
         (None, None) if is_confirmed => return Ok(Some(SHIPPED.into())),
