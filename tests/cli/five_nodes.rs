@@ -107,3 +107,25 @@ fn a_cluster_file_with_other_addresses_stays_the_default_beside_up() {
     says(&place, "call asset.upsert assetId=real", 3, &[&place.api(1)]);
     says(&place, "status --cluster trial.toml", 0, &[&trial.api(1)]);
 }
+
+#[test]
+fn a_command_on_the_data_directory_follows_up_or_says_that_it_does_not() {
+    let place = UpDirectory::with_nodes(1);
+    let up = start(&place, "up --nodes 1 --data trial --no-demo");
+    let restore = "recover --from friday --data trial";
+    says(&place, "backup friday", 0, &[restore]);
+    assert!(place.path("friday/cluster.toml").exists());
+    says(&place, "audit", 2, &["trial/genesis.json"]);
+
+    says(&place, "keys init", 0, &[]);
+    let warning = "For that cluster, add --data trial";
+    says(&place, "audit", 2, &[warning, "data/genesis.json"]);
+    for line in ["keys show", "keys new --id 2", "keys renew --id 1"] {
+        says(&place, line, 0, &[warning]);
+        let said = says(&place, &format!("{line} --data ./data"), 0, &[]);
+        assert!(!said.contains(warning), "{said}");
+    }
+
+    place.kill(up);
+    says(&place, &format!("{restore} --yes"), 0, &["up --data trial`"]);
+}

@@ -13,7 +13,7 @@ use serde_json::json;
 
 use super::support::input_limit::InputLimit;
 use super::support::local_nodes::{at, readable};
-use super::support::{client, disk_source};
+use super::support::{client, cluster_file, disk_source};
 use super::{ClusterPaths, Failure};
 use server::audit::replay::{AuditError, Replay, Report};
 use server::audit::{NOT_KEPT, record};
@@ -87,7 +87,10 @@ impl From<AuditError> for Failure {
 }
 
 impl Audit {
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(mut self) -> Result<(), Failure> {
+        if self.credentials.genesis.is_none() && self.node.is_empty() {
+            cluster_file::follow_up(&mut self.place);
+        }
         let path = self
             .credentials
             .genesis

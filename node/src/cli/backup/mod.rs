@@ -61,7 +61,8 @@ pub(super) struct Backup {
 }
 
 impl Backup {
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(mut self) -> Result<(), Failure> {
+        cluster_file::follow_up(&mut self.place);
         let (cluster, file) = cluster_file::of(&self.place)?;
         let genesis = identity::load_genesis(&self.place.data)?;
         let lineage = identity::load_lineage(&self.place.data, &genesis)?;
@@ -112,7 +113,8 @@ impl Backup {
             return client::print(&manifest, false);
         }
         let to = self.to.display().to_string();
-        let restore = as_called(&format!("gridseal recover --from {}", quoted(&to)));
+        let options = cluster_file::options(&self.place);
+        let restore = as_called(&format!("gridseal recover --from {}{options}", quoted(&to)));
         outln!(
             "Backup of node {node}, up to log entry {}, is in {to}.\n\
              It has no secret keys; to restore it you also need admin.key and the other key files of {}.\n\

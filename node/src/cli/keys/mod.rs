@@ -155,6 +155,12 @@ impl Keys {
     }
 
     pub(super) async fn run(self) -> Result<(), Failure> {
+        if let Action::Show(Show { data, .. })
+        | Action::New(NewKey { file: None, data, .. })
+        | Action::Renew(New { data, .. }) = &self.action
+        {
+            cluster_file::warn_of_other_data(data);
+        }
         match self.action {
             Action::Init(init) => {
                 let (cluster, _) = cluster_file::of(&init.place)?;

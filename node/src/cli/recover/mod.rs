@@ -321,7 +321,10 @@ impl Recover {
                     .then(|| format!("{} is missing: {use_}. Put it back.", path.display())),
             );
         }
-        lines.push(as_called("Start the nodes (`gridseal up`, or `gridseal node --id N` on each machine), then take a new backup."));
+        let options = cluster_file::options(&self.place);
+        lines.push(as_called(&format!(
+            "Start the nodes (`gridseal up{options}`, or `gridseal node --id N{options}` on each machine), then take a new backup."
+        )));
         outln!("{}", lines.join("\n"));
     }
 }

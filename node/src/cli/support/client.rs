@@ -117,7 +117,7 @@ pub(in crate::cli) async fn check_listening(nodes: &[String]) -> Result<(), Fail
         return Err(Failure::Usage(why));
     }
     Err(Failure::Unavailable(format!(
-        "connection refused at {}: is the cluster up? Start it with `gridseal up` (and the same --cluster, if any), or name another node with --node",
+        "connection refused at {}: is the cluster up? Start it with `gridseal up` (and the same --data and --cluster, if any), or name another node with --node",
         nodes.join(", ")
     )))
 }

@@ -2,13 +2,17 @@
 
 use std::path::{Path, PathBuf};
 
+use super::program_name::{as_called, quoted};
 use super::running_up::{Announcement, RunningUp};
 use crate::cli::{ClusterPaths, Failure};
 use server::base::config::{Cluster, Tls};
 use server::client::trust_ca_file;
+use server::errln;
 
 /// The cluster file in the current directory.
 const HERE: &str = "cluster.toml";
+/// The default data directory.
+const DATA: &str = "data";
 
 /// The cluster file of the command line, else `./cluster.toml`, else the built-in one. The path is `None` for
 /// the built-in one. From then on, clients trust the CA that the file names.
@@ -41,6 +45,44 @@ pub(in crate::cli) fn path_of(place: &ClusterPaths) -> Option<PathBuf> {
     let running = || running_up().filter(has_this_data)?.cluster;
     let written = || Some(in_data(&place.data)).filter(|file| file.exists());
     place.cluster.clone().or_else(running).or_else(written)
+}
+
+/// Moves a command that only reads its data directory to that of the `up` that runs here. An existing default directory keeps
+/// its meaning, with a warning.
+pub(in crate::cli) fn follow_up(place: &mut ClusterPaths) {
+    if place.cluster.is_some() {
+        return;
+    }
+    match other_data(&place.data) {
+        Some(other) if !place.data.exists() => place.data = other,
+        _ => warn_of_other_data(&place.data),
+    }
+}
+
+/// Warns if a command works on the default data directory, although the other commands here go to a cluster with another.
+pub(in crate::cli) fn warn_of_other_data(data: &Path) {
+    if let Some(other) = other_data(data) {
+        let other = quoted(&other.display().to_string());
+        errln!(
+            "warning: this command works on the directory {DATA}, but the `{}` that runs here uses {other}. For that cluster, add \
+             --data {other}.",
+            as_called("gridseal up")
+        );
+    }
+}
+
+/// The data directory of the `up` that runs here, if `data` is the default and another one.
+fn other_data(data: &Path) -> Option<PathBuf> {
+    let other = running_up().filter(|_| data == Path::new(DATA))?.data;
+    (other.canonicalize().ok() != data.canonicalize().ok()).then_some(other)
+}
+
+/// The options with which a suggested command works on the same cluster, each after a space.
+pub(in crate::cli) fn options(place: &ClusterPaths) -> String {
+    let option = |name: &str, path: &Path| format!(" --{name} {}", quoted(&path.display().to_string()));
+    let cluster = place.cluster.as_deref().map(|file| option("cluster", file));
+    let data = (place.data != Path::new(DATA)).then(|| option("data", &place.data));
+    cluster.into_iter().chain(data).collect()
 }
 
 /// Where `up --nodes` keeps its cluster file.

@@ -88,7 +88,8 @@ fn defaults(text: &str, cluster: &Cluster) -> Vec<String> {
     let missing = settings.iter().filter(|(key, ..)| !stated.contains_key(*key));
     let warning = |(key, effect, other): &(&str, &str, &str)| {
         format!(
-            "doesn't state {key}, so by default {effect}. {other} at its top, and found the cluster again in a new directory with --data DIR."
+            "doesn't state {key}, so by default {effect}. {other} at the top of your cluster file, and found the cluster again in a \
+             new directory with --data DIR."
         )
     };
     missing.map(warning).collect()
