@@ -184,6 +184,41 @@ fn call_warns_of_likely_mistakes_and_books_what_was_written() {
 }
 
 #[test]
+fn a_forwarder_warns_once_of_its_default_epoch_length() {
+    let cluster = Plan::nodes(1).start();
+    let meter = "[[meter]]\nid = 'm'\ntopic = 'm'\nunit = 'Wh'\nregisters = [{ direction = 'drawn' }]";
+    for (top, warns) in [
+        ("", true),
+        ("", false),
+        ("data = 'b'\nepoch_seconds = 900\n", false),
+    ] {
+        fs::write(cluster.path("forward.toml"), format!("{top}{meter}")).expect("written");
+        let (_, _, said) = gridseal_in(&cluster.path(""), &["forward"]);
+        assert!(said.contains("recording 1 register"), "{said}");
+        assert_eq!(said.contains("doesn't state `epoch_seconds`"), warns, "{said}");
+    }
+}
+
+#[test]
+fn a_community_is_warned_of_its_default_currency_before_it_is_fixed() {
+    let cluster = Plan::nodes(1).start();
+    let file = "name = 'street'\ntime_zone = 'UTC'\n[operation]\nfrom = '2024-03-31'\nuntil = '2024-04-01'\n\
+                [[tariff]]\nname = 't'\nbuy = '30 ct'\nsell = '5 ct'\n[[member]]\nname = 'Ann'\nid = '1'\nmeters = ['m']\n";
+    for (top, line, warns) in [
+        ("currency = 'EUR'\n", "plan", false),
+        ("", "plan", true),
+        ("", "apply", true),
+        ("", "bill --month 2024-03", true),
+        ("", "bill --month 2024-03 --final --allow-missing", true),
+        ("", "bill --month 2024-04", false),
+    ] {
+        fs::write(cluster.path("community.toml"), format!("{top}{file}")).expect("written");
+        let said = notes(&cluster.path(""), &format!("community {line}"));
+        assert_eq!(said.contains("doesn't state `currency`"), warns, "{line}: {said}");
+    }
+}
+
+#[test]
 fn seal_and_bill_take_the_last_epoch() {
     let cluster = Plan::nodes(1).start();
     let run = |line: &str| cluster.cli(&Vec::from_iter(line.split(' ')));

@@ -46,6 +46,14 @@ pub async fn run(config: &Config, client: &Client, stop: impl Future<Output = ()
     let new = new_site(config)?.with_client_id(derived_client_id(config));
     let (store, site) = Store::open(&config.data, new)?;
     check_directions(config, &site)?;
+    if config.is_epoch_default && store.is_new() {
+        tracing::warn!(
+            "the file doesn't state `epoch_seconds`, so {} records epochs of {} s, which can't be changed later. If `gridseal call \
+             cluster.genesis` shows another length, state that and use a new `data` folder",
+            config.data.display(),
+            config.epoch_ms / 1_000
+        );
+    }
     let recorder = Arc::new(Mutex::new(Recorder::new(config, site, Output::Folder(store))));
     if let Some(address) = &config.metrics {
         metrics::serve(address, Arc::clone(&recorder)).await?;

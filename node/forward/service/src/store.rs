@@ -15,6 +15,7 @@ use crate::error::Error;
 const MIN_GROWTH: usize = 4 << 20;
 /// The pause after a failed write.
 const RETRY: Duration = Duration::from_secs(2);
+const JOURNAL: &str = "journal";
 
 pub(crate) struct Store {
     pub(crate) folder: PathBuf,
@@ -34,7 +35,7 @@ impl Store {
             TryLockError::WouldBlock => Error::InUse(folder.to_owned()),
             TryLockError::Error(error) => Error::io(folder.display())(error),
         })?;
-        let (path, epoch_ms) = (folder.join("journal"), new.epoch_ms());
+        let (path, epoch_ms) = (folder.join(JOURNAL), new.epoch_ms());
         let site = match fs::read(&path) {
             Ok(bytes) => Site::restore(&bytes).map_err(|why| Error::Journal(path, why))?,
             Err(error) if error.kind() == ErrorKind::NotFound => new,
@@ -56,6 +57,11 @@ impl Store {
             },
             site,
         ))
+    }
+
+    /// Whether nothing has been saved in the folder yet.
+    pub(crate) fn is_new(&self) -> bool {
+        !self.folder.join(JOURNAL).exists()
     }
 
     /// Makes the site's state durable. After a failure, the next success includes all that was missed.
@@ -85,7 +91,7 @@ impl Store {
             let _ = fs::remove_file(&new);
             return Err(error);
         }
-        fs::rename(&new, self.folder.join("journal"))?;
+        fs::rename(&new, self.folder.join(JOURNAL))?;
         File::open(&self.folder)?.sync_all()?;
         Ok((file, snapshot.len().max(MIN_GROWTH)))
     }

@@ -136,6 +136,9 @@ impl Comparison {
         for warning in &operation.warnings {
             text::note(&format!("warning: {warning}"));
         }
+        if self.observed.terms().is_none() {
+            session.warn_of_default_currency();
+        }
         if plan.is_empty() {
             return say(&format!(
                 "No changes: the cluster matches {}.",

@@ -9,7 +9,7 @@ use protocol::request::cluster;
 use study::Operation;
 
 use crate::cli::support::client::Connection;
-use crate::cli::{Failure, rules, totals};
+use crate::cli::{Failure, rules, text, totals};
 use server::api::normalized_id;
 use server::client::Client;
 
@@ -33,6 +33,22 @@ pub(super) struct Session {
     pub(super) ids: Ids,
     pub(super) client: Client,
     pub(super) file: PathBuf,
+}
+
+impl Session {
+    /// Warns if the file leaves out the currency, which the first billed month fixes.
+    pub(super) fn warn_of_default_currency(&self) {
+        // An `Operation` doesn't tell a stated value from the default.
+        let stated = study::toml_file::read(&self.file).ok();
+        let stated = stated.and_then(|stated| toml::from_str::<toml::Table>(&stated).ok());
+        if stated.is_some_and(|stated| !stated.contains_key("currency")) {
+            text::note(&format!(
+                "warning: {} doesn't state `currency`, so by default it is {}. That can't be changed once a month is billed.",
+                self.file.display(),
+                self.operation.terms.currency
+            ));
+        }
+    }
 }
 
 impl Target {

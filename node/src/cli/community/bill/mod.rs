@@ -110,6 +110,9 @@ impl Command {
                 Err(failure) => return Err(failure),
             }
         }
+        if !run.recorded && run.number == 1 {
+            session.warn_of_default_currency();
+        }
         if !run.recorded && run.obstacle.is_none() {
             warnings.extend(warnings::of_values(operation, self.month, &run));
             warnings.extend(warnings::of_changes(&run.invoices, &previous));
