@@ -38,6 +38,8 @@ pub(super) fn render(rows: &[Vec<String>]) -> String {
         }
     }
     tables.push(part(rows, &columns));
+    // If no node responds, only the first table has more than its headings.
+    tables.retain(|table| table.lines().count() > 1);
     tables.join("\n\n")
 }
 
@@ -111,6 +113,12 @@ fn actors(actors: Actors) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn silent_nodes_get_no_empty_table() {
+        let text = render(&[short_row(["1", "127.0.0.1:3000", "no answer"])]);
+        assert_eq!(text.lines().count(), 2, "{text}");
+    }
 
     #[test]
     fn every_cell_is_shown_once_within_the_width() {
