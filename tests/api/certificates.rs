@@ -201,9 +201,17 @@ fn a_proof_of_another_cluster_with_the_same_keys_does_not_hold_for_a_genesis() {
     let file = cluster.path("proof.json").display().to_string();
     std::fs::write(&file, proof.to_string()).expect("the proof");
     // Keys that are there are kept, so this is a new cluster of the old nodes.
-    let genesis = format!("{}/genesis.json", cluster.data());
-    std::fs::remove_file(&genesis).expect("the genesis");
-    cluster.init_keys();
+    let twin = cluster.path("twin").display().to_string();
+    for node in 1..=3 {
+        std::fs::create_dir_all(format!("{twin}/node-{node}")).expect("a directory");
+        let [from, to] = [&cluster.data(), &twin].map(|data| format!("{data}/node-{node}/node.key"));
+        std::fs::copy(from, to).expect("a key");
+    }
+    let (code, _, error) = cluster.cli(&["keys", "init", "--data", &twin]);
+    assert_eq!(code, 0, "{error}");
+    let jwks = |data: &str| gridseal(&["keys", "show", "--jwks", "--data", data]).1;
+    assert_eq!(jwks(&twin), jwks(&cluster.data()));
+    let genesis = format!("{twin}/genesis.json");
     let (code, _, error) = gridseal(&["verify", &file, "--genesis", &genesis]);
     assert_eq!(code, 1, "{error}");
     let genesis = std::fs::read_to_string(&genesis).expect("the genesis");
