@@ -10,7 +10,7 @@ use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use crate::entry::{HOUR_MS, Link, Step};
+use crate::entry::{DAY_MS, HOUR_MS, Link, Step};
 use crate::pieces::{CATCH_UP_MS, Cut, Pieces, is_slight};
 
 /// Readings with at most this many values are too few to tell whether they are true.
@@ -54,6 +54,8 @@ struct Search<'a, T> {
     by_value: BTreeSet<(i128, usize)>,
     /// The cheapest of those that a break can continue.
     breakable: usize,
+    /// Whether a break passes over the last piece because of its tenfold values.
+    follows_tenfold: bool,
     /// The pieces so far that are not brief.
     lengthy: Vec<usize>,
     /// For each piece, how many up to it show a counting register: they rise, or continue the piece before last with a rise.
@@ -78,6 +80,7 @@ pub(crate) fn cheapest<T: Copy>(pieces: &Pieces<'_, T>) -> (Vec<(Range<usize>, L
         paths: Vec::new(),
         by_value: BTreeSet::new(),
         breakable: 0,
+        follows_tenfold: false,
         lengthy: Vec::new(),
         counting: Vec::new(),
         steps: 0,
@@ -136,10 +139,33 @@ impl<T: Copy> Search<'_, T> {
             Some(_) => is_brief && (pieces.max_per_hour.is_some() || low == high),
             None => false,
         };
-        if !is_doubtful || self.paths[whole].cost < self.paths[self.breakable].cost {
+        let is_tenfold = self.is_tenfold(piece);
+        // A routine restart costs nothing, so it must not also pass over the end of a glitch.
+        let is_return = pieces.max_per_hour.is_none() && self.paths[whole].link == Link::Bridged;
+        if !(is_doubtful || is_tenfold)
+            || is_return
+            || self.paths[whole].cost < self.paths[self.breakable].cost
+        {
             self.breakable = whole;
         }
+        self.follows_tenfold = is_tenfold && self.breakable != whole;
         self.lengthy.extend((!is_brief).then_some(piece));
+    }
+
+    /// Whether a piece seems to show tenfold values, so that it would count tenfold energy. Such values may jump on their way.
+    fn is_tenfold(&self, piece: usize) -> bool {
+        let (pieces, range) = (self.pieces, self.pieces.range(piece));
+        // True readings look like this during a glitch that shows a tenth, which must have time to end before they are settled.
+        if piece == 0 || pieces.duration_ms(&range) >= DAY_MS / 2 {
+            return false;
+        }
+        let shifts_at = |cut: usize, kinds: [Cut; 2]| {
+            let cut = pieces.cuts.get(cut).filter(|cut| kinds.contains(&cut.1));
+            cut.is_some_and(|cut| pieces.shifts_point(cut.0 - 1, cut.0))
+        };
+        self.follows_tenfold && pieces.cuts[piece - 1].1 == Cut::Jump
+            || shifts_at(piece - 1, [Cut::Jump, Cut::Leap])
+            || shifts_at(piece, [Cut::Fall, Cut::MirroredFall])
     }
 
     /// The path that begins a stretch with a piece, or with which the first piece continues the anchor's.
@@ -317,7 +343,21 @@ impl<T: Copy> Search<'_, T> {
         };
         let is_outside = start.is_lt() || end.is_gt();
         let is_stuck = pieces.value(first) == pieces.value(last);
+        let is_tenth = start.is_lt() && pieces.shifts_point(before, first);
+        // Without a limit, a glitch that falls back in two steps has nothing but their mirror to show it.
+        let is_between_falls = pieces.max_per_hour.is_none()
+            && end.is_gt()
+            && pieces.cuts[piece - 1..=piece]
+                .iter()
+                .all(|cut| cut.1 == Cut::MirroredFall);
+        let is_caught_up = pieces.max_per_hour.is_none()
+            && pieces.value(last) < pieces.value(before)
+            && is_slight(pieces.value(before) - pieces.value(first), pieces.value(before))
+            && pieces.duration_ms(&(first..after)) < CATCH_UP_MS;
         start == end && start.is_ne()
+            || is_caught_up
+            || is_tenth
+            || is_between_falls
             || is_stuck && is_outside
             || self.is_brief(&range) && (is_outside || is_stuck || start.is_gt())
     }

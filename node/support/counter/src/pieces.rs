@@ -97,7 +97,10 @@ impl<'a, T: Copy> Pieces<'a, T> {
 
     fn cut_at_mirrors(&mut self) {
         let (mut mirrors, mut mirrored) = (Vec::<(usize, Cut)>::new(), Vec::new());
+        // Without a limit: the readings before a leap ahead, if the last fall mirrored one. The next piece continues them.
+        let mut interrupted = None::<Range<usize>>;
         for cut in (0..self.cuts.len()).filter(|cut| self.cuts[*cut].1 == Cut::Fall) {
+            let earlier = interrupted.take();
             let (before, mut after, known) = (self.range(cut), self.range(cut + 1), mirrors.len());
             // The part of the piece before the fall that follows its last rebound.
             let rebound = mirrors
@@ -105,12 +108,17 @@ impl<'a, T: Copy> Pieces<'a, T> {
                 .rev()
                 .take(2)
                 .find(|mirror| matches!(mirror, (_, Cut::Rebound)));
-            let counted = rebound.map_or(before.start, |rebound| before.start.max(rebound.0))..before.end;
+            let start = earlier.as_ref().map_or(before.start, |earlier| earlier.start);
+            let counted = rebound.map_or(start, |rebound| start.max(rebound.0))..before.end;
             let lower = self.levels(cut + 1..=self.cuts.len(), |range| range.start);
             let lower = lower.filter(|level| (1..self.value(before.end - 1)).contains(level));
             let mut ahead = lower.max().and_then(|level| self.leap_ahead(&before, level));
             let higher = self.levels((0..=cut).rev(), |range| range.end - 1);
             let higher = higher.filter(|level| *level > self.value(after.start)).min();
+            // A spike needs no second explanation, unless its rise is the end of an earlier dip.
+            let is_new = |place: usize| mirrors.iter().rev().take(2).all(|mirror| mirror.0 != place);
+            let is_spike = ahead.is_some_and(|place| is_new(place) && self.is_steep(place, before.end));
+            let higher = higher.filter(|_| !is_spike);
             while let Some((place, kind)) = higher.and_then(|level| self.leap_back(&counted, &after, level)) {
                 // Of two leaps, the nearer one needs fewer false readings.
                 if kind == Cut::Leap && ahead.is_some_and(|ahead| before.end - ahead <= place - before.end) {
@@ -120,6 +128,15 @@ impl<'a, T: Copy> Pieces<'a, T> {
                 mirrors.push((place, kind));
                 after.start = place;
             }
+            if ahead.is_none() && mirrors.len() == known {
+                ahead = match earlier {
+                    Some(earlier) => self.earlier_leap(&earlier, &before),
+                    None => self.tenfold_rise(&before, &after),
+                };
+            }
+            interrupted = ahead
+                .filter(|_| self.max_per_hour.is_none())
+                .map(|place| start..place);
             mirrors.extend(ahead.map(|place| (place, Cut::Leap)));
             mirrored.extend((mirrors.len() > known).then_some(cut));
         }
@@ -152,17 +169,72 @@ impl<'a, T: Copy> Pieces<'a, T> {
             let Some(rise) = self.single_rise(place).filter(|rise| 10 * rise >= 9 * fall) else {
                 return false;
             };
-            // Without a limit, this is the only sign of a spike, so it may be weaker.
-            let is_steep = || {
-                let gain = (level - self.value(place - 1)) as f64;
-                let within_ms = self.entries[piece.end].time_ms - self.entries[place - 1].time_ms;
-                self.value(place) > level
-                    && rise >= fall
-                    && (place == last || self.power(place) >= 2.0 * gain / within_ms as f64)
-            };
-            self.value(place - 1) <= level
-                && (self.stands_out(place, piece, fall) || self.max_per_hour.is_none() && is_steep())
+            if self.value(place - 1) > level {
+                return false;
+            } else if self.max_per_hour.is_some() {
+                return self.stands_out(place, piece, fall);
+            } else if self.value(place) <= level {
+                return false;
+            }
+            // A session may well consist of little more than its first step.
+            let from = self.value(place - 1);
+            let is_first_step = from <= self.value(last) / 20 || from == level && place - 1 == piece.start;
+            let is_session = rise < fall && is_first_step;
+            // Among the rises of many days, some resemble the fall by chance.
+            let is_chance = self.duration_ms(&(place..piece.end)) >= DAY_MS && rise <= self.value(last) / 2;
+            self.is_steep(place, piece.end)
+                || !is_session && !is_chance && self.stands_out(place, piece, fall)
         })
+    }
+
+    /// Whether the rise to a reading looks like the start of a spike that ends before `next`. Only readings without a limit need
+    /// this sign, which is a weak one.
+    fn is_steep(&self, place: usize, next: usize) -> bool {
+        self.max_per_hour.is_none() && self.runs_ahead(place - 1, place, next)
+    }
+
+    /// Whether the readings from `first` on are ahead of the way from `base` to `next`, for less than a day.
+    fn runs_ahead(&self, base: usize, first: usize, next: usize) -> bool {
+        let rise = |place: usize| self.value(place) - self.value(base);
+        let power = |place: usize| rise(place) as f64 / self.duration_ms(&(base..place + 1)) as f64;
+        rise(first) >= self.value(next - 1) - self.value(next)
+            && (first + 1 == next || power(first) >= 2.0 * power(next))
+            && self.duration_ms(&(first..next)) < DAY_MS
+    }
+
+    /// The leap of a glitch that ends in two falls. The `earlier` readings precede the leap that the first fall mirrored, and the
+    /// `piece` lies between the falls.
+    fn earlier_leap(&self, earlier: &Range<usize>, piece: &Range<usize>) -> Option<usize> {
+        let level = self.value(piece.end);
+        let base = earlier.clone().rfind(|place| self.value(*place) <= level)?;
+        let first = if base + 1 == earlier.end {
+            piece.start
+        } else {
+            base + 1
+        };
+        (level > 0 && self.value(first) > level && self.runs_ahead(base, first, piece.end))
+            .then_some(base + 1)
+    }
+
+    /// The rise from which a piece showed tenfold values, if it falls to a tenth and stays there. Small values can rise so plausibly.
+    fn tenfold_rise(&self, piece: &Range<usize>, next: &Range<usize>) -> Option<usize> {
+        let stays = next.end == self.entries.len() || self.duration_ms(next) >= HOUR_MS;
+        if !stays || !self.shifts_point(piece.end - 1, next.start) {
+            return None;
+        }
+        (piece.start + 1..piece.end)
+            .rfind(|place| (1..=self.value(*place) / 10).contains(&self.value(place - 1)))
+    }
+
+    /// Whether one reading plausibly follows another once the decimal point of one of them is moved by a place.
+    pub(crate) fn shifts_point(&self, from: usize, to: usize) -> bool {
+        let (low, high) = match (self.value(from), self.value(to)) {
+            (from, to) if from > to && from % 10 == 0 => (from / 10, to),
+            (from, to) if from < to && to % 10 == 0 => (from, to / 10),
+            _ => return false,
+        };
+        let is_plausible = |max| allows(max, low, high, self.entries[to].time_ms - self.since_ms[from]);
+        low > 0 && (low..=low + low / 2).contains(&high) && self.max_per_hour.is_some_and(is_plausible)
     }
 
     /// The rise by which a piece makes up for having fallen below a `level`.
@@ -202,7 +274,7 @@ impl<'a, T: Copy> Pieces<'a, T> {
         })
     }
 
-    /// Whether a piece counted almost all of its value within its last day.
+    /// Whether a piece counted almost all of its value within its last day, or began in that day with the value to which it falls.
     fn was_near_zero(&self, piece: &Range<usize>) -> bool {
         let end_ms = self.entries[piece.end].time_ms;
         let mut first = self.entries[..piece.end].partition_point(|entry| entry.time_ms <= end_ms - DAY_MS);
@@ -212,6 +284,7 @@ impl<'a, T: Copy> Pieces<'a, T> {
         }
         let level = self.value(piece.end - 1);
         self.value(first) <= level / 10
+            || first == piece.start && first > self.anchor && self.value(first) == self.value(piece.end)
     }
 
     /// Whether a rise exceeds its neighbours by about as much as the register fell.

@@ -81,3 +81,61 @@ fn a_step_back_that_is_soon_caught_up_is_a_glitch() {
         assert_eq!((energy, events.last()), (35, Some(&Returned)));
     }
 }
+
+#[test]
+fn tenfold_values_beside_a_lasting_fault_add_no_energy() {
+    let cases: [(&[i128], i128); 4] = [
+        // They end with a restart, or begin with another meter.
+        (&[5_000, 5_010, 50_200, 50_300, 50_400, 50_500, 0, 10], 20),
+        (
+            &[5_000, 5_010, 900_000, 900_100, 900_200, 900_300, 90_040, 90_050],
+            20,
+        ),
+        // After a restart, they are within the power limit.
+        (&[5_000, 5_010, 0, 10, 200, 300, 400, 500, 60, 70, 80], 90),
+        // A tenth, and then a spike that hides the return.
+        (&[500, 600, 61, 62, 63, 64, 65, 900_000, 670], 170),
+    ];
+    for (values, energy) in cases {
+        assert_eq!(count(Some(2_000), values).0, energy, "{values:?}");
+    }
+}
+
+#[test]
+fn a_files_glitches_may_overlap_or_resemble_its_restarts() {
+    let cases: [(&[i128], i128); 6] = [
+        // A spike that ends in two falls, and a dip that begins with two.
+        (
+            &[0, 75, 150, 9_225, 3_300, 3_375, 3_450, 3_525, 600, 0, 1_750],
+            2_350,
+        ),
+        (&[72, 434, 3_484, 100_550, 100_619, 3_710, 800, 894], 822),
+        (
+            &[90_000, 90_075, 87_150, 87_225, 87_300, 87_375, 10_450, 90_525],
+            525,
+        ),
+        // The true readings between two dips are no spike.
+        (
+            &[21_000, 21_300, 2_160, 2_190, 22_200, 2_250, 2_280, 2_310, 23_400],
+            2_400,
+        ),
+        // Sessions that begin with the same value, and one with a spike.
+        (&[6_000, 6_400, 42, 661, 713, 713, 42, 100], 1_129),
+        (&[7_000, 0, 300, 600, 9_900, 1_200, 0, 2_000, 9_000], 10_200),
+    ];
+    for (values, energy) in cases {
+        assert_eq!(count(None, values).0, energy, "{values:?}");
+    }
+}
+
+#[test]
+fn a_monthly_rise_is_no_spike_because_a_later_step_back_resembles_it() {
+    let values = [
+        4_100, 4_300, 4_900, 5_300, 5_900, 6_200, 5_600, 6_100, 6_600, 7_200,
+    ];
+    let mut counter = Counter::new(None);
+    for (month, value) in (0..).zip(values) {
+        counter.push(Reading::new(month * 720 * HOUR_MS, value, ()));
+    }
+    assert_eq!(energy(counter.accepted()), 3_700);
+}

@@ -89,6 +89,23 @@ fn a_glitch_within_the_power_limit_is_recognised_by_its_mirror_image() {
     }
 }
 
+#[test]
+fn glitches_that_overlap_a_lasting_fault_add_no_energy() {
+    for seed in 0..SEEDS {
+        let mut draw = Draw(seed);
+        let healthy = healthy(&mut draw);
+        if healthy.len() < 100 {
+            continue;
+        }
+        let (mut faulty, at) = (healthy.clone(), draw.place(30..healthy.len() - 30));
+        add_lasting_fault(&mut draw, &mut faulty, at);
+        let (mut shown, near) = (faulty.clone(), at - 30..at + 30);
+        add_glitch(&mut draw, &mut shown[near.clone()], &faulty[near]);
+        let energy = Live::of(MAX_WATTS, &shown).energy();
+        assert!(energy <= advance(&healthy), "seed {seed}");
+    }
+}
+
 /// A reading every ten seconds for 30 hours, of which only the first and the last are true.
 #[test]
 fn nothing_but_glitches_take_bounded_memory_and_time() {
