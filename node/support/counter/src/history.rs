@@ -4,15 +4,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::entry::{DAY_MS, Entry, Event, HOUR_MS, Link, Reading, Step};
 use crate::path::cheapest;
-use crate::pieces::{CATCH_UP_MS, Cut, Pieces, allows, is_slight};
+use crate::pieces::{CATCH_UP_MS, Cut, Pieces, STANDSTILL_MS, allows, is_slight};
 use crate::thin;
 
 /// How long a reading can be retracted if there is a power limit.
 const RETRACTABLE_MS: i64 = DAY_MS;
 /// However old they are, the newest readings can be retracted.
 const RETRACTABLE_READINGS: usize = 4;
-/// How long a fault can prove to be a glitch if the register doesn't advance after it.
-const STANDSTILL_MS: i64 = 31 * DAY_MS;
 /// How long a fault can prove to be a glitch if long glitches follow it.
 const CONTESTED_MS: i64 = 4 * DAY_MS;
 

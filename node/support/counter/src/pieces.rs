@@ -15,6 +15,10 @@ const LONGEST_REFRESH_MS: i64 = 2 * HOUR_MS;
 const LONGEST_GAP_MS: i64 = 366 * DAY_MS;
 /// Without a power limit, no rise proves a return. So a slight fall is a glitch if the register catches up within this time.
 pub(crate) const CATCH_UP_MS: i64 = 2 * DAY_MS;
+/// Without a power limit, values that go on counting for this long are true, whatever rise or fall resembles their beginning.
+const LONGEST_GLITCH_MS: i64 = 7 * DAY_MS;
+/// How long a fault can prove to be a glitch if the register doesn't advance after it.
+pub(crate) const STANDSTILL_MS: i64 = 31 * DAY_MS;
 /// The number of pieces on either side of a fall in which its mirror image is looked for.
 const NEARBY: usize = 4;
 
@@ -99,19 +103,17 @@ impl<'a, T: Copy> Pieces<'a, T> {
         let (mut mirrors, mut mirrored) = (Vec::<(usize, Cut)>::new(), Vec::new());
         // Without a limit: the readings before a leap ahead, if the last fall mirrored one. The next piece continues them.
         let mut interrupted = None::<Range<usize>>;
+        // The readings between each fall and the rise that makes up for it.
+        let mut dips = Vec::new();
         for cut in (0..self.cuts.len()).filter(|cut| self.cuts[*cut].1 == Cut::Fall) {
             let earlier = interrupted.take();
             let (before, mut after, known) = (self.range(cut), self.range(cut + 1), mirrors.len());
-            // The part of the piece before the fall that follows its last rebound.
-            let rebound = mirrors
-                .iter()
-                .rev()
-                .take(2)
-                .find(|mirror| matches!(mirror, (_, Cut::Rebound)));
             let start = earlier.as_ref().map_or(before.start, |earlier| earlier.start);
-            let counted = rebound.map_or(start, |rebound| start.max(rebound.0))..before.end;
+            let top = self.value(before.end - 1);
+            let is_deep = !is_slight(top - self.value(after.start), top);
+            let restarts = self.max_per_hour.is_none() && is_deep && self.restarts_often(&before, &dips);
             let lower = self.levels(cut + 1..=self.cuts.len(), |range| range.start);
-            let lower = lower.filter(|level| (1..self.value(before.end - 1)).contains(level));
+            let lower = lower.filter(|level| (1..top).contains(level));
             let mut ahead = lower.max().and_then(|level| self.leap_ahead(&before, level));
             let higher = self.levels((0..=cut).rev(), |range| range.end - 1);
             let higher = higher.filter(|level| *level > self.value(after.start)).min();
@@ -119,7 +121,7 @@ impl<'a, T: Copy> Pieces<'a, T> {
             let is_new = |place: usize| mirrors.iter().rev().take(2).all(|mirror| mirror.0 != place);
             let is_spike = ahead.is_some_and(|place| is_new(place) && self.is_steep(place, before.end));
             let higher = higher.filter(|_| !is_spike);
-            while let Some((place, kind)) = higher.and_then(|level| self.leap_back(&counted, &after, level)) {
+            while let Some((place, kind)) = higher.and_then(|level| self.leap_back(&after, level, restarts)) {
                 // Of two leaps, the nearer one needs fewer false readings.
                 if kind == Cut::Leap && ahead.is_some_and(|ahead| before.end - ahead <= place - before.end) {
                     break;
@@ -128,6 +130,7 @@ impl<'a, T: Copy> Pieces<'a, T> {
                 mirrors.push((place, kind));
                 after.start = place;
             }
+            dips.extend((mirrors.len() > known).then_some(before.end..after.start));
             if ahead.is_none() && mirrors.len() == known {
                 ahead = match earlier {
                     Some(earlier) => self.earlier_leap(&earlier, &before),
@@ -181,7 +184,9 @@ impl<'a, T: Copy> Pieces<'a, T> {
             let is_first_step = from <= self.value(last) / 20 || from == level && place - 1 == piece.start;
             let is_session = rise < fall && is_first_step;
             // Among the rises of many days, some resemble the fall by chance.
-            let is_chance = self.duration_ms(&(place..piece.end)) >= DAY_MS && rise <= self.value(last) / 2;
+            let lasted_ms = self.duration_ms(&(place..piece.end));
+            let is_chance =
+                lasted_ms >= LONGEST_GLITCH_MS || lasted_ms >= DAY_MS && rise <= self.value(last) / 2;
             self.is_steep(place, piece.end)
                 || !is_session && !is_chance && self.stands_out(place, piece, fall)
         })
@@ -237,18 +242,24 @@ impl<'a, T: Copy> Pieces<'a, T> {
         low > 0 && (low..=low + low / 2).contains(&high) && self.max_per_hour.is_some_and(is_plausible)
     }
 
-    /// The rise by which a piece makes up for having fallen below a `level`.
-    fn leap_back(&self, before: &Range<usize>, piece: &Range<usize>, level: i128) -> Option<(usize, Cut)> {
+    /// The rise by which a piece makes up for having fallen below a `level`. A register that `restarts` often needs a clearer sign.
+    fn leap_back(&self, piece: &Range<usize>, level: i128, restarts: bool) -> Option<(usize, Cut)> {
         let first = self.value(piece.start);
         let fall = level - first;
         if fall <= 0 {
             return None;
         }
         let has_limit = self.max_per_hour.is_some();
-        let is_habit = !has_limit && !is_slight(fall, level) && self.was_near_zero(before);
         let mut places = (piece.start + 1..piece.end).take_while(|place| {
+            let from = self.value(place - 1);
+            let longest_ms = if from == first {
+                STANDSTILL_MS
+            } else {
+                LONGEST_GLITCH_MS
+            };
             // Without a limit, a slight fall that has been caught up is no lasting fault anyway.
-            has_limit || !is_slight(fall, level) || self.value(place - 1) < level
+            let is_behind = !is_slight(fall, level) || from < level;
+            has_limit || is_behind && self.duration_ms(&(piece.start..*place)) < longest_ms
         });
         places.find_map(|place| {
             let rise = self.single_rise(place).filter(|rise| 2 * rise >= fall)?;
@@ -260,12 +271,12 @@ impl<'a, T: Copy> Pieces<'a, T> {
                 false if is_slight(fall, level) => false,
                 false if from > first => beyond.abs() + (from - first) < fall / 5,
                 // A register that restarts every day or session may pass its last value in one step.
-                false if is_habit => (0..level / 10).contains(&beyond),
+                false if restarts => (0..level / 10).contains(&beyond),
                 false => (-fall / 10..fall).contains(&beyond),
             };
             let is_leap = || {
                 let is_soon = has_limit || self.duration_ms(&(piece.start..place)) < CATCH_UP_MS;
-                is_soon && !is_habit && 10 * rise >= 9 * fall && self.stands_out(place, piece, fall)
+                is_soon && !restarts && 10 * rise >= 9 * fall && self.stands_out(place, piece, fall)
             };
             match is_rebound {
                 true => Some((place, Cut::Rebound)),
@@ -274,17 +285,20 @@ impl<'a, T: Copy> Pieces<'a, T> {
         })
     }
 
-    /// Whether a piece counted almost all of its value within its last day, or began in that day with the value to which it falls.
-    fn was_near_zero(&self, piece: &Range<usize>) -> bool {
+    /// Whether the register was near 0 in a piece's last day, apart from `dips`, or began the piece with the value to which it falls.
+    fn restarts_often(&self, piece: &Range<usize>, dips: &[Range<usize>]) -> bool {
         let end_ms = self.entries[piece.end].time_ms;
-        let mut first = self.entries[..piece.end].partition_point(|entry| entry.time_ms <= end_ms - DAY_MS);
-        first = first.saturating_sub(1);
-        if piece.start > self.anchor {
-            first = first.max(piece.start);
-        }
-        let level = self.value(piece.end - 1);
-        self.value(first) <= level / 10
-            || first == piece.start && first > self.anchor && self.value(first) == self.value(piece.end)
+        let first = self.entries[..piece.end].partition_point(|entry| entry.time_ms <= end_ms - DAY_MS);
+        let day = first.saturating_sub(1)..piece.end;
+        let is_true = |place: usize| {
+            let dip = dips.get(dips.partition_point(|dip| dip.end <= place));
+            dip.is_none_or(|dip| place < dip.start)
+        };
+        let is_low = |place: usize| {
+            self.value(place) <= self.value(piece.end - 1) / 10
+                || place == piece.start && place > self.anchor && self.value(place) == self.value(piece.end)
+        };
+        day.rev().any(|place| is_low(place) && is_true(place))
     }
 
     /// Whether a rise exceeds its neighbours by about as much as the register fell.

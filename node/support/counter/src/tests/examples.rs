@@ -103,7 +103,7 @@ fn tenfold_values_beside_a_lasting_fault_add_no_energy() {
 
 #[test]
 fn a_files_glitches_may_overlap_or_resemble_its_restarts() {
-    let cases: [(&[i128], i128); 6] = [
+    let cases: [(&[i128], i128); 7] = [
         // A spike that ends in two falls, and a dip that begins with two.
         (
             &[0, 75, 150, 9_225, 3_300, 3_375, 3_450, 3_525, 600, 0, 1_750],
@@ -119,6 +119,8 @@ fn a_files_glitches_may_overlap_or_resemble_its_restarts() {
             &[21_000, 21_300, 2_160, 2_190, 22_200, 2_250, 2_280, 2_310, 23_400],
             2_400,
         ),
+        // A false value just before a session's restart.
+        (&[0, 90, 151, 228, 32, 0, 54, 145], 373),
         // Sessions that begin with the same value, and one with a spike.
         (&[6_000, 6_400, 42, 661, 713, 713, 42, 100], 1_129),
         (&[7_000, 0, 300, 600, 9_900, 1_200, 0, 2_000, 9_000], 10_200),
@@ -129,13 +131,19 @@ fn a_files_glitches_may_overlap_or_resemble_its_restarts() {
 }
 
 #[test]
-fn a_monthly_rise_is_no_spike_because_a_later_step_back_resembles_it() {
-    let values = [
-        4_100, 4_300, 4_900, 5_300, 5_900, 6_200, 5_600, 6_100, 6_600, 7_200,
+fn a_monthly_rise_is_no_glitch_because_a_lasting_fault_resembles_it() {
+    let cases: [(&[i128], i128); 2] = [
+        (
+            &[4_100, 4_300, 4_900, 5_300, 5_900, 6_200, 5_600, 6_100, 6_600],
+            3_100,
+        ),
+        (&[0, 5_320, 5_709, 1, 324, 5_227, 10_411], 16_119),
     ];
-    let mut counter = Counter::new(None);
-    for (month, value) in (0..).zip(values) {
-        counter.push(Reading::new(month * 720 * HOUR_MS, value, ()));
+    for (values, expected) in cases {
+        let mut counter = Counter::new(None);
+        for (month, value) in (0..).zip(values) {
+            counter.push(Reading::new(month * 720 * HOUR_MS, *value, ()));
+        }
+        assert_eq!(energy(counter.accepted()), expected, "{values:?}");
     }
-    assert_eq!(energy(counter.accepted()), 3_700);
 }
