@@ -203,6 +203,25 @@ fn a_report_across_midnight_has_a_chart_of_the_charge_and_room_for_its_labels() 
 }
 
 #[test]
+fn a_sweep_with_lines_shows_the_unserved_energy_beside_the_welfare() {
+    let folder = folder("");
+    // Only the variant with the market has a line, and House_08 gets nothing through it.
+    let lines = "line = [{ name = 'root' }, { name = 'lane', parent = 'root', members = ['House_08'], import = '0 W' }]";
+    folder.write("community.toml", &(folder.read("community.toml") + lines));
+    let output = folder.sim("sweep noon.toml --gate 5m,15m --out out", 0);
+    assert!(output.contains("unserved, kWh"), "{output}");
+    let runs = table(&folder, "out/sweep.csv");
+    let members = table(&folder, "out/members.csv");
+    let unserved = numbers(&members, &[("member", "House_08")], "unserved_wh");
+    assert!(unserved[0] > 0.0);
+    assert_eq!(numbers(&runs, &[], "unserved_wh"), unserved);
+    assert_eq!(numbers(&runs, &[], "added_unserved_wh"), [0.0; 2]);
+    let figure = folder.read("out/sweep.svg");
+    assert!(figure.contains("Unserved energy beyond no market, kWh"));
+    assert!(figure.contains("Unserved energy added by the faults, kWh"));
+}
+
+#[test]
 #[ignore = "slow: run by `.ci/release sim`"]
 fn each_value_of_a_parameter_has_one_fault_free_run() {
     let folder = partitioned(PROGRAM);

@@ -12,6 +12,11 @@ type Figure = (String, &'static str, f64);
 fn figures(samples: &[Sample], axis: Axis) -> Vec<Figure> {
     let costs = &samples[0].runs[0].costs;
     let money = |title: &str, column| -> Figure { (format!("{title}, {}", costs.currency), column, 1.0) };
+    // Unserved energy lowers the bills, so each chart of a difference in money is followed by that in unserved energy.
+    let unserved = |title: &str, column| -> Option<Figure> {
+        (costs.has_unserved_column()).then(|| (format!("{title}, kWh"), column, 1e3))
+    };
+    let added_by_faults = unserved("Unserved energy added by the faults", "added_unserved_wh");
     if costs.market.is_some() && axis != Axis::Grace {
         let third = match axis {
             Axis::Gate => (
@@ -21,11 +26,12 @@ fn figures(samples: &[Sample], axis: Axis) -> Vec<Figure> {
             ),
             _ => ("Allocative efficiency, %".to_owned(), "efficiency", 0.01),
         };
-        return vec![
-            money("Welfare", "welfare"),
-            money("Welfare lost to the faults", "lost_welfare"),
-            third,
-        ];
+        let mut figures = vec![money("Welfare", "welfare")];
+        figures.extend(unserved("Unserved energy beyond no market", "extra_unserved_wh"));
+        figures.push(money("Welfare lost to the faults", "lost_welfare"));
+        figures.extend(added_by_faults);
+        figures.push(third);
+        return figures;
     }
     let mut figures = vec![
         money("Bills corrected after the first seal", "corrected"),
@@ -37,6 +43,7 @@ fn figures(samples: &[Sample], axis: Axis) -> Vec<Figure> {
     ];
     if samples.iter().any(Sample::has_auction) {
         figures.push(money("Bills changed for good", "changed_for_good"));
+        figures.extend(added_by_faults);
     }
     figures
 }
