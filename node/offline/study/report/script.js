@@ -70,11 +70,11 @@ function savings(members) {
   }], { height: 70 + 20 * shown.length, xaxis: { title: { text: plain(data.currency) } }, yaxis: { type: "category", dtick: 1 } });
 }
 
-const colors = { own_use: "#f2b134", traded: "#2a9d8f", from_grid: "#7d8ca3", to_grid: "#c8553d" };
-const words = { own_use: "own generation", traded: "from members", from_grid: "from the grid", to_grid: "to the grid" };
+const colors = { own_use: "#f2b134", traded: "#2a9d8f", from_grid: "#7d8ca3", to_grid: "#c8553d", unserved: "#9b6bcc" };
+const words = { own_use: "own generation", traded: "from members", from_grid: "from the grid", to_grid: "to the grid", unserved: "unserved" };
 
 function course(id, values, unit, xaxis = {}) {
-  const bars = ["own_use", "traded", "from_grid"].map((key) => ({
+  const bars = ["own_use", "traded", "from_grid", "unserved"].filter((key) => key in values).map((key) => ({
     type: "bar", name: words[key], x: values.at, y: values[key], marker: { color: colors[key] },
   }));
   const fed = { type: "scatter", mode: "lines", name: words.to_grid, x: values.at, y: values.to_grid, line: { color: colors.to_grid } };
@@ -294,7 +294,8 @@ function show(place) {
   const error_y = { array: shapley_error, visible: Boolean(shapley_error), color: colors.to_grid, thickness: 1.5, width: 2 };
   const fair = shapley ? [{ ...bar("fair bill", members, colors.own_use), y: shapley, error_y }] : [];
   find("bills-note").hidden = !shapley;
-  draw("bills", [bar(data.variants[0].name, before, "#7d8ca3"), bar(data.variants[place].name, members, "#2a9d8f"), ...fair], {
+  const label = (one) => one.name + (unservedDiffers ? ` (${unservedWords(one)})` : "");
+  draw("bills", [bar(label(data.variants[0]), before, "#7d8ca3"), bar(label(data.variants[place]), members, "#2a9d8f"), ...fair], {
     barmode: "group", xaxis: { type: "category" }, yaxis: { title: { text: plain(data.currency) } },
   });
   const fairness = [["fair bill", shapley], ["its standard error", shapley_error]].filter(([, values]) => values);

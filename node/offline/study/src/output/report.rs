@@ -35,6 +35,9 @@ struct TimeSeries {
     traded: Vec<f64>,
     from_grid: Vec<f64>,
     to_grid: Vec<f64>,
+    /// Empty if all use is served. Without it, darkness would look like self-sufficiency.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    unserved: Vec<f64>,
 }
 
 /// Writes `report.html`.
@@ -96,14 +99,14 @@ fn data(assessment: &Assessment) -> Result<Value, Error> {
         let (mut by_day, mut by_time) = (BTreeMap::new(), BTreeMap::new());
         let coverage = &details.coverage;
         let quarters = study.values.epochs().zip(&coverage.quarter_remainders);
-        for ((epoch, [uncovered, unused]), (own_use, covered)) in
-            quarters.zip(coverage.own_use.iter().zip(&coverage.quarters))
-        {
+        let quarters = quarters.zip(coverage.own_use.iter().zip(&coverage.quarters));
+        for (step, ((epoch, [uncovered, unused]), (own_use, covered))) in quarters.enumerate() {
             let at = day(epoch);
-            let parts = [1, *own_use, *covered, *uncovered, *unused];
+            let unserved = details.lines.as_ref().map_or(0, |lines| lines.quarters[step][0]);
+            let parts = [1, *own_use, *covered, *uncovered, *unused, unserved];
             let (date, time) = (at.date().to_string(), at.strftime("%H:%M").to_string());
             for (series, key) in [(&mut by_day, date), (&mut by_time, time)] {
-                let sums: &mut [i64; 5] = series.entry(key).or_default();
+                let sums: &mut [i64; 6] = series.entry(key).or_default();
                 for (sum, part) in sums.iter_mut().zip(parts) {
                     *sum += part;
                 }
@@ -196,15 +199,19 @@ fn cut(indicators: &Indicators, hours: f64) -> Value {
 }
 
 /// Converts sums by time to kWh; if `mean`, averages over the days.
-fn time_series(sums: BTreeMap<String, [i64; 5]>, mean: bool) -> TimeSeries {
+fn time_series(sums: BTreeMap<String, [i64; 6]>, mean: bool) -> TimeSeries {
     let mut series = TimeSeries::default();
-    for (at, [count, own_use, traded, from_grid, to_grid]) in sums {
+    let has_unserved = sums.values().any(|[.., unserved]| *unserved > 0);
+    for (at, [count, own_use, traded, from_grid, to_grid, unserved]) in sums {
         let part = |sum: i64| kwh(sum) / if mean { count as f64 } else { 1.0 };
         series.at.push(at);
         series.own_use.push(part(own_use));
         series.traded.push(part(traded));
         series.from_grid.push(part(from_grid));
         series.to_grid.push(part(to_grid));
+        if has_unserved {
+            series.unserved.push(part(unserved));
+        }
     }
     series
 }

@@ -117,6 +117,9 @@ fn darkness_is_neither_self_sufficiency_nor_a_silent_saving_and_emits_nothing() 
         [&unserved["members"], &unserved["wh"]],
         [&json!([1, 2]), &json!([[0, 600], [0, 200]])]
     );
+    assert_eq!(data["charts"][1]["days"]["unserved"], json!([0.8]));
+    assert_eq!(data["charts"][1]["day"]["unserved"], json!([0.0, 0.8]));
+    assert!(data["charts"][2]["days"]["unserved"].is_null());
     let root = &data["charts"][2]["lines"]["lines"][0];
     assert_eq!(
         [&root["import"], &root["peak_import"], &root["full_hours"]],
