@@ -34,7 +34,8 @@ def simulate(folder, market, script, *options, community=(), faults=(), members=
     script = f"import sys\nsys.path.append({str(Path(__file__).parent)!r})\nfrom strategies import *\n{script}"
     table = {"file": "community.toml", "day": "2016-06-09", "hours": "11:00 to 13:00", "market": "cluster"}
     scenario = {"title": "Agents", "nodes": 3, "seed": 7, "community": table | dict(community), "fault": list(faults)}
-    scenario["program"] = [{"member": members, "command": [sys.executable, "mine.py"]}]
+    # On a loaded machine, starting Python can take longer than the default patience.
+    scenario["program"] = [{"member": members, "command": [sys.executable, "mine.py"], "patience": "10m"}]
     (folder / "mine.py").write_text(script)
     (folder / "community.toml").write_text(tomli_w.dumps(market))
     (folder / "scenario.toml").write_text(tomli_w.dumps(scenario))
