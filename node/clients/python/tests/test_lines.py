@@ -67,8 +67,10 @@ def test_an_islands_backtest_equals_its_fault_free_run(tmp_path: Path, island: C
     assert results.bills[CUTS].sum().all() and results.fills["fill_wh"].any()
     assert not results.fills.groupby("epoch")["net_wh"].sum().any()
     for member, column in [("House_08", "unserved"), ("House_01", "curtailed")]:
-        lost = results.fills[results.fills["member"] == member].set_index("epoch")[f"{column}_wh"].iloc[:-1]
-        assert lost.any() and lost.to_dict().items() <= views[member][-1][column].items()
+        view = views[member][-1]
+        lost = results.fills[results.fills["member"] == member].set_index("epoch")[f"{column}_wh"]
+        known = lost.loc[: max(view["values"])]
+        assert known.any() and known.to_dict().items() <= view[column].items()
 
 
 def test_an_island_trades_under_a_partition_and_reports_what_was_unserved(tmp_path: Path, island: Config) -> None:
