@@ -66,7 +66,7 @@ def assert_energy_balances(batteries, views):
     ("timing", "options", "agreement"),
     [
         ({}, {}, {}),
-        ({"gate": "0m", "grace": "0m"}, {"lead": 1, "history": 3}, {"delivery": "firm"}),
+        ({"gate": "0m", "grace": "0m"}, {"lead": 1, "history": 4}, {"delivery": "firm"}),
         ({"gate": "23m", "grace": "30m"}, {"history": 7}, {"share": "40 %"}),
         ({"gate": "3m"}, {"lead": 0.75}, {}),
     ],
