@@ -119,7 +119,7 @@ fn compared(study: &Study, assessment: &Assessment) -> String {
         |part: Option<f64>| part.map_or_else(|| "–".to_owned(), |part| format!("{:.1}", part * 100.0));
     // The column "saved by trading" is shown only if it can differ from "saved".
     let columns = if assessment.tariffs_differ() { 8 } else { 7 };
-    // Unserved energy lowers a bill, so it stands beside the saving.
+    // Unserved energy lowers a bill, so it is shown beside the saving.
     let cut_columns = if assessment.has_lines() { 3 } else { 0 };
     let row = |(place, (variant, outcome)): (usize, &(study::Variant, study::Outcome))| {
         let (all, figures) = (sum(&outcome.accounts), assessment.total(place));

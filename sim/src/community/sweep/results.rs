@@ -20,7 +20,7 @@ pub(super) struct Costs {
     members: Vec<MemberCosts>,
 }
 
-/// The terminal's columns of unserved energy, which stand beside those of the welfare, and their figures.
+/// The terminal's columns of unserved energy, which are shown beside those of the welfare, and their figures.
 pub(super) const UNSERVED: [(&str, &str); 3] = [
     ("fault-free", "fault_free_unserved_wh"),
     ("beyond no market", "fault_free_extra_unserved_wh"),

@@ -44,7 +44,7 @@ fn spoken(text: &str) -> Vec<String> {
         }
     }
     let mut said = quantity::joined(words(&plain));
-    // `Ws` may also be a wind speed, so it must stand in brackets, alone, or after a word for energy.
+    // `Ws` may also be a wind speed, so it must be in brackets, alone, or after a word for energy.
     if let Some(stem) = text.trim_end_matches([' ', ')', ']']).strip_suffix("Ws")
         && let Some((last, others)) = said.split_last_mut().filter(|(last, _)| *last == "ws")
         && (stem.is_empty()
