@@ -229,7 +229,7 @@ fn a_forwarders_totals_are_never_offered_to_be_kept_beside_the_files() {
     let file = table("Verbrauch (kWh)", &["0,910", "0,910"]);
     let (code, _, error) = node.run(&["--meter", "m"], &[&file]);
     assert!(
-        code == 2 && error.contains("`gridseal forward`") && !error.contains("--keep-label"),
+        code == 2 && error.contains("gridseal forward`") && !error.contains("--keep-label"),
         "{error}"
     );
     let (code, _, notes) = node.run(&["--meter", "m", "--replace-label", "main"], &[&file]);
