@@ -4,6 +4,7 @@
 pub mod bench;
 mod bill;
 mod bill_estimates;
+mod bill_idle;
 mod billing_checks;
 mod commands;
 mod community_changes;

@@ -11,7 +11,7 @@ use unicode_normalization::UnicodeNormalization as _;
 use super::bill_estimates::{self, Fetched};
 use super::support::period::PeriodOptions;
 use super::support::{certificate, client};
-use super::{Failure, text, verify};
+use super::{Failure, bill_idle, text, verify};
 use server::base::output;
 use server::bill::{Bill, Format, Proof, Since};
 use server::client::{ApiRequest, Client};
@@ -88,6 +88,7 @@ impl Command {
             bill.why_no_amount().map(str::to_owned),
             proof.meter_gaps(),
             bill_estimates::warning(&estimated_partners),
+            bill_idle::warning(&client, &proof).await,
             earlier.and_then(|earlier| proof.unfollowed_corrections(&earlier)),
         ];
         for warning in warnings.into_iter().flatten() {

@@ -8,6 +8,7 @@ mod backup;
 mod bench;
 mod bill;
 mod bill_estimates;
+mod bill_idle;
 mod r#break;
 mod call;
 mod children;

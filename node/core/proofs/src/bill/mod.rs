@@ -9,6 +9,7 @@
 mod caveats;
 mod check;
 mod coverage;
+mod deliveries;
 mod draft;
 mod figures;
 mod gaps;

@@ -1,0 +1,26 @@
+//! What a proof says about deliveries, for the warning about contracts that delivered nothing.
+
+use ledger::ContractId;
+
+use super::check::Invalid;
+use super::figures::Figures;
+use super::proof::Proof;
+
+impl Proof {
+    /// The epochs with a certified seal, ascending.
+    #[doc(hidden)]
+    pub fn sealed_epochs(&self) -> Vec<u64> {
+        let sealed = self.epochs.iter().filter(|entry| entry.sealed.is_some());
+        sealed.map(|entry| entry.epoch.get()).collect()
+    }
+
+    /// The contracts that delivered energy in those epochs, after all corrections, by id.
+    #[doc(hidden)]
+    pub fn delivering_contracts(&self) -> Result<Vec<ContractId>, Invalid> {
+        let deals = Figures::of(self)?.deals.into_iter();
+        Ok(deals
+            .filter(|(_, [energy, _])| *energy != 0)
+            .map(|(deal, _)| deal.contract)
+            .collect())
+    }
+}

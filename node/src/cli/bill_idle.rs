@@ -1,0 +1,69 @@
+//! The warning of `gridseal bill` that an active contract delivered nothing. A proof omits such contracts, so a node is asked for them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use protocol::request::contract;
+use protocol::response::books::contract::ContractFields;
+
+use server::bill::Proof;
+use server::client::Client;
+
+/// The maximum number of contracts that the warning names.
+const NAMED: usize = 5;
+/// The largest page of `contract.list`. One page is enough for a warning.
+const PAGE: usize = 10_000;
+/// The bill is complete without this warning, so it doesn't wait long for it.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+/// `None` if every active contract delivered, or if no node lists the contracts in time.
+pub(super) async fn warning(client: &Client, proof: &Proof) -> Option<String> {
+    let idle = tokio::time::timeout(PATIENCE, idle_contracts(client, proof))
+        .await
+        .ok()??;
+    let mut named: Vec<String> = idle.values().take(NAMED).map(describe).collect();
+    if idle.len() > NAMED {
+        named.push(format!("{} more", idle.len() - NAMED));
+    }
+    let subject = match idle.len() {
+        0 => return None,
+        1 => "an active contract",
+        _ => "active contracts",
+    };
+    Some(format!(
+        "{subject} delivered nothing in this period: {}. If you expected a delivery, check the meter values of both sides: energy that \
+         is fed in has a minus sign, as in drawn=-1.5kWh",
+        named.join("; ")
+    ))
+}
+
+/// The contracts without a delivery that were active in the first or last sealed epoch, and whose term includes a sealed epoch.
+async fn idle_contracts(client: &Client, proof: &Proof) -> Option<BTreeMap<String, ContractFields>> {
+    let epochs = proof.sealed_epochs();
+    let mut idle = BTreeMap::new();
+    for epoch in BTreeSet::from([*epochs.first()?, *epochs.last()?]) {
+        let active = || contract::List::new().status("active").epoch(epoch).limit(PAGE);
+        let asset = proof.asset.as_str();
+        for request in [active().asset_id(asset), active().partner_id(asset)] {
+            for contract in client.fetch(0, &request).await.ok()? {
+                let fields = contract.fields;
+                let term = fields.valid_from.unwrap_or(0)..=fields.valid_until.unwrap_or(u64::MAX);
+                if epochs.iter().any(|epoch| term.contains(epoch)) {
+                    idle.insert(fields.id.clone(), fields);
+                }
+            }
+        }
+    }
+    for id in proof.delivering_contracts().ok()? {
+        idle.remove(id.as_str());
+    }
+    Some(idle)
+}
+
+fn describe(contract: &ContractFields) -> String {
+    let (seller, buyer) = match contract.direction.as_str() {
+        "to" => (&contract.asset, &contract.partner),
+        _ => (&contract.partner, &contract.asset),
+    };
+    format!("{}, from {seller} to {buyer}", contract.id)
+}
