@@ -121,6 +121,19 @@ fn the_guide_to_lines_shows_what_its_studies_print() {
     Shell::new(&Plan::nodes(1).prepare()).run_offline(&Page::read("docs/research/lines.md"));
 }
 
+#[test]
+#[cfg(target_os = "linux")]
+#[ignore = "slow: run by `.ci/release sim`"]
+fn the_readme_and_the_four_tutorials_work_in_a_row_in_one_directory() {
+    let mut joined = Page::read("README.md");
+    joined.name.push_str(" joined with the four tutorials");
+    for section in ["cluster", "faults", "research", "community"] {
+        let tutorial = Page::read(&format!("docs/{section}/getting-started.md"));
+        joined.text.push_str(&tutorial.text);
+    }
+    Shell::new(&Plan::nodes(3).prepare()).run_beside_up(&joined);
+}
+
 /// Has a few epochs with a contract archived.
 fn archive(cluster: &Cluster) {
     let sun = json!({"contractId": "shed", "assetId": "shed", "partnerId": "barn", "direction": "to", "energy": 60});
