@@ -136,7 +136,10 @@ impl<T: Copy> Search<'_, T> {
         // What is shown between two faults in quick succession is more likely a part of them than a meter that counts.
         let is_doubtful = match piece.checked_sub(1).map(|cut| pieces.cuts[cut].1) {
             Some(Cut::Jump) => is_brief || pieces.duration_ms(&range) < HOUR_MS,
-            Some(_) => is_brief && (pieces.max_per_hour.is_some() || low == high),
+            Some(_) => {
+                is_brief && (pieces.max_per_hour.is_some() || low == high)
+                    || self.lags(&range, self.paths[self.breakable].last, range.end)
+            }
             None => false,
         };
         let is_tenfold = self.is_tenfold(piece);
@@ -152,7 +155,7 @@ impl<T: Copy> Search<'_, T> {
         self.lengthy.extend((!is_brief).then_some(piece));
     }
 
-    /// Whether a piece seems to show tenfold values, so that it would count tenfold energy. Such values may jump on their way.
+    /// Whether a piece seems to show tenfold values, so that it would count tenfold energy. Such values may jump or step back on their way.
     fn is_tenfold(&self, piece: usize) -> bool {
         let (pieces, range) = (self.pieces, self.pieces.range(piece));
         // True readings look like this during a glitch that shows a tenth, which must have time to end before they are settled.
@@ -163,7 +166,9 @@ impl<T: Copy> Search<'_, T> {
             let cut = pieces.cuts.get(cut).filter(|cut| kinds.contains(&cut.1));
             cut.is_some_and(|cut| pieces.shifts_point(cut.0 - 1, cut.0))
         };
-        self.follows_tenfold && pieces.cuts[piece - 1].1 == Cut::Jump
+        let level = pieces.value(range.start - 1);
+        let steps_back = (1..=level / 10).contains(&(level - pieces.value(range.start)));
+        self.follows_tenfold && (pieces.cuts[piece - 1].1 == Cut::Jump || steps_back)
             || shifts_at(piece - 1, [Cut::Jump, Cut::Leap])
             || shifts_at(piece, [Cut::Fall, Cut::MirroredFall])
     }
@@ -274,8 +279,9 @@ impl<T: Copy> Search<'_, T> {
             .range(..=(value, usize::MAX))
             .rev()
             .map(|(_, before)| *before);
-        let latest = (0..self.paths.len()).rev().take(CANDIDATES);
-        for before in latest.chain(nearest.take(CANDIDATES)) {
+        let latest = self.paths.len().saturating_sub(CANDIDATES)..self.paths.len();
+        let others = nearest.take(CANDIDATES).filter(|before| !latest.contains(before));
+        for before in latest.clone().rev().chain(others) {
             let path = self.continued(before, piece, first);
             steps += 1;
             if best.is_none_or(|best| path.cost < best.cost)
@@ -350,16 +356,21 @@ impl<T: Copy> Search<'_, T> {
             && pieces.cuts[piece - 1..=piece]
                 .iter()
                 .all(|cut| cut.1 == Cut::MirroredFall);
-        let is_caught_up = pieces.max_per_hour.is_none()
-            && pieces.value(last) < pieces.value(before)
-            && is_slight(pieces.value(before) - pieces.value(first), pieces.value(before))
-            && pieces.duration_ms(&(first..after)) < CATCH_UP_MS;
         start == end && start.is_ne()
-            || is_caught_up
+            || self.lags(&range, before, after)
             || is_tenth
             || is_between_falls
             || is_stuck && is_outside
             || self.is_brief(&range) && (is_outside || is_stuck || start.is_gt())
+    }
+
+    /// Whether readings without a limit stay slightly behind a true one, and the next true one comes too soon to call that lasting.
+    fn lags(&self, range: &Range<usize>, before: usize, after: usize) -> bool {
+        let (pieces, level) = (self.pieces, self.pieces.value(before));
+        pieces.max_per_hour.is_none()
+            && pieces.value(range.end - 1) < level
+            && is_slight(level - pieces.value(range.start), level)
+            && pieces.duration_ms(&(range.start..after)) < CATCH_UP_MS
     }
 
     /// Whether readings have few values, and are few themselves or span less than an hour.

@@ -19,6 +19,8 @@ pub(crate) const CATCH_UP_MS: i64 = 2 * DAY_MS;
 const LONGEST_GLITCH_MS: i64 = 7 * DAY_MS;
 /// How long a fault can prove to be a glitch if the register doesn't advance after it.
 pub(crate) const STANDSTILL_MS: i64 = 31 * DAY_MS;
+/// Without a power limit, a register that counts on for this many readings after a deep fall can only return by a rebound.
+const LONGEST_DIP: usize = 6;
 /// The number of pieces on either side of a fall in which its mirror image is looked for.
 const NEARBY: usize = 4;
 
@@ -101,10 +103,10 @@ impl<'a, T: Copy> Pieces<'a, T> {
 
     fn cut_at_mirrors(&mut self) {
         let (mut mirrors, mut mirrored) = (Vec::<(usize, Cut)>::new(), Vec::new());
-        // Without a limit: the readings before a leap ahead, if the last fall mirrored one. The next piece continues them.
+        // Without a limit: the readings before the last fall's glitch, if it had one. The next piece continues them.
         let mut interrupted = None::<Range<usize>>;
         // The readings between each fall and the rise that makes up for it.
-        let mut dips = Vec::new();
+        let mut dips = Vec::<Range<usize>>::new();
         for cut in (0..self.cuts.len()).filter(|cut| self.cuts[*cut].1 == Cut::Fall) {
             let earlier = interrupted.take();
             let (before, mut after, known) = (self.range(cut), self.range(cut + 1), mirrors.len());
@@ -115,6 +117,11 @@ impl<'a, T: Copy> Pieces<'a, T> {
             let lower = self.levels(cut + 1..=self.cuts.len(), |range| range.start);
             let lower = lower.filter(|level| (1..top).contains(level));
             let mut ahead = lower.max().and_then(|level| self.leap_ahead(&before, level));
+            // The end of a dip is not also a spike that hits the old count by chance.
+            ahead.take_if(|place| {
+                dips.last()
+                    .is_some_and(|dip| dip.end == *place && self.has_returned(dip, before.end))
+            });
             let higher = self.levels((0..=cut).rev(), |range| range.end - 1);
             let higher = higher.filter(|level| *level > self.value(after.start)).min();
             // A spike needs no second explanation, unless its rise is the end of an earlier dip.
@@ -130,14 +137,23 @@ impl<'a, T: Copy> Pieces<'a, T> {
                 mirrors.push((place, kind));
                 after.start = place;
             }
-            dips.extend((mirrors.len() > known).then_some(before.end..after.start));
-            if ahead.is_none() && mirrors.len() == known {
+            let is_dip = mirrors.len() > known;
+            dips.extend(is_dip.then_some(before.end..after.start));
+            // A dip may hide the end of a spike.
+            if is_dip && self.max_per_hour.is_none() && self.value(after.start) < top {
+                ahead = ahead.or_else(|| self.leap_ahead(&before, self.value(after.start)));
+            }
+            if ahead.is_none() && !is_dip {
                 ahead = match earlier {
-                    Some(earlier) => self.earlier_leap(&earlier, &before),
+                    Some(earlier) => self.earlier_leap(&earlier, &before).filter(|place| {
+                        *place == earlier.end
+                            || mirrors.iter().rev().take(NEARBY).all(|mirror| mirror.0 != *place)
+                    }),
                     None => self.tenfold_rise(&before, &after),
                 };
             }
             interrupted = ahead
+                .or(is_dip.then_some(before.end))
                 .filter(|_| self.max_per_hour.is_none())
                 .map(|place| start..place);
             mirrors.extend(ahead.map(|place| (place, Cut::Leap)));
@@ -149,6 +165,15 @@ impl<'a, T: Copy> Pieces<'a, T> {
         self.cuts.append(&mut mirrors);
         self.cuts.sort_unstable();
         self.cuts.dedup_by_key(|cut| cut.0);
+    }
+
+    /// Whether the readings from a dip to the `next` fall outnumber the dip's, or resume the count after a 0. With a limit, the search
+    /// can tell that itself.
+    fn has_returned(&self, dip: &Range<usize>, next: usize) -> bool {
+        let level = self.value(dip.start - 1);
+        let resumes =
+            self.value(dip.end - 1) == 0 && (level..level + level / 2).contains(&self.value(dip.end));
+        self.max_per_hour.is_none() && (resumes || next - dip.end > dip.len())
     }
 
     /// The values at one end of the pieces next to a fall. A short piece may be another glitch, so the next one counts too.
@@ -176,7 +201,7 @@ impl<'a, T: Copy> Pieces<'a, T> {
                 return false;
             } else if self.max_per_hour.is_some() {
                 return self.stands_out(place, piece, fall);
-            } else if self.value(place) <= level {
+            } else if self.value(place) <= level || rise < fall && is_slight(fall, level) {
                 return false;
             }
             // A session may well consist of little more than its first step.
@@ -250,6 +275,7 @@ impl<'a, T: Copy> Pieces<'a, T> {
             return None;
         }
         let has_limit = self.max_per_hour.is_some();
+        let moved = piece.start + self.entries[piece.clone()].partition_point(|entry| entry.value == first);
         let mut places = (piece.start + 1..piece.end).take_while(|place| {
             let from = self.value(place - 1);
             let longest_ms = if from == first {
@@ -257,9 +283,8 @@ impl<'a, T: Copy> Pieces<'a, T> {
             } else {
                 LONGEST_GLITCH_MS
             };
-            // Without a limit, a slight fall that has been caught up is no lasting fault anyway.
-            let is_behind = !is_slight(fall, level) || from < level;
-            has_limit || is_behind && self.duration_ms(&(piece.start..*place)) < longest_ms
+            // Without a limit, nothing is left to explain once the register has caught up.
+            has_limit || from < level && self.duration_ms(&(piece.start..*place)) < longest_ms
         });
         places.find_map(|place| {
             let rise = self.single_rise(place).filter(|rise| 2 * rise >= fall)?;
@@ -276,7 +301,14 @@ impl<'a, T: Copy> Pieces<'a, T> {
             };
             let is_leap = || {
                 let is_soon = has_limit || self.duration_ms(&(piece.start..place)) < CATCH_UP_MS;
-                is_soon && !restarts && 10 * rise >= 9 * fall && self.stands_out(place, piece, fall)
+                // After a restart, a load that switches on may resemble the fall by chance.
+                let is_clear =
+                    has_limit || is_slight(fall, level) || place - moved < LONGEST_DIP && beyond < fall;
+                is_soon
+                    && is_clear
+                    && !restarts
+                    && 10 * rise >= 9 * fall
+                    && self.stands_out(place, piece, fall)
             };
             match is_rebound {
                 true => Some((place, Cut::Rebound)),
@@ -337,7 +369,7 @@ pub(crate) fn is_slight(fall: i128, level: i128) -> bool {
 
 /// Whether a register can advance this far. One step of its resolution says nothing about the power.
 pub(crate) fn allows(max_per_hour: i128, from: i128, to: i128, within_ms: i64) -> bool {
-    let most = max_per_hour.saturating_mul((within_ms + SLACK_MS).into());
+    let most = i128::from(i64::try_from(max_per_hour).unwrap_or(i64::MAX)) * i128::from(within_ms + SLACK_MS);
     let fits = |unit: i128| (to - from - unit) * i128::from(HOUR_MS) <= most;
     let is_coarse = |unit: i128| fits(unit) && from % unit == 0 && to % unit == 0;
     within_ms <= LONGEST_GAP_MS && (fits(0) || [1_000, 100, 10].into_iter().any(is_coarse))
@@ -353,6 +385,7 @@ fn ages<T>(entries: &[Entry<T>], max_per_hour: i128) -> Vec<i64> {
     let (mut first_ms, mut longest_ms, mut refresh_ms) = (dated_ms, LONGEST_REFRESH_MS, 0);
     // How long before its first reading the current value may have appeared.
     let mut unseen_ms = 0;
+    let mut has_repeated = false;
     for (place, entry) in entries.iter().enumerate() {
         let before_ms = dated_ms;
         if !entry.is_delayed {
@@ -370,12 +403,30 @@ fn ages<T>(entries: &[Entry<T>], max_per_hour: i128) -> Vec<i64> {
             longest_ms = LONGEST_REFRESH_MS.max(2 * (dated_ms - first_ms));
             (first_ms, unseen_ms) = (dated_ms, (dated_ms - before_ms).min(HOUR_MS));
         }
+        has_repeated |= first_ms < dated_ms && entry.value != 0;
         // A 0 is the commonest false value, and the rise from it to the true one must not pass for energy.
-        let shown_ms = match entry.value == 0 || first_ms == dated_ms {
-            true => dated_ms,
-            false => (first_ms - unseen_ms).max(dated_ms - longest_ms),
+        let shown_ms = match entry.value {
+            0 => dated_ms,
+            _ if first_ms == dated_ms => dated_ms - age_after_gap(entries, place, max_per_hour, has_repeated),
+            _ => (first_ms - unseen_ms).max(dated_ms - longest_ms),
         };
         since_ms.push(shown_ms.min(dated_ms - refresh_ms));
     }
     since_ms
+}
+
+/// How old a new value may be if it ends a gap in the readings. If the register repeats its values, the gap may have hidden that.
+fn age_after_gap<T>(entries: &[Entry<T>], place: usize, max_per_hour: i128, has_repeated: bool) -> i64 {
+    let (Some(before), [entry, next, later @ ..]) = (entries[..place].last(), &entries[place..]) else {
+        return 0;
+    };
+    let (gap_ms, rise) = (entry.time_ms - before.time_ms, entry.value - before.value);
+    let is_gap = 2 * gap_ms > 3 * (next.time_ms - entry.time_ms) && !matches!(entry.step, Step::Merged(_));
+    let repeats = || has_repeated || later.first().is_some_and(|later| later.value == next.value);
+    if !is_gap || rise <= 0 || entry.is_delayed || !repeats() {
+        return 0;
+    }
+    // The register needed a part of the gap to get there.
+    let needed_ms = rise * i128::from(HOUR_MS) / max_per_hour.max(1);
+    i64::try_from(needed_ms).map_or(0, |needed_ms| (gap_ms - needed_ms).clamp(0, HOUR_MS))
 }

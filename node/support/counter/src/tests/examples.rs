@@ -147,3 +147,43 @@ fn a_monthly_rise_is_no_glitch_because_a_lasting_fault_resembles_it() {
         assert_eq!(energy(counter.accepted()), expected, "{values:?}");
     }
 }
+
+#[test]
+fn a_files_restart_is_no_glitch_because_of_a_load_or_a_glitch_near_it() {
+    let cases: [(&[i128], i128); 5] = [
+        // A later rise exceeds its neighbours by as much as the register fell.
+        (&[900, 1_000, 50, 600, 1_200, 1_800, 3_400, 4_000], 4_050),
+        (&[1_600, 1_700, 0, 7_900, 14_300, 19_100], 19_200),
+        // A false 0 or a tenth ends shortly before the restart, or a slight dip ends with it.
+        (&[59_500, 59_600, 0, 59_800, 160, 400], 540),
+        (&[59_500, 59_600, 5_970, 59_800, 59_900, 19_000, 19_100], 500),
+        (&[58_600, 59_400, 57_100, 57_900, 0, 300, 900], 1_700),
+    ];
+    for (values, energy) in cases {
+        assert_eq!(count(None, values).0, energy, "{values:?}");
+    }
+}
+
+#[test]
+fn a_false_zero_may_interrupt_or_end_a_files_spike() {
+    let interrupted = [5_000, 5_100, 95_200, 95_300, 0, 95_500, 95_600, 5_700];
+    let ended = [900_000, 900_100, 950_200, 950_300, 0, 0, 900_600, 900_700];
+    for values in [interrupted, ended] {
+        assert_eq!(count(None, &values).0, 700, "{values:?}");
+    }
+}
+
+/// A new meter that is 6,154 Wh ahead gives the same readings as 9.7 kW and an early refresh.
+#[test]
+fn only_the_power_limit_tells_a_slightly_higher_meter_from_a_load() {
+    let runs = [(70_370, 60), (73_437, 38), (79_591, 22), (80_358, 60)];
+    let values = runs
+        .into_iter()
+        .flat_map(|(value, minutes)| std::iter::repeat_n(value, minutes));
+    let readings: Vec<_> = (0..)
+        .zip(values)
+        .map(|(minute, value)| Reading::new(minute * MINUTE_MS, value, ()))
+        .collect();
+    assert_eq!(Live::of(15_000, &readings).energy(), 9_988);
+    assert_eq!(Live::of(5_000, &readings).energy(), 9_988 - 6_154);
+}

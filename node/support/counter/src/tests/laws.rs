@@ -23,7 +23,8 @@ fn a_healthy_device_gives_its_advance() {
 
 #[test]
 fn a_passing_glitch_loses_no_energy_whatever_glitches_surround_it() {
-    for seed in 0..SEEDS {
+    // The further devices end an outage with a value that is about to be refreshed.
+    for seed in (0..SEEDS).chain([4_791, 7_969, 11_707, 15_990, 18_648]) {
         let mut draw = Draw(seed);
         let healthy = healthy(&mut draw);
         let mut shown = healthy.clone();
@@ -91,7 +92,8 @@ fn a_glitch_within_the_power_limit_is_recognised_by_its_mirror_image() {
 
 #[test]
 fn glitches_that_overlap_a_lasting_fault_add_no_energy() {
-    for seed in 0..SEEDS {
+    // The further device steps back while it shows tenfold values.
+    for seed in (0..SEEDS).chain([4_103]) {
         let mut draw = Draw(seed);
         let healthy = healthy(&mut draw);
         if healthy.len() < 100 {
