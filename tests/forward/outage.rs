@@ -146,7 +146,6 @@ fn external_queued_readings_without_a_time_keep_their_sum_as_estimates() {
     broker.publish("coop/roof", "5010", 1);
     forwarder.wait_for(UNREACHABLE, 1);
     drop(forwarder);
-    let killed = epoch();
     // These are more than the broker sends at once.
     for wh in 5_011..5_060 {
         broker.publish("coop/roof", &wh.to_string(), 1);
@@ -154,6 +153,11 @@ fn external_queued_readings_without_a_time_keep_their_sum_as_estimates() {
     // Mosquitto acknowledges a message before it saves it, so this may lose the last one.
     broker.restart();
     broker.publish("coop/roof", "5060", 1);
+    // A bill covers whole epochs, so the outage must include some.
+    let published = epoch();
+    let restarted = eventually("two epochs have begun", SOON, || {
+        Some(epoch()).filter(|now| *now >= published + 2)
+    });
     let forwarder = Forwarder::start(&parties.all[0], &site);
     forwarder.wait_for("readings_total", 50);
     let end = epoch() + 5;
@@ -164,7 +168,7 @@ fn external_queued_readings_without_a_time_keep_their_sum_as_estimates() {
     wait_for_sum(grid, "coop/roof", first..end, -60);
     assert_eq!(bill(coop, "coop/roof", first..end)["fedInKwh"], "0.060");
     // The queue's energy is spread over the outage, and not booked at its arrival.
-    let outage = bill(coop, "coop/roof", first..killed);
+    let outage = bill(coop, "coop/roof", first..restarted);
     assert!(
         has_estimates(&outage) && outage["fedInKwh"].as_str() > Some("0.011"),
         "{outage}"
