@@ -150,7 +150,8 @@ fn a_direction_is_expected_if_it_is_declared_or_has_been_seen() {
 
 #[test]
 fn doubtful_files_stop_an_import_or_give_a_warning() {
-    let cluster = elm(&[]);
+    // A default currency would be a warning too.
+    let cluster = elm(&[("'elm'", "'elm'\ncurrency = 'EUR'")]);
     import(&cluster, "");
     let fix = ["m-fix.csv", "F", "Consumption"];
     write(&cluster, fix, &DAYS, |quarter| {
