@@ -33,6 +33,11 @@ fn both_sides_are_told_of_a_contract_that_delivered_nothing() {
             |(meter, drawn)| json!({"meterId": meter, "epoch": EPOCH, "drawn": drawn, "label": "meter"}),
         );
         cluster.ok(1, "balancing.setSettlements", &json!(values));
+        let (_, _, unsealed) = cluster.cli(&["bill", "roof", "--from", &epoch, "--to", &epoch]);
+        assert!(
+            unsealed.contains("not final") && !unsealed.contains("delivered nothing"),
+            "{unsealed}"
+        );
         cluster.ok(1, "balancing.sealEpoch", &json!({"epoch": EPOCH}));
         for asset in ["ann", "roof"] {
             let (code, out, error) = cluster.cli(&[

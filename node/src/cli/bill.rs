@@ -88,7 +88,7 @@ impl Command {
             bill.why_no_amount().map(str::to_owned),
             proof.meter_gaps(),
             bill_estimates::warning(&estimated_partners),
-            bill_idle::warning(&client, &proof).await,
+            bill_idle::warning(&client, &proof, &bill).await,
             earlier.and_then(|earlier| proof.unfollowed_corrections(&earlier)),
         ];
         for warning in warnings.into_iter().flatten() {

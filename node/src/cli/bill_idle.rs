@@ -6,7 +6,7 @@ use std::time::Duration;
 use protocol::request::contract;
 use protocol::response::books::contract::ContractFields;
 
-use server::bill::Proof;
+use server::bill::{Bill, Proof};
 use server::client::Client;
 
 /// The maximum number of contracts that the warning names.
@@ -17,7 +17,11 @@ const PAGE: usize = 10_000;
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// `None` if every active contract delivered, or if no node lists the contracts in time.
-pub(super) async fn warning(client: &Client, proof: &Proof) -> Option<String> {
+pub(super) async fn warning(client: &Client, proof: &Proof, bill: &Bill) -> Option<String> {
+    // The delivery may still come, and the user is told what the bill waits for.
+    if bill.why_not_final().is_some() {
+        return None;
+    }
     let idle = tokio::time::timeout(PATIENCE, idle_contracts(client, proof))
         .await
         .ok()??;
