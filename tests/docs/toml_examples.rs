@@ -23,16 +23,11 @@ member = [
 "#;
 
 /// The files that the examples name: path, heading, and the rows of each quarter-hour after its time.
-const FILES: [(&str, &str, &str); 5] = [
+const FILES: [(&str, &str, &str); 4] = [
     (
         "meters.csv",
         "start,meter,Consumption (Wh)",
         "Bakery,5;Number 8,6;Number 12,7;House 3,8;Wind,9;Mill,4;M-204,3",
-    ),
-    (
-        "street/week.csv",
-        "start,meter,Consumption (Wh)",
-        "House_01,5;House_08,6;House_12,7",
     ),
     ("anna/2026-06.csv", "start,Consumption (Wh)", "5"),
     ("prices.csv", "time,Day-ahead,CO2", "80,300"),
