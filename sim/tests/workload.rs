@@ -1,5 +1,8 @@
 //! The built-in workload keeps a majority busy, and uses the services under the newest rules.
 
+use std::process::Command;
+
+use serde_json::{Value, json};
 use sim::case::report::Report;
 use sim::harness::run::OutputArgs;
 
@@ -15,9 +18,28 @@ fn run(text: &str) -> Report {
     report
 }
 
+/// Like [`run`], but in a child process, so that it needn't wait for the runs in this one. Returns the report as JSON.
+fn run_in_child(text: &str) -> Value {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let file = dir.path().join("test.toml");
+    std::fs::write(&file, text).expect("a file");
+    let mut command = Command::new(env!("CARGO_BIN_EXE_sim"));
+    let output = command.args(["replay", "--json"]).arg(file).output();
+    let output = output.expect("the simulator starts");
+    assert!(output.status.success(), "{output:?}");
+    let report: Value = serde_json::from_slice(&output.stdout).expect("one JSON object");
+    assert!(report["ok"] == true && report["unmet"] == json!([]), "{report}");
+    report
+}
+
+fn virtual_s(report: &Value) -> f64 {
+    report["virtual_s"].as_f64().expect("a number")
+}
+
 #[test]
 fn the_majority_keeps_trading_while_all_ordinary_clients_wait_at_the_minority() {
-    run(r#"
+    run_in_child(
+        r#"
         title = "A partition"
         nodes = 3
         clients = 1
@@ -29,7 +51,8 @@ fn the_majority_keeps_trading_while_all_ordinary_clients_wait_at_the_minority() 
             "node 2 acknowledges writes between 3s and 4s",
             "node 3 acknowledges writes between 3s and 4s",
         ]
-    "#);
+    "#,
+    );
 }
 
 #[test]
@@ -70,22 +93,17 @@ fn every_service_is_used_under_the_newest_rules() {
 
 #[test]
 fn the_final_checks_end_as_soon_as_the_cluster_is_at_rest() {
-    let report = run("title = 'Short'\nseed = 7\nnodes = 1\nclients = 1\nduration = '1s'");
-    assert!(report.virtual_s < 5.0, "{}", report.to_text());
+    let report = run_in_child("title = 'Short'\nseed = 7\nnodes = 1\nclients = 1\nduration = '1s'");
+    assert!(virtual_s(&report) < 5.0, "{report}");
 }
 
 #[test]
 fn only_thorough_final_checks_have_faults_of_their_own() {
     for thorough in [false, true] {
-        let report = run(&format!(
+        let report = run_in_child(&format!(
             "title = 'Calm'\nnodes = 3\nclients = 1\nduration = '1s'\nthorough = {thorough}"
         ));
-        assert_eq!(
-            report.faults.contains_key("power-cut"),
-            thorough,
-            "{}",
-            report.to_text()
-        );
-        assert_eq!(report.virtual_s > 6.0, thorough, "{}", report.to_text());
+        assert_eq!(report["faults"]["power-cut"].is_u64(), thorough, "{report}");
+        assert_eq!(virtual_s(&report) > 6.0, thorough, "{report}");
     }
 }

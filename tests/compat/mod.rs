@@ -93,9 +93,17 @@ fn recorded(file: &Path) -> Vec<(String, Value, Value)> {
 
 #[test]
 fn what_was_stored_opens_whole_and_goes_on() {
-    for archive in fixtures("data.tar.gz") {
-        stored::opens(&archive);
-    }
+    // On one thread this test would outlast all others.
+    let archives = fixtures("data.tar.gz");
+    std::thread::scope(|scope| {
+        for half in archives.chunks(archives.len().div_ceil(2)) {
+            scope.spawn(move || {
+                for archive in half {
+                    stored::opens(archive);
+                }
+            });
+        }
+    });
 }
 
 /// A new cluster under rules 1, as recorded clients expect it. It archives nothing: some answers say what is archived, which depends on timing.

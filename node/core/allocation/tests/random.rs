@@ -41,8 +41,12 @@ fn small_communities_match_the_oracle() {
 
 #[test]
 fn larger_communities_match_the_oracle() {
-    compare(0..400, 20, 40);
-    compare(0..150, 60, 120);
+    // On one thread this test would outlast all others.
+    std::thread::scope(|scope| {
+        scope.spawn(|| compare(0..400, 20, 40));
+        scope.spawn(|| compare(0..75, 60, 120));
+        scope.spawn(|| compare(75..150, 60, 120));
+    });
 }
 
 #[test]

@@ -21,10 +21,10 @@ fn act(cluster: &mut Cluster, line: &str) {
     assert!(outcome.refusal().is_none(), "{line}: {outcome:?}");
 }
 
-#[test]
-fn preparing_seals_in_advance_changes_no_result_of_random_logs() {
+/// Applies each seed's log with and without preparation, and returns the number of steps that were prepared.
+fn compare(seeds: std::ops::Range<u64>) -> usize {
     let mut steps = 0;
-    for seed in 0..300 {
+    for seed in seeds {
         let log = if seed % 3 == 0 {
             Log::draw(seed, 80)
         } else {
@@ -45,6 +45,16 @@ fn preparing_seals_in_advance_changes_no_result_of_random_logs() {
         }
         assert_eq!(prepared.snapshot(), plain.snapshot(), "seed {seed}");
     }
+    steps
+}
+
+#[test]
+fn preparing_seals_in_advance_changes_no_result_of_random_logs() {
+    // On one thread this test would outlast all others.
+    let steps = std::thread::scope(|scope| {
+        let other = scope.spawn(|| compare(150..300));
+        compare(0..150) + other.join().expect("the other seeds pass")
+    });
     assert!(steps > 1_000, "only {steps} steps");
 }
 

@@ -117,8 +117,8 @@ fn nothing_but_glitches_take_bounded_memory_and_time() {
         |_, number| 4_000_000_000 - number,
         |_, number| 400_000_000 + number / 5 * 50_000 + number,
     ];
-    for (kind, value) in kinds.into_iter().enumerate() {
-        let mut draw = Draw(1);
+    let check = |kind: usize| {
+        let (mut draw, value) = (Draw(1), kinds[kind]);
         let reading = |number: i64| Reading::new(number * 10_000, value(&mut draw, number).into(), ());
         let mut readings: Vec<_> = (0..=10_800).map(reading).collect();
         (readings[0].value, readings[10_800].value) = (5_000, 9_000);
@@ -130,5 +130,11 @@ fn nothing_but_glitches_take_bounded_memory_and_time() {
         );
         // The last kind counts between its jumps, so it can't be told from a meter with many faults.
         assert!(kind == 3 || live.energy() == 4_000, "{kind}: {}", live.energy());
-    }
+    };
+    // On one thread this test would outlast all others.
+    std::thread::scope(|scope| {
+        for kind in 0..kinds.len() {
+            scope.spawn(move || check(kind));
+        }
+    });
 }
