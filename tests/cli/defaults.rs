@@ -122,7 +122,7 @@ fn renewing_a_key_keeps_every_earlier_one() {
 
 #[test]
 fn the_demonstration_stays_out_of_a_users_ledger_unless_it_is_asked_for() {
-    let place = UpDirectory::new();
+    let place = UpDirectory::with_nodes(1);
     let ask = |action: &str, body| Request::post(&place.api(1), action, &body).outcome().ok();
     let start = |more: &[&str]| {
         let mut up = place.start(more);

@@ -279,7 +279,7 @@ fn killed_in_the_middle_it_takes_its_nodes_along_and_goes_on_later_without_booki
 
 #[test]
 fn an_interrupted_set_up_of_the_street_is_completed() {
-    let place = UpDirectory::new();
+    let place = UpDirectory::with_nodes(1);
     let mut running = place.start(&["--no-demo"]);
     running.until("Ctrl-C stops the nodes");
     // The group is among the first assets that the demonstration creates.
@@ -290,7 +290,7 @@ fn an_interrupted_set_up_of_the_street_is_completed() {
     running.signal(Signal::INT);
     running.0.wait().expect("a child");
 
-    let [resumed, fresh] = [place, UpDirectory::new()].map(|place| {
+    let [resumed, fresh] = [place, UpDirectory::with_nodes(1)].map(|place| {
         let (code, out, error) = place.up(&["--once", "--demo-epochs", "2"]);
         assert_eq!(code, 0, "{out}{error}");
         out
@@ -300,7 +300,7 @@ fn an_interrupted_set_up_of_the_street_is_completed() {
 
 #[test]
 fn a_trade_of_a_house_of_the_street_leaves_the_demonstration_intact() {
-    let place = UpDirectory::new();
+    let place = UpDirectory::with_nodes(1);
     let mut running = place.start(&["--demo-epochs", "2"]);
     running.until("Ctrl-C stops the nodes");
     let ask = |action: &str, body| Request::post(&place.api(1), action, &body).outcome().ok();

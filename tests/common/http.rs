@@ -126,7 +126,11 @@ impl Request {
 
     /// Sends it once, on a connection of its own; `None` if no answer came.
     pub fn send(&self) -> Option<Response> {
+        // An unoptimised build fills a new connection's buffers byte by byte, so only long requests get the default size.
+        let buffer_size = self.body.len().clamp(16 << 10, 128 << 10);
         let agent: ureq::Agent = ureq::Agent::config_builder()
+            .input_buffer_size(buffer_size)
+            .output_buffer_size(buffer_size)
             .http_status_as_error(false)
             .timeout_global(Some(self.timeout))
             .max_idle_connections(0)

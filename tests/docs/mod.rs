@@ -158,9 +158,12 @@ fn archive(cluster: &Cluster) {
 
 #[test]
 fn every_command_exists_with_its_options() {
+    let mut tried = BTreeSet::new();
     for page in Page::all() {
         for command in page.commands() {
-            if let Err(error) = command.exists() {
+            if tried.insert(command.to_string())
+                && let Err(error) = command.exists()
+            {
                 panic!("{}: `{command}`: {error}", page.name);
             }
         }

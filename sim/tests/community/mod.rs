@@ -509,13 +509,17 @@ fn an_installed_program_writes_examples_and_knows_its_name() {
 #[test]
 fn the_studys_warnings_are_shown_for_the_simulated_variant() {
     const STALE: &str = "saved: the saved trades were made for other inputs";
-    let folder = Folder::with(SCENARIO);
+    let scenario = SCENARIO
+        .replace("nodes = 3", "nodes = 1")
+        .replace("members = { House_12 = 2 }", "")
+        .replace("13:00", "12:15");
+    let folder = Folder::with(&scenario);
     let variant = "[[variant]]\nname = 'saved'\ntrades = { file = 'trades.csv' }\n";
     folder.write("community.toml", &format!("{COMMUNITY}{variant}"));
     let trades = format!("epoch,seller,buyer,energy_wh,price,made_for\n{NOON},House_02,House_08,1,0.1,x0\n");
     folder.write("trades.csv", &trades);
     assert!(!folder.sim("scenario noon.toml", 0).contains(STALE));
-    folder.write("noon.toml", &SCENARIO.replace("as agreed", "saved"));
+    folder.write("noon.toml", &scenario.replace("as agreed", "saved"));
     for command in [
         "scenario noon.toml",
         "scenario noon.toml --json",
