@@ -19,8 +19,6 @@ pub(crate) const CATCH_UP_MS: i64 = 2 * DAY_MS;
 const LONGEST_GLITCH_MS: i64 = 7 * DAY_MS;
 /// How long a fault can prove to be a glitch if the register doesn't advance after it.
 pub(crate) const STANDSTILL_MS: i64 = 31 * DAY_MS;
-/// Without a power limit, a register that counts on for this many readings after a deep fall can only return by a rebound.
-const LONGEST_DIP: usize = 6;
 /// The number of pieces on either side of a fall in which its mirror image is looked for.
 const NEARBY: usize = 4;
 
@@ -145,10 +143,7 @@ impl<'a, T: Copy> Pieces<'a, T> {
             }
             if ahead.is_none() && !is_dip {
                 ahead = match earlier {
-                    Some(earlier) => self.earlier_leap(&earlier, &before).filter(|place| {
-                        *place == earlier.end
-                            || mirrors.iter().rev().take(NEARBY).all(|mirror| mirror.0 != *place)
-                    }),
+                    Some(earlier) => self.earlier_leap(&earlier, &before),
                     None => self.tenfold_rise(&before, &after),
                 };
             }
@@ -201,7 +196,7 @@ impl<'a, T: Copy> Pieces<'a, T> {
                 return false;
             } else if self.max_per_hour.is_some() {
                 return self.stands_out(place, piece, fall);
-            } else if self.value(place) <= level || rise < fall && is_slight(fall, level) {
+            } else if self.value(place) <= level {
                 return false;
             }
             // A session may well consist of little more than its first step.
@@ -275,16 +270,16 @@ impl<'a, T: Copy> Pieces<'a, T> {
             return None;
         }
         let has_limit = self.max_per_hour.is_some();
-        let moved = piece.start + self.entries[piece.clone()].partition_point(|entry| entry.value == first);
         let mut places = (piece.start + 1..piece.end).take_while(|place| {
             let from = self.value(place - 1);
-            let longest_ms = if from == first {
-                STANDSTILL_MS
-            } else {
-                LONGEST_GLITCH_MS
+            let is_recent = || {
+                let lower = self.entries[piece.start..*place].partition_point(|entry| entry.value < from);
+                self.duration_ms(&(piece.start..piece.start + lower + 1)) < LONGEST_GLITCH_MS
+                    && self.duration_ms(&(piece.start..*place)) < STANDSTILL_MS
             };
-            // Without a limit, nothing is left to explain once the register has caught up.
-            has_limit || from < level && self.duration_ms(&(piece.start..*place)) < longest_ms
+            // Without a limit, a slight fall that has been caught up is no lasting fault anyway.
+            let is_behind = !is_slight(fall, level) || from < level;
+            has_limit || is_behind && is_recent()
         });
         places.find_map(|place| {
             let rise = self.single_rise(place).filter(|rise| 2 * rise >= fall)?;
@@ -300,15 +295,12 @@ impl<'a, T: Copy> Pieces<'a, T> {
                 false => (-fall / 10..fall).contains(&beyond),
             };
             let is_leap = || {
-                let is_soon = has_limit || self.duration_ms(&(piece.start..place)) < CATCH_UP_MS;
-                // After a restart, a load that switches on may resemble the fall by chance.
-                let is_clear =
-                    has_limit || is_slight(fall, level) || place - moved < LONGEST_DIP && beyond < fall;
-                is_soon
-                    && is_clear
-                    && !restarts
-                    && 10 * rise >= 9 * fall
-                    && self.stands_out(place, piece, fall)
+                let is_soon = from < level && self.duration_ms(&(piece.start..place)) < CATCH_UP_MS;
+                // A later load or a session's first step may resemble the fall by chance, so it must be three times its neighbours.
+                let is_clear = || {
+                    has_limit || is_soon && from != 0 || 3.0 * self.excess(place, piece) >= 2.0 * rise as f64
+                };
+                !restarts && 10 * rise >= 9 * fall && self.stands_out(place, piece, fall) && is_clear()
             };
             match is_rebound {
                 true => Some((place, Cut::Rebound)),
@@ -385,7 +377,6 @@ fn ages<T>(entries: &[Entry<T>], max_per_hour: i128) -> Vec<i64> {
     let (mut first_ms, mut longest_ms, mut refresh_ms) = (dated_ms, LONGEST_REFRESH_MS, 0);
     // How long before its first reading the current value may have appeared.
     let mut unseen_ms = 0;
-    let mut has_repeated = false;
     for (place, entry) in entries.iter().enumerate() {
         let before_ms = dated_ms;
         if !entry.is_delayed {
@@ -403,30 +394,12 @@ fn ages<T>(entries: &[Entry<T>], max_per_hour: i128) -> Vec<i64> {
             longest_ms = LONGEST_REFRESH_MS.max(2 * (dated_ms - first_ms));
             (first_ms, unseen_ms) = (dated_ms, (dated_ms - before_ms).min(HOUR_MS));
         }
-        has_repeated |= first_ms < dated_ms && entry.value != 0;
         // A 0 is the commonest false value, and the rise from it to the true one must not pass for energy.
-        let shown_ms = match entry.value {
-            0 => dated_ms,
-            _ if first_ms == dated_ms => dated_ms - age_after_gap(entries, place, max_per_hour, has_repeated),
-            _ => (first_ms - unseen_ms).max(dated_ms - longest_ms),
+        let shown_ms = match entry.value == 0 || first_ms == dated_ms {
+            true => dated_ms,
+            false => (first_ms - unseen_ms).max(dated_ms - longest_ms),
         };
         since_ms.push(shown_ms.min(dated_ms - refresh_ms));
     }
     since_ms
-}
-
-/// How old a new value may be if it ends a gap in the readings. If the register repeats its values, the gap may have hidden that.
-fn age_after_gap<T>(entries: &[Entry<T>], place: usize, max_per_hour: i128, has_repeated: bool) -> i64 {
-    let (Some(before), [entry, next, later @ ..]) = (entries[..place].last(), &entries[place..]) else {
-        return 0;
-    };
-    let (gap_ms, rise) = (entry.time_ms - before.time_ms, entry.value - before.value);
-    let is_gap = 2 * gap_ms > 3 * (next.time_ms - entry.time_ms) && !matches!(entry.step, Step::Merged(_));
-    let repeats = || has_repeated || later.first().is_some_and(|later| later.value == next.value);
-    if !is_gap || rise <= 0 || entry.is_delayed || !repeats() {
-        return 0;
-    }
-    // The register needed a part of the gap to get there.
-    let needed_ms = rise * i128::from(HOUR_MS) / max_per_hour.max(1);
-    i64::try_from(needed_ms).map_or(0, |needed_ms| (gap_ms - needed_ms).clamp(0, HOUR_MS))
 }

@@ -1,0 +1,119 @@
+//! Enumerates histories with one glitch or one lasting fault, by kind, depth, length, level and load.
+
+use super::devices::MAX_WATTS;
+use super::*;
+
+/// The position of the first faulty reading.
+const START: usize = 10;
+const LENGTHS: [usize; 10] = [1, 2, 3, 4, 6, 7, 8, 30, 100, 200];
+/// The watt-hours of successive quarter hours: steady, uneven, switched and mostly idle.
+const LOADS: [&[i128]; 4] = [
+    &[100],
+    &[107, 93, 60, 140, 85],
+    &[20, 20, 20, 20, 150, 150, 150],
+    &[0, 0, 90],
+];
+
+fn healthy(level: i128, load: &[i128], count: usize) -> Vec<Reading> {
+    let readings = (0..)
+        .zip(load.iter().cycle())
+        .scan(level, |value, (epoch, rise)| {
+            *value += rise;
+            Some(Reading::new(epoch * EPOCH_MS, *value, ()))
+        });
+    readings.take(count).collect()
+}
+
+/// The energy without the step to the reading at a lasting `fault`.
+fn advance(healthy: &[Reading], fault: Option<usize>) -> i128 {
+    let lost = fault.map_or(0, |place| healthy[place].value - healthy[place - 1].value);
+    healthy[healthy.len() - 1].value - healthy[0].value - lost
+}
+
+fn file_energy(readings: &[Reading]) -> i128 {
+    let mut history = History::new(None);
+    for reading in readings {
+        assert_eq!(history.push(*reading), Ok(true));
+    }
+    energy(&history.explain().accepted)
+}
+
+/// Checks each level, load and length with healthy readings that go on for a while after that length.
+fn for_each_history(check: impl Fn(&[Reading], usize, &str)) {
+    for level in [10_000, 100_000, 5_000_000] {
+        for load in LOADS {
+            for length in LENGTHS {
+                let case = format!("level {level}, load {load:?}, length {length}");
+                check(&healthy(level, load, START + length + 10), length, &case);
+            }
+        }
+    }
+}
+
+#[test]
+fn one_glitch_leaves_a_files_energy_unchanged() {
+    for_each_history(|healthy, length, case| {
+        let level = healthy[START - 1].value;
+        let check = |kind: &str, value: &dyn Fn(i128) -> i128| {
+            let mut shown = healthy.to_vec();
+            for reading in &mut shown[START..START + length] {
+                reading.value = value(reading.value);
+            }
+            assert_eq!(file_energy(&shown), advance(healthy, None), "{kind}, {case}");
+        };
+        for percent in [11, 20, 30, 50, 90, 100] {
+            check(&format!("{percent} % behind"), &|value| {
+                value - level * percent / 100
+            });
+            // A rise passes for energy once it has lasted for a day, or the true count has overtaken it.
+            if length < 96 && healthy[START + length].value - level < level * percent / 100 {
+                check(&format!("{percent} % ahead"), &|value| {
+                    value + level * percent / 100
+                });
+            }
+        }
+        // A register that grows by much of its count in the meantime may as well have restarted.
+        if advance(healthy, None) < level / 10 {
+            check("5 % behind", &|value| value - level / 20);
+            check("zero", &|_| 0);
+            check("stuck", &|_| level / 2);
+            check("a tenth", &|value| value / 10);
+            check("tenfold", &|value| value * 10);
+        }
+    });
+}
+
+#[test]
+fn one_lasting_fall_costs_a_file_its_step_and_adds_nothing() {
+    for_each_history(|healthy, _, case| {
+        for percent in [1, 5, 15, 30, 50, 90, 100] {
+            let (mut shown, fall) = (healthy.to_vec(), healthy[START].value * percent / 100);
+            shown[START..]
+                .iter_mut()
+                .for_each(|reading| reading.value -= fall);
+            let (counted, known) = (file_energy(&shown), advance(healthy, Some(START)));
+            // A slight fall that is caught up passes for a glitch.
+            let allowed = match percent {
+                ..10 => known - fall..=advance(healthy, None),
+                _ => known..=known,
+            };
+            assert!(allowed.contains(&counted), "{counted} after {percent} %, {case}");
+        }
+    });
+}
+
+#[test]
+fn an_outage_does_not_excuse_a_jump_after_its_end() {
+    for_each_history(|healthy, length, case| {
+        for jump in [3_500, 6_000, 12_000] {
+            let mut shown = healthy.to_vec();
+            shown[0].value = shown[1].value;
+            shown.drain(START..START + length);
+            let known = advance(&shown, Some(START + 1));
+            shown[START + 1..]
+                .iter_mut()
+                .for_each(|reading| reading.value += jump);
+            assert_eq!(Live::of(MAX_WATTS, &shown).energy(), known, "{jump} Wh, {case}");
+        }
+    });
+}
