@@ -8,6 +8,11 @@ use serde_json::{Value, json};
 use crate::history::History;
 use crate::wording::{self, difference, short};
 
+/// A journal, or the reason why a node has none. A refusal also has the ledger's time, which may advance between two reads.
+fn content(response: &Value) -> &Value {
+    response.get("error").unwrap_or(response)
+}
+
 /// Compares the nodes' final journals and contracts, and the seal digests that clients received.
 pub fn check(history: &History) -> Vec<(u64, String)> {
     let mut violations = Vec::new();
@@ -15,7 +20,7 @@ pub fn check(history: &History) -> Vec<(u64, String)> {
     let first = shown.next();
     for ((first_node, expected), (node, other)) in shown.flat_map(|other| Some((first?, other))) {
         for (key @ (asset, epoch), journal) in &expected.journals {
-            let theirs = other.journals.get(key);
+            let (journal, theirs) = (content(journal), other.journals.get(key).map(content));
             if theirs != Some(journal) {
                 violations.push((
                     0,

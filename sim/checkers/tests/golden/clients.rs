@@ -107,6 +107,21 @@ fn agreement_detects_nodes_that_differ() {
 }
 
 #[test]
+fn agreement_compares_refusals_without_their_time() {
+    let second_refuses_with = |code: &str| {
+        failed_checkers(|history| {
+            for (node, shown) in &mut history.shown {
+                let code = if *node == 2 { code } else { "unknown_asset" };
+                let refusal = json!({"error": {"code": code}, "now": node});
+                shown.journals.insert(("never-booked".into(), 1), refusal);
+            }
+        })
+    };
+    assert_eq!(second_refuses_with("unknown_asset"), NONE);
+    assert_eq!(second_refuses_with("missing_role"), ["agreement"]);
+}
+
+#[test]
 fn durability_detects_lost_duplicated_and_invented_settlements() {
     let durability = ["durability"];
     assert_eq!(
