@@ -153,10 +153,18 @@ impl Replica {
             // This older query is slower, because it waits for the broken links too.
             answer = survey.ask(node, Query::TwoWayLinks).await;
         }
-        match answer {
-            Ok(Some(report)) if is_quorum(&status.voters, &report.reached) => Ok(()),
-            _ => Err("reports no two-way links with a majority".into()),
+        let reached = match answer {
+            Ok(Some(report)) if is_quorum(&status.voters, &report.reached) => report.reached,
+            _ => return Err("reports no two-way links with a majority".into()),
+        };
+        // It has dialled this node, whose fault may have ended during the search.
+        if reached.contains(&status.id) {
+            let query = Query::TwoWayMajority(status.voters.clone());
+            if is_quorum(&status.voters, &survey.answer(status.id, query).await.reached) {
+                return Err("isn't needed, because a majority can dial the leader again".into());
+            }
         }
+        Ok(())
     }
 
     async fn check_log(&self, status: &Status, node: u64) -> Result<(), String> {

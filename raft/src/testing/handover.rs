@@ -124,6 +124,16 @@ async fn an_undiallable_leader_needs_only_one_link_to_a_successor_that_can_be_di
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_leader_that_can_be_dialled_again_keeps_leading() {
+    let links = Links::default();
+    let replicas = group(&links, 3).await;
+    cut(&links, &[(1, 2)]);
+    let result = replicas[0].transfer_to_diallable_voter().await;
+    assert!(matches!(result, Err(ChangeError::Refused(_))), "{result:?}");
+    write(&[&replicas[0]], "still leading").await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_follower_distinguishes_a_broken_link_from_a_lost_majority() {
     let links = Links::default();
     let replicas = group(&links, 5).await;
