@@ -17,9 +17,9 @@ def test_the_experiment_gives_the_results_on_its_page(tmp_path):
     script, shown = ("".join(re.findall(rf"(?ms)^```{kind}\n(.*?)^```$", page)) for kind in ("sh", "text"))
     done = subprocess.run(["sh", "-ec", script], cwd=tmp_path, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
-    # The output ends with two tables of four lines, and the page shows the first.
+    # The output ends with two tables of four lines.
     lines = [line.split() for line in done.stdout.splitlines()]
-    assert lines[-8:-4] == [line.split() for line in shown.splitlines()], done.stdout
+    assert lines[-8:] == [line.split() for line in shown.splitlines()], done.stdout
 
     # The members' bills bear the part of the lost welfare that is neither kept by the market nor stored.
     runs, members = (pd.read_csv(tmp_path / "agents/partition-sweep" / name) for name in ("sweep.csv", "members.csv"))
