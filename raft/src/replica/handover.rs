@@ -47,7 +47,7 @@ impl Replica {
     }
 
     /// Like [`Replica::transfer_leader`], to any voter that has two-way links with a majority. Such a successor has no reason to hand
-    /// back, whatever links this node has.
+    /// back, whatever links this node has. It refuses if it finds that a majority can dial this node.
     #[doc(hidden)]
     pub fn transfer_to_diallable_voter(&self) -> BoxFuture<'_, Result<u64, ChangeError>> {
         Box::pin(async move {
