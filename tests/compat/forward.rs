@@ -1,6 +1,6 @@
 //! Opens the forwarder's folder and the node that `forward.sh` had an earlier build write.
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::process::Command;
 
 use serde_json::{Value, json};
@@ -19,6 +19,63 @@ fn bill(node: &Party, asset: &str, first: u64, last: u64) -> Value {
         node,
         &format!("bill {asset} {period} --wait --timeout 60 --format json"),
     )
+}
+
+fn forward_later_messages(node: &Party) {
+    let output = Command::new(binary())
+        .args(["forward", "--stdin"])
+        .current_dir(&node.dir)
+        .stdin(File::open(node.dir.join("later.txt")).expect("the messages"))
+        .output()
+        .expect("the binary runs");
+    assert!(output.status.success(), "{output:?}");
+}
+
+/// Runs a check in a copy of each fixture from release 0.6.0 on, which added the backup.
+fn since_0_6(check: impl Fn(&mut [Party; 1])) {
+    with_node("forward.tar.gz", |nodes| {
+        if nodes[0].dir.join("backup").exists() {
+            check(nodes);
+        }
+    });
+}
+
+#[test]
+fn a_forwarder_remembers_its_sources_and_its_mark() {
+    since_0_6(|nodes| {
+        start(nodes);
+        let [node] = &*nodes;
+        for file in ["forward.toml", "later.txt"] {
+            let text = fs::read_to_string(node.dir.join(file)).expect(file);
+            fs::write(node.dir.join(file), text.replace("tele/barn", "tele/shed")).expect(file);
+        }
+        forward_later_messages(node);
+
+        let [stored, delivered, after_edit] = [FIRST + 3, FIRST + 4, FIRST + 108].map(|epoch| {
+            let line = format!("call balancing.journal assetId=barn epoch={epoch}");
+            run_json(node, &line)["statements"].take()
+        });
+        let mark = stored[1]["label"].as_str().expect("the folder's mark");
+        assert_eq!(delivered[1]["label"], mark);
+        assert_eq!(after_edit, json!([]), "the new topic starts a new baseline");
+    });
+}
+
+#[test]
+fn a_proof_links_a_renewed_key_to_the_genesis() {
+    since_0_6(|nodes| {
+        run(&nodes[0], "verify endorsed.json --genesis data/genesis.json");
+    });
+}
+
+#[test]
+fn a_backup_supplies_its_cluster_file() {
+    since_0_6(|nodes| {
+        let [node] = &*nodes;
+        fs::remove_file(node.dir.join("cluster.toml")).expect("the cluster file");
+        let (code, out, error) = node.run(&["recover", "--from", "backup", "--yes"]);
+        assert!(code == 2 && error.contains("backup/cluster.toml"), "{out}{error}");
+    });
 }
 
 #[test]
@@ -41,13 +98,7 @@ fn a_forwarder_delivers_its_stored_backlog_and_continues() {
         }
 
         // One more reading of each register completes an epoch that begins with the last stored reading.
-        let output = Command::new(binary())
-            .args(["forward", "--stdin"])
-            .current_dir(&node.dir)
-            .stdin(File::open(node.dir.join("later.txt")).expect("the messages"))
-            .output()
-            .expect("the binary runs");
-        assert!(output.status.success(), "{output:?}");
+        forward_later_messages(node);
         assert_unchanged(
             "the next epoch",
             &json!({"due": "-0.030000", "period": {"fedInKwh": "0.300", "remarks": []}}),

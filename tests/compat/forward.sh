@@ -3,15 +3,15 @@
 #
 # In every epoch, `barn` feeds in 300 Wh and `dairy` draws 200 Wh on two phases. Counted from the first epoch, the totals of 0 and 1 are
 # in the node's snapshot, and those of 2 and 3 in its log. Those of 4 to 107 are undelivered, and 50 to 53 are estimates. The backlog
-# spans more than a day, so that the forwarder has replaced its oldest readings by totals.
+# spans more than a day, so that the forwarder has replaced its oldest readings by totals. Within the estimates, `barn` has a glitch.
 source "$(dirname "$0")/common.sh"
 
 # messages EPOCHS: the meters' messages at the starts of these epochs after the first.
 messages() {
     jq -nr --argjson first "$first" "$1"' | (($first + .) * 900) as $time |
-        "tele/barn \({Time: ($time + 7200 | todate | rtrimstr("Z")), ENERGY: {Total: ((412000 + 300 * .) / 1000)}})",
-        "dairy/a \({ts: $time, totals: [9000 + 150 * .]})",
-        "dairy/b \({ts: ($time * 1000), total: (7000 + 50 * .)})"'
+        "tele/barn \({Time: ($time + 7200 | todate | rtrimstr("Z")), ENERGY: {Total: (if . == 52 then 0 else (412000 + 300 * .) / 1000 end)}})",
+        "dairy/a \(select(. != 52) | {ts: $time, totals: [9000 + 150 * .]})",
+        "dairy/b \(select(. != 52) | {ts: ($time * 1000), total: (7000 + 50 * .)})"'
 }
 forward() { messages "$1" | at node forward --stdin "${@:2}"; }
 reading() { call node metering.updateReading meterId=cellar time=$(((first + $1) * 900000)) reading="$2"; }
@@ -37,6 +37,7 @@ data = "site"
 metrics = "127.0.0.1:0"
 epoch_seconds = 900
 separate = ["heating"]
+replace_folders = ["5c0ffee1"]
 mqtt = { url = "mqtts://localhost:8883", username = "site", password_file = "password", ca = "ca.pem", client_id = "farm" }
 
 [[meter]]
@@ -94,10 +95,14 @@ seal_with_lost_key 2
         for epoch in 0 3; do record node balancing.journal "{\"assetId\": \"$asset\", \"epoch\": $((first + epoch))}"; done
     done
 } >node/said.jsonl
+call node balancing.proof assetId=dairy epoch=$((first + 2)) | jq -e 'select(.links)' >node/endorsed.json
+at node backup backup
 stop KILL
 
 # Each start rewrites the forwarder's journal. So the first run's readings end up in its snapshot, and the second's are appended.
-for epochs in 'range(5; 51), range(54; 106)' '106, 107, 108'; do
+for epochs in 'range(5; 51), 52, range(54; 106)' '106, 107, 108'; do
+    # A renamed meter leaves a register that has lost its source.
+    sed -i 's/^id = "plug/&s/' node/forward.toml
     code=0
     forward "$epochs" --timeout 1 || code=$?
     [ $code = 3 ]

@@ -5,11 +5,13 @@
 //! - `data.tar.gz`: the data directory of a cluster that used every feature, and in `said.jsonl` its nodes' responses for
 //!   every journal, seal and proof. Made by [`generate`].
 //! - `parties.tar.gz`: a jointly founded cluster with grants, a pending action, grouped archives, a kept log and a recovery; its backup;
-//!   a cluster with the defaults of `keys init`; and one that went from rules 2 to rules 3. Made by `parties.sh`.
+//!   a cluster with the defaults of `keys init`; and one that went from rules 2 to rules 3. Since 0.6.0, also a node's keys after
+//!   two renewals. Made by `parties.sh`.
 //! - `documents.tar.gz`: their cards, genesis, proofs, bills and certified study results. Made by the same run.
 //! - `community.tar.gz`: a node with two billing runs, their invoices, and the community file. Made by `community.sh`.
 //! - `market.tar.gz`: a node with settled, cleared and open books, limits, suspended members and a certified snapshot; its backup and bills. Made by `market.sh`.
-//! - `forward.tar.gz`: a forwarder's configuration and undelivered backlog, and its node with marked totals and empty blocks. Made by `forward.sh`.
+//! - `forward.tar.gz`: a forwarder's configuration and undelivered backlog, and its node with marked totals and empty blocks. Since 0.6.0, also
+//!   a backup with its cluster file, and a proof with endorsements. Made by `forward.sh`.
 //! - `unfinished.tar.gz`: two nodes with contracts that protected orders deferred and with half-booked readings, and a forwarder that awaits consent,
 //!   with its metrics. Made by `unfinished.sh`.
 //! - `simulator.tar.gz`: a scenario whose program calls `/sim/site` and `/sim/exchange`, and the responses. Made by `simulator.sh`.

@@ -164,6 +164,23 @@ fn a_backup_passes_the_audit_and_is_restored() {
     }
 }
 
+#[test]
+fn a_node_connects_with_its_registered_key_after_two_renewals() {
+    for archive in fixtures("parties.tar.gz") {
+        let mut parties = unpack(&archive);
+        let [renewed, keys] = ["renewed", "data/node-2"].map(|folder| parties.all[1].dir.join(folder));
+        // Releases up to 0.5.0 kept only one earlier key.
+        if !renewed.exists() {
+            continue;
+        }
+        for file in ["node.key", "node.old", "node.old-1"] {
+            fs::rename(renewed.join(file), keys.join(file)).expect(file);
+        }
+        parties.all.iter_mut().for_each(Party::spawn);
+        parties.all.iter_mut().for_each(Party::wait_ready);
+    }
+}
+
 /// The rules that a genesis names: bytes 8 to 11 of its salt.
 fn genesis_rules(node: &Party) -> u32 {
     let genesis = fs::read(node.dir.join("data/genesis.json")).expect("the genesis");

@@ -157,6 +157,12 @@ at grid audit --from ../backup --json | jq 'del(.log_bytes)' >audit.json
 at coop member snapshot --id 1
 stop KILL
 
+# Node 2's keys after two renewals that nobody registered.
+cp -a factory copy
+for _ in 1 2; do at copy keys renew --id 2; done
+mkdir factory/renewed && cp -p copy/data/node-2/node.{key,old,old-1} factory/renewed
+cmp factory/data/node-2/node.key factory/renewed/node.old-1
+
 # A cluster as `keys init` makes it by default, which certifies a study.
 one_node >single/cluster.toml
 at single keys init

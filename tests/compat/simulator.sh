@@ -2,7 +2,7 @@
 # simulator.sh BINARY FIXTURE: has the simulator beside BINARY write FIXTURE/simulator.tar.gz. Needs jq, curl and faketime.
 #
 # The scenario's program acts for `Roof` and for `Shop`, which has a battery. It posts each line of `requests.txt`, and writes the status
-# and the body of each response to `responses.jsonl`.
+# and the body of each response to `responses.jsonl`. The two members have an agreement, and a line curtails the roof.
 source "$(dirname "$0")/common.sh"
 exec >/dev/null
 
@@ -16,6 +16,8 @@ tariff = [{ name = "standard", buy = "22 ct", sell = "6 ct", grid = "9 ct" }]
 member = [{ name = "Roof" }, { name = "Shop" }]
 market = { kind = "uniform" }
 battery = [{ name = "home", members = ["Shop"], capacity = "2 kWh", power = "1 kW", efficiency = "90 %", control = "own-use" }]
+ppa = [{ seller = "Roof", buyer = "Shop", price = "10 ct", at_most = "0.1 kWh" }]
+line = [{ name = "feeder", export = "200 W" }]
 TOML
 cat >scenario.toml <<'TOML'
 title = "A program with two members"

@@ -1,7 +1,7 @@
 """Programs written for a release keep working and get the same results. Don't adapt their calls to a later interface.
 
 Each `compat-RELEASE.json` has a release's results, for the programs that existed then. To record a release, add programs
-for its new calls, and run this file as a script with its package.
+for its new calls, and run this file as a script with its package. Arguments select the programs to record.
 """
 
 import inspect
@@ -9,6 +9,7 @@ import json
 import pickle
 import socket
 import subprocess
+import sys
 import tempfile
 from pathlib import Path
 
@@ -19,7 +20,7 @@ import pytest
 
 import gridseal
 from gridseal import agent
-from gridseal.env import AgentEnv, MarketEnv, as_strategy, features
+from gridseal.env import AgentEnv, MarketEnv, SingleAgentEnv, as_strategy, features
 
 METERS = """\
 start,House_1_load_Wh,House_1_pv_Wh,House_2_load_Wh
@@ -72,6 +73,7 @@ def interface(_folder):
     for item in [
         MarketEnv,
         AgentEnv,
+        SingleAgentEnv,
         as_strategy,
         features,
         agent.backtest,
@@ -261,7 +263,7 @@ def episodes(_folder):
 
 def trading(_folder: Path) -> dict[str, object]:
     calls = {item.__name__: parameters(item) for item in (agent.run, agent.bid, agent.offer, agent.Order)}
-    given = (agent.View, agent.Fill, agent.Battery)
+    given = (agent.View, agent.Fill, agent.Battery, agent.Ppa)
     fields = {item.__name__: dict.fromkeys(inspect.signature(item).parameters, True) for item in given}
     return calls | fields | {"orders": [vars(agent.bid(500, 0.24)), vars(agent.offer(800, 0.09))]}
 
@@ -301,7 +303,54 @@ def policies(_folder):
     return {"steps": steps, "bills": columns(env.results().bills), "replayed": columns(replayed.bills)}
 
 
-PROGRAMS = (interface, studies, agents, client, frames, mechanisms, sweeps, episodes, trading, backtests, policies)
+def contracts(_folder):
+    ppa = {"seller": "roof", "buyer": "shop", "price": "10 ct", "at_most": "0.1 kWh"}
+    terms = {"ppa": [ppa], "market": {"kind": "uniform", "bids": {"random": 1}}}
+    study, action = gridseal.Study(MARKET | terms, METER_VALUES), np.array([-0.5, -0.8, 0.4])
+    options = {"members": "roof", "bid_seed": 3, "grace": "0m"}
+    env = SingleAgentEnv(AgentEnv(study, order_wh=600, observe_ppas=True, **options))
+    steps = [env.reset(seed=1)[0].tolist()]
+    while env.parallel_env.agents:
+        observation, *rest, info = env.step(action)
+        steps.append([observation.tolist(), *rest])
+    view = info["view"]
+    strategy = as_strategy(lambda _observation: action, order_wh=600, observe_ppas=True)
+    replayed = agent.backtest(study, strategy, battery=strategy, **options)
+    return {
+        "steps": steps,
+        "ppas": {name: each._asdict() for name, each in view.ppas.items()},
+        "deliveries": list(view.deliveries.items()),
+        "left": view.after_ppas(-500),
+        "orders": columns(replayed.orders),
+        "welfare": replayed.welfare._asdict(),
+    }
+
+
+def islands(_folder):
+    views = []
+
+    def operate(view):
+        views.append(view)
+        return 0
+
+    battery = BATTERY | {"control": "own-use", "shared": True, "power": "400 W"}
+    terms = {"line": [{"name": "island", "import": "0 W", "export": "0 W"}], "battery": [battery]}
+    study = gridseal.Study(MARKET | terms, METER_VALUES)
+    results = agent.backtest(study, lambda _view: [], battery=operate, members="roof", grace="0m")
+    env = MarketEnv(study, agents=["roof"])
+    env.reset(seed=1)
+    return {
+        "lines": columns(study.run().line_quarters),
+        "fills": columns(results.fills),
+        "bills": columns(results.bills),
+        "welfare": results.welfare._asdict(),
+        "view": {field: list(getattr(views[-1], field).items()) for field in ("unserved", "curtailed")},
+        "infos": env.step({"roof": [100, -200, 0.08]})[-1],
+    }
+
+
+PROGRAMS = [interface, studies, agents, client, frames, mechanisms, sweeps, episodes]
+PROGRAMS += [trading, backtests, policies, contracts, islands]
 
 
 def correct(name, results):
@@ -330,6 +379,7 @@ def assert_unchanged(recorded, current, path):
 
 @pytest.mark.parametrize("program", PROGRAMS)
 @pytest.mark.filterwarnings("ignore:.*no meter backs")
+@pytest.mark.filterwarnings("ignore:.*different unserved energy")
 # Three rising values could be a counter, and the reader warns of every guess.
 @pytest.mark.filterwarnings("ignore:.*not counter readings")
 def test_a_program_gets_the_results_of_each_release(program, tmp_path):
@@ -348,4 +398,5 @@ def record(program):
 
 
 if __name__ == "__main__":
-    print("{", ",\n".join(map(record, PROGRAMS)), "}", sep="\n")
+    by_name = {program.__name__: program for program in PROGRAMS}
+    print("{", ",\n".join(record(by_name[name]) for name in sys.argv[1:] or by_name), "}", sep="\n")
