@@ -23,8 +23,8 @@ use crate::input::timeline::Timeline;
 use crate::trade::lines::{self, Solver};
 use crate::trade::quarter::Quarter;
 
-/// Quarter-hours of meter values that are fetched at once.
-const BLOCK: usize = 16;
+/// Quarter-hours that a study dispatches at once.
+const BLOCK: usize = 32;
 
 /// What a battery wishes for if no agent decides.
 enum Wish {
@@ -75,6 +75,11 @@ pub(in crate::trade) struct Dispatcher {
     batteries: Vec<lines::Battery>,
     /// By unit: the state before the step, the wish, and the state that the wish leads to.
     steps: Vec<[i64; 3]>,
+    /// By step of the latest call, and unit: the energy, and the state afterwards. The first row has the states before the call.
+    /// Going through every unit's own schedule in every step would miss the cache each time.
+    table: Vec<[i32; 2]>,
+    /// By step of the latest call, and line.
+    flows: Vec<i64>,
 }
 
 impl Model {
@@ -119,6 +124,81 @@ impl Model {
     }
 }
 
+impl Dispatcher {
+    /// Finds the loads and what the batteries wish for. `before` and `now` are rows of the table, and `now` has the planned energy.
+    fn collect_wishes(
+        &mut self,
+        model: &Model,
+        step: usize,
+        row: &[(u32, u32)],
+        before: &[[i32; 2]],
+        now: &[[i32; 2]],
+        decision: impl Fn(usize, usize) -> Option<i64>,
+    ) {
+        let Self { loads, steps, .. } = self;
+        let load =
+            |((used, made), scale): (&(u32, u32), &Factor)| i64::from(*used) - scale.of(i64::from(*made));
+        loads.clear();
+        loads.extend(row.iter().zip(&model.scales).map(load));
+        steps.clear();
+        let (mut owner, mut net) = (usize::MAX, 0);
+        for (index, unit) in model.unlimited.units.iter().enumerate() {
+            // As in planning, each battery sees its owner's load with the batteries before it.
+            if std::mem::replace(&mut owner, unit.member) != unit.member {
+                net = loads[unit.member];
+            }
+            let kind = &model.kinds[unit.block];
+            let state = before[index][1].into();
+            let (wish, after) = match (decision(unit.member, model.places[index].1), &kind.wish) {
+                (Some(wanted), _) => kind.battery.step_from(step, state, wanted),
+                (None, Wish::Balance(battery)) => battery.step_from(step, state, -net),
+                (None, Wish::FullPower) => kind.battery.step_from(step, state, i64::MAX),
+                (None, Wish::Schedule) => {
+                    let planned = now[index][0].into();
+                    let (rounded, after) = kind.battery.step_from(step, state, planned);
+                    let is_exact = rounded != planned && kind.battery.allows(step, state, planned);
+                    (if is_exact { planned } else { rounded }, after)
+                }
+            };
+            net += wish;
+            steps.push([state, wish, after]);
+        }
+    }
+
+    /// Keeps the wishes within the lines' limits, and enters the results in the table's row `now`.
+    fn apply_limits(&mut self, model: &Model, step: usize, epoch: u64, now: &mut [[i32; 2]]) {
+        let Self {
+            solver,
+            loads,
+            batteries,
+            steps,
+            flows,
+            ..
+        } = self;
+        let kind = |unit: usize| &model.kinds[model.unlimited.units[unit].block];
+        batteries.clear();
+        batteries.extend(model.order.iter().map(|&unit| lines::Battery {
+            member: model.unlimited.units[unit].member,
+            is_shared: kind(unit).is_shared,
+            energy: steps[unit][1],
+        }));
+        solver.step(&model.tree, epoch, loads, batteries, |place| {
+            let unit = model.order[place];
+            [i64::MIN, i64::MAX].map(|wanted| kind(unit).battery.step_from(step, steps[unit][0], wanted).0)
+        });
+        for (index, (result, &[state, wish, mut after])) in now.iter_mut().zip(&*steps).enumerate() {
+            let energy = batteries[model.places[index].0].energy;
+            if energy != wish {
+                // The battery takes exactly this energy. Rounding it would lead to the same state, but overload the line.
+                (_, after) = kind(index).battery.step_from(step, state, energy);
+            }
+            // The largest power and capacity fit.
+            *result = [energy as i32, after as i32];
+        }
+        flows.extend_from_slice(&solver.flows);
+    }
+}
+
 impl Plan {
     /// Returns what the lines make of a plan that ignores them, over the whole period.
     pub(super) fn within(
@@ -155,10 +235,8 @@ impl Plan {
         let (mut dispatcher, mut block) = (Dispatcher::default(), Vec::new());
         for first in values.epochs().step_by(BLOCK) {
             values.block(first, (first..values.end).take(BLOCK).count(), &mut block);
-            for (epoch, row) in (first..).zip(block.chunks(members)) {
-                plan.dispatch(&mut dispatcher, epoch, row, |_, _| None);
-                flows.extend_from_slice(&dispatcher.solver.flows);
-            }
+            plan.dispatch(&mut dispatcher, first, &block, |_, _| None);
+            flows.extend_from_slice(&dispatcher.flows);
         }
         if let Some(limited) = &mut plan.limited {
             limited.flows = Arc::new(flows);
@@ -178,75 +256,44 @@ impl Plan {
         })
     }
 
-    /// Replaces an epoch of a plan with lines, starting from the charges that the plan has before it. `row` has the epoch's meter
-    /// values, and `decision` is given a member and the index of one of its batteries.
+    /// Replaces consecutive epochs of a plan with lines, starting from the charges that the plan has before the `first`. `rows` has
+    /// their meter values, and `decision` is given a member and the index of one of its batteries.
     pub(in crate::trade) fn dispatch(
         &mut self,
         dispatcher: &mut Dispatcher,
-        epoch: u64,
-        row: &[(u32, u32)],
+        first: u64,
+        rows: &[(u32, u32)],
         decision: impl Fn(usize, usize) -> Option<i64>,
     ) {
-        let step = self.step(epoch);
+        let (start, width) = (self.step(first), self.units.len());
         let Some(Limited { model, cuts, .. }) = &mut self.limited else {
             return;
         };
-        let Dispatcher {
-            solver,
-            loads,
-            batteries,
-            steps,
-        } = dispatcher;
-        let load =
-            |((used, made), scale): (&(u32, u32), &Factor)| i64::from(*used) - scale.of(i64::from(*made));
-        loads.clear();
-        loads.extend(row.iter().zip(&model.scales).map(load));
-        steps.clear();
-        let (mut owner, mut net) = (usize::MAX, 0);
-        for (index, unit) in self.units.iter().enumerate() {
-            // As in planning, each battery sees its owner's load with the batteries before it.
-            if std::mem::replace(&mut owner, unit.member) != unit.member {
-                net = loads[unit.member];
+        let rows = rows.chunks(model.scales.len());
+        let steps = start..start + rows.len();
+        let mut table = std::mem::take(&mut dispatcher.table);
+        table.resize((steps.len() + 1) * width, [0; 2]);
+        for (index, (unit, planned)) in self.units.iter().zip(&model.unlimited.units).enumerate() {
+            // The largest capacity fits.
+            let initial = model.kinds[unit.block].initial as i32;
+            table[index][1] = start.checked_sub(1).map_or(initial, |last| unit.states[last]);
+            for (row, energy) in (1..).zip(&planned.schedule[steps.clone()]) {
+                table[row * width + index][0] = *energy;
             }
-            let kind = &model.kinds[unit.block];
-            let state = step
-                .checked_sub(1)
-                .map_or(kind.initial, |last| unit.states[last].into());
-            let (wish, after) = match (decision(unit.member, model.places[index].1), &kind.wish) {
-                (Some(wanted), _) => kind.battery.step_from(step, state, wanted),
-                (None, Wish::Balance(battery)) => battery.step_from(step, state, -net),
-                (None, Wish::FullPower) => kind.battery.step_from(step, state, i64::MAX),
-                (None, Wish::Schedule) => {
-                    let planned = model.unlimited.units[index].schedule[step].into();
-                    let (rounded, after) = kind.battery.step_from(step, state, planned);
-                    let is_exact = rounded != planned && kind.battery.allows(step, state, planned);
-                    (if is_exact { planned } else { rounded }, after)
-                }
-            };
-            net += wish;
-            steps.push([state, wish, after]);
         }
-        let kind = |unit: usize| &model.kinds[model.unlimited.units[unit].block];
-        batteries.clear();
-        batteries.extend(model.order.iter().map(|&unit| lines::Battery {
-            member: self.units[unit].member,
-            is_shared: kind(unit).is_shared,
-            energy: steps[unit][1],
-        }));
-        solver.step(&model.tree, epoch, loads, batteries, |place| {
-            let unit = model.order[place];
-            [i64::MIN, i64::MAX].map(|wanted| kind(unit).battery.step_from(step, steps[unit][0], wanted).0)
-        });
-        for (index, (unit, &[state, wish, mut after])) in self.units.iter_mut().zip(&*steps).enumerate() {
-            let energy = batteries[model.places[index].0].energy;
-            if energy != wish {
-                // The battery takes exactly this energy. Rounding it would lead to the same state, but overload the line.
-                (_, after) = kind(index).battery.step_from(step, state, energy);
+        dispatcher.flows.clear();
+        for (offset, (epoch, row)) in (first..).zip(rows).enumerate() {
+            let (before, now) = table[offset * width..(offset + 2) * width].split_at_mut(width);
+            dispatcher.collect_wishes(model, start + offset, row, before, now, &decision);
+            dispatcher.apply_limits(model, start + offset, epoch, now);
+            cuts.set(start + offset, &dispatcher.solver.cuts);
+        }
+        for (index, unit) in self.units.iter_mut().enumerate() {
+            for (row, step) in (1..).zip(steps.clone()) {
+                [unit.schedule[step], unit.states[step]] = table[row * width + index];
             }
-            // The largest power and capacity fit.
-            (unit.schedule[step], unit.states[step]) = (energy as i32, after as i32);
         }
-        cuts.set(step, &solver.cuts);
+        dispatcher.table = table;
     }
 
     /// Returns a member's unserved and curtailed watt-hours in an epoch.
