@@ -116,7 +116,8 @@ impl Community {
                 (None, None) => stack.push(block),
                 (None, Some(&root)) => {
                     let reason = format!(
-                        "neither this line nor {:?} has a `parent`, but only one can be the root; give the other a `parent`",
+                        "neither this line nor {:?} has a `parent`, but only one can be the root; give the other a `parent`, \
+                         or check the `name` if a variant is meant to change a line",
                         name(root)
                     );
                     return Err(self.line_error(block, "name", name(block), &reason));
