@@ -11,7 +11,7 @@ use crate::input::community::{Community, SharingPrice};
 use crate::input::error::abbreviate;
 use crate::input::price_rule::PriceRule;
 use crate::trade::{self, Inputs};
-use crate::{Error, Outcome, Study};
+use crate::{CommunityError, Error, Outcome, Study};
 
 /// The indicators of one member, or of the community, under one variant. Energy in watt-hours, money in millionths of the
 /// currency.
@@ -85,6 +85,21 @@ pub struct Assessment<'a> {
     pub(crate) details: Vec<Arc<Details>>,
 }
 
+/// Returns each member's bill and unserved energy.
+fn bills(outcome: &Outcome, details: &Details) -> Vec<(i64, i64)> {
+    let accounts = outcome.accounts.iter().enumerate();
+    Vec::from_iter(accounts.map(|(member, account)| (account.bill, details.cut(member)[0])))
+}
+
+/// Simulates a variant without trading, and returns each member's bill and unserved energy.
+pub(crate) fn untraded_bills(
+    community: &Community,
+    inputs: &Inputs,
+) -> Result<Vec<(i64, i64)>, CommunityError> {
+    let (outcome, details) = trade::run(&community.without_trading(), inputs)?;
+    Ok(bills(&outcome, &details))
+}
+
 impl Study {
     /// Whether any variant has batteries or cars.
     pub(crate) fn has_batteries(&self) -> bool {
@@ -104,11 +119,6 @@ impl Study {
     pub fn assess(&self) -> Result<Assessment<'_>, Error> {
         let (baseline, before) = &self.variants[0];
         let inputs = Inputs::new(&baseline.community, &self.values)?;
-        // By member: the bill, and the unserved energy.
-        let bills = |outcome: &Outcome, details: &Details| {
-            let accounts = outcome.accounts.iter().enumerate();
-            Vec::from_iter(accounts.map(|(member, account)| (account.bill, details.cut(member)[0])))
-        };
         let mut untraded: Vec<(&Community, Vec<(i64, i64)>)> = Vec::new();
         let mut assessment = Assessment {
             study: self,
@@ -132,8 +142,11 @@ impl Study {
                 .position(|(other, _)| other.is_same_without_trading(community));
             let tariffs = known.unwrap_or(untraded.len());
             if known.is_none() {
-                let (untraded_outcome, untraded_details) = trade::run(&community.without_trading(), &inputs)?;
-                untraded.push((community, bills(&untraded_outcome, &untraded_details)));
+                let bills = match &details.untraded {
+                    Some(bills) => bills.clone(),
+                    None => untraded_bills(community, &inputs)?,
+                };
+                untraded.push((community, bills));
             }
             let members = outcome
                 .accounts

@@ -19,6 +19,8 @@ pub(crate) struct Details {
     /// By member, if there are batteries: the watt-hours in its cars at the end, less those at the start.
     pub(crate) car_charge: Vec<i64>,
     pub(crate) lines: Option<LineResults>,
+    /// By member: the bill and the unserved energy without trading, if they were computed with the variant's own battery schedules.
+    pub(crate) untraded: Option<Vec<(i64, i64)>>,
     /// The checksum of what a mechanism sees.
     pub(crate) mechanism_inputs: u64,
     /// If own trades or orders leave imbalance: its watt-hours, and the first epoch and member with any.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use meters::Clock;
 
+use crate::assessment::untraded_bills;
 use crate::details::CHARTED;
 use crate::input::community::market::Bids;
 use crate::input::community::trades::Trade;
@@ -248,6 +249,15 @@ impl PreparedStudy {
         for (index, mut variant) in self.variants.into_iter().enumerate() {
             let within = |error: CommunityError| error.within(&variant.name);
             let (outcome, mut details) = trade::run(&variant.community, &inputs).map_err(within)?;
+            // The assessment needs this run, and would have to plan the batteries a second time for it.
+            let is_known =
+                |(other, _): &(Variant, _)| other.community.is_same_without_trading(&variant.community);
+            if index > 0
+                && variant.community.has_schedules_independent_of_trading()
+                && !variants.iter().any(is_known)
+            {
+                details.untraded = Some(untraded_bills(&variant.community, &inputs).map_err(within)?);
+            }
             let note = fairness
                 .assess(&variant.community, &inputs, &outcome, &mut details)
                 .map_err(within)?;

@@ -227,6 +227,12 @@ fn matches(pattern: &str, name: &str) -> bool {
 }
 
 impl Community {
+    /// Whether there are batteries, and they have the same schedules without trading.
+    pub(crate) fn has_schedules_independent_of_trading(&self) -> bool {
+        let blocks = &self.terms.batteries;
+        !blocks.is_empty() && blocks.iter().all(|block| block.control != Control::Community)
+    }
+
     /// Returns the index of the member with this name, or else of all who match it as a pattern in which `*` stands for any text.
     #[doc(hidden)]
     pub fn members_matching(&self, pattern: &str) -> Vec<usize> {
