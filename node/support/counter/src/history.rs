@@ -4,14 +4,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::entry::{DAY_MS, Entry, Event, HOUR_MS, Link, Reading, Step};
 use crate::path::cheapest;
-use crate::pieces::{CATCH_UP_MS, Cut, Pieces, STANDSTILL_MS, allows, is_slight};
+use crate::pieces::{CATCH_UP_MS, Cut, Pieces, STANDSTILL_MS, allows, follows_idle_outage, is_slight};
 use crate::thin;
 
 /// How long a reading can be retracted if there is a power limit.
 const RETRACTABLE_MS: i64 = DAY_MS;
 /// However old they are, the newest readings can be retracted.
 const RETRACTABLE_READINGS: usize = 4;
-/// How long a fault can prove to be a glitch if long glitches follow it.
+/// How long a fault can prove to be a glitch if long glitches follow it, or if it is a slight fall without a power limit.
 const CONTESTED_MS: i64 = 4 * DAY_MS;
 
 /// The readings of one register.
@@ -208,6 +208,10 @@ impl<T: Copy> History<T> {
             if link == Link::Start {
                 stalled = stalled.or((age_ms < STANDSTILL_MS).then_some(place));
                 recent = recent.or((age_ms < CONTESTED_MS).then_some(place));
+                // Without a limit, the return from a slight fall would pass for energy once the fall is settled.
+                if self.max_per_hour.is_none() && is_slight(last.value - entry.value, last.value) {
+                    contested = recent;
+                }
             } else if entry.value > last.value {
                 stalled = None;
             }
@@ -258,7 +262,19 @@ impl<T: Copy> History<T> {
         let Some(settled_ms) = self.settled_ms() else {
             return;
         };
-        let context_ms = self.max_per_hour.map_or(DAY_MS, |_| 3 * HOUR_MS);
+        // A jump after an idle outage is judged by the rises before the standstill, which may have lasted all night.
+        let has_jump = |max: i128| {
+            let mut open = self.entries[self.settled.saturating_sub(2)..].array_windows();
+            open.any(|three @ [_, from, to]| {
+                to.step == Step::Unjudged
+                    && follows_idle_outage(three)
+                    && !allows(max, from.value, to.value, to.time_ms - from.time_ms)
+            })
+        };
+        let context_ms = match self.max_per_hour.is_none_or(has_jump) {
+            true => DAY_MS,
+            false => 3 * HOUR_MS,
+        };
         let count = self
             .count_until(time_ms.min(settled_ms) - context_ms)
             .saturating_sub(1);

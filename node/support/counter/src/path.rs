@@ -236,7 +236,11 @@ impl<T: Copy> Search<'_, T> {
             (range.start + 1..range.end).filter(|place| pieces.value(*place) > pieces.value(place - 1));
         let few = rises
             .take(FEW)
-            .take_while(|place| self.is_negligible(&(range.start..*place)));
+            .take_while(|place| self.is_negligible(&(range.start..*place)))
+            // A long standstill that ends with an ordinary load was idleness.
+            .filter(|place| {
+                pieces.duration_ms(&(range.start..*place)) < CATCH_UP_MS || !pieces.is_load(*place)
+            });
         let mut places: Vec<usize> = [range.start].into_iter().chain(few).collect();
         if pieces.max_per_hour.is_none() {
             for earlier in piece.saturating_sub(CANDIDATES)..piece {
@@ -245,7 +249,7 @@ impl<T: Copy> Search<'_, T> {
                 let head = range.start..range.start + behind;
                 if (1..range.len()).contains(&behind)
                     && is_slight(level - pieces.value(range.start), level)
-                    && pieces.duration_ms(&head) < CATCH_UP_MS
+                    && pieces.catches_up(&head, level)
                 {
                     places.push(head.end);
                 }
@@ -370,7 +374,7 @@ impl<T: Copy> Search<'_, T> {
         pieces.max_per_hour.is_none()
             && pieces.value(range.end - 1) < level
             && is_slight(level - pieces.value(range.start), level)
-            && pieces.duration_ms(&(range.start..after)) < CATCH_UP_MS
+            && pieces.catches_up(&(range.start..after), level)
     }
 
     /// Whether readings have few values, and are few themselves or span less than an hour.

@@ -21,6 +21,8 @@ const LONGEST_GLITCH_MS: i64 = 7 * DAY_MS;
 pub(crate) const STANDSTILL_MS: i64 = 31 * DAY_MS;
 /// The number of pieces on either side of a fall in which its mirror image is looked for.
 const NEARBY: usize = 4;
+/// The number of readings on either side of a rise that show what is usual for the register.
+const CONTEXT: usize = 200;
 
 /// Why a reading begins a piece.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -115,6 +117,7 @@ impl<'a, T: Copy> Pieces<'a, T> {
             let lower = self.levels(cut + 1..=self.cuts.len(), |range| range.start);
             let lower = lower.filter(|level| (1..top).contains(level));
             let mut ahead = lower.max().and_then(|level| self.leap_ahead(&before, level));
+            ahead.take_if(|place| !self.is_steep(*place, before.end) && self.is_load(*place));
             // The end of a dip is not also a spike that hits the old count by chance.
             ahead.take_if(|place| {
                 dips.last()
@@ -284,12 +287,17 @@ impl<'a, T: Copy> Pieces<'a, T> {
         places.find_map(|place| {
             let rise = self.single_rise(place).filter(|rise| 2 * rise >= fall)?;
             let (from, beyond) = (self.value(place - 1), self.value(place) - level);
+            // A return makes up for the whole fall, and is unlike the register's loads.
+            let is_return = || rise >= fall && !self.is_load(place);
             let is_rebound = match has_limit {
                 // In doubt, a rebound counts less energy.
                 true => 2 * first < level && from < level,
                 // Without a limit, any rise is plausible, so only one that lands near the old value is suspect.
                 false if is_slight(fall, level) => false,
-                false if from > first => beyond.abs() + (from - first) < fall / 5,
+                false if from > first => {
+                    beyond.abs() + (from - first) < fall / 5
+                        && (self.duration_ms(&(piece.start..place)) < DAY_MS || is_return())
+                }
                 // A register that restarts every day or session may pass its last value in one step.
                 false if restarts => (0..level / 10).contains(&beyond),
                 false => (-fall / 10..fall).contains(&beyond),
@@ -300,7 +308,12 @@ impl<'a, T: Copy> Pieces<'a, T> {
                 let is_clear = || {
                     has_limit || is_soon && from != 0 || 3.0 * self.excess(place, piece) >= 2.0 * rise as f64
                 };
-                !restarts && 10 * rise >= 9 * fall && self.stands_out(place, piece, fall) && is_clear()
+                let is_lag = is_soon && is_slight(fall, level);
+                !restarts
+                    && 10 * rise >= 9 * fall
+                    && self.stands_out(place, piece, fall)
+                    && is_clear()
+                    && (has_limit || is_lag || is_return())
             };
             match is_rebound {
                 true => Some((place, Cut::Rebound)),
@@ -323,6 +336,36 @@ impl<'a, T: Copy> Pieces<'a, T> {
                 || place == piece.start && place > self.anchor && self.value(place) == self.value(piece.end)
         };
         day.rev().any(|place| is_low(place) && is_true(place))
+    }
+
+    /// Whether a register without a limit rises about as steeply as to this reading more often than its falls can explain.
+    pub(crate) fn is_load(&self, place: usize) -> bool {
+        if self.max_per_hour.is_some() {
+            return false;
+        }
+        let around = place.saturating_sub(CONTEXT).max(1)..self.entries.len().min(place + CONTEXT);
+        let (powers, least) = (around.map(|other| self.power(other)), 0.75 * self.power(place));
+        let falls = powers.clone().filter(|power| *power < 0.0).count();
+        powers.filter(|power| *power >= least).count() > falls.max(1)
+    }
+
+    /// Whether readings that are slightly behind a `level` end too soon to call that lasting. A rise that lands near that level
+    /// extends their time, if it is the first one after the time is up.
+    pub(crate) fn catches_up(&self, behind: &Range<usize>, level: i128) -> bool {
+        let entries = &self.entries[behind.clone()];
+        let timely = entries.partition_point(|entry| entry.time_ms - entries[0].time_ms < CATCH_UP_MS);
+        let Some(late) = entries.get(timely) else {
+            return true;
+        };
+        let count = entries[timely..].partition_point(|entry| entry.value == late.value);
+        let (still, lag) = (
+            behind.start + timely..behind.start + timely + count,
+            level - late.value,
+        );
+        let is_near = |next: &Entry<T>| (-lag / 10..lag).contains(&(next.value - level));
+        self.duration_ms(&still) < STANDSTILL_MS
+            && self.entries.get(still.end).is_some_and(is_near)
+            && self.catches_up(&(still.end..behind.end), level)
     }
 
     /// Whether a rise exceeds its neighbours by about as much as the register fell.
@@ -367,6 +410,43 @@ pub(crate) fn allows(max_per_hour: i128, from: i128, to: i128, within_ms: i64) -
     within_ms <= LONGEST_GAP_MS && (fits(0) || [1_000, 100, 10].into_iter().any(is_coarse))
 }
 
+/// Whether the last reading but one ended an outage, with the value from before it.
+pub(crate) fn follows_idle_outage<T>(entries: &[Entry<T>]) -> bool {
+    entries.last_chunk().is_some_and(|[before, after, next]| {
+        before.value == after.value
+            && !matches!(after.step, Step::Merged(_))
+            && 2 * (after.time_ms - before.time_ms) > 3 * (next.time_ms - after.time_ms)
+    })
+}
+
+/// Whether the last reading [follows an idle outage](follows_idle_outage), and the register is refreshed too often for an old value
+/// to explain the rise. Meters are exchanged during outages, so this is where a jump is most likely.
+fn jumps_after_outage<T>(entries: &[Entry<T>], max_per_hour: i128) -> bool {
+    let Some([before, after, last]) = entries.last_chunk().filter(|_| follows_idle_outage(entries)) else {
+        return false;
+    };
+    let is_too_short = |pace_ms: i64| {
+        pace_ms <= after.time_ms - before.time_ms || !allows(max_per_hour, after.value, last.value, pace_ms)
+    };
+    // The time of the next change, if that is a plausible rise.
+    let mut next_ms = None;
+    let steps = entries.array_windows().rev().skip(1).take(CONTEXT);
+    for [from, to] in steps.filter(|[from, to]| from.value != to.value) {
+        let is_sound = from.value < to.value
+            && !from.is_delayed
+            && !to.follows_dropped
+            && allows(max_per_hour, from.value, to.value, to.time_ms - from.time_ms);
+        // The time between two rises. Thinning merges only rises that are close together.
+        let pace_ms = next_ms.map(|next_ms| next_ms - from.time_ms - (last.time_ms - after.time_ms));
+        if is_sound && (matches!(to.step, Step::Merged(_)) || pace_ms.is_some_and(is_too_short)) {
+            return true;
+        }
+        next_ms = is_sound.then_some(to.time_ms);
+    }
+    // After a long outage, the earlier rises may have been forgotten.
+    after.time_ms - before.time_ms >= LONGEST_REFRESH_MS
+}
+
 /// For each reading, the earliest time at which the register may have had its value.
 ///
 /// Many devices refresh their register less often than they report it. So a repeated value may be as old as its first reading, and once
@@ -389,7 +469,10 @@ fn ages<T>(entries: &[Entry<T>], max_per_hour: i128) -> Vec<i64> {
             let fits =
                 |from_ms: i64| allows(max_per_hour, before.value, entry.value, entry.time_ms - from_ms);
             if first_ms < before_ms && !fits(before_ms) && fits(since_ms[place - 1]) {
-                refresh_ms = (before_ms - first_ms).max(refresh_ms).min(HOUR_MS);
+                match jumps_after_outage(&entries[..=place], max_per_hour) {
+                    true => since_ms[place - 1] = before_ms - refresh_ms,
+                    false => refresh_ms = (before_ms - first_ms).max(refresh_ms).min(HOUR_MS),
+                }
             }
             longest_ms = LONGEST_REFRESH_MS.max(2 * (dated_ms - first_ms));
             (first_ms, unseen_ms) = (dated_ms, (dated_ms - before_ms).min(HOUR_MS));

@@ -2,6 +2,7 @@
 
 use super::devices::MAX_WATTS;
 use super::*;
+use crate::entry::{DAY_MS, HOUR_MS};
 
 /// The position of the first faulty reading.
 const START: usize = 10;
@@ -116,4 +117,101 @@ fn an_outage_does_not_excuse_a_jump_after_its_end() {
             assert_eq!(Live::of(MAX_WATTS, &shown).energy(), known, "{jump} Wh, {case}");
         }
     });
+}
+
+fn series(interval_ms: i64, values: impl IntoIterator<Item = i128>) -> Vec<Reading> {
+    let reading = |(number, value)| Reading::new(number * interval_ms, value, ());
+    (0..).zip(values).map(reading).collect()
+}
+
+#[test]
+fn a_load_that_a_file_shows_elsewhere_does_not_undo_a_lasting_fall() {
+    // Each is the interval, the readings, and the fall. A rise after the fall or before it resembles it.
+    let cases: [(i64, &[i128], i128); 4] = [
+        (
+            EPOCH_MS,
+            &[10_000, 10_020, 8_020, 8_040, 8_060, 10_400, 10_420],
+            2_000,
+        ),
+        (DAY_MS, &[10_000, 10_000, 9_500, 9_500, 9_500, 9_500, 12_000], 500),
+        (
+            DAY_MS,
+            &[10_000, 10_020, 8_020, 8_040, 8_060, 10_100, 10_120],
+            2_000,
+        ),
+        (DAY_MS, &[1_000, 1_020, 3_100, 3_120, 3_140, 1_140, 1_160], 2_000),
+    ];
+    for (interval_ms, values, fall) in cases {
+        let last = values[values.len() - 1];
+        // Without such a load, the same readings are a glitch.
+        for (load, lasting) in [(2_400, fall), (20, 0)] {
+            let more = [20, 20 + load, 20 + 2 * load].map(|rise| last + rise);
+            let shown = series(interval_ms, values.iter().copied().chain(more));
+            assert_eq!(
+                file_energy(&shown),
+                advance(&shown, None) + lasting,
+                "{values:?}, {load}"
+            );
+        }
+    }
+}
+
+#[test]
+fn daily_readings_that_catch_up_just_late_add_no_energy() {
+    for lag in [3_700, 4_050] {
+        let value = |day: i128| 100_000 + 1_000 * day - lag * i128::from((5..30).contains(&day));
+        assert_eq!(file_energy(&series(DAY_MS, (0..=40).map(value))), 40_000, "{lag}");
+    }
+}
+
+#[test]
+fn a_files_slight_dip_stays_open_for_three_days() {
+    let value = |hour: i128| 5_000_000 + 100 * hour - 50_000 * i128::from((5..75).contains(&hour));
+    let mut history = History::new(None);
+    for reading in series(HOUR_MS, (0..=90).map(value)) {
+        assert_eq!(history.push(reading), Ok(true));
+        history.settle();
+    }
+    assert_eq!(energy(&history.explain().accepted), 9_000);
+}
+
+#[test]
+fn an_idle_outage_does_not_excuse_a_jump_after_its_end() {
+    for minutes in [1, 5, 15] {
+        for length in LENGTHS {
+            for excess in [500, 2_000, 11_000] {
+                let values = (0..)
+                    .take(length + 140)
+                    .map(|number: i128| 5_000_000 + 17 * number.min(30));
+                let mut shown = series(minutes * MINUTE_MS, values);
+                shown.drain(40..40 + length);
+                for reading in &mut shown[41..] {
+                    reading.value += MAX_WATTS * i128::from(minutes) / 60 + excess;
+                }
+                assert_eq!(
+                    Live::of(MAX_WATTS, &shown).energy(),
+                    510,
+                    "{minutes} {length} {excess}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn a_register_that_moves_in_steps_may_miss_messages_before_its_first_large_step() {
+    for (refresh, missed) in [(5, 1), (15, 1), (15, 10), (60, 1), (60, 40)] {
+        let large = MAX_WATTS * refresh as i128 / 61;
+        let values = [0, 7, 14, 21, 21 + large, 28 + large].into_iter();
+        let mut shown = series(
+            MINUTE_MS,
+            values.flat_map(|value| vec![5_000_000 + value; refresh]),
+        );
+        shown.drain(4 * refresh - 1 - missed..4 * refresh - 1);
+        assert_eq!(
+            Live::of(MAX_WATTS, &shown).energy(),
+            28 + large,
+            "{refresh} {missed}"
+        );
+    }
 }
