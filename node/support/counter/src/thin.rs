@@ -12,15 +12,15 @@ const LEAPS: usize = 2;
 
 /// The positions of the readings of each period within a range.
 pub(crate) fn periods<T>(entries: &[Entry<T>], range: Range<usize>, period_ms: i64) -> Vec<Range<usize>> {
-    let is_same = |one: &Entry<T>, next: &Entry<T>| {
-        one.time_ms.div_euclid(period_ms) == next.time_ms.div_euclid(period_ms)
-    };
-    let mut start = range.start;
-    let chunks = entries[range].chunk_by(is_same).map(|chunk| {
-        start += chunk.len();
-        start - chunk.len()..start
-    });
-    chunks.collect()
+    let (mut periods, mut start) = (Vec::new(), range.start);
+    while let [first, rest @ ..] = &entries[start..range.end] {
+        let left_ms = period_ms - first.time_ms.rem_euclid(period_ms);
+        let is_within = |entry: &&Entry<T>| entry.time_ms - first.time_ms < left_ms;
+        let end = start + 1 + rest.iter().take_while(is_within).count();
+        periods.push(start..end);
+        start = end;
+    }
+    periods
 }
 
 /// Merges the steps within each period, except around cuts, false readings, long standstills and possible leaps.
