@@ -305,9 +305,11 @@ impl<T: Copy> Search<'_, T> {
             last + 1 < pieces.range(from.piece).end,
             first > pieces.range(to.piece).start,
         ];
+        // False readings on both sides of one fall would explain any step back. A 0 is suspect by itself, though.
+        let is_zero = || pieces.max_per_hour.is_some() && pieces.value(first - 1) == 0;
         // Passing over readings that fit would only gain the time in which a lasting jump looks plausible.
         if last + 1 == first
-            || is_tail_false && is_head_false && from.piece + 1 == to.piece
+            || is_tail_false && is_head_false && from.piece + 1 == to.piece && !is_zero()
             || !pieces.is_plausible(last, first)
             || is_tail_false && pieces.value(last + 1) <= pieces.value(first)
             || is_head_false && pieces.value(first - 1) >= pieces.value(last)
@@ -360,10 +362,17 @@ impl<T: Copy> Search<'_, T> {
             && pieces.cuts[piece - 1..=piece]
                 .iter()
                 .all(|cut| cut.1 == Cut::MirroredFall);
+        // Without a limit, a dip that another glitch interrupts has its rebound only after its last part.
+        let is_part_of_dip = || {
+            pieces.max_per_hour.is_none()
+                && (pieces.value(last)..pieces.value(before)).contains(&pieces.value(after - 1))
+                && pieces.cuts.binary_search(&(after, Cut::Rebound)).is_ok()
+        };
         start == end && start.is_ne()
             || self.lags(&range, before, after)
             || is_tenth
             || is_between_falls
+            || is_part_of_dip()
             || is_stuck && is_outside
             || self.is_brief(&range) && (is_outside || is_stuck || start.is_gt())
     }

@@ -107,6 +107,8 @@ impl<'a, T: Copy> Pieces<'a, T> {
         let mut interrupted = None::<Range<usize>>;
         // The readings between each fall and the rise that makes up for it.
         let mut dips = Vec::<Range<usize>>::new();
+        // Without a limit: the last fall that nothing has mirrored, if it is deep and unusual.
+        let mut unreturned = None;
         for cut in (0..self.cuts.len()).filter(|cut| self.cuts[*cut].1 == Cut::Fall) {
             let earlier = interrupted.take();
             let (before, mut after, known) = (self.range(cut), self.range(cut + 1), mirrors.len());
@@ -146,7 +148,9 @@ impl<'a, T: Copy> Pieces<'a, T> {
             }
             if ahead.is_none() && !is_dip {
                 ahead = match earlier {
-                    Some(earlier) => self.earlier_leap(&earlier, &before),
+                    Some(earlier) => self
+                        .earlier_leap(&earlier, &before)
+                        .filter(|place| dips.binary_search_by_key(place, |dip| dip.end).is_err()),
                     None => self.tenfold_rise(&before, &after),
                 };
             }
@@ -155,7 +159,15 @@ impl<'a, T: Copy> Pieces<'a, T> {
                 .filter(|_| self.max_per_hour.is_none())
                 .map(|place| start..place);
             mirrors.extend(ahead.map(|place| (place, Cut::Leap)));
-            mirrored.extend((mirrors.len() > known).then_some(cut));
+            if mirrors.len() == known {
+                unreturned = (self.max_per_hour.is_none() && is_deep && !restarts).then_some(cut);
+                continue;
+            }
+            mirrored.push(cut);
+            if let Some(place) = unreturned.and_then(|fall| self.late_rebound(self.cuts[fall].0, &after)) {
+                mirrors.push((place, Cut::Rebound));
+                mirrored.extend(unreturned.take());
+            }
         }
         for cut in mirrored {
             self.cuts[cut].1 = Cut::MirroredFall;
@@ -165,12 +177,23 @@ impl<'a, T: Copy> Pieces<'a, T> {
         self.cuts.dedup_by_key(|cut| cut.0);
     }
 
-    /// Whether the readings from a dip to the `next` fall outnumber the dip's, or resume the count after a 0. With a limit, the search
-    /// can tell that itself.
+    /// The rise in a `piece` that ends a dip within a day of its `first` reading, although other glitches lie in between.
+    fn late_rebound(&self, first: usize, piece: &Range<usize>) -> Option<usize> {
+        let (level, low) = (self.value(first - 1), self.value(first));
+        let place = (piece.start + 1..piece.end)
+            .take_while(|place| self.duration_ms(&(first..*place)) < DAY_MS)
+            .find(|place| self.value(*place) >= level)?;
+        let (beyond, advance) = (self.value(place) - level, self.value(place - 1) - low);
+        (advance >= 0 && beyond + advance < (level - low) / 5).then_some(place)
+    }
+
+    /// Whether the readings from a dip to the `next` fall outnumber the dip's, or resume the count after a 0 or after a dip that this
+    /// fall doesn't continue. With a limit, the search can tell that itself.
     fn has_returned(&self, dip: &Range<usize>, next: usize) -> bool {
         let level = self.value(dip.start - 1);
-        let resumes =
-            self.value(dip.end - 1) == 0 && (level..level + level / 2).contains(&self.value(dip.end));
+        let (low, beyond) = (self.value(dip.end - 1), self.value(dip.end) - level);
+        let misses_dip = self.value(next) - low > beyond.max(10 * (low - self.value(dip.start)));
+        let resumes = (0..level / 2).contains(&beyond) && (low == 0 || misses_dip);
         self.max_per_hour.is_none() && (resumes || next - dip.end > dip.len())
     }
 

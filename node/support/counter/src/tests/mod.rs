@@ -3,6 +3,7 @@
 mod devices;
 mod examples;
 mod laws;
+mod nearby_faults;
 mod single_faults;
 
 use crate::{History, Link, Reading};
