@@ -6,8 +6,9 @@ cd "$(dirname "$0")/../.."
 fixture=tests/compat/$1
 mkdir -p "$fixture"
 
-RUSTC_BOOTSTRAP=1 RUSTDOCFLAGS="-Z unstable-options --output-format json" cargo doc --workspace --lib --no-deps
-python3 -B tests/compat/paths.py target/doc
+# Build scripts depend on RUSTC_BOOTSTRAP, so in the usual target directory it would have all tests compiled again.
+RUSTC_BOOTSTRAP=1 RUSTDOCFLAGS="-Z unstable-options --output-format json" cargo doc --workspace --lib --no-deps --target-dir target/paths
+python3 -B tests/compat/paths.py target/paths/doc
 KEEP=$1 cargo test --workspace --test tests compat::keep_ -- --ignored
 for script in parties community market forward unfinished simulator; do
     "tests/compat/$script.sh" "${GRIDSEAL_BINARY:-target/debug/gridseal}" "$fixture"
